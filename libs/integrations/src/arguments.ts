@@ -4,14 +4,25 @@ import { type CallOptions, type Synod, SynodError } from 'synod';
 const PREFIX_BYTES_MAX = 200;
 
 /**
- * Checks the arguments of an adapter. A mistake would otherwise show only at the first request, and some libraries swallow it there.
+ * Checks the arguments of an adapter, and returns its connection. A mistake would otherwise show only at the first request, and some libraries swallow it there.
  * @param adapter name of the adapter in errors
  * @param names options of the adapter
  * @throws {SynodError} `invalid-argument`
  */
-export function checkArguments(adapter: string, synod: unknown, options: unknown, names: readonly string[]): void {
-  if (typeof (synod as Partial<Synod> | undefined)?.transaction !== 'function')
-    throw invalid(`the first argument of ${adapter} must be the result of "await connect()"`);
+export function connectionOf(
+  adapter: string,
+  synod: unknown,
+  options: unknown,
+  names: readonly string[],
+): Promise<Synod> {
+  const checked = (given: unknown): Synod => {
+    if (typeof (given as Partial<Synod> | undefined)?.transaction === 'function') return given as Synod;
+    throw invalid(`the first argument of ${adapter} must be the result of connectLazily() or of connect()`);
+  };
+  const isPromise = typeof (synod as Partial<PromiseLike<unknown>> | undefined)?.then === 'function';
+  const connection = Promise.resolve(isPromise ? synod : checked(synod)).then(checked);
+  // Each call of the adapter reports a failed connection. Until the first, the failure must not end the process.
+  connection.catch(() => undefined);
   if (typeof options !== 'object' || options === null) throw invalid(`the options of ${adapter} must be an object`);
   for (const [name, value] of Object.entries(options)) {
     if (value === undefined) continue;
@@ -21,6 +32,7 @@ export function checkArguments(adapter: string, synod: unknown, options: unknown
     if (name.endsWith('Ms') && !(typeof value === 'number' && value > 0))
       throw invalid(`${name} of ${adapter} must be a positive number of milliseconds`);
   }
+  return connection;
 }
 
 /** Returns the options for each call of the SDK. */

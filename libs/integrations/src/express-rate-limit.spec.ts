@@ -28,8 +28,26 @@ it(
     await store.decrement('ada');
     expect(await store.get('ada')).toBeUndefined();
     const { resetTime } = await store.increment('ada');
-    await Promise.all([store.decrement('ada'), store.decrement('ada')]);
+    await store.decrement('ada');
     expect(await store.increment('ada')).toEqual({ totalHits: 1, resetTime });
+    await Promise.all([store.decrement('ada'), store.decrement('ada')]);
+    expect(await store.increment('ada')).toMatchObject({ totalHits: 1 });
+  }),
+);
+
+it(
+  'a decrement takes one request, and those of an ended window admit nobody to the next',
+  inMemory(async (client) => {
+    const store = storeOf(client);
+    await store.increment('bob');
+    const before = client.requests.length;
+    await store.decrement('bob');
+    // The client's probes of the round trip run beside its calls.
+    expect(client.requests.slice(before).filter(({ kind }) => kind !== 'attest')).toMatchObject([{ kind: 'mutate' }]);
+    const late = [1, 2, 3].map(() => store.decrement('ada'));
+    const hits = await Promise.all([1, 2, 3, 4].map(() => store.increment('ada')));
+    await Promise.all(late);
+    expect(hits.map(({ totalHits }) => totalHits).sort()).toEqual([1, 2, 3, 4]);
   }),
 );
 

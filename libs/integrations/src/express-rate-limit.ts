@@ -1,6 +1,7 @@
 // The module `synod/express-rate-limit` of the package.
-import { type CallOptions, type Synod, SynodError } from 'synod';
-import { callOptionsOf, checkArguments } from './arguments';
+import type { Store } from 'express-rate-limit';
+import { type CallOptions, type CounterEntry, type Synod, SynodError } from 'synod';
+import { callOptionsOf, connectionOf } from './arguments';
 import { keyOf } from './keys';
 
 /** Options of `SynodRateLimitStore`. */
@@ -19,15 +20,14 @@ export interface Hits {
 }
 
 /** Store for express-rate-limit. A client's window begins with its first request, and is the same in all processes. */
-export class SynodRateLimitStore {
+export class SynodRateLimitStore implements Store {
   readonly prefix: string;
-  private readonly synod: Synod;
+  private readonly connection: Promise<Synod>;
   private readonly call: CallOptions;
   private windowMs: number | undefined;
 
-  constructor(synod: Synod, options: RateLimitStoreOptions = {}) {
-    checkArguments('SynodRateLimitStore', synod, options, ['prefix', 'timeoutMs']);
-    this.synod = synod;
+  constructor(synod: Synod | PromiseLike<Synod>, options: RateLimitStoreOptions = {}) {
+    this.connection = connectionOf('SynodRateLimitStore', synod, options, ['prefix', 'timeoutMs']);
     this.prefix = options.prefix ?? 'rate-limit/';
     this.call = callOptionsOf(options);
   }
@@ -38,33 +38,41 @@ export class SynodRateLimitStore {
   }
 
   async increment(key: string): Promise<Hits> {
-    const { windowMs: ttlMs } = this;
-    if (ttlMs === undefined) throw new SynodError('failed-precondition', 'pass the store to rateLimit() first');
-    const { value, expiresAt } = await this.synod.kv.incrementEntry(this.keyOf(key), 1, { ...this.call, ttlMs });
-    return { totalHits: value, resetTime: expiresAt };
+    for (;;) {
+      const { value, expiresAt } = await this.add(key, 1);
+      // A lower count has only made up for a late decrement, which must not admit an extra request.
+      if (value > 0) return { totalHits: value, resetTime: expiresAt };
+    }
   }
 
-  /** Takes back one request. If its window has ended, a plain decrement would give the next window an extra request. */
+  /** Takes back one request. If its window has ended, the count falls below zero, and is removed unless a request has changed it. */
   async decrement(key: string): Promise<void> {
-    const stored = this.keyOf(key);
-    await this.synod.transaction(async (tx) => {
-      const entry = await tx.getEntry(stored, { lock: true });
-      const hits = Number(entry?.value);
-      if (hits > 0) tx.put(stored, String(hits - 1), { expiresAt: entry?.expiresAt });
-    }, this.call);
+    const { value } = await this.add(key, -1);
+    const { kv } = await this.connection;
+    if (value < 0) await kv.compareAndSet(this.keyOf(key), String(value), undefined, this.call);
   }
 
   async get(key: string): Promise<Hits | undefined> {
-    const entry = await this.synod.kv.getEntry(this.keyOf(key), this.call);
-    return entry && { totalHits: Number(entry.value), resetTime: entry.expiresAt };
+    const { kv } = await this.connection;
+    const entry = await kv.getEntry(this.keyOf(key), this.call);
+    return entry && { totalHits: Math.max(0, Number(entry.value)), resetTime: entry.expiresAt };
   }
 
   async resetKey(key: string): Promise<void> {
-    await this.synod.kv.delete(this.keyOf(key), this.call);
+    const { kv } = await this.connection;
+    await kv.delete(this.keyOf(key), this.call);
   }
 
   async resetAll(): Promise<void> {
-    await this.synod.kv.deleteRange({ prefix: this.prefix }, this.call);
+    const { kv } = await this.connection;
+    await kv.deleteRange({ prefix: this.prefix }, this.call);
+  }
+
+  private async add(key: string, hits: number): Promise<CounterEntry> {
+    const { windowMs: ttlMs } = this;
+    if (ttlMs === undefined) throw new SynodError('failed-precondition', 'pass the store to rateLimit() first');
+    const { kv } = await this.connection;
+    return kv.incrementEntry(this.keyOf(key), hits, { ...this.call, ttlMs });
   }
 
   /** A `keyGenerator` in JavaScript often returns the number of a user. */

@@ -1,7 +1,7 @@
 // The module `synod/express-session` of the package.
 import session from 'express-session';
 import type { Synod } from 'synod';
-import { callOptionsOf, checkArguments } from './arguments';
+import { callOptionsOf, connectionOf } from './arguments';
 import { Sessions } from './sessions';
 
 /** Options of `SynodSessionStore`. */
@@ -25,11 +25,11 @@ export class SynodSessionStore extends session.Store {
   /** Id of each session that a request has read from the store. */
   private readonly loaded = new WeakMap<object, unknown>();
 
-  constructor(synod: Synod, options: SessionStoreOptions = {}) {
+  constructor(synod: Synod | PromiseLike<Synod>, options: SessionStoreOptions = {}) {
     super();
-    checkArguments('SynodSessionStore', synod, options, ['prefix', 'ttlMs', 'timeoutMs']);
+    const connection = connectionOf('SynodSessionStore', synod, options, ['prefix', 'ttlMs', 'timeoutMs']);
     const { prefix = 'sessions/', ttlMs = DAY_MS } = options;
-    this.sessions = new Sessions(synod, prefix, ttlMs, callOptionsOf(options));
+    this.sessions = new Sessions(connection, prefix, ttlMs, callOptionsOf(options));
   }
 
   override createSession(
@@ -40,7 +40,7 @@ export class SynodSessionStore extends session.Store {
     return created;
   }
 
-  get(id: string, callback: Callback<session.SessionData | null>): void {
+  override get(id: string, callback: Callback<session.SessionData | null>): void {
     this.answer(
       this.sessions.get(id).then((found) => (found as session.SessionData | undefined) ?? null),
       callback,
@@ -48,28 +48,28 @@ export class SynodSessionStore extends session.Store {
   }
 
   /** Stores a session. If it was read from the store, and has been destroyed or has expired since, stores nothing. */
-  set(id: string, data: session.SessionData, callback?: Callback): void {
+  override set(id: string, data: session.SessionData, callback?: Callback): void {
     this.answer(this.loaded.get(data) === id ? this.sessions.replace(id, data) : this.sessions.put(id, data), callback);
   }
 
-  touch(id: string, data: session.SessionData, callback?: Callback): void {
+  override touch(id: string, data: session.SessionData, callback?: Callback): void {
     this.answer(this.sessions.touch(id, data), callback);
   }
 
-  destroy(id: string, callback?: Callback): void {
+  override destroy(id: string, callback?: Callback): void {
     this.answer(this.sessions.delete(id), callback);
   }
 
   /** Reads all sessions into memory, each with its `id`. */
-  all(callback: Callback<(session.SessionData & { id: string })[]>): void {
+  override all(callback: Callback<(session.SessionData & { id: string })[]>): void {
     this.answer(this.sessions.all() as Promise<(session.SessionData & { id: string })[]>, callback);
   }
 
-  length(callback: Callback<number>): void {
+  override length(callback: Callback<number>): void {
     this.answer(this.sessions.count(), callback);
   }
 
-  clear(callback?: Callback): void {
+  override clear(callback?: Callback): void {
     this.answer(this.sessions.clear(), callback);
   }
 

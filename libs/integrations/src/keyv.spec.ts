@@ -1,4 +1,5 @@
 import { inMemory, type MemoryCollections } from '@synod/sdk/testing';
+import type { KeyvStoreAdapter } from 'keyv';
 import { SynodKeyvStore } from './keyv';
 
 function storeOf({ synod }: MemoryCollections, namespace: string | undefined): SynodKeyvStore {
@@ -71,10 +72,21 @@ it(
 );
 
 it(
+  'a store waits for the promise of a connection, and reports its failure at a call',
+  inMemory(async ({ synod }) => {
+    const store = new SynodKeyvStore(Promise.resolve(synod)) satisfies KeyvStoreAdapter;
+    await store.set('k', 'v');
+    expect(await store.get('k')).toBe('v');
+    await expect(new SynodKeyvStore(Promise.reject(new Error('planted'))).delete('k')).rejects.toThrow('planted');
+  }),
+);
+
+it(
   'wrong arguments are refused with their names',
   inMemory(async (client) => {
     const { synod } = client;
-    expect(() => new SynodKeyvStore(Promise.resolve(synod) as never)).toThrow('await connect()');
+    expect(() => new SynodKeyvStore('127.0.0.1:2379' as never)).toThrow('connect()');
+    await expect(new SynodKeyvStore(Promise.resolve({}) as never).clear()).rejects.toThrow('connect()');
     expect(() => new SynodKeyvStore(synod, { ttl: 5 } as never)).toThrow('has no option ttl');
     expect(() => new SynodKeyvStore(synod, { prefix: '' })).toThrow('the prefix');
     expect(() => new SynodKeyvStore(synod, { timeoutMs: NaN })).toThrow('timeoutMs');

@@ -1,7 +1,7 @@
 // The module `synod/keyv` of the package.
 import { EventEmitter } from 'node:events';
 import type { CallOptions, Synod } from 'synod';
-import { callOptionsOf, checkArguments, invalid } from './arguments';
+import { callOptionsOf, connectionOf, invalid } from './arguments';
 import { isHashed, keyOf, TTL_MS_MAX } from './keys';
 
 /** Options of `SynodKeyvStore`. */
@@ -15,22 +15,36 @@ export interface KeyvStoreOptions {
 /** Longest namespace of Keyv, as it stands in a key. */
 const NAMESPACE_LENGTH_MAX = 150;
 
-/** Storage adapter for Keyv. Each `Keyv` needs an instance of its own, because it writes its namespace into the store. */
+/** Storage adapter for Keyv 5 and 6. Each `Keyv` needs an instance of its own, because it writes its namespace into the store. */
 export class SynodKeyvStore extends EventEmitter {
   /** Namespace of the `Keyv` that uses this store. It has nothing to do with the namespace of the connection. */
   namespace: string | undefined;
   /** Settings that Keyv reads. It offers `iterator()` only for the dialects on its own list. */
   readonly opts: Record<string, unknown> = { dialect: 'etcd', url: '' };
-  private readonly synod: Synod;
+  private readonly connection: Promise<Synod>;
   private readonly prefix: string;
   private readonly call: CallOptions;
 
-  constructor(synod: Synod, options: KeyvStoreOptions = {}) {
+  constructor(synod: Synod | PromiseLike<Synod>, options: KeyvStoreOptions = {}) {
     super();
-    checkArguments('SynodKeyvStore', synod, options, ['prefix', 'timeoutMs']);
-    this.synod = synod;
+    this.connection = connectionOf('SynodKeyvStore', synod, options, ['prefix', 'timeoutMs']);
     this.prefix = options.prefix ?? 'keyv/';
     this.call = callOptionsOf(options);
+  }
+
+  /**
+   * Field by which Keyv 6 asks a new store for its contract; Keyv 5 never reads it. Keyv 6 tells a store its namespace only if the store has
+   * four further calls. The store gains them here, because Keyv 5 would expect other results of them.
+   */
+  get capabilities(): undefined {
+    Object.assign(this, {
+      has: (key: string) => this.holds(key),
+      hasMany: (keys: string[]) => Promise.all(keys.map((key) => this.holds(key))),
+      setMany: (entries: { key: string; value: unknown; ttl?: number }[]) =>
+        Promise.all(entries.map(({ key, value, ttl }) => this.set(key, value, ttl).then(() => true))),
+      deleteMany: (keys: string[]) => Promise.all(keys.map((key) => this.delete(key))),
+    });
+    return undefined;
   }
 
   /** Returns the text that Keyv has stored. A failure is also emitted as `error`, because Keyv takes it for a miss. */
@@ -54,21 +68,20 @@ export class SynodKeyvStore extends EventEmitter {
     // An iteration cannot compute the name from a hash, so the value begins with it.
     const text = isHashed(key) ? `${JSON.stringify(key)}\n${value}` : value;
     const isPermanent = ttl == null || ttl > TTL_MS_MAX;
-    await this.synod.kv.put(
-      stored,
-      text,
-      isPermanent ? this.call : { ...this.call, ttlMs: Math.max(1, Math.ceil(ttl)) },
-    );
+    const { kv } = await this.connection;
+    await kv.put(stored, text, isPermanent ? this.call : { ...this.call, ttlMs: Math.max(1, Math.ceil(ttl)) });
   }
 
   /** Reports whether the key existed. */
   async delete(key: string): Promise<boolean> {
-    return this.synod.kv.deleteIfExists(this.keyOf(key), this.call);
+    const { kv } = await this.connection;
+    return kv.deleteIfExists(this.keyOf(key), this.call);
   }
 
   /** Deletes the keys of this store's namespace. Without a namespace, deletes only the keys that have none. */
   async clear(): Promise<void> {
-    await this.synod.kv.deleteRange({ prefix: this.prefixOf(this.namespace) }, this.call);
+    const { kv } = await this.connection;
+    await kv.deleteRange({ prefix: this.prefixOf(this.namespace) }, this.call);
   }
 
   /** Yields the keys of a namespace with their values, from one snapshot. */
@@ -76,14 +89,23 @@ export class SynodKeyvStore extends EventEmitter {
     namespace: string | undefined = this.namespace,
   ): AsyncGenerator<[string, Awaited<Value>], void> {
     const prefix = this.prefixOf(namespace);
-    for await (const { key, value } of this.synod.kv.entries({ prefix }, this.call)) {
+    const { kv } = await this.connection;
+    for await (const { key, value } of kv.entries({ prefix }, this.call)) {
       const name = key.slice(prefix.length);
       yield (isHashed(name) ? split(value) : [name, value]) as [string, Awaited<Value>];
     }
   }
 
+  /** Reports whether a key exists. Compares its deadline, because a read may show a key for a second longer. */
+  private async holds(key: string): Promise<boolean> {
+    const { kv } = await this.connection;
+    const entry = await kv.getEntry(this.keyOf(key), this.call);
+    return entry !== undefined && (entry.expiresAt?.getTime() ?? Infinity) > Date.now();
+  }
+
   private async read(key: string): Promise<string | undefined> {
-    const text = await this.synod.kv.get(this.keyOf(key), this.call);
+    const { kv } = await this.connection;
+    const text = await kv.get(this.keyOf(key), this.call);
     return text !== undefined && isHashed(key) ? split(text)[1] : text;
   }
 

@@ -2,7 +2,7 @@ import { inMemory, type MemoryCollections } from '@synod/sdk/testing';
 import { Sessions } from './sessions';
 
 const [SOON, LATER] = [new Date('2030-01-01'), new Date('2031-01-01')];
-const sessionsOf = ({ synod }: MemoryCollections): Sessions => new Sessions(synod, 's/', 5_000, {});
+const sessionsOf = ({ synod }: MemoryCollections): Sessions => new Sessions(Promise.resolve(synod), 's/', 5_000, {});
 const until = (expires: Date | null, user = 'ada') => ({ cookie: { expires }, user });
 
 it(

@@ -10,7 +10,7 @@ export interface Session {
 /** Sessions as keys of `kv`. A key expires with the session's cookie. */
 export class Sessions {
   constructor(
-    private readonly synod: Synod,
+    private readonly connection: Promise<Synod>,
     private readonly prefix: string,
     /** Lifetime of a session whose cookie has no end. */
     private readonly ttlMs: number,
@@ -18,49 +18,56 @@ export class Sessions {
   ) {}
 
   async get(id: string): Promise<Session | undefined> {
-    const entry = await this.synod.kv.getEntry(this.keyOf(id), this.call);
+    const { kv } = await this.connection;
+    const entry = await kv.getEntry(this.keyOf(id), this.call);
     return entry && sessionOf(entry);
   }
 
   async put(id: string, session: Session): Promise<void> {
-    await this.synod.kv.put(this.keyOf(id), JSON.stringify(session), { ...this.call, ...this.expiryOf(session) });
+    const [value, expiry] = [JSON.stringify(session), this.expiryOf(session)];
+    const { kv } = await this.connection;
+    await kv.put(this.keyOf(id), value, { ...this.call, ...expiry });
   }
 
   /** Stores a session only if it still exists, so that a slow request does not undo a sign-out. */
   async replace(id: string, session: Session): Promise<void> {
     const key = this.keyOf(id);
     const write = { put: key, value: JSON.stringify(session), ...this.expiryOf(session) };
+    const synod = await this.connection;
     // oxlint-disable-next-line no-thenable
-    await this.synod.execute({ conditions: [{ key, exists: true }], then: [write] }, this.call);
+    await synod.execute({ conditions: [{ key, exists: true }], then: [write] }, this.call);
   }
 
   /** Changes only the deadline, because another request may have changed the data. */
   async touch(id: string, session: Session): Promise<void> {
     const expiry = this.expiryOf(session);
-    await this.synod.kv.renew(this.keyOf(id), 'ttlMs' in expiry ? expiry.ttlMs : expiry, this.call);
+    const { kv } = await this.connection;
+    await kv.renew(this.keyOf(id), 'ttlMs' in expiry ? expiry.ttlMs : expiry, this.call);
   }
 
   async delete(id: string): Promise<void> {
-    await this.synod.kv.delete(this.keyOf(id), this.call);
+    const { kv } = await this.connection;
+    await kv.delete(this.keyOf(id), this.call);
   }
 
   async all(): Promise<(Session & { id: string })[]> {
     const { prefix } = this;
-    const entries = await this.synod.kv.entries({ prefix }, { ...this.call, metadata: true }).toArray();
+    const { kv } = await this.connection;
+    const entries = await kv.entries({ prefix }, { ...this.call, metadata: true }).toArray();
     return entries.map((entry) => ({ ...sessionOf(entry), id: entry.key.slice(prefix.length) }));
   }
 
   async count(): Promise<number> {
-    const keys = this.synod.kv
-      .entries({ prefix: this.prefix }, { ...this.call, keysOnly: true })
-      [Symbol.asyncIterator]();
+    const { kv } = await this.connection;
+    const keys = kv.entries({ prefix: this.prefix }, { ...this.call, keysOnly: true })[Symbol.asyncIterator]();
     let count = 0;
     while (!(await keys.next()).done) count++;
     return count;
   }
 
   async clear(): Promise<void> {
-    await this.synod.kv.deleteRange({ prefix: this.prefix }, this.call);
+    const { kv } = await this.connection;
+    await kv.deleteRange({ prefix: this.prefix }, this.call);
   }
 
   private keyOf(id: string): string {

@@ -29,6 +29,15 @@ export interface Clause {
 
 export type Condition = RecordCondition<AnyRecord>;
 
+/** Rows that a change concerns. */
+export interface Selection {
+  readonly condition: Condition;
+  /** Id of the only row that can match, if the condition names one. */
+  readonly id?: string | number | undefined;
+}
+
+/** Length up to which a text is certainly a valid key. */
+const ID_LENGTH_MAX = 200;
 const BOUNDS = { gt, gte, lt, lte } as const;
 const TEXTS = { contains, starts_with: startsWith, ends_with: endsWith } as const;
 
@@ -37,6 +46,16 @@ export function conditionOf(table: Table, where: readonly Clause[] = []): Condit
   const [all, any]: [unknown[], unknown[]] = [[], []];
   for (const clause of where) (clause.connector === 'OR' ? any : all).push({ [clause.field]: testOf(table, clause) });
   return allOf(...all, ...(any.length > 0 ? [anyOf(...any)] : [])) as Condition;
+}
+
+export function selectionOf(table: Table, where: readonly Clause[] = []): Selection {
+  const { value } =
+    where.find(
+      ({ field, operator = 'eq', connector, mode }) =>
+        field === 'id' && operator === 'eq' && connector !== 'OR' && mode !== 'insensitive',
+    ) ?? {};
+  const isKey = typeof value === 'string' ? value.length <= ID_LENGTH_MAX : Number.isFinite(value);
+  return { condition: conditionOf(table, where), id: isKey ? (value as string | number) : undefined };
 }
 
 /** The SDK checks the value. It refuses `undefined` and objects, so a value from a request cannot widen the condition. */

@@ -10,7 +10,7 @@ export class Database {
   private readonly declared = new Map<string, Promise<Collection>>();
 
   constructor(
-    readonly synod: Synod,
+    readonly connection: Promise<Synod>,
     private readonly prefix: string,
   ) {}
 
@@ -19,7 +19,9 @@ export class Database {
     const declaration = JSON.stringify([name, indexes]);
     let collection = this.declared.get(declaration);
     if (collection === undefined) {
-      collection = this.synod.collection<AnyRecord>(this.prefix + name, { key: ['id'], indexes });
+      collection = this.connection.then((synod) =>
+        synod.collection<AnyRecord>(this.prefix + name, { key: ['id'], indexes }),
+      );
       this.declared.set(declaration, collection);
       collection.catch(() => this.declared.delete(declaration));
     }

@@ -27,7 +27,7 @@ const is = (field: string, value: unknown, operator = 'eq', more: Partial<Clause
 });
 
 function databaseOf({ synod }: MemoryCollections, hasSerialIds = false) {
-  const rows = new Rows(new Database(synod, 'auth.'), TABLES);
+  const rows = new Rows(new Database(Promise.resolve(synod), 'auth.'), TABLES);
   const db = operationsOf(TABLES, rows, hasSerialIds);
   return {
     db,
@@ -158,6 +158,61 @@ it(
     });
     expect(await db.findMany({ model: 'team', limit: 500 })).toMatchObject([{ id: 'other', guest: null }]);
     expect(await ids('seat')).toEqual(['other']);
+  }),
+);
+
+it(
+  'a transaction may search and delete more often than it has ranges, and sees its own rows',
+  inMemory(async (client) => {
+    const { add, ids, transaction } = databaseOf(client);
+    const teams = Array.from({ length: 120 }, (_, index) => `t${index}`);
+    await add('seat', ...teams.map((team) => ({ id: team, team })));
+    await transaction(async (inside) => {
+      for (const team of teams) {
+        const seats = { model: 'seat', where: [is('team', team)] };
+        await inside.create({ model: 'seat', data: { id: `new-${team}`, team } });
+        const sortBy = { field: 'id', direction: 'desc' } as const;
+        expect(await inside.findMany({ ...seats, limit: 1, sortBy })).toEqual([{ id: team, team }]);
+        expect([await inside.count(seats), await inside.deleteMany(seats), await inside.count(seats)]).toEqual([
+          2, 2, 0,
+        ]);
+      }
+    });
+    expect(await ids('seat')).toEqual([]);
+  }),
+);
+
+it(
+  'the rows for which a transaction has no room are deleted after its commit, and stay if it fails',
+  inMemory(async (client) => {
+    const { db, add, transaction } = databaseOf(client);
+    await add('team', { id: 't' });
+    await db.count({ model: 'seat' });
+    const seats = await client.synod.collection('auth.seat');
+    for (const half of [0, 2_600])
+      await seats.insertMany(Array.from({ length: 2_600 }, (_, id) => ({ id: half + id, team: 't' })));
+    const failing = transaction(async (inside) => {
+      await inside.delete({ model: 'team', where: [is('id', 't')] });
+      throw new Error('planted');
+    });
+    await expect(failing).rejects.toThrow('planted');
+    expect([await db.count({ model: 'team' }), await db.count({ model: 'seat' })]).toEqual([1, 5_200]);
+    await db.delete({ model: 'team', where: [is('id', 't')] });
+    expect([await db.count({ model: 'team' }), await db.count({ model: 'seat' })]).toEqual([0, 0]);
+  }),
+);
+
+it(
+  'concurrent updates of one row share their requests, and an id that no row can have matches nothing',
+  inMemory(async (client) => {
+    const { db, add } = databaseOf(client);
+    await add('people', { id: 'a', left: 0 });
+    const before = client.requests.length;
+    const count = (id: unknown) => db.incrementOne({ model: 'people', where: [is('id', id)], increment: { left: 1 } });
+    const rows = await Promise.all(Array.from({ length: 30 }, () => count('a')));
+    expect(new Set(rows.map((row) => row?.['left'])).size).toBe(30);
+    expect(client.requests.length - before).toBeLessThan(10);
+    for (const id of ['b', '', 'x'.repeat(5_000), '张'.repeat(200), NaN, null]) expect(await count(id)).toBeNull();
   }),
 );
 

@@ -1,6 +1,6 @@
 import { type AnyRecord, sortableId, SynodError } from 'synod';
 import { invalid } from '../arguments';
-import { type Clause, conditionOf } from './conditions';
+import { type Clause, conditionOf, selectionOf } from './conditions';
 import type { Changed, Rows } from './rows';
 import { columnOf, type Table, type Tables } from './tables';
 
@@ -44,9 +44,9 @@ export function operationsOf(tables: Tables, rows: Rows, hasSerialIds: boolean):
     { model, where }: Target,
     valuesOf: (row: AnyRecord) => AnyRecord,
     limit?: number,
-  ): Promise<Changed> => rows.update(tableOf(model), conditionOf(tableOf(model), where), valuesOf, limit);
+  ): Promise<Changed> => rows.update(tableOf(model), selectionOf(tableOf(model), where), valuesOf, limit);
   const remove = ({ model, where }: Target, limit?: number): Promise<Changed> =>
-    rows.delete(tableOf(model), conditionOf(tableOf(model), where), limit);
+    rows.delete(tableOf(model), selectionOf(tableOf(model), where), limit);
   const firstOf = ({ model }: Target, { first }: Changed): AnyRecord | null =>
     first ? withNulls(tableOf(model), first) : null;
 
@@ -81,6 +81,24 @@ export function operationsOf(tables: Tables, rows: Rows, hasSerialIds: boolean):
       firstOf(call, await update(call, (row) => ({ ...sumsOf(row, call.increment), ...call.set }), 1)),
     consumeOne: async (call) => firstOf(call, await remove(call, 1)),
   };
+}
+
+/** Returns operations whose calls of one model throw what `convert` makes of their errors. A mistake of the caller stays as it is. */
+export function withErrors(
+  operations: Operations,
+  model: string | undefined,
+  convert: (error: unknown) => Error,
+): Operations {
+  const calls = Object.entries(operations) as [string, (call: Target) => Promise<unknown>][];
+  const converted = calls.map(([name, run]) => [
+    name,
+    (call: Target) =>
+      run(call).catch((error: unknown) => {
+        const isMistake = error instanceof SynodError && ['invalid-argument', 'already-exists'].includes(error.kind);
+        throw call.model === model && !isMistake ? convert(error) : error;
+      }),
+  ]);
+  return Object.fromEntries(converted) as Operations;
 }
 
 /** Fills in the columns that a record lacks, as a table of SQL does. */

@@ -3,15 +3,16 @@ import {
   type AnyRecord,
   type Collection,
   oneOf,
+  type RecordQuery,
   type RecordReads,
   type RecordWrites,
   type Sortable,
   SynodError,
   type Transaction,
 } from 'synod';
-import type { Condition } from './conditions';
+import type { Condition, Selection } from './conditions';
 import type { Database } from './database';
-import type { Reference, Table, Tables } from './tables';
+import type { Table, Tables } from './tables';
 
 type Records = RecordReads<AnyRecord, readonly string[], Record<string, never>> &
   RecordWrites<AnyRecord, readonly string[], AnyRecord>;
@@ -33,8 +34,21 @@ export interface Slice {
   readonly select?: readonly string[] | undefined;
 }
 
+/** Change of the rows of one table. */
+interface Task {
+  readonly table: Table;
+  readonly condition: Condition;
+  readonly change: Change;
+  /** Number of rows that share a transaction. */
+  readonly batchRows: number;
+}
+
 /** Rows in one transaction of a bulk change. With the 64 indexes that a collection may have, they still fit. */
 const BATCH_ROWS = 100;
+/** Rows and index entries that the bulk changes of one transaction may touch. It has room for 10,000, and reads some rows twice. */
+const TRANSACTION_KEYS = 4_000;
+/** Searches whose ranges a transaction checks at its commit. It has room for 100 ranges, and a search may take several. */
+const CHECKED_SEARCHES = 32;
 const PAGE_ROWS_MAX = 10_000;
 /** Plugins and administrators search by fields without an index. A database of SQL would be slow then, but would answer. */
 const SCAN = { scan: true } as const;
@@ -43,6 +57,10 @@ const SCAN = { scan: true } as const;
 export class Rows {
   /** Ids that this transaction has written, by table. */
   private readonly written = new Map<Table, Set<unknown>>();
+  /** Changes that are too large for this transaction, and follow its commit. */
+  private readonly postponed: (Task & { readonly ids: readonly unknown[] })[] = [];
+  private keysLeft = TRANSACTION_KEYS;
+  private searchesLeft = CHECKED_SEARCHES;
 
   constructor(
     readonly database: Database,
@@ -56,7 +74,17 @@ export class Rows {
     const { database, tables } = this;
     // A collection that is declared after the start of a transaction would make it run again.
     await Promise.all([...tables.values()].map((table) => database.open(table)));
-    return database.synod.transaction((tx) => work(new Rows(database, tables, tx)));
+    const synod = await database.connection;
+    const { result, postponed } = await synod.transaction(async (tx) => {
+      const inside = new Rows(database, tables, tx);
+      return { result: await work(inside), postponed: inside.postponed };
+    });
+    try {
+      for (const task of postponed) await this.inBatches(task, batchesOf(task.ids, task.batchRows), Infinity);
+    } catch (error) {
+      throw afterEffect(error, 'the transaction has committed, but not all rows that it had no room for were changed');
+    }
+    return result;
   }
 
   async insert(table: Table, row: AnyRecord): Promise<AnyRecord> {
@@ -65,7 +93,7 @@ export class Rows {
   }
 
   async find(table: Table, condition: Condition, { limit, offset = 0, sort, select }: Slice): Promise<AnyRecord[]> {
-    const query = (await this.recordsOf(table)).find(condition, { ...SCAN, sort, select });
+    const query = await this.search(table, condition, { sort, select });
     const found: AnyRecord[] = [];
     let [skipped, after]: [number, string | undefined] = [0, undefined];
     while (found.length < limit) {
@@ -80,44 +108,81 @@ export class Rows {
   }
 
   async count(table: Table, condition: Condition): Promise<number> {
-    return (await this.recordsOf(table)).find(condition, SCAN).count();
+    return (await this.search(table, condition, {})).count();
   }
 
   /** Gives up to `limit` matching rows the values that `valuesOf` returns. The result has the first row as it is stored. */
-  update(
+  async update(
     table: Table,
-    condition: Condition,
+    { condition, id }: Selection,
     valuesOf: (row: AnyRecord) => AnyRecord,
     limit = Infinity,
   ): Promise<Changed> {
-    return this.change(table, condition, { limit, batchRows: BATCH_ROWS }, (inside, rows) =>
-      Promise.all(rows.map((row) => inside.rewrite(table, row, valuesOf(row)))),
-    );
+    if (this.tx === undefined && id !== undefined) return this.updateAlone(table, { condition, id }, valuesOf);
+    const change: Change = (inside, rows) => Promise.all(rows.map((row) => inside.rewrite(table, row, valuesOf(row))));
+    return this.change({ table, condition, change, batchRows: BATCH_ROWS }, id, limit);
   }
 
   /** Deletes up to `limit` matching rows, each in one transaction with the rows that refer to it. */
-  delete(table: Table, condition: Condition, limit = Infinity): Promise<Changed> {
+  delete(table: Table, { condition, id }: Selection, limit = Infinity): Promise<Changed> {
     const batchRows = table.referrers.length > 0 ? 1 : BATCH_ROWS;
-    return this.change(table, condition, { limit, batchRows }, (inside, rows) => inside.remove(table, rows));
+    return this.change(
+      { table, condition, change: (inside, rows) => inside.remove(table, rows), batchRows },
+      id,
+      limit,
+    );
   }
 
-  /**
-   * Changes rows that match. Outside a transaction, it lists their ids first, and each batch tests its rows again. So a condition guards
-   * its write, and the number of rows has no limit.
-   */
-  private async change(
+  /** Updates one row without a transaction, so that concurrent updates of a busy row share their requests. */
+  private async updateAlone(
     table: Table,
-    condition: Condition,
-    { limit, batchRows }: { readonly limit: number; readonly batchRows: number },
-    change: Change,
+    { condition, id }: Selection,
+    valuesOf: (row: AnyRecord) => AnyRecord,
   ): Promise<Changed> {
-    if (this.tx !== undefined) {
-      const rows = await change(this, await this.find(table, condition, { limit }));
-      return { count: rows.length, first: rows[0] };
+    const collection = await this.database.open(table);
+    try {
+      return {
+        count: 1,
+        first: await collection.update({ id }, (row) => ({ ...row, ...valuesOf(row) }), { if: condition }),
+      };
+    } catch (error) {
+      const reason = error instanceof SynodError ? error.details.reason : undefined;
+      if (reason === 'record-not-found' || reason === 'condition-failed') return { count: 0, first: undefined };
+      throw error;
     }
+  }
+
+  /** Changes rows that match. It lists their ids first, and a transaction tests each row again. So a condition guards its write. */
+  private async change(task: Task, id: Selection['id'], limit: number): Promise<Changed> {
+    const { table, condition, change, batchRows } = task;
+    if (this.tx === undefined) {
+      const collection = await this.database.open(table);
+      return this.inBatches(
+        task,
+        id === undefined ? idsOf(collection, condition, Math.min(limit, batchRows)) : [[id]],
+        limit,
+      );
+    }
+    const ids = id === undefined ? await this.candidates(table, condition) : [id];
+    const keys = ids.length * (1 + Object.keys(table.indexes).length);
+    if (keys > this.keysLeft && ids.length > 1 && limit === Infinity) {
+      this.postponed.push({ ...task, ids });
+      const [first] = await this.among(table, ids.slice(0, BATCH_ROWS), condition);
+      return { count: ids.length, first };
+    }
+    this.keysLeft -= keys;
+    const rows = await change(this, (await this.among(table, ids, condition)).slice(0, limit));
+    return { count: rows.length, first: rows[0] };
+  }
+
+  private async inBatches(
+    { table, condition, change }: Task,
+    batches: Iterable<unknown[]> | AsyncIterable<unknown[]>,
+    limit: number,
+  ): Promise<Changed> {
     let [count, first]: [number, AnyRecord | undefined] = [0, undefined];
     try {
-      for await (const ids of idsOf(await this.database.open(table), condition, Math.min(limit, batchRows))) {
+      for await (const ids of batches) {
         const rows = await this.transaction(async (inside) =>
           change(inside, await inside.among(table, ids, condition)),
         );
@@ -125,17 +190,36 @@ export class Rows {
         if (count >= limit) break;
       }
     } catch (error) {
-      // The other kinds promise that the call had no effect.
-      if (count === 0 || !(error instanceof SynodError)) throw error;
-      throw new SynodError('outcome-unknown', `${error.message}; ${count} rows were changed before`, { cause: error });
+      throw count === 0 ? error : afterEffect(error, `${count} rows were changed before`);
     }
     return { count, first };
   }
 
+  /** Returns a query. When a transaction has no ranges left, its further queries read the rows that a search outside it has found. */
+  private async search(
+    table: Table,
+    condition: Condition,
+    options: Pick<Slice, 'sort' | 'select'>,
+  ): Promise<RecordQuery<AnyRecord>> {
+    const records = await this.recordsOf(table);
+    if (this.tx === undefined || this.searchesLeft-- > 0) return records.find(condition, { ...SCAN, ...options });
+    const ids = await this.candidates(table, condition);
+    return records.find(narrowed(ids, condition), { ...SCAN, ...options, index: 'key' });
+  }
+
+  /** Returns the ids of the rows that may match in this transaction. Searches outside it, and so takes none of its ranges. */
+  private async candidates(table: Table, condition: Condition): Promise<unknown[]> {
+    const ids = new Set<unknown>();
+    for await (const some of idsOf(await this.database.open(table), condition, BATCH_ROWS))
+      for (const id of some) ids.add(id);
+    const written = await this.among(table, [...(this.written.get(table) ?? [])], condition);
+    return [...new Set([...ids, ...written.map(({ id }) => id)])];
+  }
+
   /** Returns the rows that have one of the ids, and match. */
   private async among(table: Table, ids: readonly unknown[], condition: Condition): Promise<AnyRecord[]> {
-    const narrowed = allOf({ id: oneOf(ids as Sortable[]) }, condition) as Condition;
-    return (await this.recordsOf(table)).find(narrowed, { ...SCAN, index: 'key' }).toArray();
+    if (ids.length === 0) return [];
+    return (await this.recordsOf(table)).find(narrowed(ids, condition), { ...SCAN, index: 'key' }).toArray();
   }
 
   private async rewrite(table: Table, row: AnyRecord, values: AnyRecord): Promise<AnyRecord> {
@@ -147,25 +231,15 @@ export class Rows {
     if (rows.length === 0) return rows;
     const records = await this.recordsOf(table);
     await Promise.all(rows.map(({ id }) => records.delete({ id })));
-    for (const reference of table.referrers) {
-      const { table: other, column, onDelete } = reference;
-      const referring = await this.referringTo(rows, reference);
-      if (onDelete === 'cascade') await this.remove(other, referring);
+    for (const { table: other, column, target, onDelete } of table.referrers) {
+      const condition = { [column]: oneOf(rows.flatMap((row) => (row[target] ?? []) as Sortable)) } as Condition;
+      if (onDelete === 'cascade') await this.delete(other, { condition });
       else if (onDelete === 'set null' || onDelete === 'set default')
-        await Promise.all(referring.map((row) => this.rewrite(other, row, { [column]: null })));
-      else if (referring.length > 0)
+        await this.update(other, { condition }, () => ({ [column]: null }));
+      else if ((await this.among(other, await this.candidates(other, condition), condition)).length > 0)
         throw new SynodError('failed-precondition', `${other.name}.${column} still refers to a row of ${table.name}`);
     }
     return rows;
-  }
-
-  /** Searches outside the transaction, which may have only 100 ranges, and would need one for each row and reference. */
-  private async referringTo(rows: readonly AnyRecord[], { table, column, target }: Reference): Promise<AnyRecord[]> {
-    const condition = { [column]: oneOf(rows.flatMap((row) => (row[target] ?? []) as Sortable)) } as Condition;
-    const ids = new Set(this.written.get(table));
-    for await (const some of idsOf(await this.database.open(table), condition, BATCH_ROWS))
-      for (const id of some) ids.add(id);
-    return ids.size === 0 ? [] : this.among(table, [...ids], condition);
   }
 
   private noteWrite(table: Table, { id }: AnyRecord): void {
@@ -187,4 +261,19 @@ async function* idsOf(collection: Collection, condition: Condition, count: numbe
     ids = [];
   }
   if (ids.length > 0) yield ids;
+}
+
+function* batchesOf(ids: readonly unknown[], count: number): Generator<unknown[]> {
+  for (let first = 0; first < ids.length; first += count) yield ids.slice(first, first + count);
+}
+
+function narrowed(ids: readonly unknown[], condition: Condition): Condition {
+  return allOf({ id: oneOf(ids as Sortable[]) }, condition) as Condition;
+}
+
+/** Returns the error for a call that has had a part of its effect. The other kinds promise that it had none. */
+function afterEffect(error: unknown, effect: string): unknown {
+  return error instanceof SynodError
+    ? new SynodError('outcome-unknown', `${error.message}; ${effect}`, { cause: error })
+    : error;
 }

@@ -46,12 +46,16 @@ export interface Reference {
 /** Tables by their stored names. */
 export type Tables = ReadonlyMap<string, Table>;
 
-/** Fields by which Better Auth searches during a sign-in, although its schema has no index for them. */
+/** Fields by which Better Auth and its plugins often search, although its schema has no index for them. */
 const MISSING_INDEXES: Readonly<Record<string, readonly (readonly string[])[]>> = {
   account: [['accountId', 'providerId']],
   // Each look-up of a verification also deletes the expired ones.
   verification: [['expiresAt']],
   rateLimit: [['lastRequest']],
+  apikey: [['expiresAt']],
+  member: [['organizationId', 'userId']],
+  teamMember: [['teamId', 'userId']],
+  invitation: [['organizationId', 'status']],
 };
 const INDEX_NAME = /^\w{1,64}$/;
 
@@ -65,8 +69,11 @@ export function tablesOf(schema: Schema, further: typeof MISSING_INDEXES = {}): 
   if (unknown !== undefined)
     throw invalid(`indexes names the model ${unknown}; the models are ${Object.keys(schema).join(', ')}`);
   const byKey = new Map<string, Table>();
-  for (const [key, model] of Object.entries(schema))
-    byKey.set(key, tableOf(model, [...(MISSING_INDEXES[key] ?? []), ...(further[key] ?? [])]));
+  for (const [key, model] of Object.entries(schema)) {
+    // Another plugin may have a model of the same name.
+    const missing = (MISSING_INDEXES[key] ?? []).filter((fields) => fields.every((field) => field in model.fields));
+    byKey.set(key, tableOf(model, [...missing, ...(further[key] ?? [])]));
+  }
   const tables = new Map([...byKey.values()].map((table) => [table.name, table]));
   for (const [key, table] of byKey) {
     for (const [field, { references }] of Object.entries(schema[key]?.fields ?? {})) {
