@@ -20,6 +20,9 @@ x-s3: &s3
   AWS_ENDPOINT_URL_S3:
   AWS_ENDPOINT_URL:
   AWS_REGION:
+  SYNOD_S3_ROLES:
+  SYNOD_S3_ENCRYPTION:
+  SYNOD_S3_KMS_KEY_ID:
 
 x-node: &node
   <<: *container

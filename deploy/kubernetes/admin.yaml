@@ -13,6 +13,7 @@ spec:
       labels: { app.kubernetes.io/component: admin }
       annotations: { kubectl.kubernetes.io/default-container: admin }
     spec:
+      serviceAccountName: backup
       automountServiceAccountToken: false
       enableServiceLinks: false
       terminationGracePeriodSeconds: 5

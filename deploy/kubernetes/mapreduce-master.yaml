@@ -11,6 +11,7 @@ spec:
     metadata:
       labels: { app.kubernetes.io/component: mapreduce-master }
     spec:
+      serviceAccountName: jobs
       affinity:
         podAntiAffinity:
           preferredDuringSchedulingIgnoredDuringExecution:
@@ -22,6 +23,7 @@ spec:
       containers:
         - name: node
           command: [synod-mapreduce-master]
+          envFrom: [{ secretRef: { name: jobs-s3, optional: true } }]
           ports:
             - { name: client, containerPort: 2800 }
             - { name: http, containerPort: 3800 }

@@ -11,6 +11,7 @@ spec:
     metadata:
       labels: { app.kubernetes.io/component: mapreduce-worker }
     spec:
+      serviceAccountName: jobs
       affinity:
         podAntiAffinity:
           preferredDuringSchedulingIgnoredDuringExecution:
@@ -24,6 +25,7 @@ spec:
       containers:
         - name: node
           command: [synod-mapreduce-worker]
+          envFrom: [{ secretRef: { name: jobs-s3, optional: true } }]
           env:
             # The limits for memory and disk below are for this number of tasks.
             - name: SYNOD_SLOTS
@@ -32,9 +34,9 @@ spec:
             - { name: client, containerPort: 2900 }
             - { name: http, containerPort: 3900 }
           resources:
-            requests: { cpu: 250m, memory: 1536Mi }
-            # A slot keeps up to three executors of 2 GiB each. The worker itself gets 1 GiB.
-            limits: { memory: 13Gi }
+            # A worker plans with its whole limit, so all of it is reserved: 2 GiB for each task, and 1 GiB for the worker itself.
+            requests: { cpu: 250m, memory: 5Gi }
+            limits: { memory: 5Gi }
       volumes:
         - { name: certs, secret: { secretName: mapreduce-worker-certs } }
         # The service stores nothing that the cluster needs. A task may have 64 GiB of temporary files; 32 GiB are for finished maps.

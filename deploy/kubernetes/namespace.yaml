@@ -16,3 +16,14 @@ spec:
   publishNotReadyAddresses: true
   selector:
     app.kubernetes.io/name: synod
+---
+# Accounts to which a cloud can give a role for S3. They have no rights in Kubernetes.
+apiVersion: v1
+kind: ServiceAccount
+metadata:
+  name: jobs
+---
+apiVersion: v1
+kind: ServiceAccount
+metadata:
+  name: backup

@@ -26,7 +26,7 @@ spec:
             - { name: peer, containerPort: 2600 }
             - { name: http, containerPort: 3500 }
           resources:
-            requests: { cpu: 250m, memory: 512Mi }
+            requests: { cpu: 250m, memory: 1Gi }
       volumes:
         - { name: certs, secret: { secretName: storage-shard-certs } }
   volumeClaimTemplates:

@@ -8,6 +8,7 @@ import { parse, parseAllDocuments } from 'yaml';
 import { WORKSPACE } from '@synod/harness';
 import { flagsOf } from '@synod/launcher';
 import { type Service, SERVICES } from '@synod/metadata';
+import { memoryShareMb } from '@synod/service-kit';
 import { readHostOptions, withHostOptions } from '../../apps/cli/src/host/host-options';
 import { planHost } from '../../apps/cli/src/host/host-plan';
 import { nodesAt } from '../../apps/cli/src/security/node-hosts';
@@ -26,7 +27,7 @@ interface Container {
   readonly command: string[];
   readonly env?: { readonly name: string; readonly value?: string }[];
   readonly ports: { readonly containerPort: number }[];
-  readonly resources: { readonly limits?: { readonly memory: string } };
+  readonly resources: { readonly requests: { readonly memory: string }; readonly limits?: { readonly memory: string } };
 }
 
 interface Pod {
@@ -202,6 +203,20 @@ it.each(expectedNodes('{node}.nodes.synod.svc'))(
   },
 );
 
+it.each(SERVICES.filter((service) => service !== 'mapreduce-worker'))(
+  'a pod of %s requests the memory that the node plans with',
+  (service) => {
+    const [, size, unit] = /^(\d+)(Mi|Gi)$/.exec(containerIn(`${service}.yaml`).resources.requests.memory) ?? [];
+    const plannedMb = memoryShareMb(service, [service], { sizeMb: 65_536, isShared: true });
+    expect(Number(size) * (unit === 'Gi' ? 1_024 : 1)).toBe(plannedMb);
+  },
+);
+
+it('in Kubernetes, only masters and workers get the keys of jobs', () => {
+  const withKeys = SERVICES.filter((service) => JSON.stringify(podIn(`${service}.yaml`)).includes('"jobs-s3"'));
+  expect(withKeys).toEqual(['mapreduce-master', 'mapreduce-worker']);
+});
+
 describe('the limits of a worker fit the default limits of its tasks', () => {
   /** Memory of the worker's own process. */
   const WORKER_MB = 1_024;
@@ -212,23 +227,32 @@ describe('the limits of a worker fit the default limits of its tasks', () => {
 
   const megabytes = (size = ''): number => 1_024 * Number(/^(\d+)(Gi|g)$/.exec(size)?.[1]);
 
-  function needs(argv: readonly string[], env: Environment): { memoryMb: number; diskMb: number } {
+  function planIn(memoryMb: number, argv: readonly string[], env: Environment) {
     const required = { SYNOD_NODE_ID: 'w', SYNOD_DATA_DIR: dataDir, SYNOD_CONSENSUS: 'localhost:2379' };
-    const config = worker({ argv, env: { ...required, ...env, SYNOD_MEMORY_MB: String(AMPLE_MB) } });
-    const task = limitsOf({}, { ...config, heapMb: config.executorHeapMb });
+    const config = worker({ argv, env: { ...required, ...env, SYNOD_MEMORY_MB: String(memoryMb) } });
+    return { ...config, task: limitsOf({}, { ...config, heapMb: config.executorHeapMb }) };
+  }
+
+  function needs(argv: readonly string[], env: Environment): { memoryMb: number; diskMb: number } {
+    const { slots, task } = planIn(AMPLE_MB, argv, env);
     return {
-      memoryMb: config.slots * EXECUTORS_PER_SLOT * task.memoryMb + WORKER_MB,
-      diskMb: config.slots * task.diskMb + OUTPUTS_MB,
+      memoryMb: slots * EXECUTORS_PER_SLOT * task.memoryMb + WORKER_MB,
+      diskMb: slots * task.diskMb + OUTPUTS_MB,
     };
   }
 
   it('in Kubernetes', () => {
     const { containers, volumes } = podIn('mapreduce-worker.yaml');
     const [{ env = [], resources }] = containers;
-    expect({
-      memoryMb: megabytes(resources.limits?.memory),
-      diskMb: megabytes(volumes.find(({ name }) => name === 'data')?.emptyDir?.sizeLimit),
-    }).toEqual(needs([], Object.fromEntries(env.map(({ name, value = '' }) => [name, value]))));
+    const variables = Object.fromEntries(env.map(({ name, value = '' }) => [name, value]));
+    const limitMb = megabytes(resources.limits?.memory);
+    const { task, slots, executorsMb } = planIn(limitMb, [], variables);
+    expect(task).toEqual(planIn(AMPLE_MB, [], variables).task);
+    expect(limitMb).toBe(slots * task.memoryMb + WORKER_MB);
+    expect(executorsMb).toBeLessThan(limitMb);
+    expect(resources.requests.memory).toBe(resources.limits?.memory);
+    const disk = volumes.find(({ name }) => name === 'data')?.emptyDir;
+    expect(megabytes(disk?.sizeLimit)).toBe(needs([], variables).diskMb);
   });
 
   it.each([1, 2, 3])('in Compose, for worker %i', (number) => {

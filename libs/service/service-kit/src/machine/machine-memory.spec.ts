@@ -33,6 +33,15 @@ it('the lower limit of an enclosing group counts', () => {
   expect(memoryIn('0::/a/b/c', V2, limits)).toEqual({ sizeMb: 1_024, isShared: true });
 });
 
+it.each([
+  [4 * GIB, { sizeMb: 1_024, isShared: true }],
+  [GIB, { sizeMb: 1_024, isShared: false }],
+])('version 1 shows the limit of a group outside a container whose own limit is %d', (own, memory) => {
+  const stat = `rss 0\nhierarchical_memory_limit ${GIB}\nhierarchical_memsw_limit 1`;
+  const files = { '/cg/memory/memory.limit_in_bytes': own, '/cg/memory/memory.stat': stat };
+  expect(memoryIn('4:memory:/task/container', v1('/task/container'), files)).toEqual(memory);
+});
+
 it('SYNOD_MEMORY_MB replaces the size, and must be a whole number', () => {
   expect(readMemory({ SYNOD_MEMORY_MB: '99000000' })).toEqual({ sizeMb: 99_000_000, isShared: false });
   for (const text of ['2G', '0', '-1', '1.5'])

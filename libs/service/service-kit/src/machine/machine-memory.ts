@@ -35,6 +35,7 @@ const HIERARCHIES = [
   { group: /^\d+:[^:]*\bmemory\b[^:]*:(.*)$/m, mount: / - cgroup .*\bmemory\b/, files: ['memory.limit_in_bytes'] },
   { group: /^0::(.*)$/m, mount: / - cgroup2 /, files: ['memory.max', 'memory.high'] },
 ] as const;
+const INHERITED_LIMIT = /^hierarchical_memory_limit (\d+)$/m;
 
 /**
  * Returns the memory that this process and its children may use: `SYNOD_MEMORY_MB`, or else the lowest limit of the machine and the
@@ -48,13 +49,19 @@ export function readMemory(env: ConfigSources['env'], sources: MemorySources = S
     throw new UsageError(`${MEMORY_VARIABLE} ${JSON.stringify(given)}: a whole number of MiB is wanted, such as 2048`);
   let lowest = { bytes: sources.totalBytes(), isShared: true };
   for (const hierarchy of HIERARCHIES) {
-    for (const [level, folder] of groupFolders(hierarchy, sources).entries()) {
+    const folders = groupFolders(hierarchy, sources);
+    const [own] = folders;
+    for (const [level, folder] of folders.entries()) {
       for (const file of hierarchy.files) {
         // A missing file and the word "max" both give NaN.
         const bytes = Number.parseInt(sources.read(posix.join(folder, file)), 10);
         if (bytes < lowest.bytes) lowest = { bytes, isShared: level > 0 };
       }
     }
+    // Version 1 also shows the lowest limit of the groups that a container cannot see, such as its task in ECS.
+    const inherited =
+      own === undefined ? undefined : INHERITED_LIMIT.exec(sources.read(posix.join(own, 'memory.stat')));
+    if (Number(inherited?.[1]) < lowest.bytes) lowest = { bytes: Number(inherited?.[1]), isShared: true };
   }
   return { sizeMb: Math.floor(lowest.bytes / 2 ** 20), isShared: lowest.isShared };
 }
