@@ -30,6 +30,13 @@ install_gate_tools() {
   install_from_conda grpcurl grpcurl
   /usr/bin/python3 -c 'import grpc, google.protobuf' 2>/dev/null || install_from_debian python3-grpcio python3-protobuf ||
     echo 'could not install grpcio'
+  # The libraries that docs/develop/adapters.md covers, and their suites for adapters. They would add 100 MB to the workspace.
+  npm install --silent --no-audit --no-fund --ignore-scripts --prefix "$scratch/peers" \
+    better-auth@1.7.30 @better-auth/test-utils@1.7.25 @better-auth/scim@1.7.27 @better-auth/api-key@1.7.29 \
+    keyv@5.6.0 keyv-6@npm:keyv@6.2.0 @keyv/test-suite@2.1.2 vitest@4.1.12 \
+    express@5.3.0 express-session@1.19.0 express-rate-limit@8.7.6 @types/express@5.0.6 @types/express-session@1.19.0 ||
+    echo 'could not install the peers of the adapters'
+  export NODE_PATH="$scratch/peers/node_modules"
 }
 
 # Installs the compilers and libraries for the stubs of docs/develop/stubs.md.
@@ -50,11 +57,5 @@ install_campaign_tools() {
   install_from_conda weed seaweedfs
   # DuckDB checks Parquet output. It is too large to be a dependency of the workspace.
   npm install --silent --no-audit --no-fund --prefix "$scratch/duckdb" @duckdb/node-api@1.5.2-r.1 || echo 'could not install DuckDB'
-  # The libraries that docs/develop/adapters.md covers, and their suites for adapters. They would add 100 MB to the workspace.
-  npm install --silent --no-audit --no-fund --ignore-scripts --prefix "$scratch/peers" \
-    better-auth@1.7.30 @better-auth/test-utils@1.7.25 @better-auth/scim@1.7.27 \
-    keyv@5.6.0 @keyv/test-suite@2.1.2 vitest@4.1.12 \
-    express@5.3.0 express-session@1.19.0 express-rate-limit@8.7.6 @types/express@5.0.6 @types/express-session@1.19.0 ||
-    echo 'could not install the peers of the adapters'
-  export NODE_PATH="$scratch/duckdb/node_modules:$scratch/peers/node_modules"
+  export NODE_PATH="$scratch/duckdb/node_modules:$NODE_PATH"
 }

@@ -10,14 +10,20 @@ import { build } from 'esbuild';
 import { WORKSPACE } from './workspace.mjs';
 import { lineTable } from './line-table.mjs';
 import { importNames, projectsBelow } from './projects.mjs';
+import { SIDE_BUNDLES } from './side-bundles.mjs';
 export { WORKSPACE };
 
 /** Packages that stay outside the bundle, because they look for native code or data next to their own files. */
 const UNBUNDLED = ['bcrypt', 'classic-level', 'esbuild', 'fs-native-extensions', 'lmdb', 'mongodb', 'playwright-core'];
 
-/** Module with the OpenTelemetry SDK. It is a bundle of its own, so that a program without tracing neither reads nor compiles it. */
-const TRACING = { source: 'libs/service/tracing/src/opentelemetry.ts', required: './opentelemetry' };
-let tracingBundle;
+/** Options of a side bundle. ES modules let esbuild drop unused code, and an application under Jest has no `import()`. */
+export const SIDE_OPTIONS = {
+  mainFields: ['module', 'main'],
+  sourcemap: false,
+  supported: { 'dynamic-import': false },
+};
+/** Builds of the side bundles in this process, by their sources. */
+const sideBuilds = new Map();
 
 /** Programs that serve with grpc-js, and so read the .proto files when they start. */
 const READS_PROTOS = ['apps/cli', 'apps/txn-coordinator', 'apps/mapreduce-master', 'apps/mapreduce-worker'];
@@ -34,7 +40,7 @@ export function bundleOptions(overrides) {
     target: 'node20',
     format: 'cjs',
     // The test harness looks up the file of axe-core, and some tools import the harness.
-    external: [...UNBUNDLED, TRACING.required, 'axe-core'],
+    external: [...UNBUNDLED, ...Object.keys(SIDE_BUNDLES), 'axe-core'],
     alias: importNames(),
     banner: { js: BANNER },
     sourcemap: true,
@@ -59,7 +65,7 @@ export async function buildProject(project) {
   if (existsSync(ownBuild)) return (await import(ownBuild)).default();
   const options = bundleOptions({ entryPoints: entriesOf(project), outdir: path.join(WORKSPACE, 'dist', project) });
   await (project.startsWith('apps/') ? buildWithLoader(options) : build(options));
-  await addTracing(options.outdir);
+  await addSideBundles(options.outdir);
   if (READS_PROTOS.includes(project)) addProtos(options.outdir);
 }
 
@@ -70,15 +76,17 @@ function addProtos(folder) {
   cpSync(path.join(WORKSPACE, 'protos'), path.join(folder, 'protos'), { recursive: true, filter });
 }
 
-/** Writes opentelemetry.js into a folder if one of the bundles there may load it. One process must always pass the same overrides. */
-export async function addTracing(folder, overrides = {}) {
-  const loads = (name) => readFileSync(path.join(folder, name)).includes(`require("${TRACING.required}")`);
-  if (!readdirSync(folder).some((name) => /\.c?js$/.test(name) && loads(name))) return;
-  // The ES modules of OpenTelemetry let esbuild drop unused code.
-  const options = { entryPoints: [TRACING.source], mainFields: ['module', 'main'], sourcemap: false, write: false };
-  // An application under Jest has no `import()`.
-  tracingBundle ??= build(bundleOptions({ ...options, ...overrides, supported: { 'dynamic-import': false } }));
-  writeFileSync(path.join(folder, `${TRACING.required}.js`), (await tracingBundle).outputFiles[0].contents);
+/** Writes each side bundle into a folder if one of the bundles there may load it. */
+async function addSideBundles(folder) {
+  const texts = readdirSync(folder).flatMap((name) =>
+    name.endsWith('.js') ? [readFileSync(path.join(folder, name))] : [],
+  );
+  for (const [required, source] of Object.entries(SIDE_BUNDLES)) {
+    if (!texts.some((text) => text.includes(`require("${required}")`))) continue;
+    if (!sideBuilds.has(source))
+      sideBuilds.set(source, build(bundleOptions({ ...SIDE_OPTIONS, entryPoints: [source], write: false })));
+    writeFileSync(path.join(folder, `${required}.js`), (await sideBuilds.get(source)).outputFiles[0].contents);
+  }
 }
 
 /** Bundles each entry point into NAME.bundle.js, with its line table. Also copies program-loader.cjs to NAME.js, which loads that bundle. */
@@ -101,7 +109,7 @@ async function buildWithLoader(options) {
 }
 
 /** Escapes the non-ASCII characters that esbuild leaves in comments and patterns. ASCII decodes faster and needs half the memory. */
-function asAscii(code) {
+export function asAscii(code) {
   return code.replaceAll(/[\u0080-\uffff]/g, (each) => `\\u${each.charCodeAt(0).toString(16).padStart(4, '0')}`);
 }
 

@@ -1,17 +1,19 @@
 'use strict';
-// Starts a bundled program. The build copies this file to NAME.js, beside NAME.bundle.js.
+// Starts a bundled program. The build copies this file to NAME.js, beside NAME.bundle.js. In the npm package, most programs
+// have no bundle of their own, and share one.
 // Compiling a bundle takes a large part of a start, so the loader keeps V8's compiled code in a file.
 // See docs/internals/decisions/0008-plain-nx-and-esbuild.md.
-const { accessSync, constants, readFileSync, writeFileSync } = require('node:fs');
+const { accessSync, constants, existsSync, readFileSync, writeFileSync } = require('node:fs');
 const { wrap } = require('node:module');
 const path = require('node:path');
 const { cachedDataVersionTag } = require('node:v8');
 const { Script } = require('node:vm');
 const { crc32 } = require('node:zlib');
 
-const BUNDLE = __filename.replace(/\.js$/, '.bundle.js');
+const OWN_BUNDLE = __filename.replace(/\.js$/, '.bundle.js');
+const BUNDLE = existsSync(OWN_BUNDLE) ? OWN_BUNDLE : path.join(__dirname, '../shared.bundle.js');
 /** Path of the V8 code cache file. The name contains a tag that changes with V8's version and flags. */
-const CACHE = `${BUNDLE}.${cachedDataVersionTag()}.cache`;
+const CACHE = `${OWN_BUNDLE}.${cachedDataVersionTag()}.cache`;
 /**
  * Delay before a running program saves its V8 code cache. V8 compiles each function on its first call, so waiting puts more functions into
  * the cache.

@@ -13,16 +13,17 @@ const ADAPTERS = {
   'express-session': 'SynodSessionStore',
   keyv: 'SynodKeyvStore',
 };
-const PEERS = Object.keys(ADAPTERS);
+
+/** Versions of each peer: from those that the tests run, up to the next major one. */
+export const PEERS = {
+  'better-auth': '^1.7.30',
+  'express-rate-limit': '^8.7.6',
+  'express-session': '^1.19.0',
+  keyv: '^5.6.0 || ^6.2.0',
+};
 
 /** Bundle for `require` of each entry point. */
-export const ADAPTER_ENTRIES = Object.fromEntries(PEERS.map((name) => [name, { file: `${name}.cjs` }]));
-
-/** Fields of the manifest. With a range of versions, npm would refuse the package in a project that has another one for its own use. */
-export const PEER_FIELDS = {
-  peerDependencies: Object.fromEntries(PEERS.map((name) => [name, '*'])),
-  peerDependenciesMeta: Object.fromEntries(PEERS.map((name) => [name, { optional: true }])),
-};
+export const ADAPTER_ENTRIES = Object.fromEntries(Object.keys(ADAPTERS).map((name) => [name, { file: `${name}.cjs` }]));
 
 /**
  * Writes the bundles and types of all adapters. The ES module is a bundle of its own, because `require` cannot load Better Auth while the
@@ -45,10 +46,13 @@ export async function addAdapters(folder) {
         platform: 'node',
         target: 'node20',
         format,
-        external: ['synod', ...PEERS],
+        external: ['synod', ...Object.keys(PEERS)],
         logLevel: 'warning',
       });
-      writeFileSync(path.join(folder, `${name}.d.${letter}ts`), types);
+      // A default import of a CommonJS module would need the setting `esModuleInterop`.
+      const text =
+        format === 'cjs' ? types.replaceAll(/^import (\w+) from (.*);$/gm, 'import $1 = require($2);') : types;
+      writeFileSync(path.join(folder, `${name}.d.${letter}ts`), text);
     }
   }
 }

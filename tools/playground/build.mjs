@@ -1,4 +1,4 @@
-// Builds the playground as a folder of static files: dist/playground. All files but index.html have a hash in their names, so a web
+// Builds the playground as a folder of static files: dist/playground. All files that index.html loads have a hash in their names, so a web
 // server may let browsers cache them for ever.
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
@@ -25,6 +25,9 @@ const FOR_BROWSERS = {
   metafile: true,
   logLevel: 'warning',
 };
+
+/** Files that have code in the bundles. The npm package needs their licences. */
+const bundled = new Set();
 
 export default async function buildPlayground() {
   const { TOPICS, BUGS, MUTANTS } = await importTables();
@@ -57,12 +60,17 @@ export default async function buildPlayground() {
     path.join(TARGET, 'index.html'),
     html.replace(/\{(page|style)\}/g, (_, name) => files[name]),
   );
+  writeFileSync(
+    path.join(TARGET, 'bundled-files.json'),
+    JSON.stringify([...bundled].filter((file) => file.startsWith('node_modules/'))),
+  );
 }
 
 /** Bundles one entry point, and returns the name of its output file. */
 async function bundle(entry, options) {
   const source = path.join(HERE, entry);
   const { metafile } = await build({ ...FOR_BROWSERS, ...options, entryPoints: [source] });
+  for (const { inputs } of Object.values(metafile.outputs)) for (const file of Object.keys(inputs)) bundled.add(file);
   const [output] = Object.entries(metafile.outputs).find(
     ([, { entryPoint = '' }]) => path.join(WORKSPACE, entryPoint) === source,
   );

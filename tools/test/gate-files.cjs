@@ -16,6 +16,7 @@ const SUBJECTS = {
   'rolling upgrades': { 'apps/cli': ['rolling'], 'apps/consensus': ['upgrade'] },
   'the package and its public surface': { 'tools/package': ['package', 'surface'], 'apps/cli': ['usage'] },
   "the manual's examples": { 'tools/package': ['manual'] },
+  adapters: { 'tools/package': ['adapters'] },
   TLS: { 'apps/consensus': ['tls'], 'apps/cli': ['secure-up'] },
   'rights, namespaces and plain gRPC': { 'apps/cli': ['security', 'namespaces', 'tunnel', 'plain-grpc'] },
   'kill -9': { 'libs/replication/wal': ['kill'], 'libs/replication/store': ['kill'], 'tools/simulator': ['faults'] },

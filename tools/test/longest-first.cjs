@@ -6,6 +6,7 @@ const LONGEST_FIRST = [
   'apps/cli/e2e/splits',
   'apps/storage-shard/e2e/data-format',
   'apps/cli/e2e/rolling',
+  'tools/package/e2e/adapters',
   'tools/package/e2e/package',
   'tools/package/e2e/manual',
   'apps/cli/e2e/networks',

@@ -6,7 +6,8 @@ import { DEFAULT_SHAPE, fixedPorts, planCluster } from '@synod/launcher';
 import { codeIn, InstalledPackage } from './installed-package';
 
 const ADAPTERS = ['better-auth', 'express-rate-limit', 'express-session', 'keyv'];
-const PEERS = [...ADAPTERS, 'express', 'vitest', '@better-auth/test-utils', '@better-auth/scim', '@keyv/test-suite'];
+const PLUGINS = ['@better-auth/api-key', '@better-auth/scim'];
+const PEERS = [...ADAPTERS, ...PLUGINS, 'keyv-6', 'express', 'vitest', '@better-auth/test-utils', '@keyv/test-suite'];
 const TYPES = ['@types/express', '@types/express-session'];
 const peersFolder = (process.env['NODE_PATH'] ?? '')
   .split(path.delimiter)
@@ -45,9 +46,19 @@ where(peersFolder !== undefined, 'the peers of .ci/tools.sh in NODE_PATH', 'adap
     cpSync(path.join(__dirname, 'testdata/adapters'), folder, { recursive: true });
   });
 
+  it('the range of each peer begins with the versions that are tested here', () => {
+    const { peerDependencies } = JSON.parse(read('node_modules/synod/package.json')) as { peerDependencies: object };
+    const rangeOf = (name: string): string =>
+      `^${(JSON.parse(read(`node_modules/${name}/package.json`)) as { version: string }).version}`;
+    const tested = Object.fromEntries(ADAPTERS.map((name) => [name, rangeOf(name)]));
+    expect(peerDependencies).toEqual({ ...tested, keyv: `${rangeOf('keyv')} || ${rangeOf('keyv-6')}` });
+  });
+
   it.each([
     ['keyv', 46],
+    ['keyv-6', 4],
     ['better-auth', 468],
+    ['plugins', 2],
     ['sign-in', 4],
   ])('%s.test.mjs passes all its %i tests, and skips none', async (name, count) => {
     const flags = ['--reporter=json', `--outputFile=${name}.json`, '--silent', '--testTimeout=500000', '--no-cache'];

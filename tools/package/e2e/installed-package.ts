@@ -4,6 +4,9 @@ import path from 'node:path';
 import { finished, freePortBase, LoggedProcess, type RunOptions, WORKSPACE } from '@synod/harness';
 import { fixedPorts, planCluster, SINGLE_SHAPE } from '@synod/launcher';
 
+/** Extra CA certificates for a package manager. tools/test/setup-e2e.mjs hides them from other processes. */
+export const NPM_ENV = { NODE_EXTRA_CA_CERTS: process.env['NPM_EXTRA_CA_CERTS'] ?? '' };
+
 /** Addresses that `synod up --json` prints. */
 export interface ReadyLine {
   readonly consensus: readonly string[];
@@ -23,9 +26,7 @@ export class InstalledPackage {
   /** Builds and installs the package, and starts the cluster with further environment variables. */
   async start(env: Readonly<Record<string, string>> = {}): Promise<ReadyLine> {
     const { folder } = this;
-    await this.run(process.execPath, [path.join(WORKSPACE, 'tools/run.mjs'), 'package', folder, '--tarball-only']);
-    this.tarball = readdirSync(folder).find((name) => name.endsWith('.tgz')) ?? '';
-    this.program('package.json', '{ "type": "module" }\n');
+    await this.pack();
     await this.install(`./${this.tarball}`);
     this.cluster = new LoggedProcess('synod', {
       program: path.join(folder, 'node_modules/synod/bin/synod.cjs'),
@@ -36,6 +37,26 @@ export class InstalledPackage {
     const ready = JSON.parse(await this.cluster.logged('"ready":true')) as ReadyLine;
     this.endpoints = ready.consensus.join(',');
     return ready;
+  }
+
+  /** Builds the tarball into the folder, and makes the folder a project. */
+  async pack(...flags: readonly string[]): Promise<void> {
+    const { folder } = this;
+    await this.run(process.execPath, [
+      path.join(WORKSPACE, 'tools/run.mjs'),
+      'package',
+      folder,
+      '--tarball-only',
+      ...flags,
+    ]);
+    this.tarball = readdirSync(folder).find((name) => name.endsWith('.tgz')) ?? '';
+    this.program('package.json', '{ "type": "module" }\n');
+  }
+
+  /** Builds and installs the client's package, with further packages. Starts no cluster. */
+  async installClient(...others: readonly string[]): Promise<void> {
+    await this.pack('--client');
+    await this.install(`./${this.tarball}`, ...others);
   }
 
   async remove(): Promise<void> {
@@ -50,11 +71,9 @@ export class InstalledPackage {
     return output;
   };
 
-  /** Runs `npm install` with the extra CA certificates restored. tools/test/setup-e2e.mjs hides these certificates from other processes. */
   readonly install = (...args: readonly string[]): Promise<string> => {
-    const env = { NODE_EXTRA_CA_CERTS: process.env['NPM_EXTRA_CA_CERTS'] ?? '' };
     return this.run('npm', ['install', '--no-audit', '--no-fund', '--prefer-offline', '--loglevel=error', ...args], {
-      env,
+      env: NPM_ENV,
     });
   };
 

@@ -19,7 +19,7 @@ import { frozen } from '../surface/frozen';
 import { codeIn, InstalledPackage } from './installed-package';
 
 /** Maximum size of the installed package including its dependencies, in MB. */
-const SIZE_MAX_MB = 80;
+const SIZE_MAX_MB = 60;
 
 const installed = new InstalledPackage();
 const { folder, run, install, read, program, typeCheck, compiled, runProgram } = installed;
@@ -38,9 +38,98 @@ afterAll(async () => {
   await receiver.close();
 });
 
-it('needs at most 80 MB with everything that it installs', async () => {
+it('needs at most 60 MB with everything that it installs', async () => {
   const [size] = (await run('du', ['-sm', 'node_modules'])).split('\t');
   expect(Number(size)).toBeLessThanOrEqual(SIZE_MAX_MB);
+});
+
+it('has the licences of the libraries in its programs, its SDK and its pages', () => {
+  const notices = read('node_modules/synod/THIRD-PARTY-NOTICES.txt');
+  const bundles = [
+    'cli/main.bundle.js',
+    'cli/opentelemetry.js',
+    'cli/aws-providers.js',
+    'mapreduce-worker/executor-main.bundle.js',
+  ];
+  // Unlike those of the package, the workspace's bundles name each file in a comment.
+  const names = bundles.flatMap((file) =>
+    Array.from(
+      readFileSync(path.join(WORKSPACE, 'dist/apps', file), 'utf8').matchAll(
+        /^\/\/ (?:\S*\/)?node_modules\/((?:@[^/]+\/)?[^/]+)\//gm,
+      ),
+      ([, name]) => name,
+    ),
+  );
+  expect(names).toEqual(expect.arrayContaining(['winston', '@opentelemetry/api', '@smithy/core']));
+  expect([...new Set(names), 'preact', 'buffer'].filter((name) => !notices.includes(`\n${name} `))).toEqual([]);
+  expect(notices).toMatch(/Apache License\s+Version 2\.0/);
+});
+
+it('the cluster starts where file handles cannot sync, as under Yarn', async () => {
+  const preload = `const { promises } = require('node:fs');
+    const [{ open }, refuse] = [promises, () => Promise.reject(new Error('Method not implemented.'))];
+    promises.open = async (...given) => Object.assign(await open(...given), { sync: refuse, datasync: refuse });`;
+  const env = { NODE_OPTIONS: `--require ${path.join(folder, program('no-sync.cjs', preload))}` };
+  const script =
+    "require('synod/testing').startCluster().then((cluster) => cluster.stop()).then(() => console.log('ok'))";
+  expect(await run(process.execPath, ['-e', script], { env })).toBe('ok\n');
+});
+
+describe("the client's package", () => {
+  const client = new InstalledPackage();
+  const node = (script: string) =>
+    finished(process.execPath, ['-e', script], { cwd: client.folder, env: { SYNOD_ENDPOINTS: endpoints } });
+  beforeAll(() => client.installClient());
+  afterAll(() => client.remove());
+
+  it('installs at most 5 MB, and no other package', async () => {
+    expect(client.tarball).toMatch(/^synod-client-\d/);
+    expect(readdirSync(path.join(client.folder, 'node_modules')).filter((name) => name[0] !== '.')).toEqual(['synod']);
+    expect(parseInt(await client.run('du', ['-sm', 'node_modules']))).toBeLessThanOrEqual(5);
+  });
+
+  it('names the whole package for all that it lacks', async () => {
+    const uses = [
+      "require('synod/testing').startCluster()",
+      "import('synod/jobs').then(({ runLocal }) => runLocal())",
+      "require('./node_modules/.bin/synod')",
+    ];
+    for (const script of uses)
+      expect(await node(script)).toMatchObject({
+        code: 1,
+        output: expect.stringContaining('install the whole package') as string,
+      });
+  });
+
+  it("works with the whole package's errors, operators and handles, and that with its own", async () => {
+    const script = `const copies = [require('synod'), require(${JSON.stringify(path.join(folder, 'node_modules/synod'))})];
+      async function use(own, other, name) {
+        const synod = own.connectLazily();
+        const users = synod.lazyCollection(name, { schema: other.recordType(), key: ['id'] });
+        await users.insert({ id: 1 });
+        const duplicate = await users.insert({ id: 1 }).catch((error) => error);
+        const busy = await synod.locks.with(name, () => synod.locks.acquire(name, { timeoutMs: 0 }).catch((error) => error));
+        await synod.queues.enqueue(name, 1, { attemptsMax: 3 });
+        let runs = 0;
+        synod.queues.work(name, { onError() {} }, () => {
+          throw ++runs === 1 ? new other.RetryLaterError('', { delayMs: 1, countAttempt: false }) : new other.PermanentError('');
+        });
+        while ((await synod.queues.counts(name)).dead === 0);
+        const [{ attempts }] = await synod.queues.peek(name, { state: 'dead' });
+        const found = await users.find(other.anyOf({ id: other.gte(1) })).count();
+        const kinds = [duplicate, busy].map((error) => [error instanceof other.SynodError, error instanceof other.LockBusyError]);
+        console.log(kinds.join(), found, runs, attempts, own.sortableId() < other.sortableId());
+        await synod.close();
+      }
+      use(...copies, 'first-copy').then(() => use(...copies.reverse(), 'second-copy'));`;
+    expect(await node(script)).toMatchObject({ code: 0, output: 'true,false,true,true 1 2 1 true\n'.repeat(2) });
+  });
+
+  it('lets a program end that has only made its handles', async () => {
+    const script =
+      "require('synod').connectLazily({ endpoints: [undefined] }).lazyCollection('a', { key: ['id'] }).find({})";
+    expect(await node(script)).toMatchObject({ code: 0, output: '' });
+  });
 });
 
 it.each(['docs', 'deploy'])('has the files of %s/, to which the README points, but no certificates', (name) => {
@@ -321,7 +410,7 @@ it('every exported name is documented, and the examples in the documentation com
   );
   const file = program(
     'documented.ts',
-    `import { connect, ${operators} } from 'synod';\nimport { startCluster } from 'synod/testing';\nconst synod = await connect();\n${source}await synod.close();\n`,
+    `import { connect, connectLazily, ${operators} } from 'synod';\nimport { startCluster } from 'synod/testing';\nconst synod = await connect();\n${source}await synod.close();\n`,
   );
   await typeCheck(file, forRunner);
   expect(await runProgram(file)).toContain('notes/1 buy milk');

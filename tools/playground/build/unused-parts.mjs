@@ -46,6 +46,8 @@ const NODES = [
 
 /** @type {readonly UnusedPart[]} */
 const LIBRARIES = [
+  // The page has one copy of each class.
+  [/libs.runtime.src.shared-class\.ts$/, 'export function shareClass() {}'],
   // The schema is compiled, so no .proto file is parsed.
   [/node_modules.protobufjs.src.(parse|tokenize|common)\.js$/, EMPTY],
   [/node_modules.zod.v4.core.(to-json-schema|json-schema-processors)\.js$/, EMPTY],
