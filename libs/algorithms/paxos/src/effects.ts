@@ -32,6 +32,8 @@ export type Input =
    * effect with the same `token` reports the result.
    */
   | { readonly kind: 'transfer'; readonly token: number; readonly to: ReplicaId }
+  /** Asks the leader to step down without a successor. Its open proposals end as `unknown`. */
+  | { readonly kind: 'resign' }
   /** Reading of the monotonic clock. While `Replica.needsTime` is true, the host must send this input first in each event-loop turn. */
   | { readonly kind: 'time'; readonly nowUs: number }
   /** Notice that the monotonic clock may have paused, for example while the machine was suspended. A leader responds by giving up its lease. */

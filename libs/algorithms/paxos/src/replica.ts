@@ -147,6 +147,9 @@ export class Replica {
       case 'transfer':
         this.transfer(input.token, input.to);
         break;
+      case 'resign':
+        if (this.current.kind === 'leading') this.stepDown();
+        break;
       case 'clock-unreliable':
         if (this.current.kind === 'leading') this.current.dropLease();
         break;

@@ -123,6 +123,18 @@ it('an idle leader whose disk hangs hands over, although it proposes nothing', a
   expect(await leadersAfter(10)).not.toContain('n1');
 });
 
+it('a leader whose hung disk blocks a proposal and the transfer resigns', async () => {
+  const { cluster, leadersAfter } = await bench();
+  cluster.world.network.cut([
+    { from: 'n1', to: 'n3' },
+    { from: 'n3', to: 'n1' },
+  ]);
+  await leadersAfter(3);
+  cluster.nodes[0]?.disk.stop();
+  void cluster.leaderOf(0)?.propose(Buffer.from('word'));
+  expect(['n2', 'n3']).toContain((await leadersAfter(10))[0]);
+});
+
 /** Slows the disk of the leader n1 down while n3 has a fault, and returns the next leader. */
 async function leaderAfterSlowDisk(fault: 'cut' | 'down') {
   const { cluster, leadersAfter } = await bench();

@@ -151,7 +151,7 @@ export class Fitness {
       const successors = this.successors(group);
       const to = successors[count % successors.length]?.nodeId;
       if (to !== undefined) {
-        void group.transferLeadership(to);
+        void group.transferLeadership(to).then(() => this.resignIfHung(group));
         count++;
       }
       // A leader without timestamps proposes nothing, and so would never notice that it has lost its majority.
@@ -160,6 +160,11 @@ export class Fitness {
     if (count === 0) return;
     this.ports.log.warn('this node cannot serve as a leader, and hands over', { lacks, groups: count });
     this.ports.probes.sometimes('unfit-leader-handed-over');
+  }
+
+  /** A transfer waits for the open proposals, and behind a broken link these may need the vote of the hung disk. */
+  private resignIfHung(group: Group): void {
+    if (this.hasHungDisk && group.leads) group.push({ kind: 'resign' });
   }
 
   /** Returns the fit voters that have the longest log. */
