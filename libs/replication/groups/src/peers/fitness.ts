@@ -94,7 +94,7 @@ export class Fitness {
     const withoutVote = connected.filter((nodeId) => this.flags.get(nodeId)?.cannotVote);
     const cutOff = this.withProbation([...oneWay, ...withoutVote, ...this.node.silent()]).slice(0, CUT_OFF_MAX);
     this.own = { ...(lacks !== undefined && { unfit: true }), ...(cutOff.length > 0 && { cutOff }) };
-    if (lacks === undefined && oneWay.length === 0) {
+    if (lacks === undefined && oneWay.length + withoutVote.length === 0) {
       this.handOverAtUs = undefined;
       return;
     }
@@ -151,7 +151,7 @@ export class Fitness {
       const successors = this.successors(group);
       const to = successors[count % successors.length]?.nodeId;
       if (to !== undefined) {
-        void group.transferLeadership(to).then(() => this.resignIfHung(group));
+        void group.transferLeadership(to).then(() => this.resignWithoutQuorum(group));
         count++;
       }
       // A leader without timestamps proposes nothing, and so would never notice that it has lost its majority.
@@ -162,9 +162,10 @@ export class Fitness {
     this.ports.probes.sometimes('unfit-leader-handed-over');
   }
 
-  /** A transfer waits for the open proposals, and behind a broken link these may need the vote of the hung disk. */
-  private resignIfHung(group: Group): void {
-    if (this.hasHungDisk && group.leads) group.push({ kind: 'resign' });
+  /** A transfer waits for the open proposals. Those may lack votes for good, although a majority answers, if a disk hangs. */
+  private resignWithoutQuorum(group: Group): void {
+    const withoutVote = [...(this.own.cutOff ?? []), ...(this.hasHungDisk ? [group.self.nodeId] : [])];
+    if (group.leads && !this.reachesMajority(group, withoutVote)) group.push({ kind: 'resign' });
   }
 
   /** Returns the fit voters that have the longest log. */

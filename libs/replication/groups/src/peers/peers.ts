@@ -243,6 +243,8 @@ export class Peers {
   private deliver(group: HostedGroup<unknown>, from: ReplicaId, message: Message): void {
     // A transfer costs several syncs here, and a leader with a slow disk would have to step down again.
     if (message.kind === 'take-over' && this.node.syncTime.us > this.times.electionTimeoutUs) return;
+    // No promise would follow. A candidate that needs this one would campaign for ever, and keep the others from electing anybody.
+    if (message.kind === 'pre-vote' && this.fitness.hasHungDisk) return;
     const hasEntries = message.kind === 'accept' || message.kind === 'catch-up-reply';
     if (hasEntries && !this.node.hasRoom()) return this.ports.probes.sometimes('backlog-full');
     // Votes above a gap would fill the memory, and would block the truncation of the node's log.
