@@ -108,7 +108,10 @@ async function buildWithLoader(options) {
   }
 }
 
-/** Escapes the non-ASCII characters that esbuild leaves in comments and patterns. ASCII decodes faster and needs half the memory. */
+/**
+ * Escapes the non-ASCII characters that esbuild leaves in comments and patterns. ASCII decodes faster and needs half the memory.
+ * @param {string} code
+ */
 export function asAscii(code) {
   return code.replaceAll(/[\u0080-\uffff]/g, (each) => `\\u${each.charCodeAt(0).toString(16).padStart(4, '0')}`);
 }

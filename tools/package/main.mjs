@@ -16,6 +16,7 @@ import { Bundler } from './bundler.mjs';
 import { addStandIns } from './client-stand-ins.mjs';
 import { EMBEDDABLE } from './embeddable.mjs';
 import { addBundle, addFacades, ENTRIES } from './entries.mjs';
+import { parsed, readJson } from './json.mjs';
 import { noticesOf } from './notices.mjs';
 import { addPrograms } from './programs.mjs';
 
@@ -34,8 +35,9 @@ const SUFFIX = flags.client ? '-client' : '';
 const TARGET = path.join(WORKSPACE, `dist/package${flags['tarball-only'] ? `-${process.pid}` : SUFFIX}`);
 if (flags['tarball-only']) process.on('exit', () => rmSync(TARGET, { recursive: true, force: true }));
 // npm reads the commands and dependencies of a package from git before the build, so the workspace's manifest must have them.
-const { version, license, description, engines, bin, dependencies, optionalDependencies } = JSON.parse(
-  readFileSync(path.join(WORKSPACE, 'package.json'), 'utf8'),
+/** @type {{ version: string, bin: Record<string, string>, [field: string]: unknown }} */
+const { version, license, description, engines, bin, dependencies, optionalDependencies } = readJson(
+  path.join(WORKSPACE, 'package.json'),
 );
 const bundler = new Bundler();
 
@@ -60,7 +62,9 @@ async function addCluster() {
   for (const [built, packed] of Object.entries(PAGES)) {
     const folder = path.join(WORKSPACE, 'dist', built);
     cpSync(folder, path.join(TARGET, packed), { recursive: true, filter: (file) => path.basename(file) !== BUNDLED });
-    for (const file of JSON.parse(readFileSync(path.join(folder, BUNDLED), 'utf8'))) bundler.inputs.add(file);
+    /** @type {string[]} */
+    const files = readJson(path.join(folder, BUNDLED));
+    for (const file of files) bundler.inputs.add(file);
   }
   for (const file of ['README.zh-CN.md', 'CHANGELOG.md', 'protos', 'docs', 'deploy', 'examples']) copy(file);
   addJavaProtos();
@@ -95,13 +99,16 @@ function commit() {
 
 function manifest() {
   const entries = Object.entries({ ...ENTRIES, ...ADAPTER_ENTRIES });
-  const exported = entries.map(([name, { file }]) => [
-    name === 'index' ? '.' : `./${name}`,
-    {
-      import: { types: `./${name}.d.mts`, default: `./${name}.mjs` },
-      require: { types: `./${name}.d.cts`, default: `./${file}` },
-    },
-  ]);
+  const exported = entries.map(
+    ([name, { file }]) =>
+      /** @type {const} */ ([
+        name === 'index' ? '.' : `./${name}`,
+        {
+          import: { types: `./${name}.d.mts`, default: `./${name}.mjs` },
+          require: { types: `./${name}.d.cts`, default: `./${file}` },
+        },
+      ]),
+  );
   // A client that submits the file of a job compiles it with the application's esbuild.
   const peers = { ...PEERS, ...(flags.client && { esbuild: '*' }) };
   return {
@@ -143,7 +150,8 @@ function pack() {
     encoding: 'utf8',
   });
   if (status !== 0) process.exit(1);
-  const [{ filename, size, unpackedSize }] = JSON.parse(stdout);
+  /** @type {[{ filename: string, size: number, unpackedSize: number }]} */
+  const [{ filename, size, unpackedSize }] = parsed(stdout);
   const name = `synod${SUFFIX}-${version}.tgz`;
   cpSync(path.join(TARGET, filename), path.join(FOLDER, name));
   rmSync(path.join(TARGET, filename));

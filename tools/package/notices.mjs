@@ -3,6 +3,7 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { WORKSPACE } from '../build/workspace.mjs';
+import { readJson } from './json.mjs';
 
 const NOTICE_FILE = /^(licen[cs]e|copying|notice|copyrightnotice)([-.].*)?$/i;
 /** Licences that ask for nothing but their notices. A package with any other one needs a decision, and so fails the build. */
@@ -20,7 +21,8 @@ export function noticesOf(inputs) {
   /** Titles of the packages, by the text that they share. @type {Map<string, Set<string>>} */
   const titles = new Map();
   for (const folder of [...folders].sort()) {
-    const { name, version, license } = JSON.parse(readFileSync(path.join(WORKSPACE, folder, 'package.json'), 'utf8'));
+    /** @type {{ name: string, version: string, license: string }} */
+    const { name, version, license } = readJson(path.join(WORKSPACE, folder, 'package.json'));
     if (!PERMISSIVE.includes(license))
       throw new Error(`${name} has the licence ${license}, which the package may not bundle`);
     const text = textIn(folder) || textIn(BORROWED.find(([pattern]) => pattern.test(name))?.[1]);

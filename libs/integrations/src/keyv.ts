@@ -17,13 +17,13 @@ const NAMESPACE_LENGTH_MAX = 150;
 
 /** Storage adapter for Keyv 5 and 6. Each `Keyv` needs an instance of its own, because it writes its namespace into the store. */
 export class SynodKeyvStore extends EventEmitter {
-  /** Namespace of the `Keyv` that uses this store. It has nothing to do with the namespace of the connection. */
-  namespace: string | undefined;
   /** Settings that Keyv reads. It offers `iterator()` only for the dialects on its own list. */
   readonly opts: Record<string, unknown> = { dialect: 'etcd', url: '' };
   private readonly connection: Promise<Synod>;
   private readonly prefix: string;
   private readonly call: CallOptions;
+  private ownNamespace: string | undefined;
+  private servesKeyv6 = false;
 
   constructor(synod: Synod | PromiseLike<Synod>, options: KeyvStoreOptions = {}) {
     super();
@@ -32,11 +32,24 @@ export class SynodKeyvStore extends EventEmitter {
     this.call = callOptionsOf(options);
   }
 
+  /** Namespace of the `Keyv` that uses this store. It has nothing to do with the namespace of the connection. */
+  get namespace(): string | undefined {
+    return this.ownNamespace;
+  }
+
+  set namespace(name: string | undefined) {
+    // The keys of Keyv 6 do not contain their namespace, so the first `Keyv` would read the values of the second.
+    if (this.servesKeyv6 && (this.ownNamespace ?? name) !== name)
+      throw invalid(`this store serves the namespace ${JSON.stringify(this.ownNamespace)}; give each Keyv its own`);
+    this.ownNamespace = name;
+  }
+
   /**
    * Field by which Keyv 6 asks a new store for its contract; Keyv 5 never reads it. Keyv 6 tells a store its namespace only if the store has
    * four further calls. The store gains them here, because Keyv 5 would expect other results of them.
    */
   get capabilities(): undefined {
+    this.servesKeyv6 = true;
     Object.assign(this, {
       has: (key: string) => this.holds(key),
       hasMany: (keys: string[]) => Promise.all(keys.map((key) => this.holds(key))),
@@ -66,7 +79,7 @@ export class SynodKeyvStore extends EventEmitter {
     if (typeof value !== 'string') throw invalid("the value is no text; Keyv's option serialize must return one");
     const stored = this.keyOf(key);
     // An iteration cannot compute the name from a hash, so the value begins with it.
-    const text = isHashed(key) ? `${JSON.stringify(key)}\n${value}` : value;
+    const text = isHashed(String(key)) ? `${JSON.stringify(key)}\n${value}` : value;
     const isPermanent = ttl == null || ttl > TTL_MS_MAX;
     const { kv } = await this.connection;
     await kv.put(stored, text, isPermanent ? this.call : { ...this.call, ttlMs: Math.max(1, Math.ceil(ttl)) });
@@ -106,11 +119,12 @@ export class SynodKeyvStore extends EventEmitter {
   private async read(key: string): Promise<string | undefined> {
     const { kv } = await this.connection;
     const text = await kv.get(this.keyOf(key), this.call);
-    return text !== undefined && isHashed(key) ? split(text)[1] : text;
+    return text !== undefined && isHashed(String(key)) ? split(text)[1] : text;
   }
 
-  private keyOf(name: string): string {
-    return keyOf(this.prefixOf(this.namespace), name);
+  /** Keyv 6 passes a number on as it is. */
+  private keyOf(name: string | number): string {
+    return keyOf(this.prefixOf(this.namespace), typeof name === 'number' ? String(name) : name);
   }
 
   /** Escapes the namespace, so that `a` does not contain `a/b`. */

@@ -6,7 +6,7 @@ import { listening, localAddress } from '@synod/rpc';
 import { SynodError, systemClock, systemTimers } from '@synod/runtime';
 import type { LazySynod } from './api/lazy';
 import type { ConnectOptions, Synod } from './api/synod';
-import { checkInteger, checkObject, checkText, wrong } from './arguments';
+import { checkInteger, checkObject, checkText, isOrdinary, wrong } from './arguments';
 import { Calls, warnProcess } from './calls';
 import { createClient } from './client';
 import { identityOf } from './identity';
@@ -74,9 +74,12 @@ export async function connect(options: ConnectOptions = {}, ...surplus: unknown[
 export function connectLazily(options?: ConnectOptions): LazySynod;
 export function connectLazily(options: ConnectOptions = {}, ...surplus: unknown[]): LazySynod {
   return lazyClient({ clock: systemClock, timers: systemTimers, warn: warnProcess }, (closed) => {
-    checkObject(options as unknown, 'options');
-    const signal = options.signal ? AbortSignal.any([closed, options.signal]) : closed;
-    return connect({ ...options, signal }, ...(surplus as []));
+    const { signal } = options ?? {};
+    // `connect` refuses options that are no object.
+    const given = isOrdinary(options)
+      ? { ...options, signal: AbortSignal.any(signal ? [closed, signal] : [closed]) }
+      : options;
+    return connect(given, ...(surplus as []));
   });
 }
 

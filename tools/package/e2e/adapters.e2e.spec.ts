@@ -56,7 +56,7 @@ where(peersFolder !== undefined, 'the peers of .ci/tools.sh in NODE_PATH', 'adap
 
   it.each([
     ['keyv', 46],
-    ['keyv-6', 4],
+    ['keyv-6', 5],
     ['better-auth', 468],
     ['plugins', 2],
     ['sign-in', 4],

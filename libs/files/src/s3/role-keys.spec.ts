@@ -1,4 +1,5 @@
 // All servers are mocks on loopback, and all keys are made up.
+import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer, type IncomingMessage } from 'node:http';
 import type { AddressInfo } from 'node:net';
@@ -6,6 +7,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { filesOf } from '../all-files';
 import { s3AccessOf } from './access';
+import { provideKeys } from './aws-providers';
 import { RoleKeys } from './role-keys';
 
 const MINUTE_MS = 60_000;
@@ -31,16 +33,15 @@ describe('the keys of a role', () => {
     return { state, keyAt };
   }
 
-  it('are renewed five minutes before their end, and no request waits for that', async () => {
-    const { keyAt } = bench(60 * MINUTE_MS);
+  it.each([
+    [60, 5],
+    [undefined, 5],
+    [4, 2],
+  ])('with a life of %p minutes are renewed after %i, and no request waits for that', async (life, due) => {
+    const { keyAt } = bench(life && life * MINUTE_MS);
     expect(await Promise.all([keyAt(0), keyAt(0)])).toEqual(['key-1', 'key-1']);
-    expect([await keyAt(54), await keyAt(54), await keyAt(55), await keyAt(55)]).toEqual([
-      'key-1',
-      'key-1',
-      'key-1',
-      'key-2',
-    ]);
-    expect(await keyAt(500)).toBe('key-3');
+    const keys = [await keyAt(due - 0.1), await keyAt(due), await keyAt(due)];
+    expect(keys).toEqual(['key-1', 'key-1', 'key-2']);
   });
 
   it('stay in use while the provider fails, until their end', async () => {
@@ -54,16 +55,6 @@ describe('the keys of a role', () => {
     });
     state.fails = false;
     expect(await keyAt(61)).toBe('key-5');
-  });
-
-  it('are read again every minute if they have no end', async () => {
-    const { keyAt } = bench(undefined);
-    expect([await keyAt(0), await keyAt(0.9), await keyAt(1), await keyAt(1)]).toEqual([
-      'key-1',
-      'key-1',
-      'key-1',
-      'key-2',
-    ]);
   });
 });
 
@@ -79,6 +70,7 @@ describe('with mocks of AWS', () => {
     const Expiration = new Date(Date.now() + 60 * MINUTE_MS).toISOString();
     const keys = (AccessKeyId: string): string =>
       JSON.stringify({ AccessKeyId, SecretAccessKey: 's', Token: 't', Expiration });
+    if (url === '/stalled') return response.write('{');
     if (url === '/container') return response.end(keys('CONTAINER'));
     if (url.startsWith('/latest/')) return response.end(url.endsWith('/role') ? keys('INSTANCE') : 'role');
     if (method === 'POST' && url === '/') {
@@ -138,6 +130,18 @@ describe('with mocks of AWS', () => {
       expect(seen).toEqual([]);
     },
   );
+
+  it('the end of a request for keys closes the connection of a provider that has stalled', async () => {
+    environment({ AWS_CONTAINER_CREDENTIALS_FULL_URI: `${origin}/stalled` });
+    const ending = new AbortController();
+    const asked = once(server, 'request') as Promise<[IncomingMessage]>;
+    const ended = provideKeys('r', ending.signal).catch(() => 'failed');
+    const [{ socket }] = await asked;
+    const closed = new Promise((resolve) => socket.on('close', resolve));
+    ending.abort();
+    await closed;
+    expect(await ended).toBe('failed');
+  });
 
   const KEYS = { AWS_ACCESS_KEY_ID: 'i', AWS_SECRET_ACCESS_KEY: 's' };
 

@@ -8,13 +8,11 @@ export interface S3Keys {
   readonly sessionToken?: string | undefined;
 }
 
-/** Time before their end at which keys are renewed. Keys with a short life are renewed when half of it is over. */
-const MARGIN_MS = 300_000;
-/** Age at which keys without an end are read again, because their file may have changed. */
-const REREAD_MS = 60_000;
+/** Age at which keys are renewed, unless half of their life is over earlier. They may be revoked, or their file may change. */
+const RENEWAL_MS = 300_000;
 /** Least time between two requests for keys. */
 const PAUSE_MS = 1_000;
-const PROVIDER_US = 30_000_000;
+const PROVIDER_US = 15_000_000;
 
 /** Keys from AWS's chain of providers. They are renewed in the background, and stay in use while the provider fails. */
 export class RoleKeys {
@@ -24,7 +22,7 @@ export class RoleKeys {
   private request: Promise<S3Keys> | undefined;
 
   constructor(
-    private readonly provide: typeof AwsProviders.provideKeys = (region) => load().provideKeys(region),
+    private readonly provide: typeof AwsProviders.provideKeys = (...given) => load().provideKeys(...given),
     private readonly nowMs: () => number = Date.now,
   ) {}
 
@@ -39,21 +37,24 @@ export class RoleKeys {
   }
 
   private async renew(region: string): Promise<S3Keys> {
+    const ending = new AbortController();
     try {
       const [ports, call] = [{ clock: systemClock, timers: systemTimers }, callWithin(systemClock, PROVIDER_US)];
       const { accessKeyId, secretAccessKey, sessionToken, expiration } = await waitFor(
         ports,
         call,
-        this.provide(region),
+        this.provide(region, ending.signal),
         'an answer',
       );
       const [nowMs, endMs] = [this.nowMs(), expiration?.getTime() ?? Infinity];
-      const lifeMs = endMs === Infinity ? REREAD_MS : Math.max(endMs - nowMs - MARGIN_MS, (endMs - nowMs) / 2);
+      const lifeMs = Math.min(RENEWAL_MS, (endMs - nowMs) / 2);
       this.renewAtMs = nowMs + (lifeMs > PAUSE_MS ? lifeMs : PAUSE_MS);
       this.held = { keys: { accessKeyId, secretAccessKey, sessionToken }, endMs };
       return this.held.keys;
     } catch (error) {
       throw new S3Error('unavailable', `AWS's providers give no keys for S3: ${reasonOf(error)}`);
+    } finally {
+      ending.abort();
     }
   }
 }

@@ -103,6 +103,23 @@ it(
 );
 
 it(
+  'a transaction does not commit while a write that it has not awaited waits for its collection',
+  inMemory(async (client) => {
+    const { synod } = lazyOf(client);
+    const notes = synod.lazyCollection('notes', { key: ['id'] });
+    const careless = synod.transaction(async (tx) => {
+      tx.put('k', 'v');
+      notes
+        .in(tx)
+        .put({ id: 1 })
+        .catch(() => undefined);
+    });
+    await expect(careless).rejects.toMatchObject({ kind: 'failed-precondition' });
+    expect([await synod.kv.get('k'), await notes.get({ id: 1 })]).toEqual([undefined, undefined]);
+  }),
+);
+
+it(
   'the first call may be a watch or a live query, and each ends when its consumer leaves or its signal aborts',
   inMemory(async (client) => {
     const { synod } = lazyOf(client);
@@ -111,7 +128,7 @@ it(
     const [left, aborted, live] = [query.live(), query.live({ signal: abort.signal }), query.live()].map((pages) =>
       pages[Symbol.asyncIterator](),
     );
-    const ends = [left?.next(), aborted?.next()];
+    const ends = [left!.next(), aborted!.next()];
     void left?.return?.();
     abort.abort();
     expect(await Promise.all(ends)).toMatchObject([{ done: true }, { done: true }]);

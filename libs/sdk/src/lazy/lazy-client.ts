@@ -5,7 +5,7 @@ import type { Synod } from '../api/synod';
 import { Calls } from '../calls';
 import { COLLECTION, COORDINATION, JOBS, KV, LOCKS, QUEUES, type Surface, SYNOD } from '../signatures/signatures';
 import { Lazy } from './lazy';
-import { opened, standIn } from './stand-ins';
+import { standIn, whenOpen } from './stand-ins';
 
 export interface LazyPorts {
   readonly clock: Clock;
@@ -67,13 +67,10 @@ export function lazyClient(
     jobs: part('jobs', JOBS),
     lazyCollection: lazyCollection as LazySynod['lazyCollection'],
     // A snapshot cannot read a collection that is declared after its start. A transaction can, because it runs again.
-    async snapshot(work, options) {
-      if (unused.size > 0) {
-        await opened(parts, connection, options ?? {});
-        const declaring = new Lazy(() => Promise.allSettled([...unused].map((collection) => collection.get())));
-        await opened(parts, declaring, options ?? {});
-      }
-      return own.snapshot(work, options);
+    snapshot(work, options) {
+      if (unused.size === 0) return own.snapshot(work, options);
+      const declared = connection.map(() => Promise.allSettled([...unused].map((collection) => collection.get())));
+      return whenOpen(parts, declared, options ?? {}, () => own.snapshot(work, options));
     },
     close,
     [Symbol.asyncDispose]: close,

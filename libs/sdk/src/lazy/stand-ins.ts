@@ -10,6 +10,7 @@ import { isOrdinary } from '../arguments';
 import type { Calls } from '../calls';
 import { endable } from '../iteration';
 import type { Signature, Surface } from '../signatures/signatures';
+import { OpenTransaction } from '../store/transactions';
 import { captured } from './captured';
 import type { Lazy } from './lazy';
 import { waitingWorker } from './waiting-worker';
@@ -18,6 +19,8 @@ export interface LazyParts {
   readonly calls: Calls;
   readonly waits: WaitPorts;
   readonly warn: (text: string) => void;
+  /** Transaction of the calls. It counts them, so that it does not commit while one of them waits. */
+  readonly tx?: OpenTransaction | undefined;
 }
 
 /** Call that was made before its object existed. */
@@ -38,7 +41,8 @@ const RESULTS: Readonly<Record<string, (call: EarlyCall<never>) => unknown>> = {
   'kv.entries': entries,
   'kv.watch': watch,
   'queues.work': ({ parts, signature, args, result }) => waitingWorker(parts, signature, args, result),
-  'collection.in': ({ parts, signature, result }) => standIn(parts, signature.returns ?? [], result),
+  'collection.in': ({ parts, signature, args: [tx], result }) =>
+    standIn({ ...parts, tx: tx instanceof OpenTransaction ? tx : undefined }, signature.returns ?? [], result),
   'collection.find': (call) => ({
     ...standIn<object>(call.parts, call.signature.returns ?? [], call.result),
     [Symbol.asyncIterator]: () => iteration(call, 'throws'),
@@ -61,22 +65,28 @@ export function standIn<T extends object>(parts: LazyParts, surface: Surface, la
       if (lazy.value !== undefined) return invoke(lazy.value, given);
       const args = captured(given);
       const options = isOrdinary(args[optionsIndex]) ? args[optionsIndex] : {};
-      if (standInOf === undefined) return opened(parts, lazy, options).then((owner) => invoke(owner, args));
+      if (standInOf === undefined) return whenOpen(parts, lazy, options, (owner) => invoke(owner, args));
       return standInOf({ parts, signature, args, options, result: lazy.map((owner) => invoke(owner, args) as never) });
     };
   }
   return methods as T;
 }
 
-/** Waits for an object within the limits of a call. A call that has given up is never made. */
-export async function opened<T>(
-  { calls, waits }: LazyParts,
+/** Waits for an object within the limits of a call, and then uses it. A call that has given up is never made. */
+export async function whenOpen<T, Result>(
+  { calls, waits, tx }: LazyParts,
   lazy: Lazy<T>,
   { signal, timeoutMs }: CallOptions,
-): Promise<T> {
+  use: (real: T) => Result | Promise<Result>,
+): Promise<Result> {
   // For a lock, a limit of 0 concerns only the lock's holder.
   const call = calls.begin({ signal, timeoutMs: timeoutMs === 0 ? undefined : timeoutMs });
-  return waitFor(waits, call, lazy.get(), 'the connection, or the declaration of a collection');
+  if (tx !== undefined) tx.reading++;
+  try {
+    return use(await waitFor(waits, call, lazy.get(), 'the connection, or the declaration of a collection'));
+  } finally {
+    if (tx !== undefined) tx.reading--;
+  }
 }
 
 /** @param atAbort what the real iteration does when the caller's signal aborts */
@@ -85,7 +95,7 @@ function iteration<T>(call: EarlyCall<AsyncIterable<T>>, atAbort: 'throws' | 'en
   return endable(async function* (ending) {
     let iterator: AsyncIterator<T>;
     try {
-      iterator = (await ending.race(opened(parts, result, options)))[Symbol.asyncIterator]();
+      iterator = await ending.race(whenOpen(parts, result, options, (real) => real[Symbol.asyncIterator]()));
     } catch (error) {
       if (atAbort === 'ends' && options.signal?.aborted === true) return;
       throw error;
@@ -99,12 +109,12 @@ function entries(call: EarlyCall<Entries<unknown>>): Entries<unknown> {
   const { parts, result, options } = call;
   return Object.defineProperties(iteration(call, 'throws') as AsyncIterable<unknown>, {
     cursor: { get: () => (result.value === undefined ? options.after || undefined : result.value.cursor) },
-    toArray: { value: async () => (await opened(parts, result, options)).toArray() },
+    toArray: { value: () => whenOpen(parts, result, options, (real) => real.toArray()) },
   }) as Entries<unknown>;
 }
 
 function watch(call: EarlyCall<KeyWatch>): KeyWatch {
-  const ready = opened(call.parts, call.result, call.options).then((real) => real.ready);
+  const ready = whenOpen(call.parts, call.result, call.options, (real) => real.ready);
   // The iteration reports a failure too, so nobody has to await `ready`.
   ready.catch(() => undefined);
   return Object.assign(iteration(call, 'ends'), { ready });

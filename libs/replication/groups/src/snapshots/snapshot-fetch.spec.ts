@@ -160,7 +160,10 @@ describe('SnapshotFetch', () => {
     const [empty, begun] = [new Bench(), new Bench()];
     begun.receive(chunk('', ['a']));
     const endsAfter = (address: string, isUrgent: boolean): number[] =>
-      [empty, begun].map(({ fetch, ends }) => (fetch.yieldTo(address, isUrgent), ends.length));
+      [empty, begun].map(({ fetch, ends }) => {
+        fetch.yieldTo(address, isUrgent);
+        return ends.length;
+      });
     expect(endsAfter('n2:1', true)).toEqual([0, 0]);
     for (const bench of [empty, begun]) bench.breakOff();
     expect([endsAfter('n1:1', true), endsAfter('n2:1', false), endsAfter('n2:1', true)]).toEqual([

@@ -31,3 +31,10 @@ it('calls for several keys answer for each, and a key is gone at its deadline', 
   const stored = await (await connecting).kv.getEntry('keyv-6/many/b');
   expect(Math.round((stored.expiresAt - Date.now()) / 3_600_000)).toBe(1);
 });
+
+it('a store refuses a second namespace, and takes a number as a key', async () => {
+  const store = new SynodKeyvStore(connecting);
+  const first = new Keyv({ store, namespace: 'first' });
+  expect(() => new Keyv({ store, namespace: 'second' })).toThrow('give each Keyv its own');
+  expect([await first.set(42, 'x'), await first.get(42)]).toEqual([true, 'x']);
+});
