@@ -61,6 +61,8 @@ interface ServerOptions<Req> {
   readonly clusterId?: () => string | undefined;
   /** Returns a sentence about what the node waits for, if anything. Heartbeats carry it, so that a client's error can name the cause. */
   readonly obstacle?: () => string | undefined;
+  /** Reports whether the open requests may never end. The server then sends no heartbeats, so that its clients go elsewhere. */
+  readonly isStuck?: () => boolean;
   /** Called with every thrown error that is not a `SynodError`. */
   readonly failed?: (error: unknown) => void;
 }
@@ -216,7 +218,7 @@ class ServedConnection<Req, Res extends { readonly kind: string }> implements Co
         ...(oldestId && { oldestId }),
         ...(creditBytes && { creditBytes }),
       };
-      this.connection.send({ id: NO_REQUEST, body: { kind: 'error', error } });
+      if (this.server.isStuck?.() !== true) this.connection.send({ id: NO_REQUEST, body: { kind: 'error', error } });
       this.signLater();
     });
   }

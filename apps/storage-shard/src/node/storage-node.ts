@@ -153,6 +153,8 @@ export class StorageNode implements RequestNode {
       schedule: { scheduler: ports.scheduler, clock: ports.clock, demandOf, refused },
       clusterId: () => this.routing.cluster?.clusterId,
       obstacle: () => this.groupCommit.obstacle(),
+      // A write may wait for the disk although its shard has another leader.
+      isStuck: () => this.hosting && this.replicas.replication.hasHungDisk && this.replicas.led().length === 0,
       failed: (error) => ports.log.error('a storage request failed', { error: String(error) }),
     });
   }

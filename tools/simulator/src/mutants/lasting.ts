@@ -136,6 +136,15 @@ export const LASTING_MUTANTS: readonly Mutant[] = [
     test: { file: FITNESS_SPEC, title: 'a node whose disk hangs helps no candidate to a higher ballot' },
   },
   {
+    name: 'deaf-leader-stays',
+    area: 'lasting',
+    breaks: 'An idle leader that hears no majority steps down, although its followers hear it.',
+    file: FITNESS,
+    find: 'if (lacks === undefined && cutOff.length === 0) {',
+    replace: 'if (lacks === undefined && oneWay.length === 0) {',
+    test: { file: FITNESS_SPEC, title: 'an idle leader that is heard but hears nobody makes way' },
+  },
+  {
     name: 'cut-off-leader-never-learns',
     area: 'lasting',
     breaks: 'An unfit leader that hears no majority steps down, although it proposes nothing.',

@@ -148,6 +148,21 @@ it('a node whose disk hangs helps no candidate to a higher ballot', async () => 
   expect(promised()).toEqual(before);
 });
 
+it('an idle leader that is heard but hears nobody makes way', async () => {
+  const { cluster, leadersAfter } = await bench({ datagramProtocols: [peerProtocol().name] });
+  cluster.world.network.cut(['n2', 'n3'].map((from) => ({ from, to: 'n1' })));
+  await leadersAfter(8);
+  expect(cluster.nodes[0]?.host?.groups.filter((group) => group.status().role === 'leader')).toEqual([]);
+});
+
+it('a leader whose peer has long been down still waits before it hands over for a lack', async () => {
+  const { cluster, lacking, leadersAfter } = await bench();
+  cluster.nodes[2]?.kill('power');
+  await leadersAfter(10);
+  lacking.add('n1');
+  expect([(await leadersAfter(2))[0], (await leadersAfter(3))[0]]).toEqual(['n1', 'n2']);
+});
+
 /** Slows the disk of the leader n1 down while n3 has a fault, and returns the next leader. */
 async function leaderAfterSlowDisk(fault: 'cut' | 'down') {
   const { cluster, leadersAfter } = await bench();

@@ -49,8 +49,11 @@ export class Fitness {
   private readonly flags = new Map<NodeId, FitnessFlags>();
   /** Flags that this node sends to all peers. */
   private own = NO_FLAGS;
-  /** Time of the next hand-over; undefined while this node reaches all that it needs. */
-  private handOverAtUs: number | undefined;
+  /** Times since which this node has lacked something, and has been cut off from any peer; undefined while it is not so. */
+  private lackingSinceUs: number | undefined;
+  private cutOffSinceUs: number | undefined;
+  /** Earliest time of the next hand-over. */
+  private retryAtUs = 0;
   /** Peers whose links have caused a hand-over, with the time at which each was last cut off. */
   private readonly probation = new Map<NodeId, number>();
 
@@ -94,14 +97,17 @@ export class Fitness {
     const withoutVote = connected.filter((nodeId) => this.flags.get(nodeId)?.cannotVote);
     const cutOff = this.withProbation([...oneWay, ...withoutVote, ...this.node.silent()]).slice(0, CUT_OFF_MAX);
     this.own = { ...(lacks !== undefined && { unfit: true }), ...(cutOff.length > 0 && { cutOff }) };
-    if (lacks === undefined && oneWay.length + withoutVote.length === 0) {
-      this.handOverAtUs = undefined;
+    if (lacks === undefined && cutOff.length === 0) {
+      this.lackingSinceUs = this.cutOffSinceUs = undefined;
       return;
     }
     const nowUs = this.ports.clock.monotonicUs();
-    this.handOverAtUs ??= nowUs + HAND_OVER_US;
-    if (nowUs < this.handOverAtUs + PATIENCE_FACTOR * this.node.health.patienceUs) return;
-    this.handOverAtUs = nowUs + RETRY_US;
+    this.lackingSinceUs = lacks === undefined ? undefined : (this.lackingSinceUs ?? nowUs);
+    this.cutOffSinceUs = cutOff.length === 0 ? undefined : (this.cutOffSinceUs ?? nowUs);
+    const patienceUs = PATIENCE_FACTOR * this.node.health.patienceUs;
+    const sinceUs = this.lackingSinceUs ?? this.cutOffSinceUs ?? nowUs;
+    if (nowUs < Math.max(sinceUs + HAND_OVER_US, this.retryAtUs) + patienceUs) return;
+    this.retryAtUs = nowUs + RETRY_US;
     const led = [...this.node.groups.values()].filter(({ leads }) => leads);
     const unserved = lacks === undefined ? led.filter((group) => !this.reachesMajority(group, cutOff)) : led;
     if (lacks === undefined && unserved.length > 0) for (const nodeId of cutOff) this.probation.set(nodeId, nowUs);
@@ -154,7 +160,7 @@ export class Fitness {
         void group.transferLeadership(to).then(() => this.resignWithoutQuorum(group));
         count++;
       }
-      // A leader without timestamps proposes nothing, and so would never notice that it has lost its majority.
+      // A leader without timestamps or clients proposes nothing, and so would never notice that it has lost its majority.
       else if (!this.reachesMajority(group, this.node.silent())) void group.quorumBarrier();
     }
     if (count === 0) return;
