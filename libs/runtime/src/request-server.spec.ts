@@ -11,7 +11,7 @@ import type { Connection, ConnectionHandler, Transport } from './transport';
 /** Connects a client to a server whose requests take a number of slices, one in each turn. */
 function connected() {
   const time = new SteppedTime();
-  const seen = { slices: 0, unsentBytes: 0, dropsAnswers: false, delayUs: 0 };
+  const seen = { slices: 0, unsentBytes: 0, dropsAnswers: false, delayUs: 0, isStuck: false };
   let accept: (connection: Connection<unknown>) => ConnectionHandler<unknown>;
   const endOf = (other: () => ConnectionHandler<unknown>, isLossy = () => false): Connection<unknown> => ({
     get unsentBytes() {
@@ -54,7 +54,7 @@ function connected() {
       }
       return { kind: 'done' };
     },
-    { inflightMax: 10, schedule },
+    { inflightMax: 10, schedule, isStuck: () => seen.isStuck },
   );
   const stream = new RequestStream(ports, protocol, 'server:1');
   const ask = (...args: Parameters<typeof stream.request>) =>
@@ -87,6 +87,14 @@ it('a patient client awaits a request that is in progress, but not one whose ans
   await time.pass(4e6);
   expect(await lost).toEqual({ kind: 'outcome-unknown', atUs: 500_000 });
   expect(await slow).toMatchObject({ kind: 'done' });
+});
+
+it('a patient client leaves a server that is stuck', async () => {
+  const { time, seen, ask } = connected();
+  seen.isStuck = true;
+  const slow = ask(300, { timeoutUs: 500_000, patientUntilUs: 10e6 });
+  await time.pass(4e6);
+  expect(await slow).toEqual({ kind: 'outcome-unknown', atUs: 500_000 });
 });
 
 it('a client waits longer for a server that it has wrongly taken for dead, but only for a while', async () => {

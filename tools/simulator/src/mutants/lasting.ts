@@ -145,6 +145,15 @@ export const LASTING_MUTANTS: readonly Mutant[] = [
     test: { file: FITNESS_SPEC, title: 'an idle leader that is heard but hears nobody makes way' },
   },
   {
+    name: 'hung-node-keeps-its-clients',
+    area: 'lasting',
+    breaks: 'A server whose requests may never end sends no heartbeats for them.',
+    file: 'libs/runtime/src/request-server.ts',
+    find: 'this.server.isStuck?.() !== true',
+    replace: 'true',
+    test: { file: 'libs/runtime/src/request-server.spec.ts', title: 'a patient client leaves a server that is stuck' },
+  },
+  {
     name: 'cut-off-leader-never-learns',
     area: 'lasting',
     breaks: 'An unfit leader that hears no majority steps down, although it proposes nothing.',
