@@ -10,9 +10,13 @@ const FORMER_INTERNALS = [
   /^@synod\/client type:SynodClient \.transactions \.run \(0\) \(0\) \.(expect|nowTs|shortcuts) /,
 ];
 
+/** Fact that the sample took from a short declaration of express-session. The released package had the library's own type there. */
+const NEVER_RELEASED = 'synod/express-session type:SynodSessionStore .createSession (0) []';
+
 const brokenTypes = (surface: TypeSurface, release: string): string[] =>
   frozen(release, 'types').filter(
-    (fact) => !FORMER_INTERNALS.some((pattern) => pattern.test(fact)) && !surface.holds(fact),
+    (fact) =>
+      fact !== NEVER_RELEASED && !FORMER_INTERNALS.some((pattern) => pattern.test(fact)) && !surface.holds(fact),
   );
 
 function brokenCommands(release: string, program = presentProgram()): string[] {

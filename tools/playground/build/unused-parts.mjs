@@ -25,10 +25,11 @@ const CLIENT = [
   [/libs.sdk.src.signatures.guard\.ts$/, 'module.exports = { guard: (_calls, _surface, owner) => owner };'],
   [/libs.sdk.src.signatures.signatures\.ts$/, EMPTY],
   [/libs.sdk.src.signatures.refused-options\.ts$/, 'module.exports = { checkRefused() {}, NOT_FOR_RANGES: [] };'],
+  [/libs.sdk.src.store.watch\.ts$/, EMPTY],
   [/store-client.src.write-check\.ts$/, EMPTY],
 ];
 
-/** No chapter has users, locks, elections, a tunnel, queues, collections or probes of writes. @type {readonly UnusedPart[]} */
+/** No chapter has users, locks, elections, a tunnel, queues, collections, probes of writes or snapshot files. @type {readonly UnusedPart[]} */
 const NODES = [
   [
     /consensus.src.services.(auth|locks.lock|locks.election|tunnel.tunnel)\.ts$/,
@@ -39,6 +40,7 @@ const NODES = [
     /storage-shard.src.node.dispatch-service\.ts$/,
     'export class DispatchService { tick() {} stop() {} checkWatch() {} }',
   ],
+  [/consensus.src.snapshot.bbolt.writer\.ts$/, EMPTY],
   [/storage-shard.src.leader.writes.increment-planner\.ts$/, 'module.exports = { IncrementPlanner: class {} };'],
   [/storage-shard.src.leader.pipeline.write-probe\.ts$/, 'module.exports = { WriteProbe: class {} };'],
   [/storage-shard.src.requests.kinds.query\.ts$/, 'export const query = {};'],
