@@ -122,8 +122,8 @@ export const LASTING_MUTANTS: readonly Mutant[] = [
     area: 'lasting',
     breaks: 'A leader whose proposals can get no quorum resigns if its transfer fails.',
     file: FITNESS,
-    find: "if (group.leads && !this.reachesMajority(group, withoutVote)) group.push({ kind: 'resign' });",
-    replace: 'void withoutVote;',
+    find: "if (group.leads && mayWaitForEver) group.push({ kind: 'resign' });",
+    replace: 'void mayWaitForEver;',
     test: { file: FITNESS_SPEC, title: 'a leader whose hung disk blocks a proposal and the transfer resigns' },
   },
   {

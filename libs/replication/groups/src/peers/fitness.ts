@@ -170,8 +170,8 @@ export class Fitness {
 
   /** A transfer waits for the open proposals. Those may lack votes for good, although a majority answers, if a disk hangs. */
   private resignWithoutQuorum(group: Group): void {
-    const withoutVote = [...(this.own.cutOff ?? []), ...(this.hasHungDisk ? [group.self.nodeId] : [])];
-    if (group.leads && !this.reachesMajority(group, withoutVote)) group.push({ kind: 'resign' });
+    const mayWaitForEver = this.hasHungDisk || !this.reachesMajority(group, this.own.cutOff ?? []);
+    if (group.leads && mayWaitForEver) group.push({ kind: 'resign' });
   }
 
   /** Returns the fit voters that have the longest log. */
