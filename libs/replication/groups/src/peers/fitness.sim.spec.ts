@@ -163,6 +163,16 @@ it('a leader whose peer has long been down still waits before it hands over for 
   expect([(await leadersAfter(2))[0], (await leadersAfter(3))[0]]).toEqual(['n1', 'n2']);
 });
 
+it('a leader stays when the disk of its only follower works again after a hang', async () => {
+  const { cluster, leadersAfter } = await bench();
+  cluster.nodes[2]?.kill('power');
+  cluster.nodes[1]?.disk.stop();
+  void cluster.leaderOf(0)?.propose(Buffer.from('word'));
+  await leadersAfter(8);
+  cluster.nodes[1]?.disk.resume();
+  for (let round = 0; round < 8; round++) expect((await leadersAfter(1))[0]).toBe('n1');
+});
+
 /** Slows the disk of the leader n1 down while n3 has a fault, and returns the next leader. */
 async function leaderAfterSlowDisk(fault: 'cut' | 'down') {
   const { cluster, leadersAfter } = await bench();

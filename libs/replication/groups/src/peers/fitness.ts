@@ -110,8 +110,8 @@ export class Fitness {
     this.retryAtUs = nowUs + RETRY_US;
     const led = [...this.node.groups.values()].filter(({ leads }) => leads);
     const unserved = lacks === undefined ? led.filter((group) => !this.reachesMajority(group, cutOff)) : led;
-    if (lacks === undefined && unserved.length > 0) for (const nodeId of cutOff) this.probation.set(nodeId, nowUs);
-    this.handOver(unserved, lacks ?? 'calls to and from a majority');
+    const hasHandedOver = this.handOver(unserved, lacks ?? 'calls to and from a majority');
+    if (hasHandedOver && lacks === undefined) for (const nodeId of cutOff) this.probation.set(nodeId, nowUs);
   }
 
   /** Returns the peers that are cut off now, and those whose probation has not ended. */
@@ -151,7 +151,8 @@ export class Fitness {
     return hasMajority(configuration, (voter) => !cutOff.includes(voter));
   }
 
-  private handOver(groups: readonly Group[], lacks: string): void {
+  /** Returns whether any group had a successor. */
+  private handOver(groups: readonly Group[], lacks: string): boolean {
     let count = 0;
     for (const group of groups) {
       const successors = this.successors(group);
@@ -163,9 +164,10 @@ export class Fitness {
       // A leader without timestamps or clients proposes nothing, and so would never notice that it has lost its majority.
       else if (!this.reachesMajority(group, this.node.silent())) void group.quorumBarrier();
     }
-    if (count === 0) return;
+    if (count === 0) return false;
     this.ports.log.warn('this node cannot serve as a leader, and hands over', { lacks, groups: count });
     this.ports.probes.sometimes('unfit-leader-handed-over');
+    return true;
   }
 
   /** A transfer waits for the open proposals. Those may lack votes for good, although a majority answers, if a disk hangs. */
