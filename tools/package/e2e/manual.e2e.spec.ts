@@ -44,6 +44,7 @@ it('no page with TypeScript lacks a test', () => {
     'operate/local-cluster', // apps/cli/e2e/first-cluster.e2e.spec.ts
     'develop/namespaces', // development.e2e.spec.ts
     'develop/adapters', // adapters.e2e.spec.ts
+    'develop/nextjs', // nextjs.campaign.spec.ts
     // These show toys, which use no part of Synod.
     'internals/how-synod-works',
     'internals/how-synod-works.zh-CN',
