@@ -133,7 +133,7 @@ export const LASTING_MUTANTS: readonly Mutant[] = [
     file: 'libs/replication/groups/src/peers/peers.ts',
     find: "if (message.kind === 'pre-vote' && this.fitness.hasHungDisk) return;",
     replace: '',
-    test: { file: FITNESS_SPEC, title: 'a node whose disk hangs helps no candidate to a higher ballot' },
+    livenessChecks: CALLS_FAIL,
   },
   {
     name: 'deaf-leader-stays',

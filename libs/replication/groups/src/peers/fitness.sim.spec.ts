@@ -1,5 +1,4 @@
 import type { NetworkShape } from '@synod/simulation';
-import type { HostedGroup } from '../hosted-group';
 import { peerProtocol } from '../links/peer-codec';
 import { GROUPS, NODES, WordCluster } from '../testing/word-cluster';
 
@@ -134,18 +133,6 @@ it('a leader whose hung disk blocks a proposal and the transfer resigns', async 
   cluster.nodes[0]?.disk.stop();
   void cluster.leaderOf(0)?.propose(Buffer.from('word'));
   expect(['n2', 'n3']).toContain((await leadersAfter(10))[0]);
-});
-
-it('a node whose disk hangs helps no candidate to a higher ballot', async () => {
-  const { cluster, leadersAfter } = await bench();
-  cluster.nodes[2]?.disk.stop();
-  await cluster.write(0, 'word');
-  await leadersAfter(6);
-  const promised = (): unknown => (cluster.nodes[1]?.host?.groups[0] as HostedGroup<unknown>).replica.promised;
-  const before = promised();
-  cluster.nodes[0]?.kill('power');
-  await leadersAfter(5);
-  expect(promised()).toEqual(before);
 });
 
 it('an idle leader that is heard but hears nobody makes way', async () => {
