@@ -36,7 +36,7 @@ it.each([
       await expect(cluster.synod('upgrade', 'finalize')).rejects.toThrow(`still runs on ${steppingBack.join(', ')}`);
       await roll(steppingBack, 'present');
 
-      expect(await cluster.synod('upgrade', 'finalize')).toContain('store version 6');
+      expect(await cluster.synod('upgrade', 'finalize')).toContain('store version 7');
       await cluster.addStorage();
       await cluster.synod('moves', '--wait');
       expect(await cluster.synod('status')).toMatch(/storage-shard-4 .* 12 replicas/);

@@ -37,7 +37,7 @@ it.each(PREVIOUS)(
       for (const key of ballast) expect((await client.kv.get(key))?.trim()).toBe(key);
 
       await roll(['consensus-1', 'consensus-2', 'storage-shard-1', 'storage-shard-2'], 'present');
-      expect(await cluster.synod('upgrade', 'finalize')).toContain('store version 6');
+      expect(await cluster.synod('upgrade', 'finalize')).toContain('store version 7');
       await load.progress();
       await expect(roll(['storage-shard-1'], previous)).rejects.toThrow(/does not start: .*format/);
       await roll(['storage-shard-1'], 'present');

@@ -8,10 +8,10 @@ export const FORMATS = {
   /**
    * Data folder of a storage node. A node converts the store of an older folder at its first start.
    * 1: LMDB. 2: LevelDB. 3: may hold the commands and rows of store version 2. 4: likewise for store version 3. 5: checksummed tables.
-   * 6: may hold the commands and rows of store version 5. 7: likewise for store version 6. A folder gets format 6 or 7 only when its
-   * cluster has that version.
+   * 6: may hold the commands and rows of store version 5. 7: likewise for store version 6. 8: may hold the compressed tables of
+   * store version 7. A folder gets format 6, 7 or 8 only when its cluster has that version.
    */
-  storageFolder: 7,
+  storageFolder: 8,
   /** Data folder of a consensus member, which converts an older one at its first start. 1: LMDB. 2: checksummed tables. */
   consensusFolder: 2,
   coordinatorFolder: 1,
@@ -48,6 +48,8 @@ export const FORMATS = {
    * 2: an index has `where` or `ignoreCase`. Every other export keeps format 1.
    */
   collectionExport: 2,
+  /** Table file of a store. 2: compressed blocks. */
+  table: 2,
   /** Segment of a write-ahead log. */
   logSegment: 1,
   /** Snapshot file of release 0.1, which is only read. Later snapshots have etcd's format, and carry etcd's numbers. */
@@ -75,6 +77,7 @@ export const OLDEST_FORMATS = {
   collectionRows: 1,
   collectionExport: 1,
   listCursor: 1,
+  table: 1,
 } as const;
 
 /**
@@ -122,6 +125,7 @@ export const STORE_VERSIONS = [
       'namespaces',
     ],
   },
+  { version: 7, peerProtocol: 9, features: ['compressed-tables', 'newest-queries', 'newest-lists'] },
 ] as const;
 
 export type StoreFeature = (typeof STORE_VERSIONS)[number]['features'][number];

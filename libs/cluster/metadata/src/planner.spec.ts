@@ -61,7 +61,8 @@ describe('Planner', () => {
     [[4, 4, 4], 4],
     [[4, 3, 4], 3],
     [[6, 5, 6], 5],
-    [[7, 7, 7], 6],
+    [[7, 6, 7], 6],
+    [[8, 8, 8], 7],
   ])('creates a cluster of nodes with the store versions %j in version %d', async (versions, expected) => {
     const { coordination, time, plan } = bench();
     for (const [index, storeVersion] of versions.entries()) {

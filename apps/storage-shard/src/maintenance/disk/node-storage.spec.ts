@@ -125,6 +125,7 @@ it('the remains of the LMDB store are ignored after the commit of a migration', 
 it.each([
   { version: 4, format: 5 },
   { version: 5, format: 6 },
+  { version: 6, format: 7 },
 ])(
   'the release of store version $version opens a folder until the cluster has the next version',
   async ({ version, format }) => {

@@ -21,6 +21,7 @@ export const DATA_FOLDER = {
 const FENCES = [
   { storeVersion: 5, format: 6 },
   { storeVersion: 6, format: 7 },
+  { storeVersion: 7, format: 8 },
 ] as const;
 
 export interface NodeStorageOptions {

@@ -10,6 +10,7 @@ it.each([
   { versions: [3, 4], protocols: [5, 6] },
   { versions: [4, 5], protocols: [6, 7] },
   { versions: [5, 6], protocols: [7, 8] },
+  { versions: [6, 7], protocols: [8, 9] },
   { versions: [1, 2, 3], protocols: [4, 5] },
 ])('the store versions $versions fence out the peers below $protocols', async ({ versions, protocols }) => {
   const [coordination, time] = [new MemoryCoordination(), new ManualTime()];
