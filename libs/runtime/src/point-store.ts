@@ -54,8 +54,22 @@ export interface SampledEntry {
   readonly weight: number;
 }
 
+/** Location of a value in the memory of a store: in `bytes`, from `start` up to `end`. */
+export interface StoredValue {
+  bytes: Buffer;
+  start: number;
+  end: number;
+}
+
 /** Read-only view of a store at one moment. The caller must release the snapshot, because it keeps old data in memory and on disk. */
 export interface PointSnapshot extends PointReader {
+  /**
+   * Finds a key's value like `get`, but copies nothing. Returns false if the key is absent; `into` then means nothing. The
+   * caller must not change the bytes. They are valid only until the next read of any store.
+   */
+  locate(key: Uint8Array, into: StoredValue): boolean;
+  /** Like `PointStore.prefetch`, for the reads of this snapshot. */
+  prefetch?(keys: () => readonly Uint8Array[]): Promise<void> | undefined;
   /** Returns the entries of a range in order. Read them with `for await`. */
   range(range: KeyRange): AsyncIterable<Entry> | Iterable<Entry>;
   /**
@@ -106,6 +120,15 @@ export interface PointStore extends PointReader {
   flush(): Promise<void>;
   /** Makes all transactions durable, then closes the store. Every later call throws or rejects. */
   close(): Promise<void>;
+}
+
+/** Implements `PointSnapshot.locate` for a store that has each value in a buffer of its own. */
+export function locateWhole(value: Buffer | undefined, into: StoredValue): boolean {
+  if (value === undefined) return false;
+  into.bytes = value;
+  into.start = 0;
+  into.end = value.length;
+  return true;
 }
 
 /** Takes a snapshot immediately, and releases the snapshot when `read` has finished. */

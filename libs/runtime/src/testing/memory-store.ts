@@ -1,5 +1,5 @@
 import BTree from 'sorted-btree';
-import type { Entry, KeyRange } from '../point-store';
+import { type Entry, type KeyRange, locateWhole } from '../point-store';
 import type { Store, StoreSnapshot, StoreTransaction } from '../store';
 
 /** In-memory store for tests. Writes count as durable immediately. If a transaction throws, all its changes are undone. */
@@ -31,6 +31,7 @@ export class MemoryStore implements Store {
     const tree = this.tree.clone();
     return {
       get: (key) => copyOf(tree, key),
+      locate: (key, into) => locateWhole(tree.get(asBuffer(key)), into),
       range: (range) => walk(tree, range),
       release: () => undefined,
     };

@@ -423,6 +423,9 @@ async function playSnapshots(store: PointStore): Promise<void> {
       const keys = [...expected.keys()].filter((key) => key >= start && key < end).sort();
       expect(found).toEqual(keys.slice(0, limit).map((key) => ({ key: bytes(key), value: expected.get(key) })));
       expect(snapshot.get(bytes(start))).toEqual(expected.get(start));
+      const value = { bytes: bytes(''), start: 0, end: 0 };
+      const exists = snapshot.locate(bytes(end), value);
+      expect(exists ? value.bytes.subarray(value.start, value.end) : undefined).toEqual(expected.get(end));
       snapshot.release();
       snapshot.release();
     }

@@ -40,3 +40,4 @@ export { checkBank, type BankOperation } from './checkers/bank';
 export { checkQueue, type EnqueueOperation, type QueueEnd } from './checkers/queue';
 export { type AttemptedPut, checkWatchCopies, type ShownChange, WatchCopy } from './checkers/watch-copies';
 export type { Multiplexed } from './connection';
+export { withRanges } from './sim-point-store';

@@ -6,6 +6,18 @@ const ENTRIES_PER_PAUSE = 64;
 const PAUSE_MIN_US = 20;
 const PAUSE_MAX_US = 20_000;
 
+/** Returns a snapshot whose range reads are replaced. */
+export function withRanges(snapshot: PointSnapshot, range: PointSnapshot['range']): PointSnapshot {
+  return {
+    range,
+    get: (key) => snapshot.get(key),
+    locate: (key, into) => snapshot.locate(key, into),
+    release: () => snapshot.release(),
+    ...(snapshot.prefetch && { prefetch: snapshot.prefetch.bind(snapshot) }),
+    ...(snapshot.sample && { sample: snapshot.sample.bind(snapshot) }),
+  };
+}
+
 /** Makes the range reads of a store slow, as on a busy node. Other events run during a read. */
 export function withSlowRanges(
   store: Omit<PointStore, 'snapshot'> & Pick<Store, 'snapshot'>,
@@ -22,17 +34,14 @@ export function withSlowRanges(
     transaction: (work) => store.transaction(work),
     snapshot: (within): PointSnapshot => {
       const snapshot = store.snapshot(within);
-      return {
-        ...snapshot,
-        async *range(range) {
-          await pause();
-          let count = 0;
-          for (const entry of snapshot.range(range)) {
-            yield entry;
-            if (++count % ENTRIES_PER_PAUSE === 0) await pause();
-          }
-        },
-      };
+      return withRanges(snapshot, async function* (range) {
+        await pause();
+        let count = 0;
+        for (const entry of snapshot.range(range)) {
+          yield entry;
+          if (++count % ENTRIES_PER_PAUSE === 0) await pause();
+        }
+      });
     },
     ...(store.approximateBytes && { approximateBytes: store.approximateBytes.bind(store) }),
     ...(store.dropRange && { dropRange: store.dropRange.bind(store) }),

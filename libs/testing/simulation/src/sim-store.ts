@@ -5,6 +5,7 @@ import {
   type Store,
   STORE_KEY_BYTES_MAX,
   type StoreReader,
+  locateWhole,
   type StoreSnapshot,
   type StoreTransaction,
   SynodError,
@@ -138,12 +139,14 @@ export class SimStore {
     const mustBeOpen = (): void => {
       if (released) throw new Error('the snapshot is released');
     };
+    const get = (key: Uint8Array): Buffer | undefined => {
+      mustBeOpen();
+      const value = tree.get(textOf(key));
+      return value === undefined ? undefined : Buffer.from(value);
+    };
     return {
-      get: (key) => {
-        mustBeOpen();
-        const value = tree.get(textOf(key));
-        return value === undefined ? undefined : Buffer.from(value);
-      },
+      get,
+      locate: (key, into) => locateWhole(get(key), into),
       range: (range) => {
         mustBeOpen();
         return { [Symbol.iterator]: () => entriesOf(tree, range) };

@@ -1,4 +1,5 @@
 import type { Entry, PointStore, Transport } from '@synod/runtime';
+import { withRanges } from '@synod/simulation';
 import type { NodePorts } from '@synod/simulation';
 
 type Compute = NodePorts['compute'];
@@ -49,7 +50,7 @@ export function chargedStore(store: PointStore, compute: Compute): PointStore {
     },
     snapshot: (...args) => {
       const snapshot = store.snapshot(...args);
-      return { ...snapshot, range: (range) => charged(snapshot.range(range)) };
+      return withRanges(snapshot, (range) => charged(snapshot.range(range)));
     },
   };
   return new Proxy(store, {

@@ -5,8 +5,9 @@ import type { Entry } from '@synod/runtime';
  * them, and each keeps its blocks in memory.
  */
 export interface EntryCursor {
-  /** Buffer with the current value, from `valueStart` to `valueEnd`. */
+  /** Buffer with the current key, from `keyStart` to `valueStart`, and its value, up to `valueEnd`. These bytes never change. */
   readonly bytes: Buffer;
+  readonly keyStart: number;
   readonly valueStart: number;
   readonly valueEnd: number;
   /** Returns the current key without its first bytes. */
@@ -29,9 +30,9 @@ const NO_BYTES = Buffer.alloc(0);
 
 class IteratorCursor implements EntryCursor {
   bytes: Buffer = NO_BYTES;
-  readonly valueStart = 0;
+  readonly keyStart = 0;
+  valueStart = 0;
   valueEnd = 0;
-  private key: Buffer = NO_BYTES;
   private readonly iterator: AsyncIterator<Entry> | Iterator<Entry>;
 
   constructor(entries: Entries) {
@@ -39,17 +40,19 @@ class IteratorCursor implements EntryCursor {
   }
 
   keyFrom(offset: number): Buffer {
-    return this.key.subarray(offset);
+    return this.bytes.subarray(offset, this.valueStart);
   }
 
   valueFrom(offset: number): Buffer {
-    return this.bytes.subarray(offset);
+    return this.bytes.subarray(this.valueStart + offset);
   }
 
   async next(): Promise<boolean> {
     const next = await this.iterator.next();
     if (next.done === true) return false;
-    ({ key: this.key, value: this.bytes } = next.value);
+    const { key, value } = next.value;
+    this.bytes = Buffer.concat([key, value]);
+    this.valueStart = key.length;
     this.valueEnd = this.bytes.length;
     return true;
   }

@@ -97,6 +97,7 @@ interface Streak {
 class Walk implements EntryCursor {
   /** Whether the latest step has found an entry, and no tombstone. */
   isAtEntry = false;
+  keyStart = 0;
   valueStart = 0;
   valueEnd = 0;
   /** Size of the records that the latest step has read. */
@@ -128,7 +129,7 @@ class Walk implements EntryCursor {
   }
 
   keyFrom(offset: number): Buffer {
-    return this.viewOf(this.at + HEADER_BYTES + offset, this.valueStart);
+    return this.viewOf(this.keyStart + offset, this.valueStart);
   }
 
   valueFrom(offset: number): Buffer {
@@ -152,6 +153,7 @@ class Walk implements EntryCursor {
     const { bytes, at } = cursor;
     if (at === NONE) return false;
     this.isAtEntry = !isRemoval(bytes, at);
+    this.keyStart = at + HEADER_BYTES;
     this.valueStart = valueStart(bytes, at);
     this.valueEnd = recordEnd(bytes, at);
     const { omit } = this.range;

@@ -1,3 +1,5 @@
+import type { StoredValue } from '@synod/runtime';
+
 // A record is the put or the removal of one key. Memtables, data blocks and indexes all consist of records, so a merge copies bytes and
 // decodes nothing. A record is addressed by its buffer and its offset `at`.
 //
@@ -29,6 +31,11 @@ export interface Span {
 export interface Bounds {
   readonly start: Uint8Array;
   readonly end: Uint8Array;
+}
+
+/** Returns a copy of the bounds of a range, whose owner may reuse its buffers. */
+export function boundsOf({ start, end }: Bounds): Bounds {
+  return { start: Buffer.from(start), end: Buffer.from(end) };
 }
 
 export const ALL_KEYS: Span = { start: new Uint8Array(0) };
@@ -78,11 +85,21 @@ export function copyKey(bytes: Buffer, at: number): Buffer {
   return copyOf(bytes, at + HEADER_BYTES, valueStart(bytes, at));
 }
 
-/** Returns a copy of a record's value; null for a removal. */
-export function copyValue(bytes: Buffer, at: number): Buffer | null {
+export const NO_BYTES: Buffer = Buffer.alloc(0);
+
+/** Returns a place for `locateValue`. */
+export function noValue(): StoredValue {
+  return { bytes: NO_BYTES, start: 0, end: 0 };
+}
+
+/** Points `into` at a record's value. Returns false for a removal. */
+export function locateValue(bytes: Buffer, at: number, into: StoredValue): boolean {
   const field = valueField(bytes, at);
-  const start = valueStart(bytes, at);
-  return field === 0 ? null : copyOf(bytes, start, start + field - 1);
+  if (field === 0) return false;
+  into.bytes = bytes;
+  into.start = valueStart(bytes, at);
+  into.end = into.start + field - 1;
+  return true;
 }
 
 /** Compares a record's key with `key`. The result is negative if the record sorts first, and 0 if the keys are equal. */

@@ -1,7 +1,7 @@
 import { compareBytes, type SampledEntry } from '@synod/runtime';
 import { hashKey } from './bloom-filter';
 import { MergingCursor } from './merging-cursor';
-import { type Bounds, copyKey, HEADER_BYTES, NONE, recordEnd } from './record';
+import { type Bounds, copyKey, HEADER_BYTES, NONE, noValue, recordEnd } from './record';
 import type { Table } from './table';
 import type { View } from './view';
 
@@ -33,8 +33,8 @@ export function* sampleOf(held: () => View, bounds: Bounds, strideBytes: number)
   const isReplaced = (key: Buffer, runAge: number): boolean => {
     const hash = hashKey(key, 0, key.length);
     return (
-      memtables.some((memtable, age) => memtable.get(key, hash, marks[age] as number) !== undefined) ||
-      runs.slice(0, runAge).some((run) => run.tableWith(key)?.get(key, hash) !== undefined)
+      memtables.some((memtable, age) => memtable.recordOf(key, hash, marks[age] as number) !== NONE) ||
+      runs.slice(0, runAge).some((run) => run.tableWith(key)?.locate(key, hash, noValue()) !== undefined)
     );
   };
   const inMemory = memtables.map((memtable, age) => memtable.cursor(bounds, marks[age] as number));

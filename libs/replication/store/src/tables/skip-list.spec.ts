@@ -1,6 +1,7 @@
 import { hashKey } from './bloom-filter';
 import { ALL_KEYS, copyKey, NONE } from './record';
 import { SkipList } from './skip-list';
+import { View } from './view';
 
 const hashOf = (key: Buffer) => hashKey(key, 0, key.length);
 const scattered = (count: number) =>
@@ -20,7 +21,7 @@ it.each([
   const { mark } = list;
   for (const key of [...keys, Buffer.from('new')]) list.set(key, undefined);
   list.undo(mark);
-  expect(keys.map((key) => list.get(key, hashOf(key), list.mark)).join()).toBe(keys.join());
+  expect(keys.map((key) => new View([list], []).get(key)).join()).toBe(keys.join());
   const ordered: Buffer[] = [];
   for (const cursor = list.cursor(ALL_KEYS, list.mark); cursor.at !== NONE; cursor.next())
     ordered.push(copyKey(cursor.bytes, cursor.at));

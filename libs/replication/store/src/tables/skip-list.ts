@@ -2,7 +2,6 @@ import { hashKey } from './bloom-filter';
 import {
   compareKey,
   compareRecords,
-  copyValue,
   type Cursor,
   HEADER_BYTES,
   isRemoval,
@@ -96,11 +95,10 @@ export class SkipList {
     this.cells[node + NEWEST] = at;
   }
 
-  /** Returns a copy of the value that a key had at `mark`; null if the key was removed, undefined if the key had no change. */
-  get(key: Uint8Array, hash: number, mark: number): Buffer | null | undefined {
+  /** Returns the offset in `bytes` of the record that a key had at `mark`; `NONE` if the key had no change. */
+  recordOf(key: Uint8Array, hash: number, mark: number): number {
     const node = this.find(key, hash);
-    const at = node === HEAD ? NONE : this.recordAt(node, mark);
-    return at === NONE ? undefined : copyValue(this.records, at);
+    return node === HEAD ? NONE : this.recordAt(node, mark);
   }
 
   /** Undoes all changes after `mark`. */

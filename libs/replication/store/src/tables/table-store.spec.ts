@@ -151,7 +151,7 @@ describe('against a model', () => {
   it('an engine whose snapshots see later writes is caught', async () => {
     const leaky = (engine: Engine) => {
       const snapshot = engine.snapshot.bind(engine);
-      engine.snapshot = () => ({ ...snapshot(), get: (key) => engine.get(key) });
+      engine.snapshot = () => Object.assign(snapshot(), { get: (key: Uint8Array) => engine.get(key) });
       return engine;
     };
     await expect(play(1, leaky)).rejects.toThrow('wrong answer');

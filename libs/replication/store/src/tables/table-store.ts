@@ -1,7 +1,6 @@
 import { invariant } from '@synod/invariant';
 import {
   type Clock,
-  compareBytes,
   type Disk,
   type Entry,
   type ForwardRange,
@@ -10,7 +9,6 @@ import {
   type Store,
   type StoreSnapshot,
   type StoreTransaction,
-  successor,
   SynodError,
   type Timers,
 } from '@synod/runtime';
@@ -22,14 +20,14 @@ import { garbageOf } from './merges/garbage-policy';
 import { Pacer } from './pacer';
 import { Prefetcher } from './prefetcher';
 import { RangeRead, type ReadContext } from './range-read';
-import { ALL_KEYS, type Bounds, copyKey, isRemoval, NONE, recordEnd } from './record';
+import { ALL_KEYS, type Bounds, boundsOf, copyKey, copyOf, isRemoval, NONE, noValue, recordEnd } from './record';
 import { Run } from './run';
 import { RunWriter, type WriterContext } from './run-writer';
-import { sampleOf } from './sample';
 import { scrubFiles } from './scrub';
 import { DEFAULT_SIZES, type TableSizes } from './sizes';
 import { SkipList } from './skip-list';
 import { type OpenMode, TableFolder } from './table-folder';
+import { type SnapshotContext, TableSnapshot } from './table-snapshot';
 import { lookUp, View } from './view';
 
 /** Ratio of a compaction's step to the step of range reads. A reader does much more work for each record. */
@@ -96,6 +94,19 @@ export class TableStore implements Store {
   private rangeCount = 0;
   private inTransaction = false;
   private isClosed = false;
+  private readonly found = noValue();
+  private readonly snapshotContext: SnapshotContext = {
+    found: this.found,
+    checkUsable: () => this.checkUsable(),
+    read: (range, held) => this.read(range, held),
+    prefetch: (view, keys) => {
+      const { prefetcher } = this.folder;
+      return prefetcher.isNeeded ? prefetcher.fetch(keys().flatMap((key) => view.blockOf(key) ?? [])) : undefined;
+    },
+    release: (version) => {
+      if (this.folder.release(version) && !this.isReadOnly) this.compactor.released();
+    },
+  };
 
   private constructor(
     private readonly folder: TableFolder,
@@ -154,13 +165,13 @@ export class TableStore implements Store {
   get(key: Uint8Array): Buffer | undefined {
     this.checkUsable();
     // Inside a transaction, `view` would be a new object after each write.
-    const { memtables } = this;
-    return lookUp(memtables, (memtables[0] as SkipList).mark, this.folder.runs, key);
+    const { memtables, found } = this;
+    const exists = lookUp(memtables, (memtables[0] as SkipList).mark, this.folder.runs, key, found);
+    return exists ? copyOf(found.bytes, found.start, found.end) : undefined;
   }
 
   prefetch(keys: () => readonly Uint8Array[]): Promise<void> | undefined {
-    const { prefetcher } = this.folder;
-    return prefetcher.isNeeded ? prefetcher.fetch(keys().flatMap((key) => this.view.blockOf(key) ?? [])) : undefined;
+    return this.snapshotContext.prefetch(this.view, keys);
   }
 
   range(range: KeyRange): Iterable<Entry> {
@@ -213,32 +224,8 @@ export class TableStore implements Store {
     this.checkIdle();
     const bounds = within && boundsOf(within);
     const version = this.folder.hold(bounds);
-    let view: View | undefined = new View(this.memtables, version.runs, this.view.moment);
-    const held = (): View => {
-      this.checkUsable();
-      if (view === undefined) throw new SynodError('failed-precondition', 'the snapshot is released');
-      return view;
-    };
-    // A scan reads large values one by one, and values that were written together share blocks.
-    const reader = Symbol('snapshot');
-    return {
-      get: (key) => {
-        if (bounds !== undefined) checkInside({ start: key, end: successor(key) }, bounds);
-        return held().get(key, reader);
-      },
-      range: (range) => {
-        if (bounds !== undefined) checkInside(range, bounds);
-        return this.read(range, held);
-      },
-      sample: (range, strideBytes) => {
-        if (bounds !== undefined) checkInside(range, bounds);
-        return sampleOf(held, boundsOf(range), strideBytes);
-      },
-      release: () => {
-        if (view !== undefined && this.folder.release(version) && !this.isReadOnly) this.compactor.released();
-        view = undefined;
-      },
-    };
+    const view = bounds === undefined ? this.view : new View(this.memtables, version.runs, this.view.moment);
+    return new TableSnapshot(this.snapshotContext, view, version, bounds);
   }
 
   /** Drops the tables inside a range, and writes those at its edges again. A few keys get tombstones instead. */
@@ -404,13 +391,4 @@ export class TableStore implements Store {
     this.checkUsable();
     if (this.inTransaction) throw new SynodError('failed-precondition', 'a transaction of the store is in progress');
   }
-}
-
-function boundsOf({ start, end }: ForwardRange): Bounds {
-  return { start: Buffer.from(start), end: Buffer.from(end) };
-}
-
-function checkInside({ start, end }: Bounds, bounds: Bounds): void {
-  if (compareBytes(start, bounds.start) < 0 || compareBytes(end, bounds.end) > 0)
-    throw new SynodError('invalid-argument', 'the read reaches beyond the key range of its snapshot');
 }

@@ -1,4 +1,4 @@
-import { compareBytes, crc32, type DiskFile } from '@synod/runtime';
+import { compareBytes, crc32, type DiskFile, type StoredValue } from '@synod/runtime';
 import type { BlockCache } from './block-cache';
 import { mayContain } from './bloom-filter';
 import type { Faults } from './faults';
@@ -7,9 +7,9 @@ import {
   compareKey,
   compareRecords,
   copyKey,
-  copyValue,
   countBelow,
   keyView,
+  locateValue,
   NONE,
   recordOffsets,
   seekInBlock,
@@ -119,15 +119,15 @@ export class Table {
   }
 
   /**
-   * Returns a copy of a key's value; null if the table removes the key, undefined if the table does not have the key.
+   * Points `into` at a key's value. Returns false if the table removes the key, undefined if the table does not have the key.
    * @param reader identity of a snapshot. Its consecutive reads from one block fetch and verify the block once. If its reads move forward
    * through the table, the blocks ahead are fetched together.
    */
-  get(key: Uint8Array, hash: number, reader?: symbol): Buffer | null | undefined {
+  locate(key: Uint8Array, hash: number, into: StoredValue, reader?: symbol): boolean | undefined {
     const { resident } = this;
     const found = resident?.find(key, hash);
     if (resident !== undefined && found !== undefined)
-      return found === NONE ? undefined : copyValue(resident.bytes, found);
+      return found === NONE ? undefined : locateValue(resident.bytes, found, into);
     const block = this.blockWith(key, hash);
     if (block === undefined) return undefined;
     const bytes = this.readBlock(block, reader);
@@ -135,7 +135,7 @@ export class Table {
     const at = seekInBlock(bytes, key, finger.at > 0 && compareKey(bytes, finger.at, key) <= 0 ? finger.at : 0);
     if (at >= bytes.length || compareKey(bytes, at, key) !== 0) return undefined;
     finger.at = at;
-    return copyValue(bytes, at);
+    return locateValue(bytes, at, into);
   }
 
   /** Returns the block for the key of the record at `at`. The key must lie in the table, and not before block `first`. */

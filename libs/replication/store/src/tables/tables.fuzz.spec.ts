@@ -5,7 +5,7 @@ import { hashKey } from './bloom-filter';
 import { Faults } from './faults';
 import { encodeManifest, MANIFEST } from './manifest';
 import { Prefetcher } from './prefetcher';
-import { ALL_KEYS, copyKey, copyValue, NONE, recordOffsets, valueStart, writeRecord } from './record';
+import { ALL_KEYS, copyKey, locateValue, noValue, NONE, recordOffsets, valueStart, writeRecord } from './record';
 import type { Run } from './run';
 import { DEFAULT_SIZES } from './sizes';
 import { tableName } from './table';
@@ -64,10 +64,12 @@ async function read(manifest: Buffer, table: Buffer): Promise<unknown[]> {
 
 function readRun(run: Run): unknown[] {
   const snapshot = Symbol();
-  const found: unknown[] = KEYS.map((key) => run.tableWith(key)?.get(key, hashKey(key, 0, key.length), snapshot));
+  const found: unknown[] = KEYS.map((key) =>
+    run.tableWith(key)?.locate(key, hashKey(key, 0, key.length), noValue(), snapshot),
+  );
   for (const span of [ALL_KEYS, MIDDLE, { ...ALL_KEYS, reverse: true }]) {
     for (const cursor = run.cursor(span); cursor.at !== NONE; cursor.next())
-      found.push(copyKey(cursor.bytes, cursor.at), copyValue(cursor.bytes, cursor.at));
+      found.push(copyKey(cursor.bytes, cursor.at), locateValue(cursor.bytes, cursor.at, noValue()));
   }
   return [...found, run.bytesIn(MIDDLE), run.shadowedIn(MIDDLE)];
 }

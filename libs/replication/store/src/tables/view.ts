@@ -1,8 +1,9 @@
+import type { StoredValue } from '@synod/runtime';
 import { checkKey } from './memtable-transaction';
 import { hashKey } from './bloom-filter';
 import { MergingCursor } from './merging-cursor';
 import type { BlockAddress } from './prefetcher';
-import type { Span } from './record';
+import { copyOf, locateValue, NONE, noValue, type Span } from './record';
 import type { Run } from './run';
 import type { SkipList } from './skip-list';
 
@@ -21,15 +22,20 @@ export class View {
     this.mark = memtables[0]?.mark ?? 0;
   }
 
-  /** @param reader see `Table.get` */
   get(key: Uint8Array, reader?: symbol): Buffer | undefined {
-    return lookUp(this.memtables, this.mark, this.runs, key, reader);
+    const found = noValue();
+    return this.locate(key, found, reader) ? copyOf(found.bytes, found.start, found.end) : undefined;
+  }
+
+  /** @param reader see `Table.locate` */
+  locate(key: Uint8Array, into: StoredValue, reader?: symbol): boolean {
+    return lookUp(this.memtables, this.mark, this.runs, key, into, reader);
   }
 
   /** Returns the block that `get` would probably read from disk. */
   blockOf(key: Uint8Array): BlockAddress | undefined {
     const hash = hashKey(key, 0, key.length);
-    if (this.memtables.some((memtable) => memtable.get(key, hash, memtable.mark) !== undefined)) return undefined;
+    if (this.memtables.some((memtable) => memtable.recordOf(key, hash, memtable.mark) !== NONE)) return undefined;
     for (const run of this.runs) {
       const table = run.tableWith(key);
       const block = table?.blockWith(key, hash);
@@ -54,24 +60,25 @@ export class View {
   }
 }
 
-/** Returns the value of a key. Of the first memtable, only the changes before `mark` count. */
+/** Points `into` at the value of a key, if it has one. Of the first memtable, only the changes before `mark` count. */
 export function lookUp(
   memtables: readonly SkipList[],
   mark: number,
   runs: readonly Run[],
   key: Uint8Array,
+  into: StoredValue,
   reader?: symbol,
-): Buffer | undefined {
+): boolean {
   checkKey(key);
   const hash = hashKey(key, 0, key.length);
   for (let age = 0; age < memtables.length; age++) {
     const memtable = memtables[age] as SkipList;
-    const value = memtable.get(key, hash, age === 0 ? mark : memtable.mark);
-    if (value !== undefined) return value ?? undefined;
+    const at = memtable.recordOf(key, hash, age === 0 ? mark : memtable.mark);
+    if (at !== NONE) return locateValue(memtable.bytes, at, into);
   }
-  for (const run of runs) {
-    const value = run.tableWith(key)?.get(key, hash, reader);
-    if (value !== undefined) return value ?? undefined;
+  for (let age = 0; age < runs.length; age++) {
+    const isPut = (runs[age] as Run).tableWith(key)?.locate(key, hash, into, reader);
+    if (isPut !== undefined) return isPut;
   }
-  return undefined;
+  return false;
 }
