@@ -39,7 +39,7 @@ export async function startStorageShard(context: ServiceContext): Promise<Runnin
 
     const storage = new NodeStorage(data, {
       reserveBytes: config.diskReserveBytes,
-      cacheScale: config.cacheScale,
+      cacheBytes: config.cacheBytes,
       log,
       scheduler: ports.scheduler,
     });

@@ -1,7 +1,6 @@
 import { DEFAULT_LOG_LIMITS, DEFAULT_TIMES, type LogLimits, type ReplicationTimes } from '@synod/groups';
 import { initialShardsOf, SHARDS_WANTED } from '@synod/metadata';
 import {
-  cacheScale,
   type ConfigSources,
   flagsOf,
   givenText,
@@ -9,6 +8,7 @@ import {
   readSettings,
   unknownVariables,
   UsageError,
+  storeCacheBytes,
 } from '@synod/service-kit';
 import { readTokenOptions, type TokenOptions } from '../auth/token-options';
 import { readRetention, type Retention } from '../leader/retention';
@@ -82,7 +82,7 @@ export function readConfig(given: ConfigSources) {
     zone: values.zone,
     quotaBytes: quotaOf(values.quotaBackendBytes),
     diskReserveBytes: values.diskReserveBytes,
-    cacheScale: cacheScale('consensus', given.env),
+    cacheBytes: storeCacheBytes('consensus', given.env),
     ...corruptionChecksOf(read),
     retention: retentionOf(read),
     authToken: tokensOf(read),

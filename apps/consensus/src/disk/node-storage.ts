@@ -10,7 +10,7 @@ import {
   type Transport,
 } from '@synod/runtime';
 import type { DataFolder } from '@synod/service-kit';
-import { TableStore, withScaledCaches } from '@synod/store';
+import { sizesWithCache, TableStore } from '@synod/store';
 import { type CorruptFolder, corruptFolder, freeBytesOf } from '@synod/membership';
 import type { ConsensusConfig } from '../config/config';
 import type { ConsensusNodeOptions } from '../node-options';
@@ -47,7 +47,7 @@ export class NodeStorage {
   async openStore(onCorruption: (found: SynodError) => void, flushed: (seconds: number) => void): Promise<TableStore> {
     const store = await TableStore.open({
       ...tablesIn(this.data.folder),
-      sizes: withScaledCaches(this.config.cacheScale),
+      sizes: sizesWithCache(this.config.cacheBytes),
       scheduler: this.scheduler,
       clock: systemClock,
       mode: this.identity.joined ? 'existing' : 'create',

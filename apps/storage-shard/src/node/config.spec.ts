@@ -25,6 +25,15 @@ it('reads the zone and the weight', () => {
 });
 
 it.each([
+  [['--cache-size', '512MiB'], { SYNOD_MEMORY_MB: '256' }, 512 << 20],
+  [[], { SYNOD_CACHE_SIZE: '1.5GB' }, 1.5e9],
+  [[], { SYNOD_MEMORY_MB: '2048' }, 584 << 20],
+])('with %j and %j, the cache has %i bytes', (flags, env, bytes) => {
+  expect(readConfig({ argv: [...argv, ...flags], env }).cacheBytes).toBe(bytes);
+});
+
+it.each([
+  [['--cache-size', '512'], {}, /--cache-size "512".*such as 512MiB/],
   [['--weight', '0'], {}, /--weight "0".*from 0.01 to 100/],
   [['--peer-listen', '0.0.0.0:2600'], {}, /--peer-listen 0\.0\.0\.0:2600 .*--insecure-listen/],
   [['--listen', 'nowhere'], {}, /--listen "nowhere"/],

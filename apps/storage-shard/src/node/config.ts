@@ -2,13 +2,14 @@ import { credentialsSetting, WEIGHT_RANGE, zoneSetting } from '@synod/metadata';
 import {
   addressesSetting,
   addressSetting,
-  cacheScale,
   commonSettings,
   type ConfigSources,
   consensusTlsSettings,
   countSetting,
+  derivedSizeSetting,
   loadConfig,
   readSecurity,
+  storeCacheBytes,
 } from '@synod/service-kit';
 import * as z from 'zod';
 import { localAddress } from '@synod/rpc';
@@ -30,6 +31,7 @@ const settings = {
     .max(WEIGHT_RANGE.max, WEIGHT_WANTED)
     .default(1)
     .describe('capacity relative to the other storage nodes; twice the weight gets twice the replicas'),
+  cacheSize: derivedSizeSetting('memory for data that is read often, such as 512MiB; follows the machine if absent'),
   diskReserveBytes: countSetting('bytes to keep free on the disk of --data-dir; below it puts are rejected', {
     min: 0,
     max: Number.MAX_SAFE_INTEGER,
@@ -52,7 +54,7 @@ export function readConfig(sources: ConfigSources) {
   return {
     ...config,
     ...readSecurity('storage-shard', config),
-    cacheScale: cacheScale('storage-shard', sources.env),
+    cacheBytes: config.cacheSize ?? storeCacheBytes('storage-shard', sources.env),
     checkPeriodUs: config.stateCheckSeconds * 1_000_000,
     advertise: config.advertise ?? config.listen,
     peerAdvertise: config.peerAdvertise ?? config.peerListen,

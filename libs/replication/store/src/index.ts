@@ -1,6 +1,5 @@
 export { TableStore, type TableStoreOptions } from './tables/table-store';
-export type { TableSizes } from './tables/sizes';
-export { withScaledCaches } from './scaled-caches';
+export { sizesWithCache, type TableSizes } from './tables/sizes';
 export { copyToTables, LMDB_FILE, type LmdbSource, readLmdb, writeLmdb } from './older-formats';
 
 // Several versions of each key, in any store.

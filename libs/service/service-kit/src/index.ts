@@ -11,6 +11,7 @@ export {
   countSetting,
   dataDirSetting,
   derivedCountSetting,
+  derivedSizeSetting,
   endpointsSetting,
   fileSetting,
   grpcEngineSetting,
@@ -27,7 +28,7 @@ export { inertText, readableText } from './readable-text';
 // The machine on which nodes run.
 export { checkPlatform } from './machine/platform';
 export { MEMORY_VARIABLE, readMemory } from './machine/machine-memory';
-export { cacheScale, memoryShareMb, nodeMemoryMb } from './machine/memory-shares';
+export { cacheScale, memoryShareMb, nodeMemoryMb, storeCacheBytes } from './machine/memory-shares';
 // Start and stop of a node.
 export { runService, RestartRequested, type Running, type ServiceContext } from './run-service';
 export { commonOptions, type NodeOptions } from './node/node-options';

@@ -93,6 +93,31 @@ export function countSetting(
   return wholeNumber(bounds).default(bounds.default).describe(description);
 }
 
+const SIZE_UNITS: Readonly<Record<string, number>> = {
+  B: 1,
+  kB: 1e3,
+  MB: 1e6,
+  GB: 1e9,
+  KiB: 2 ** 10,
+  MiB: 2 ** 20,
+  GiB: 2 ** 30,
+};
+
+/** Returns the schema for a size with a unit, whose default the service derives itself. The value is in bytes. */
+export function derivedSizeSetting(description: string): z.ZodType<number | undefined> {
+  const error = 'a size such as 512MiB or 4GB is wanted';
+  const bytesOf = (text: string): number => {
+    const [, count, unit = ''] = /^(\d+(?:\.\d+)?)(\w*B)$/.exec(text) ?? [];
+    return Math.round(Number(count) * (SIZE_UNITS[unit] ?? NaN));
+  };
+  return z
+    .string({ error })
+    .transform(bytesOf)
+    .refine(Number.isSafeInteger, { error })
+    .optional()
+    .describe(description);
+}
+
 /** Returns the schema for an integer setting whose default the service derives itself. */
 export function derivedCountSetting(
   description: string,

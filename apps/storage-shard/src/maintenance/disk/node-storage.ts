@@ -3,7 +3,7 @@ import path from 'node:path';
 import { type CorruptFolder, corruptFolder, freeBytesOf } from '@synod/membership';
 import { FORMATS, type Log, OLDEST_FORMATS, openDisk, type Scheduler, SynodError } from '@synod/runtime';
 import { createFolder, DataFolder } from '@synod/service-kit';
-import { TableStore, withScaledCaches } from '@synod/store';
+import { sizesWithCache, TableStore } from '@synod/store';
 import { checkLog } from './disk-recovery';
 import { convertFolder } from '../older-formats';
 import type { WatchedFolder } from './disk-watch';
@@ -27,8 +27,8 @@ const FENCES = [
 export interface NodeStorageOptions {
   /** Number of bytes to keep free on the file system. */
   readonly reserveBytes: number;
-  /** Part of their full size that the caches get; 1 by default. */
-  readonly cacheScale?: number;
+  /** Memory for the store's tables and blocks. */
+  readonly cacheBytes?: number;
   readonly log: Log;
   readonly scheduler?: Scheduler;
 }
@@ -115,7 +115,7 @@ export class NodeStorage implements WatchedFolder {
     if (clusterId !== undefined) await checkLog(openDisk(data.folder));
     await convertFolder(data, log);
     return TableStore.open({
-      sizes: withScaledCaches(this.options.cacheScale),
+      sizes: sizesWithCache(this.options.cacheBytes),
       ...tablesIn(data.folder),
       scheduler: this.options.scheduler,
       mode: clusterId === undefined ? 'create' : 'existing',

@@ -22,3 +22,14 @@ export const DEFAULT_SIZES: TableSizes = {
   cacheBytes: 24 << 20,
   stepBytes: 1 << 20,
 };
+
+/** Largest cache of blocks. Each block is an object that the garbage collector must trace. */
+const BLOCK_CACHE_BYTES_MAX = 512 << 20;
+
+/** Returns the default sizes, with `bytes` divided between whole tables and blocks. The files have the same shape on every machine. */
+export function sizesWithCache(bytes: number = DEFAULT_SIZES.residentBytes + DEFAULT_SIZES.cacheBytes): TableSizes {
+  const cacheBytes = Math.floor(
+    Math.min(bytes / 3, Math.max(DEFAULT_SIZES.cacheBytes, bytes / 8), BLOCK_CACHE_BYTES_MAX),
+  );
+  return { ...DEFAULT_SIZES, residentBytes: bytes - cacheBytes, cacheBytes };
+}
