@@ -1,3 +1,5 @@
+import { mkdtempSync } from 'node:fs';
+import path from 'node:path';
 import { restoreCollection } from '@synod/backup';
 import { type Client, openClient } from '@synod/client';
 import { Layout } from '@synod/records';
@@ -29,6 +31,26 @@ afterAll(async () => {
   up.kill('SIGTERM');
   await up.ended();
   await place.remove();
+});
+
+it('release 0.4.0 queries and lists at the present nodes, and shares its cursors with the present SDK', async () => {
+  const sdk = releasedSdk(mkdtempSync(path.join(place.folder, 'sdk-')), 6);
+  await using previous = await sdk.connect({ endpoints: [place.endpoint] });
+  const [old, present] = [await previous.collection('queried', PLAIN), await synod.collection('queried', PLAIN)];
+  const records = [0, 1, 2, 3].map((id) => ({ id, city: 'Oslo', hours: id }));
+  for (const record of records) await Promise.all([present.insert(record), synod.kv.put(`listed/${record.id}`, '')]);
+  const cursors: { query?: string | undefined; list?: string | undefined } = {};
+  for (const record of records) {
+    const [collection, { kv }] = record.id % 2 ? [old, previous] : [present, synod];
+    const page = await collection.find({ city: 'Oslo' }).page({ limit: 1, after: cursors.query });
+    expect(page.records).toEqual([record]);
+    cursors.query = page.cursor;
+    const list = kv.entries({ prefix: 'listed/' }, { limit: 1, after: cursors.list });
+    expect(await list.toArray()).toMatchObject([{ key: `listed/${record.id}` }]);
+    cursors.list = list.cursor;
+  }
+  expect(await old.find({ city: 'Oslo', hours: 2 }).count()).toBe(1);
+  expect(await old.find({ city: 'Oslo' }).aggregate({ sum: ['hours'] })).toMatchObject([{ sum: { hours: 6 } }]);
 });
 
 it('release 0.3.0 shares a collection and its cursors with the present SDK', async () => {

@@ -6,7 +6,7 @@ import { WORKSPACE } from '@synod/harness';
 import type { connect } from '@synod/sdk';
 
 /** Unpacks the SDK of a store version into a folder, and loads it. */
-export function releasedSdk(folder: string, storeVersion: 4 | 5 = 4): { connect: typeof connect } {
+export function releasedSdk(folder: string, storeVersion: 4 | 5 | 6 = 4): { connect: typeof connect } {
   const file = path.join(folder, 'sdk.cjs');
   writeFileSync(
     file,

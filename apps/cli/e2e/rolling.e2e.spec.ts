@@ -1,7 +1,7 @@
 import type { Synod } from '@synod/sdk';
 import { operating, type Release } from './elastic/operated-cluster';
 
-const PREVIOUS: readonly Release[] = ['version-5', 'version-4'];
+const PREVIOUS: readonly Release[] = ['version-6', 'version-5', 'version-4'];
 
 /** Adds a record, and reads all through an index, with the calls that release 0.3.0 has. */
 async function addNote(synod: Pick<Synod, 'collection'>, id: number): Promise<void> {
@@ -22,7 +22,7 @@ it.each(PREVIOUS)(
           await cluster.restart([id], release);
           await cluster.healthy();
           await load.progress();
-          if (previous === 'version-5') await addNote(client, ++noteCount);
+          if (previous !== 'version-4') await addNote(client, ++noteCount);
         }
       };
       // Each shard gets several chunks for a copy, and several parts for a comparison.

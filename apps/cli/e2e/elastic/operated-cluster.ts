@@ -27,6 +27,7 @@ const KEPT_RELEASES = {
   'version-3': 'store-version-3',
   'version-4': 'store-version-4',
   'version-5': 'store-version-5',
+  'version-6': 'store-version-6',
 } as const;
 
 export type Release = keyof typeof KEPT_RELEASES | 'present';
