@@ -26,6 +26,7 @@ const healthy = aStore();
 it.each<[RegExp, SpannedState]>([
   [/^$/, healthy],
   [/^1 of 3 hashed shards are larger than 512 MiB.*shards split 1"/, aStore({ bytes: 2 ** 30 }, 4)],
+  [/^1 of 3 hashed shards are larger than 1.* GiB/, aStore({ bytes: 2 ** 31 }, 4)],
   [/^$/, aStore({ bytes: 2 ** 30 })],
   [/^1 of 3 hashed shards are larger than 4.* GiB/, aStore({ bytes: 2 ** 33 })],
   [

@@ -78,7 +78,7 @@ function checkLeaderZone(
 
 function settingsText(stored: StoreSettings, { splitBytes, splitLoad }: SplitLimits): string {
   const { replicas, graceMs, retentionMs, moveBytesPerSecond, leaderZone = '-' } = stored;
-  const origin = stored.splitBytes === undefined ? ' (default for this number of nodes)' : '';
+  const origin = stored.splitBytes === undefined ? ' (default for these nodes and their data)' : '';
   return table([
     ['--replicas', String(replicas), MEANINGS.replicas],
     ['--grace', durationText(graceMs), MEANINGS.grace],

@@ -59,9 +59,6 @@ export {
 // Changing shape of the store: settings, storage nodes, members of shards, and moves.
 export {
   DEFAULT_SETTINGS,
-  type SplitLimits,
-  hasSpareNodes,
-  splitLimitsOf,
   initialReport,
   reportCodec,
   reportKey,
@@ -82,6 +79,7 @@ export {
   type StoreNode,
   type StoreSettings,
 } from './store-records';
+export { hasSpareNodes, type SplitLimits, splitLimitsOf } from './store/split-limits';
 export { isSameFolder, nextStep, type MoveStep } from './store/move';
 export { readStoreState, storeStateOf, wantedReplicas, type ShardState, type StoreState } from './store/store-state';
 export { planTargets, remainingMoves, type RemainingMove, ringNodes } from './store/plan-targets';

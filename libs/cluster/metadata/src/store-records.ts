@@ -41,26 +41,6 @@ export const DEFAULT_SETTINGS: StoreSettings = {
   retentionMs: 600_000,
 };
 
-/** Size and load at which a shard is due to split. */
-export interface SplitLimits {
-  readonly splitBytes: number;
-  readonly splitLoad: number;
-}
-
-/** Default split sizes. While every node holds every shard, a split spreads no data, and only bounds the work of one copy. */
-const SPLIT_BYTES = { everywhere: 4 * 2 ** 30, spread: 512 << 20 } as const;
-
-/** Reports whether the cluster has more nodes than one shard needs, apart from a node that may only replace another. */
-export function hasSpareNodes({ lastingNodes = 0, replicas }: StoreSettings): boolean {
-  return lastingNodes > replicas;
-}
-
-/** Returns the limits that are in effect: the operator's, or else the defaults for the number of nodes. */
-export function splitLimitsOf({ settings }: { readonly settings: StoreSettings }): SplitLimits {
-  const { splitBytes = SPLIT_BYTES[hasSpareNodes(settings) ? 'spread' : 'everywhere'], splitLoad = 10_000 } = settings;
-  return { splitBytes, splitLoad };
-}
-
 /** Identity of a storage node's data folder. A node that loses its disk keeps its node id, but gets a new `incarnation`. */
 export interface NodeFolder {
   readonly nodeId: string;

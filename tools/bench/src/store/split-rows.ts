@@ -14,7 +14,7 @@ const WINDOW_SECONDS = 10;
 const NEAR_MS = 250;
 /** Number of records that split before the load, and a split size that they exceed. */
 const FIRST = { records: 4_000, splitBytes: 48 << 20 };
-/** Split size during the load: the default of a cluster with more nodes than replicas. */
+/** Split size during the load: the lowest default. */
 const SPLIT_BYTES = 512 << 20;
 
 /** Call of the client that measures pauses. */

@@ -18,8 +18,6 @@ import {
   settingsKey,
   type ShardReport,
   type ShardTarget,
-  type SplitLimits,
-  splitLimitsOf,
   type StoreNode,
   storeNodeCodec,
   storeNodeKey,
@@ -31,6 +29,7 @@ import {
 } from '../store-records';
 import { backupsIn, isBackupKey, type KnownBackup } from './backup-records';
 import { spanCodec, spanKey, type SpanPlacement, spansPrefix } from './spans';
+import { type SplitLimits, splitLimitsFor } from './split-limits';
 
 /** Extent of a change of the store's metadata. */
 export interface StoreChange {
@@ -54,6 +53,8 @@ export class StoreView {
   /** Settings as of the latest change. Most requests ask for a feature. */
   private current: StoreSettings | undefined;
   private limits: SplitLimits | undefined;
+  /** Reported size of each shard. It is kept only after the first use of `splitLimits`, which clients never need. */
+  private readonly shardSizes = new Map<number, number>();
   private latestChange = ANY_CHANGE;
   private versionRead: Promise<number> | undefined;
 
@@ -68,7 +69,8 @@ export class StoreView {
     this.mirror = new RangeMirror(ports, prefixRange(storePrefix()));
     this.mirror.onChange((keys) => {
       this.current = undefined;
-      this.latestChange = this.updateLimits(keys) ? ANY_CHANGE : this.changeOf(keys);
+      const change = this.changeOf(keys);
+      this.latestChange = this.updateLimits(change) ? ANY_CHANGE : change;
     });
   }
 
@@ -82,7 +84,7 @@ export class StoreView {
   }
 
   get splitLimits(): SplitLimits {
-    return (this.limits ??= splitLimitsOf(this));
+    return (this.limits ??= this.limitsAfter(ANY_CHANGE));
   }
 
   /** Reports whether the cluster's store version allows a feature. False until the records have been read; once true, it stays true. */
@@ -156,19 +158,23 @@ export class StoreView {
     this.mirror.close();
   }
 
-  /** Reports whether the split size has changed since its last use. A new node can lower it, which concerns resting shards too. */
-  private updateLimits(keys: readonly Buffer[] | undefined): boolean {
+  /** Reports whether the split size has changed since its last use. A new node or a deletion can lower it, which concerns resting shards too. */
+  private updateLimits(change: StoreChange): boolean {
     const before = this.limits;
-    if (before === undefined || keys?.every((key) => KEY_OF_SHARD.test(key.toString('latin1')))) return false;
-    this.limits = undefined;
-    return this.splitLimits.splitBytes !== before.splitBytes;
+    if (before === undefined) return false;
+    this.limits = this.limitsAfter(change);
+    return this.limits.splitBytes !== before.splitBytes;
+  }
+
+  private limitsAfter({ shards }: StoreChange): SplitLimits {
+    const changed = shards ?? (this.ready ? changeOfShards(this.mirror.entries().map(({ key }) => key)).shards : []);
+    for (const shard of changed) this.shardSizes.set(shard, this.reportOf(shard)?.bytes ?? 0);
+    return splitLimitsFor(this.settings, this.shardSizes.values());
   }
 
   private changeOf(keys: readonly Buffer[] | undefined): StoreChange {
     if (keys === undefined || keys.some((key) => key.equals(this.settingsKey))) return ANY_CHANGE;
-    const matches = keys.map((key) => KEY_OF_SHARD.exec(key.toString('latin1'))).filter((match) => match !== null);
-    const shards = [...new Set(matches.map((match) => Number(match[2])))].sort((a, b) => a - b);
-    return { shards, hasSpans: matches.some((match) => match[1] === 'spans') };
+    return changeOfShards(keys);
   }
 
   private read<T>(entry: CoordinationEntry | undefined, codec: MetadataCodec<T>): T | undefined {
@@ -184,4 +190,10 @@ export class StoreView {
     }
     return this.decoded.get(entry) as T | undefined;
   }
+}
+
+function changeOfShards(keys: readonly Buffer[]): { shards: number[]; hasSpans: boolean } {
+  const matches = keys.map((key) => KEY_OF_SHARD.exec(key.toString('latin1'))).filter((match) => match !== null);
+  const shards = [...new Set(matches.map((match) => Number(match[2])))].sort((a, b) => a - b);
+  return { shards, hasSpans: matches.some((match) => match[1] === 'spans') };
 }
