@@ -1,10 +1,7 @@
 import { cpus } from 'node:os';
 import { backupArea } from './backup/area';
-import { collectionsArea } from './collections/area';
 import { emptiedShardRows } from './collections/emptied-shards';
-import { incrementRows } from './collections/increments';
-import { queryRows } from './collections/queries';
-import { writeRows } from './collections/writes';
+import { collectionParts } from './collections/parts';
 import { consensusArea } from './consensus/area';
 import { jobsArea } from './jobs/area';
 import { overloadArea } from './overload/area';
@@ -17,6 +14,7 @@ import { elasticArea } from './store/elastic-area';
 import { engineArea } from './store/engine-area';
 import { idleReplicasRow } from './store/idle-replicas-row';
 import { IDLE_ROW, idleRow } from './store/idle-row';
+import { keyCountOf } from './store/keys';
 import { secureArea } from './store/secure-area';
 import { splitRows } from './store/split-rows';
 import { storeArea } from './store/store-area';
@@ -33,19 +31,17 @@ const AREAS: Readonly<Record<string, (say: (text: string) => void, argument: str
   store: async (say, rows) => {
     if (rows === 'idle') return idleRow(say);
     const only = new RegExp(rows);
-    return [await storeArea(say, only, keyCount()), ...(only.test(IDLE_ROW) ? [await idleRow(say)] : [])].join('\n\n');
+    return [
+      await storeArea(say, only, keyCountOf(process.argv[4])),
+      ...(only.test(IDLE_ROW) ? [await idleRow(say)] : []),
+    ].join('\n\n');
   },
   engine: (say, keys) => engineArea(say, keys === '' ? 3_000_000 : Number(keys)),
   size: (say) => sizeArea(say, process.argv.slice(3)),
   secure: (say, rows) => secureArea(say, new RegExp(rows)),
-  txn: (say, rows) => txnArea(say, new RegExp(rows), keyCount()),
-  queue: (say, rows) => queueArea(say, new RegExp(rows), keyCount()),
-  collections: async (say, rows) => {
-    const only = new RegExp(rows);
-    const others = /^(query|increment|write)[^|]*$/.test(rows) ? '' : await collectionsArea(say, only, keyCount());
-    const tables = [others, await writeRows(say, only), await queryRows(say, only), await incrementRows(say, only)];
-    return tables.filter(Boolean).join('\n\n');
-  },
+  txn: (say, rows) => txnArea(say, new RegExp(rows), keyCountOf(process.argv[4])),
+  queue: (say, rows) => queueArea(say, new RegExp(rows), keyCountOf(process.argv[4])),
+  collections: (say) => collectionParts(say, process.argv.slice(3)),
   backup: (say, rows) => backupArea(say, new RegExp(rows)),
   watch: watchArea,
   elastic: (say, argument) => {
@@ -61,14 +57,6 @@ const AREAS: Readonly<Record<string, (say: (text: string) => void, argument: str
   tracing: tracingArea,
   zones: () => zonesArea(process.argv.slice(3)),
 };
-
-/** Returns the number of keys that follows the pattern of rows on the command line; undefined for the benchmark's default. */
-function keyCount(): number | undefined {
-  const text = process.argv[4];
-  if (text === undefined) return undefined;
-  if (!/^[1-9]\d*000$/.test(text)) throw new Error(`the number of keys is ${text}: give a multiple of 1000`);
-  return Number(text);
-}
 
 async function main(): Promise<void> {
   const [name = '', argument = ''] = process.argv.slice(2);

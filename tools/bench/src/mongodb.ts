@@ -3,6 +3,7 @@ import { once } from 'node:events';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
+import { eventually } from '@synod/harness';
 import { freePorts } from '@synod/launcher';
 import { MongoClient } from 'mongodb';
 import type { System } from './store/system';
@@ -50,6 +51,19 @@ export async function startMongo(given?: readonly MongoMember[]): Promise<Replic
       await Promise.all(servers.map((server) => server.remove()));
     },
   };
+}
+
+/** Writes a checkpoint, and shrinks the cache of the primary, which serves all reads. The flag of `mongod` allows no less than 256 MiB. */
+export async function limitCache({ client }: ReplicaSet, mebibytes: number): Promise<void> {
+  const admin = client.db('admin');
+  await admin.command({ fsync: 1 });
+  await admin.command({ setParameter: 1, wiredTigerEngineRuntimeConfig: `cache_size=${mebibytes}M` });
+  await eventually("MongoDB's cache to shrink", async () => {
+    const { wiredTiger } = (await admin.command({ serverStatus: 1 })) as {
+      wiredTiger: { cache: Record<string, number> };
+    };
+    return Number(wiredTiger.cache['bytes currently in the cache']) <= mebibytes * 2 ** 20;
+  });
 }
 
 async function startMember({ host, port, wrapper = [] }: MongoMember): Promise<System> {

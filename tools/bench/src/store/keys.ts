@@ -35,3 +35,10 @@ export async function fill(
   };
   await Promise.all(Array.from({ length: inflight }, worker));
 }
+
+/** Returns the number of keys that follows the pattern of rows on the command line; undefined for the benchmark's default. */
+export function keyCountOf(text: string | undefined): number | undefined {
+  if (text === undefined) return undefined;
+  if (!/^[1-9]\d*000$/.test(text)) throw new Error(`the number of keys is ${text}: give a multiple of 1000`);
+  return Number(text);
+}

@@ -14,7 +14,7 @@ import {
 } from '@synod/launcher';
 import { connect, type Synod } from '@synod/sdk';
 import { addBenchUser } from './bench-user';
-import type { System } from './system';
+import { type System, untilIdle } from './system';
 
 const SHAPE = { ...DEFAULT_SHAPE, 'mapreduce-master': 0, 'mapreduce-worker': 0 };
 export const READY_MS = 120_000;
@@ -62,6 +62,15 @@ export async function startSynod(
       await rm(folder, { recursive: true, force: true });
     },
   };
+}
+
+/** Lets the merges end, and restarts all storage nodes. They then have nothing in memory from their writes. */
+export async function restartStorage(cluster: SynodCluster): Promise<void> {
+  const { supervisor } = cluster;
+  const ids = supervisor.running().flatMap(({ service, id }) => (service === 'storage-shard' ? id : []));
+  await untilIdle(cluster);
+  await supervisor.restart(ids);
+  await supervisor.ready(READY_MS, ids);
 }
 
 export interface NamedCluster extends SynodCluster {

@@ -1,4 +1,5 @@
 import { readdirSync, readFileSync } from 'node:fs';
+import { setTimeout as sleep } from 'node:timers/promises';
 
 /** Running database that a benchmark measures. */
 export interface System {
@@ -19,6 +20,8 @@ export interface Usage {
 
 /** Length of a clock tick in /proc, in microseconds. */
 const TICK_US = 10_000;
+/** Processor time in one second below which the servers of a role have no merge or checkpoint running. */
+const IDLE_US = 150_000;
 
 export function usageOf(system: Pick<System, 'processes'>): Usage {
   const cpuUs = new Map<string, number>();
@@ -29,6 +32,18 @@ export function usageOf(system: Pick<System, 'processes'>): Usage {
     writtenBytes += Number(/^write_bytes: (\d+)/m.exec(readProc(`${pid}/io`))?.[1] ?? 0);
   }
   return { cpuUs, writtenBytes, stolenUs: stolenUs() };
+}
+
+/** Waits until the servers have been idle for two seconds. */
+export async function untilIdle(system: Pick<System, 'processes'>): Promise<void> {
+  for (let idleSeconds = 0; idleSeconds < 2;) {
+    const before = usageOf(system).cpuUs;
+    await sleep(1_000);
+    const isBusy = [...usageOf(system).cpuUs].some(
+      ([role, us]) => role !== 'client' && us - (before.get(role) ?? 0) > IDLE_US,
+    );
+    idleSeconds = isBusy ? 0 : idleSeconds + 1;
+  }
 }
 
 export function stolenUs(): number {

@@ -1,0 +1,35 @@
+import { parseArgs } from 'node:util';
+import { keyCountOf } from '../store/keys';
+import { collectionsArea } from './area';
+import { diskRows } from './disk';
+import { incrementRows } from './increments';
+import { queryRows } from './queries';
+import { readRows } from './reads';
+import { writeRows } from './writes';
+
+/**
+ * Runs the benchmarks of collections whose rows match a pattern.
+ * @param args `[PATTERN] [RECORDS] [--cache MEBIBYTES] [--megabytes N]`
+ */
+export async function collectionParts(say: (text: string) => void, args: string[]): Promise<string> {
+  const { values, positionals } = parseArgs({
+    args,
+    allowPositionals: true,
+    options: { cache: { type: 'string', default: '64' }, megabytes: { type: 'string', default: '2000' } },
+  });
+  for (const [flag, text] of Object.entries(values))
+    if (!/^[1-9]\d*$/.test(text)) throw new Error(`--${flag} is ${text}: give a whole number above 0`);
+  const [rows = '', records] = positionals;
+  const only = new RegExp(rows);
+  // Alternatives inside parentheses stay within one part.
+  const namesOnePart = /^(disk|increment|query|read|write)[^|]*$/.test(rows.replace(/\(.*?\)/g, ''));
+  const tables = [
+    namesOnePart ? '' : await collectionsArea(say, only, keyCountOf(records)),
+    await writeRows(say, only),
+    await queryRows(say, only),
+    await readRows(say, only, Number(values.cache)),
+    await incrementRows(say, only),
+    only.test('disk') ? await diskRows(say, Number(values.megabytes)) : '',
+  ];
+  return tables.filter(Boolean).join('\n\n');
+}
