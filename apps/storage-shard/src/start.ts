@@ -11,6 +11,7 @@ import { recoverDisk } from './maintenance/disk/disk-recovery';
 import { readinessChecks } from './node/readiness-checks';
 import { StorageNode } from './node/storage-node';
 import { exposeNode } from './node/node-metrics';
+import { exposeStore } from './maintenance/disk/store-metrics';
 import { OutageLog } from './maintenance/disk/outage-log';
 import { COLLECTIONS_SERVICE, collectionsService } from './node/collections-service';
 import { storageService } from './node/service';
@@ -95,6 +96,7 @@ export async function startStorageShard(context: ServiceContext): Promise<Runnin
     );
     shards.tasks.add(readinessChecks(ports.timers, () => node.readiness.check()));
     exposeNode(metrics, shards);
+    exposeStore(metrics, store);
     await reportQuarantine(data, metrics, log);
 
     const handlers = { ...storageService(shards, guard), ...activityService(shards.replicas.hosts, hotKeys, guard) };

@@ -3,6 +3,7 @@
 export type { Cancel, Clock, Timers } from './clock';
 export { BatchSpacing, gatheringUs, pipelineDepth, RoundTrip } from './round-trip';
 export { stopwatch } from './stopwatch';
+export type { BlockList, Compression } from './compression';
 export type { Random } from './random';
 export type { Disk, DiskFile, OpenOptions } from './disk';
 export {
@@ -17,7 +18,9 @@ export {
   type PointStore,
   type PointTransaction,
   type SampledEntry,
+  type ReadPurpose,
   readRange,
+  withMaintenanceSnapshot,
   withSnapshot,
   withSnapshotOf,
 } from './point-store';
@@ -80,6 +83,7 @@ export { loadNative } from './native-module';
 export { openFilesLimit } from './pooled-file';
 export { shareClass } from './shared-class';
 export { openDisk, syncFile, syncFolder } from './system-disk';
+export { systemCompression } from './system-compression';
 export { FolderInUse, lockFolder, lockHolder, type FolderLock, type LockHolder } from './folder-lock';
 
 // Functions that all implementations of an interface share.

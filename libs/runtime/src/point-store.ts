@@ -81,6 +81,9 @@ export interface PointSnapshot extends PointReader {
   release(): void;
 }
 
+/** Reason for a read. Only requests, which are the default, make a store keep data in memory. A digest or a copy reads each row once. */
+export type ReadPurpose = 'request' | 'maintenance';
+
 /** Maximum length of a key in a store, in bytes. The limit comes from LMDB. */
 export const STORE_KEY_BYTES_MAX = 1_900;
 
@@ -103,7 +106,7 @@ export interface PointStore extends PointReader {
    * Returns a read-only view of the current data. Must not be called inside a transaction.
    * @param within the only keys that the caller will read. A long-lived snapshot should name them, so that it keeps no other old data.
    */
-  snapshot(within?: ForwardRange): PointSnapshot;
+  snapshot(within?: ForwardRange, purpose?: ReadPurpose): PointSnapshot;
   /**
    * Removes all keys of a range without reading them. The removal is not atomic: a reader, or a start after a crash, may find any part of
    * the keys. The caller must not write to the range before the promise resolves. Calls take effect in their order.
@@ -114,7 +117,7 @@ export interface PointStore extends PointReader {
    * @returns undefined, without a call of `keys`, while reads are quick anyway
    */
   prefetch?(keys: () => readonly Uint8Array[]): Promise<void> | undefined;
-  /** Estimates the size of a range without reading the range. The estimate may omit recent changes. */
+  /** Estimates the size of a range before compression, without reading the range. The estimate may omit recent changes. */
   approximateBytes?(range: ForwardRange): Promise<number>;
   /** Waits until all transactions that committed before this call are durable. */
   flush(): Promise<void>;
@@ -141,13 +144,23 @@ export async function withSnapshotOf<T>(
   store: PointStore,
   within: ForwardRange | undefined,
   read: (snapshot: PointSnapshot) => Promise<T>,
+  purpose?: ReadPurpose,
 ): Promise<T> {
-  const snapshot = store.snapshot(within);
+  const snapshot = store.snapshot(within, purpose);
   try {
     return await read(snapshot);
   } finally {
     snapshot.release();
   }
+}
+
+/** Like `withSnapshotOf`, for a read with the purpose `maintenance`. */
+export function withMaintenanceSnapshot<T>(
+  store: PointStore,
+  within: ForwardRange | undefined,
+  read: (snapshot: PointSnapshot) => Promise<T>,
+): Promise<T> {
+  return withSnapshotOf(store, within, read, 'maintenance');
 }
 
 /** Returns the entries that a range contains at the time of the call. The entries must fit into memory. */

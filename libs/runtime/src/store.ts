@@ -6,6 +6,7 @@ import type {
   PointSnapshot,
   PointStore,
   PointTransaction,
+  ReadPurpose,
 } from './point-store';
 
 /** Synchronous read access to keys and ranges. */
@@ -30,5 +31,5 @@ export interface StoreSnapshot extends PointSnapshot {
 /** Store that also reads ranges synchronously, even inside a transaction. The commands of the etcd API need such reads. */
 export interface Store extends PointStore, StoreReader {
   transaction<T>(work: (transaction: StoreTransaction) => T): T;
-  snapshot(within?: ForwardRange): StoreSnapshot;
+  snapshot(within?: ForwardRange, purpose?: ReadPurpose): StoreSnapshot;
 }

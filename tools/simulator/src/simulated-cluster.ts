@@ -295,9 +295,12 @@ export class SimulatedCluster {
       shardOptions: { sessionRetentionMs: this.shape.sessionRetentionMs, collectRows: this.shape.collectRows ?? 64 },
       ...(this.shape.checkPeriodUs === undefined ? {} : { checkPeriodUs: this.shape.checkPeriodUs }),
     };
-    const node = await this.createStorage(options, async (onCorruption) => {
+    let storeVersion = 0;
+    const recordStoreVersion = async (version: number): Promise<void> => void (storeVersion = version);
+    const mayCompress = (): boolean => storeSupports(storeVersion, 'compressed-tables');
+    const node = await this.createStorage({ ...options, recordStoreVersion }, async (onCorruption) => {
       const draws = this.world.draws('engine', `${name}#${this.world.node(name)?.incarnation?.number}`);
-      const engine = await openEngine({ ports, clusterId: options.clusterId }, draws, onCorruption);
+      const engine = await openEngine({ ports, clusterId: options.clusterId, mayCompress }, draws, onCorruption);
       this.stores.set(name, engine.reader);
       return engine;
     });

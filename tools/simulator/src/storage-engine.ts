@@ -1,5 +1,5 @@
 import type { PointStore, StoreReader, SynodError } from '@synod/runtime';
-import { type Draws, type NodePorts, withSlowRanges } from '@synod/simulation';
+import { type Draws, type NodePorts, simulatedCompression, withSlowRanges } from '@synod/simulation';
 import { type TableSizes, TableStore } from '@synod/store';
 import type { StorageNodeOptions } from '../../../apps/storage-shard/src/maintenance/node-options';
 
@@ -11,7 +11,8 @@ const TINY: TableSizes = {
   tableBytes: 8 << 10,
   blockBytes: 512,
   stepBytes: 4 << 10,
-  residentBytes: 2 << 10,
+  largeTables: 1,
+  residentBytes: 12 << 10,
   cacheBytes: 16 << 10,
 };
 
@@ -27,7 +28,11 @@ export interface Engine {
 export type OpenEngine = (onCorruption?: (corruption: SynodError) => void) => Promise<Engine>;
 
 export async function openEngine(
-  { ports, clusterId }: Pick<StorageNodeOptions, 'clusterId'> & { readonly ports: NodePorts },
+  {
+    ports,
+    clusterId,
+    mayCompress = () => false,
+  }: Pick<StorageNodeOptions, 'clusterId'> & { readonly ports: NodePorts; readonly mayCompress?: () => boolean },
   draws: Draws,
   onCorruption: (corruption: SynodError) => void = () => undefined,
 ): Promise<Engine> {
@@ -40,6 +45,8 @@ export async function openEngine(
     scheduler,
     folder: TABLES_FOLDER,
     mode,
+    compression: simulatedCompression(timers),
+    mayCompress,
     onCorruption,
     ...sizes,
   });

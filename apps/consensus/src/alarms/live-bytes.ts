@@ -30,7 +30,7 @@ export class LiveBytes {
     this.cancel();
     this.isCounted = false;
     this.base = -this.addedBytes;
-    const snapshot = this.store.snapshot();
+    const snapshot = this.store.snapshot(undefined, 'maintenance');
     const records = this.keySpaces.clients.copy().records(snapshot, Buffer.alloc(0));
     let cancelStep: Cancel | undefined;
     this.cancel = () => {

@@ -25,7 +25,7 @@ export class SnapshotViews {
   open(): StateSnapshot {
     if (this.open_ >= VIEWS_MAX) throw new EtcdError('too-many-requests');
     this.open_++;
-    const reader = this.store.snapshot();
+    const reader = this.store.snapshot(undefined, 'maintenance');
     let isOpen = true;
     const release = (): void => {
       if (!isOpen) return;

@@ -1,5 +1,5 @@
 import path from 'node:path';
-import { openDisk, systemClock, systemTimers } from '@synod/runtime';
+import { openDisk, systemClock, systemCompression, systemTimers } from '@synod/runtime';
 import type { TableStoreOptions } from '@synod/store';
 
 /** Folder of the write-ahead log inside a storage node's data folder. */
@@ -10,7 +10,14 @@ export const TABLES_FOLDER = 'tables';
 /** Returns the options that open the store of a data folder. */
 export function tablesIn(dataFolder: string): TableStoreOptions {
   const location = path.join(dataFolder, TABLES_FOLDER);
-  return { disk: openDisk(dataFolder), timers: systemTimers, clock: systemClock, folder: TABLES_FOLDER, location };
+  return {
+    disk: openDisk(dataFolder),
+    timers: systemTimers,
+    clock: systemClock,
+    compression: systemCompression,
+    folder: TABLES_FOLDER,
+    location,
+  };
 }
 
 /** First folder format whose store consists of checksummed tables. */

@@ -1,6 +1,6 @@
 import type { Position, StateMachine } from '@synod/groups';
 import type { StoredRows } from '@synod/messages';
-import { type PointReader, type PointStore, type PointTransaction, withSnapshot } from '@synod/runtime';
+import { type PointReader, type PointStore, type PointTransaction, withMaintenanceSnapshot } from '@synod/runtime';
 import { DIGEST_KIND } from './commands';
 import { keyText } from './rows/key-text';
 import type { ShardResult } from './shard-state-machine';
@@ -50,7 +50,7 @@ export class DigestingMachine implements StateMachine<ShardResult> {
 
   /** Returns as many of the current rows from `start` on as one digest covers. All keys omit the shard's prefix. */
   list(start: Buffer, end?: Buffer): Promise<StoredRows> {
-    return withSnapshot(this.store, (snapshot) => listRows(snapshot, this.prefix, start, end));
+    return withMaintenanceSnapshot(this.store, undefined, (snapshot) => listRows(snapshot, this.prefix, start, end));
   }
 
   async preload(prefix: Buffer, store: PointStore): Promise<void> {
@@ -83,7 +83,7 @@ export class DigestingMachine implements StateMachine<ShardResult> {
   committed(reader: PointReader): void {
     if (this.pending !== undefined) {
       const { instance, start, parts, earlier } = this.pending;
-      const digest = withSnapshot(this.store, (snapshot) =>
+      const digest = withMaintenanceSnapshot(this.store, undefined, (snapshot) =>
         digestParts(start, parts, (from) => digestRows(snapshot, earlier, this.prefix, from)),
       );
       // Nobody asks for the digests of a replayed log. The store reports corruption by itself.

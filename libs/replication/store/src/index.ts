@@ -1,4 +1,4 @@
-export { TableStore, type TableStoreOptions } from './tables/table-store';
+export { type StoreUsage, TableStore, type TableStoreOptions } from './tables/table-store';
 export { sizesWithCache, type TableSizes } from './tables/sizes';
 export { copyToTables, LMDB_FILE, type LmdbSource, readLmdb, writeLmdb } from './older-formats';
 

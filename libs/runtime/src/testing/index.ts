@@ -4,4 +4,5 @@ export { describePointStore, describeStore, type RunOnStore, type StoreBench } f
 export { describeRandom, describeTime, type RunOnTime, type TimeBench } from './time-conformance';
 // Test doubles for the interfaces of a node.
 export { MemoryStore } from './memory-store';
+export { SlowDisk } from './slow-disk';
 export { SteppedTime } from './stepped-time';

@@ -41,3 +41,4 @@ export { checkQueue, type EnqueueOperation, type QueueEnd } from './checkers/que
 export { type AttemptedPut, checkWatchCopies, type ShownChange, WatchCopy } from './checkers/watch-copies';
 export type { Multiplexed } from './connection';
 export { withRanges } from './sim-point-store';
+export { simulatedCompression } from './sim-compression';

@@ -32,8 +32,8 @@ export function withSlowRanges(
     },
     get: (key) => store.get(key),
     transaction: (work) => store.transaction(work),
-    snapshot: (within): PointSnapshot => {
-      const snapshot = store.snapshot(within);
+    snapshot: (within, purpose): PointSnapshot => {
+      const snapshot = store.snapshot(within, purpose);
       return withRanges(snapshot, async function* (range) {
         await pause();
         let count = 0;

@@ -156,8 +156,8 @@ export const HEALING_MUTANTS: readonly Mutant[] = [
     name: 'block-is-not-verified',
     area: 'healing',
     breaks: 'A read uses no byte of a table before its checksum is verified.',
-    file: 'libs/replication/store/src/tables/table.ts',
-    find: 'this.verifyBlocks(blocks, filled === size ? target : target.subarray(0, filled));',
+    file: 'libs/replication/store/src/tables/disk/block-file.ts',
+    find: 'this.verify(blocks, filled === size ? target : target.subarray(0, filled), faults);',
     replace: '',
   },
   {

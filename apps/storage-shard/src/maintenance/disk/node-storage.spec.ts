@@ -28,7 +28,7 @@ async function open() {
   const storage = await NodeStorage.open({ folder, nodeId: 's1', reserveBytes: 0, log });
   const release = (): Promise<void> => storage.data.release();
   const store = await storage.openStore(refuse).catch((error: Error) => refuse(error).finally(release) as never);
-  return { store, data: storage.data, close: () => store.close().then(release) };
+  return { store, storage, data: storage.data, close: () => store.close().then(release) };
 }
 
 const openAsFormerRelease = (): Promise<DataFolder> =>
@@ -68,6 +68,26 @@ it('a folder of format 1 is migrated with all versions, and the earlier release 
   await expectMigrated();
   expect(log.info).toHaveBeenCalledWith('converted rows', { copied: 6, percent: 100 });
   await expect(openAsFormerRelease()).rejects.toThrow('has format 5');
+});
+
+it('a node compresses tables only from store version 7 on, and a rescue reads them', async () => {
+  const { store, storage, data, close } = await open();
+  const value = Buffer.alloc(1 << 20, 'text');
+  const storedAfter = async (storeVersion: number, count: number): Promise<number> => {
+    await storage.recordStoreVersion(storeVersion);
+    store.transaction((tx) => {
+      for (let index = 0; index < count; index++) tx.put(Buffer.of(9, storeVersion, index), value);
+    });
+    await store.flush();
+    await store.settle();
+    return store.usage.storedBytes;
+  };
+  expect(await storedAfter(6, 128)).toBeGreaterThan(128 << 20);
+  expect(await storedAfter(7, 1)).toBeLessThan(4 << 20);
+  await close();
+  const stopped = await openStoppedStore(folder, data.version.format);
+  expect(stopped.get(Buffer.of(9, 6, 100))?.equals(value)).toBe(true);
+  await stopped.close();
 });
 
 describe('a reverted folder', () => {

@@ -1,7 +1,7 @@
 import { access } from 'node:fs/promises';
 import path from 'node:path';
 import { type CorruptFolder, corruptFolder, freeBytesOf } from '@synod/membership';
-import { FORMATS, type Log, OLDEST_FORMATS, openDisk, type Scheduler, SynodError } from '@synod/runtime';
+import { FORMATS, type Log, OLDEST_FORMATS, openDisk, type Scheduler, storeSupports, SynodError } from '@synod/runtime';
 import { createFolder, DataFolder } from '@synod/service-kit';
 import { sizesWithCache, TableStore } from '@synod/store';
 import { checkLog } from './disk-recovery';
@@ -17,11 +17,14 @@ export const DATA_FOLDER = {
   initialFormat: TABLES_FORMAT,
 } as const;
 
+/** First folder format that may hold compressed tables. */
+const COMPRESSED_FORMAT = 8;
+
 /** Format that a folder gets when its cluster reaches a store version. Until then, the node can step back to the release before. */
 const FENCES = [
   { storeVersion: 5, format: 6 },
   { storeVersion: 6, format: 7 },
-  { storeVersion: 7, format: 8 },
+  { storeVersion: 7, format: COMPRESSED_FORMAT },
 ] as const;
 
 export interface NodeStorageOptions {
@@ -117,6 +120,8 @@ export class NodeStorage implements WatchedFolder {
     return TableStore.open({
       sizes: sizesWithCache(this.options.cacheBytes),
       ...tablesIn(data.folder),
+      mayCompress: () =>
+        data.version.format >= COMPRESSED_FORMAT && storeSupports(data.version.storeVersion ?? 0, 'compressed-tables'),
       scheduler: this.options.scheduler,
       mode: clusterId === undefined ? 'create' : 'existing',
       // If the space cannot be measured, the next write reports what is wrong with the disk.

@@ -149,7 +149,7 @@ export class ShardCopy {
 
   /** Yields the commits above `ts` that this copy has recorded. */
   async *commitsAfter(ts: Timestamp): AsyncGenerator<Commit> {
-    const snapshot = this.store.snapshot();
+    const snapshot = this.store.snapshot(undefined, 'maintenance');
     try {
       for await (const { key, value } of snapshot.range(this.keys.all(ROWS.decisions))) {
         const { record, participants } = decodeStoredDecision(value);

@@ -14,7 +14,7 @@
 // Source: the chunk migration of MongoDB (clone, catch up, critical section), with the list of changes kept in the replicated state.
 import type { Span } from '@synod/messages';
 import { publishSplit, type SpanPlacement } from '@synod/metadata';
-import { type Cancel, type PointSnapshot, withSnapshotOf } from '@synod/runtime';
+import { type Cancel, type PointSnapshot, withMaintenanceSnapshot } from '@synod/runtime';
 import type { ShardId } from '@synod/two-phase-commit';
 import type { ShardHost } from '../../leader/shard-host';
 import { encodeCommand } from '../../state/commands';
@@ -143,7 +143,7 @@ export class Splitter implements BackgroundTask {
     if (store.settings.paused || state.keepsDuplicates || state.ownership.owner?.children.includes(child) === true)
       return;
     // All replicas of the child get the rows of this one replica, so no later comparison could find a wrong row.
-    const areEqual = await withSnapshotOf(state.rows.store, state.rows.keys.whole, (snapshot) => {
+    const areEqual = await withMaintenanceSnapshot(state.rows.store, state.rows.keys.whole, (snapshot) => {
       const moving = movingRows(led, snapshot, { start, end });
       return this.digests.findsEqual(parts.shard, (row) => moving.seek(row));
     });
@@ -160,7 +160,7 @@ export class Splitter implements BackgroundTask {
   private copy(led: LedShard, split: Split, from: Progress): Promise<SpanRow> {
     const { store, keys } = led.host.stateMachine.rows;
     const { shard, ports } = led.host.parts;
-    return withSnapshotOf(store, keys.whole, async (snapshot) => {
+    return withMaintenanceSnapshot(store, keys.whole, async (snapshot) => {
       const moment = { snapshot, split, moving: movingRows(led, snapshot, split.span) };
       for (let progress = from; ;) {
         const copied = await copiedRows(led.host, moment, progress, led.nextScale());

@@ -1,4 +1,4 @@
-import { withSnapshotOf } from '@synod/runtime';
+import { withMaintenanceSnapshot } from '@synod/runtime';
 import { keyText } from '../../state/rows/key-text';
 import type { Stretch } from './cuts';
 import type { LedShard } from './led-shard';
@@ -17,7 +17,7 @@ const STEP_SAMPLES = 64;
 export function stretchesOf(led: LedShard, splitBytes: number, storedBytes: number): Promise<Stretch[]> {
   const { store, keys } = led.host.stateMachine.rows;
   const strideBytes = Math.max(splitBytes / SAMPLES, storedBytes / SAMPLES_MAX);
-  return withSnapshotOf(store, keys.whole, async (snapshot) => {
+  return withMaintenanceSnapshot(store, keys.whole, async (snapshot) => {
     const stretches: Stretch[] = [];
     let count = 0;
     for await (const sample of keys.versions.sample(snapshot, strideBytes)) {

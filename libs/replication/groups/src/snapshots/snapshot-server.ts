@@ -140,7 +140,7 @@ export class SnapshotServer {
     if (this.served.size >= VIEWS_MAX) this.releaseSent();
     if (this.served.size >= VIEWS_MAX) return 'too many snapshots are being fetched';
     const { appliedThrough, term, slot } = readGroupState(this.store, id);
-    const view = this.store.snapshot(stateRange(this.store, id, group.prefix));
+    const view = this.store.snapshot(stateRange(this.store, id, group.prefix), 'maintenance');
     const snapshotId = this.ports.random.bytes(8).toString('hex');
     const configuration = readConfiguration(this.store, id) ?? initialConfiguration(group.initialMembers);
     const snapshot = { snapshotId, appliedThrough, term, configuration };

@@ -1,4 +1,6 @@
-import { compareBytes, type Entry, type KeyRange, successor } from '@synod/runtime';
+import { compareBytes, type Entry, type KeyRange, type ReadPurpose, successor } from '@synod/runtime';
+import type { Prefetcher } from './disk/prefetcher';
+import { ReadAhead } from './disk/read-ahead';
 import type { EntryCursor } from './entry-cursor';
 import type { Gaps } from './gaps';
 import type { MergingCursor } from './merging-cursor';
@@ -15,6 +17,7 @@ import {
   type Span,
   valueStart,
 } from './record';
+import { READ_BYTES_MAX } from './run-cursor';
 import type { View } from './view';
 
 /** Number of deleted keys after which a long streak is recorded, so that other reads profit before this one ends. */
@@ -30,6 +33,7 @@ const BufferView = Reflect.get(Buffer, Symbol.species) as new (
 /** Parts of the store that a range read uses. */
 export interface ReadContext {
   readonly pacer: Pacer;
+  readonly prefetcher: Prefetcher;
   /** Gaps for the kind of deletions that the read omits. */
   readonly gaps: Gaps;
   /** Number of consecutive deleted keys that cost as much as a jump. */
@@ -49,9 +53,10 @@ export class RangeRead implements Iterable<Entry>, AsyncIterable<Entry> {
     { start, end, reverse = false, limit = Infinity, omit }: KeyRange,
     private readonly held: () => View,
     private readonly context: ReadContext,
+    purpose: ReadPurpose,
   ) {
     // The caller may reuse its buffers while the read lasts.
-    this.range = { start: Buffer.from(start), end: Buffer.from(end), reverse, limit, omit };
+    this.range = { start: Buffer.from(start), end: Buffer.from(end), reverse, limit, omit, purpose };
   }
 
   [Symbol.iterator](): Iterator<Entry> {
@@ -82,6 +87,7 @@ interface Range extends Bounds {
   readonly reverse: boolean;
   readonly limit: number;
   readonly omit: KeyRange['omit'];
+  readonly purpose: ReadPurpose;
 }
 
 /** Consecutive deleted keys that a walk has passed. */
@@ -115,6 +121,8 @@ class Walk implements EntryCursor {
   private entryCount = 0;
   private tombstoneCount = 0;
   private hasEnded = false;
+  /** Undefined in a synchronous read, which calls only `step`. */
+  private readAhead: ReadAhead | undefined;
 
   constructor(
     private readonly range: Range,
@@ -137,8 +145,12 @@ class Walk implements EntryCursor {
   }
 
   next(): boolean | Promise<boolean> {
+    const { readAhead } = this;
+    if (readAhead === undefined) return this.open()?.then(() => this.next()) ?? this.next();
     const { pacer } = this.context;
-    while (this.step()) {
+    while (this.entryCount < this.range.limit) {
+      if (readAhead.isDue) return readAhead.wait().then(() => this.next());
+      if (!this.step()) break;
       if (pacer.count(this.stepBytes)) return pacer.pause().then(() => this.isAtEntry || this.next());
       if (this.isAtEntry) return true;
     }
@@ -181,6 +193,14 @@ class Walk implements EntryCursor {
     return { done: true, value: undefined };
   }
 
+  /** Prepares an asynchronous read. Returns a promise if the first blocks come from a cold disk. */
+  private open(): Promise<void> | undefined {
+    const { prefetcher } = this.context;
+    this.readAhead = new ReadAhead(prefetcher, READ_BYTES_MAX);
+    if (!prefetcher.isNeeded) return undefined;
+    return prefetcher.fetch(this.held().runs.flatMap((run) => run.firstBlockOf(this.range) ?? []));
+  }
+
   private viewOf(start: number, end: number): Buffer {
     const { bytes } = this;
     if (this.memory?.bytes !== bytes) this.memory = { bytes, buffer: bytes.buffer, offset: bytes.byteOffset };
@@ -207,7 +227,8 @@ class Walk implements EntryCursor {
     const { start, end } = this.range;
     this.origin = compareBytes(bound, start) < 0 ? start : compareBytes(bound, end) > 0 ? end : bound;
     this.at = NONE;
-    return (this.cursor = this.view.cursor(this.restFrom(this.origin)));
+    const owner = { purpose: this.range.purpose, readAhead: this.readAhead };
+    return (this.cursor = this.view.cursor(this.restFrom(this.origin), owner));
   }
 
   private beyondGaps(): Uint8Array | undefined {

@@ -1,9 +1,10 @@
 import { hashKey } from './bloom-filter';
-import type { MergingCursor } from './merging-cursor';
+import { ReadAhead } from './disk/read-ahead';
+import { MergingCursor } from './merging-cursor';
 import { OlderRecords } from './older-records';
 import { Pacer } from './pacer';
-import { HEADER_BYTES, isRemoval, NONE, recordEnd, valueStart } from './record';
-import { ResidentData } from './resident-data';
+import { HEADER_BYTES, isRemoval, NONE, recordEnd, type Span, valueStart } from './record';
+import { ResidentData } from './memory/resident-data';
 import type { Run } from './run';
 import type { TableSizes } from './sizes';
 import type { Table } from './table';
@@ -16,6 +17,11 @@ const PUTS_PER_SAMPLE = 7;
 const SAMPLED_BYTES_MAX = 512;
 /** Ratio of `stepBytes` to the step of a writer. A request needs several turns of the event loop, and waits for a step in each. */
 export const WRITER_STEPS = 2;
+
+/** Ratio of the records in a compressed block to `blockBytes`. Larger blocks save little more space, and slow point reads down. */
+const COMPRESSED_BLOCKS = 2;
+
+export type TableForm = 'plain' | 'compressed';
 
 export interface WriterContext {
   readonly folder: TableFolder;
@@ -33,8 +39,9 @@ export class RunWriter {
   private writing: Promise<void> = Promise.resolve();
   private readonly pacer: Pacer;
   private readonly older: OlderRecords;
+  private readonly readAhead: ReadAhead;
   private smallPuts = 0;
-  /** Size of the tables that this writer has built. */
+  /** Size of the tables that this writer has built, before compression. */
   writtenBytes = 0;
 
   /**
@@ -44,16 +51,31 @@ export class RunWriter {
   constructor(
     private readonly context: WriterContext,
     older: readonly Run[],
+    private readonly form: TableForm,
     private readonly expectedBytes = 0,
   ) {
     this.older = new OlderRecords(older);
-    this.builder = new TableBuilder(context.sizes, expectedBytes);
-    this.pacer = new Pacer(context.sizes.stepBytes / WRITER_STEPS, context.pause);
+    this.builder = this.newBuilder(expectedBytes);
+    this.pacer = new Pacer(context.sizes.stepBytes / WRITER_STEPS, context.pause, context.folder.latency);
+    // A fetch takes two turns of the event loop, so it must bring the bytes of several steps.
+    this.readAhead = new ReadAhead(context.folder.prefetcher, 2 * context.sizes.stepBytes);
+  }
+
+  /** Returns a cursor for `copy` over runs, which are sorted from the newest to the oldest. */
+  cursorOver(runs: readonly Run[], span: Span): MergingCursor {
+    const owner = { purpose: 'maintenance', readAhead: this.readAhead } as const;
+    return new MergingCursor(
+      runs.map((run) => run.cursor(span, owner)),
+      span,
+    );
   }
 
   /** Copies records until the cursor ends or a table is full. */
   async copy(cursor: MergingCursor): Promise<void> {
-    while (cursor.at !== NONE && !this.isFull) if (this.step(cursor)) await this.pacer.pause();
+    while (cursor.at !== NONE && !this.isFull) {
+      if (this.readAhead.isDue) await this.readAhead.wait();
+      if (this.step(cursor)) await this.pacer.pause();
+    }
     if (this.isFull) await this.endTable();
   }
 
@@ -86,10 +108,10 @@ export class RunWriter {
     return this.builder.size >= this.context.sizes.tableBytes;
   }
 
-  /** Copies records like `copy`, but stops early and returns true if a pause is due. */
+  /** Copies records like `copy`, but stops early if it has to wait. Returns true if a pause is due. */
   private step(cursor: MergingCursor): boolean {
     const { tableBytes } = this.context.sizes;
-    while (cursor.at !== NONE && this.builder.size < tableBytes) {
+    while (cursor.at !== NONE && this.builder.size < tableBytes && !this.readAhead.isDue) {
       const { bytes, at } = cursor;
       const size = recordEnd(bytes, at) - at;
       this.add(bytes, at, size);
@@ -119,20 +141,29 @@ export class RunWriter {
     return this.older.estimate(bytes, at, hash);
   }
 
+  private newBuilder(expectedBytes: number): TableBuilder {
+    const { blockBytes, tableBytes } = this.context.sizes;
+    return new TableBuilder(
+      { blockBytes: (this.form === 'plain' ? 1 : COMPRESSED_BLOCKS) * blockBytes, tableBytes },
+      expectedBytes,
+    );
+  }
+
   private async endTable(): Promise<void> {
     if (this.builder.size === 0) return;
     const image = this.builder.finish();
-    this.builder = new TableBuilder(this.context.sizes, this.expectedBytes - this.writtenBytes - image.data.length);
+    this.builder = this.newBuilder(this.expectedBytes - this.writtenBytes - image.data.length);
     await this.writing;
     const { folder, roomFor } = this.context;
     await roomFor(image.data.length + image.summary.length);
     this.writtenBytes += image.data.length;
     // A merge of a range commits late, and must not keep all its tables in memory until then.
-    const resident =
-      2 * this.writtenBytes <= this.context.sizes.residentBytes || this.tables.length === 0
-        ? new ResidentData(image.data, image.hashes)
-        : undefined;
-    this.writing = folder.write(image, resident).then((table) => void this.tables.push(table));
+    const stays = 2 * this.writtenBytes <= folder.residency.newestBytesMax || this.tables.length === 0;
+    const written =
+      this.form === 'compressed'
+        ? folder.writeCompressed(image)
+        : folder.write(image, stays ? new ResidentData(image.data, image.hashes) : undefined);
+    this.writing = written.then((table) => void this.tables.push(table));
     // The next wait for the disk reports a failure.
     this.writing.catch(() => undefined);
   }

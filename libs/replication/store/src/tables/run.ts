@@ -1,27 +1,18 @@
 import { compareBytes } from '@synod/runtime';
-import {
-  ALL_KEYS,
-  type Bounds,
-  compareKey,
-  countBelow,
-  type Cursor,
-  NONE,
-  recordEnd,
-  recordOffsets,
-  seekInBlock,
-  type Span,
-} from './record';
-import type { Blocks, Table } from './table';
-
-/** Largest amount that a cursor reads at a time. It begins with one block, and reads four times as much each time. */
-const READ_BYTES_MAX = 256 << 10;
-const NO_OFFSETS = new Int32Array(0);
-const NO_BYTES = Buffer.alloc(0);
+import type { Blocks } from './disk/block-file';
+import type { BlockAddress } from './disk/prefetcher';
+import { ALL_KEYS, type Bounds, compareKey, type Cursor, type Span } from './record';
+import { type CursorOwner, runCursor } from './run-cursor';
+import type { Table } from './table';
 
 /** Sorted run: tables in key order that do not overlap. */
 export class Run {
-  /** Size of the records, in bytes. */
+  /** Size of the records. Like all sizes here except `storedBytes`, it counts the bytes before compression. */
   readonly bytes: number;
+  /** Size of the tables' blocks on the disk. */
+  readonly storedBytes: number = 0;
+  /** Size of the tables that are not compressed. */
+  readonly plainBytes: number = 0;
   /** Estimated size of the records in older runs that this run's records replace or remove. */
   readonly shadowedBytes: number;
   /** Number of versions that contain the run. `TableFolder` counts. */
@@ -39,8 +30,10 @@ export class Run {
     readonly reads: { count: number } = { count: 0 },
   ) {
     let [data, shadowed] = [0, 0];
-    for (const { entry, shadows } of tables) {
-      this.sums.data.push((data += entry.dataBytes));
+    for (const { entry, file, recordBytes, shadows } of tables) {
+      this.storedBytes += entry.dataBytes;
+      if (!file.isCompressed) this.plainBytes += recordBytes;
+      this.sums.data.push((data += recordBytes));
       this.sums.shadowed.push((shadowed += shadows.totalBytes));
     }
     this.bytes = data - this.bytesBelow(from);
@@ -49,6 +42,10 @@ export class Run {
 
   get seeks(): number {
     return this.reads.count;
+  }
+
+  get hasCompressedTables(): boolean {
+    return this.plainBytes < this.storedBytes;
   }
 
   /** Returns the indexes of the tables that reach into a span: from `low` up to, but excluding, `high`. */
@@ -94,10 +91,19 @@ export class Run {
     return new Run(this.tables.slice(this.countBelow(from)), this.clip({ start: from }).start);
   }
 
-  cursor(span: Span): Cursor {
+  cursor(span: Span, owner?: CursorOwner): Cursor {
     const clipped = this.clip(span);
-    const chunks = new Chunks(this.tables, this.overlap(clipped), clipped);
-    return clipped.reverse === true ? new BackwardCursor(chunks, clipped) : new ForwardCursor(chunks, clipped);
+    return runCursor(this.tables, this.overlap(clipped), clipped, owner);
+  }
+
+  /** Returns the block that a cursor over a span would read first. */
+  firstBlockOf(span: Span): BlockAddress | undefined {
+    const clipped = this.clip(span);
+    const firstOf = ({ low, high }: Blocks): number => (low === high ? -1 : span.reverse === true ? high - 1 : low);
+    const table = this.tables[firstOf(this.overlap(clipped))];
+    if (table === undefined || table.resident !== undefined) return undefined;
+    const block = firstOf(table.blocksOf(clipped));
+    return block < 0 ? undefined : { table, block };
   }
 
   /** Returns the size of the records in a span, to the precision of a block. */
@@ -129,124 +135,5 @@ export class Run {
       else high = middle;
     }
     return low;
-  }
-}
-
-/** Returns the blocks at which a span begins: as many as fit into `bytesMax`, but at least one. */
-export function firstBlocks(table: Table, among: Blocks & { readonly bytesMax: number }, { reverse }: Span): Blocks {
-  const take = (count: number): Blocks =>
-    reverse === true ? { low: among.high - count, high: among.high } : { low: among.low, high: among.low + count };
-  let count = 1;
-  while (count < among.high - among.low && table.bytesOf(take(count + 1)) <= among.bytesMax) count++;
-  return take(count);
-}
-
-/** Reader of the blocks of a span, in the span's direction. */
-class Chunks {
-  /** Size of the part of the latest blocks that certainly lies below the end of a forward span. */
-  insideBytes = 0;
-  private table: Table | undefined;
-  /** Blocks of `table` that are not read yet: from `low` up to, but excluding, `high`. */
-  private low = 0;
-  private high = 0;
-  private bytesMax = 0;
-
-  /** @param unread indexes of the span's tables. The reader changes them. */
-  constructor(
-    private readonly tables: readonly Table[],
-    private readonly unread: { low: number; high: number },
-    private readonly span: Span,
-  ) {}
-
-  /** Returns the next blocks; undefined at the end. */
-  next(): Buffer | undefined {
-    const { span, unread } = this;
-    while (this.table === undefined || this.low >= this.high) {
-      if (unread.low >= unread.high) return undefined;
-      this.table = this.tables[span.reverse === true ? --unread.high : unread.low++] as Table;
-      ({ low: this.low, high: this.high } = this.table.blocksOf(span));
-    }
-    const { table, low, high, bytesMax } = this;
-    const blocks = firstBlocks(table, { low, high, bytesMax }, span);
-    if (span.reverse === true) this.high = blocks.low;
-    else this.low = blocks.high;
-    const bytes = bytesMax === 0 ? table.readCached(blocks.low) : table.read(blocks);
-    this.insideBytes = table.bytesOf({ low: blocks.low, high: Math.min(blocks.high, high - 1) });
-    this.bytesMax = Math.min(READ_BYTES_MAX, 4 * bytes.length);
-    return bytes;
-  }
-}
-
-/** Cursor that decodes only the records up to its position. A list opens many cursors, and takes few records from each. */
-class ForwardCursor implements Cursor {
-  bytes: Buffer = NO_BYTES;
-  at = NONE;
-
-  constructor(
-    private readonly chunks: Chunks,
-    private readonly span: Span,
-  ) {
-    this.moveTo(0);
-    if (this.at !== NONE) this.moveTo(seekInBlock(this.bytes, span.start));
-    this.checkEnd();
-  }
-
-  next(): void {
-    if (this.at === NONE) return;
-    this.moveTo(recordEnd(this.bytes, this.at));
-    this.checkEnd();
-  }
-
-  private moveTo(at: number): void {
-    if (at < this.bytes.length) {
-      this.at = at;
-      return;
-    }
-    const bytes = this.chunks.next();
-    this.at = bytes === undefined ? NONE : 0;
-    this.bytes = bytes ?? this.bytes;
-  }
-
-  private checkEnd(): void {
-    const { end } = this.span;
-    if (end !== undefined && this.at >= this.chunks.insideBytes && compareKey(this.bytes, this.at, end) >= 0)
-      this.at = NONE;
-  }
-}
-
-class BackwardCursor implements Cursor {
-  bytes: Buffer = NO_BYTES;
-  at = NONE;
-  /** Offsets of the records in `bytes`. */
-  private offsets: Int32Array = NO_OFFSETS;
-  /** Records of `bytes` that belong to the span and are not visited yet: from `low` up to, but excluding, `high`. */
-  private low = 0;
-  private high = 0;
-
-  constructor(
-    private readonly chunks: Chunks,
-    private readonly span: Span,
-  ) {
-    this.next();
-  }
-
-  next(): void {
-    while (this.high <= this.low) {
-      const bytes = this.chunks.next();
-      if (bytes === undefined) {
-        this.at = NONE;
-        return;
-      }
-      this.enter(bytes);
-    }
-    this.at = this.offsets[--this.high] as number;
-  }
-
-  private enter(bytes: Buffer): void {
-    const { start, end } = this.span;
-    this.bytes = bytes;
-    this.offsets = recordOffsets(bytes, 0, bytes.length);
-    this.low = countBelow(bytes, this.offsets, start);
-    this.high = end === undefined ? this.offsets.length : countBelow(bytes, this.offsets, end);
   }
 }

@@ -2,7 +2,7 @@ import { compareBytes, type SampledEntry } from '@synod/runtime';
 import { hashKey } from './bloom-filter';
 import { MergingCursor } from './merging-cursor';
 import { type Bounds, copyKey, HEADER_BYTES, NONE, noValue, recordEnd } from './record';
-import type { Table } from './table';
+import type { Reader, Table } from './table';
 import type { View } from './view';
 
 /** Step from the position of a point within its stride to that of the next. No pattern of records repeats with an irrational period. */
@@ -22,11 +22,12 @@ interface Hit {
  */
 export function* sampleOf(held: () => View, bounds: Bounds, strideBytes: number): Generator<SampledEntry | undefined> {
   const { memtables, mark, runs } = held();
+  const reader: Reader = { purpose: 'maintenance' };
   const points = new Points(strideBytes);
   const entryOf = ({ key, bytes, points: count }: Hit): SampledEntry | undefined => {
     const valueBytes = bytes - HEADER_BYTES - key.length;
     // A tombstone has the size of an empty value.
-    if (valueBytes === 0 && held().get(key) === undefined) return undefined;
+    if (valueBytes === 0 && held().get(key, reader) === undefined) return undefined;
     return { key, valueBytes, weight: (count * strideBytes) / bytes };
   };
   const marks = memtables.map((memtable, age) => (age === 0 ? mark : memtable.mark));
@@ -34,7 +35,7 @@ export function* sampleOf(held: () => View, bounds: Bounds, strideBytes: number)
     const hash = hashKey(key, 0, key.length);
     return (
       memtables.some((memtable, age) => memtable.recordOf(key, hash, marks[age] as number) !== NONE) ||
-      runs.slice(0, runAge).some((run) => run.tableWith(key)?.locate(key, hash, noValue()) !== undefined)
+      runs.slice(0, runAge).some((run) => run.tableWith(key)?.locate(key, hash, noValue(), reader) !== undefined)
     );
   };
   const inMemory = memtables.map((memtable, age) => memtable.cursor(bounds, marks[age] as number));

@@ -1,6 +1,6 @@
 import { Pacer } from './pacer';
 import { ALL_KEYS } from './record';
-import { firstBlocks } from './run';
+import { firstBlocks } from './run-cursor';
 import type { WriterContext } from './run-writer';
 import type { Table } from './table';
 import { tablesOf } from './table-folder';
@@ -17,15 +17,14 @@ export async function scrubFiles({ folder, sizes, pause }: WriterContext): Promi
       if (folder.has(table)) throw folder.faults.corrupt(`${table.name} is missing`);
       return;
     }
-    const read = (offset: number, length: number): Promise<Buffer> =>
-      folder.faults.reading(table.name, file.read(offset, length));
+    const { faults } = folder;
     try {
-      table.verifySummary(await read(table.entry.dataBytes, table.entry.summaryBytes));
+      table.verifySummary(await faults.reading(table.name, file.read(table.entry.dataBytes, table.entry.summaryBytes)));
       for (let low = 0; low < table.blockCount && folder.has(table);) {
         const blocks = firstBlocks(table, { low, high: table.blockCount, bytesMax: sizes.stepBytes / 2 }, ALL_KEYS);
-        table.verifyBlocks(blocks, await read(table.startOf(low), table.bytesOf(blocks)));
+        const stored = await table.file.fetchStored(blocks, file, faults);
         low = blocks.high;
-        if (pacer.count(table.bytesOf(blocks))) await pacer.pause();
+        if (pacer.count(stored.length)) await pacer.pause();
       }
     } finally {
       await file.close();

@@ -4,14 +4,16 @@ export interface TableSizes {
   readonly memtableBytes: number;
   /** Size at which a table ends. */
   readonly tableBytes: number;
-  /** Size of a block: the amount that a point read fetches and verifies. At most 256 KiB. */
+  /** Size of a block: the amount that a point read fetches and verifies. A compressed block holds twice as much. At most 128 KiB. */
   readonly blockBytes: number;
-  /** Total size of the newest tables that stay in memory after they are written. Most reads of a busy key then need no system call. */
+  /** Memory for whole tables: those that are read most, and the newest. */
   readonly residentBytes: number;
-  /** Size of the cache for the first blocks of range reads. */
+  /** Size of the cache for single blocks of the other tables. */
   readonly cacheBytes: number;
   /** Amount that a flush, a compaction or a scrub handles before it lets other work run. */
   readonly stepBytes: number;
+  /** Size from which a run is compressed, in tables. */
+  readonly largeTables?: number;
 }
 
 export const DEFAULT_SIZES: TableSizes = {

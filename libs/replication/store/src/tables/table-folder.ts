@@ -1,14 +1,17 @@
-import type { Disk, DiskFile, OpenOptions } from '@synod/runtime';
-import { BlockCache } from './block-cache';
+import type { Clock, Compression, Disk, DiskFile, OpenOptions } from '@synod/runtime';
+import { BlockCache } from './memory/block-cache';
 import { type Faults, isMissing } from './faults';
 import { decodeManifest, encodeManifest, MANIFEST, type RunEntry } from './manifest';
-import type { Prefetcher } from './prefetcher';
-import type { ResidentData } from './resident-data';
+import { Prefetcher } from './disk/prefetcher';
+import { ReadLatency } from './disk/read-latency';
+import { Residency } from './memory/residency';
+import { Pacer } from './pacer';
+import type { ResidentData } from './memory/resident-data';
 import { ALL_KEYS, type Bounds } from './record';
 import { Run } from './run';
 import type { TableSizes } from './sizes';
-import { Table, type TableEntry, tableName } from './table';
-import type { TableImage } from './table-format';
+import { Table, type TableContext, type TableEntry, tableName } from './table';
+import { compressTable, type TableImage } from './table-format';
 
 const NEXT_MANIFEST = `${MANIFEST}.next`;
 const TABLE_NAME = /^\d+\.table$/;
@@ -26,35 +29,57 @@ export interface Version {
   holders: number;
 }
 
+export interface FolderOptions {
+  readonly sizes: TableSizes;
+  /** Lets other work run. */
+  readonly pause: () => Promise<void>;
+  readonly clock?: Pick<Clock, 'monotonicUs'> | undefined;
+  readonly compression?: Compression | undefined;
+}
+
 /**
  * Files of a store: the manifest and the tables.
  * Invariant `manifest-names-durable-tables`: a table is synced before a manifest names it, and removed only after a manifest without it is
  * durable. A crash therefore leaves a whole version, and some stray files that the next start removes.
  */
-export class TableFolder {
+export class TableFolder implements TableContext {
   private current: Version = { runs: [], holders: 1 };
   /** Versions that only snapshots hold: those of a key range, and those that have outlived a commit. */
   private readonly older = new Set<Version>();
   /** All open tables. */
   private readonly tables = new Set<Table>();
-  private readonly residents = new Set<Table>();
-  /** Size of the tables in all versions. */
+  /** Size of the tables in all versions. Like all sizes here, it counts the bytes on the disk. */
   private heldBytes = 0;
   /** Size of the tables whose files wait for their removal. */
   leavingBytes = 0;
   private removed: Promise<void> = Promise.resolve();
   private committed: Promise<void> = Promise.resolve();
   private lastNumber = 0;
-  private readonly cache: BlockCache;
+  readonly sizes: TableSizes;
+  readonly compression: Compression | undefined;
+  readonly latency: ReadLatency;
+  readonly cache: BlockCache;
+  readonly prefetcher: Prefetcher;
+  readonly residency: Residency;
 
   constructor(
     private readonly disk: Disk,
     private readonly folder: string,
     readonly faults: Faults,
-    private readonly sizes: Pick<TableSizes, 'residentBytes' | 'cacheBytes'>,
-    readonly prefetcher: Prefetcher,
+    { sizes, pause, clock, compression }: FolderOptions,
   ) {
+    this.sizes = sizes;
+    this.compression = compression;
+    this.latency = new ReadLatency(clock);
     this.cache = new BlockCache(sizes.cacheBytes);
+    this.prefetcher = new Prefetcher(this.latency, this.cache);
+    this.residency = new Residency({
+      sizes,
+      tables: this.tables,
+      pacer: new Pacer(2 * sizes.stepBytes, pause),
+      runs: () => this.runs,
+      read: (table) => this.prefetcher.read(table, { low: 0, high: table.blockCount }, faults),
+    });
   }
 
   /** Present runs, newest first. A reader that outlasts the event-loop turn must `hold` them instead. */
@@ -78,6 +103,7 @@ export class TableFolder {
       runs.push(new Run(opened, from));
     }
     this.install(runs);
+    if (this.heldBytes > this.sizes.tableBytes) this.latency.suspect();
     if (mode === 'read-only') return;
     // The previous process may have died before its last manifest was durable.
     await Promise.all([this.disk.syncDirectory(''), this.disk.syncDirectory(this.folder)]);
@@ -87,7 +113,7 @@ export class TableFolder {
 
   /** Size of the replaced tables that snapshots keep on disk. */
   get retainedBytes(): number {
-    return this.runs.reduce((left, run) => left - run.bytes, this.heldBytes);
+    return this.runs.reduce((left, run) => left - run.storedBytes, this.heldBytes);
   }
 
   /** Keeps the present tables on disk: all of them, or those that reach into a range. */
@@ -138,7 +164,7 @@ export class TableFolder {
    * Writes and syncs a new table. The table joins the store with a `commit`.
    * @param resident see `Table.resident`
    */
-  async write({ data, summary, seal }: TableImage, resident: ResidentData | undefined): Promise<Table> {
+  async write({ data, summary, seal }: TableImage, resident?: ResidentData): Promise<Table> {
     const entry = { ...seal, number: ++this.lastNumber };
     const path = this.pathOf(tableName(entry.number));
     const file = await this.disk.open(path, { create: true });
@@ -149,18 +175,15 @@ export class TableFolder {
     } finally {
       await file.close();
     }
-    const table = new Table(
-      entry,
-      summary,
-      await this.disk.open(path, POOLED),
-      this.faults,
-      this.cache,
-      this.prefetcher,
-    );
-    table.resident = resident;
-    if (resident !== undefined) this.residents.add(table);
+    const table = new Table(entry, summary, await this.disk.open(path, POOLED), this);
+    if (resident !== undefined) this.residency.keepWritten(table, resident);
     this.tables.add(table);
     return table;
+  }
+
+  /** Like `write`, but compresses the table first. */
+  async writeCompressed(image: TableImage): Promise<Table> {
+    return this.write(await compressTable(image, this.compression as Compression));
   }
 
   /** Removes those of some tables that belong to no version. */
@@ -219,9 +242,7 @@ export class TableFolder {
         entry,
         await this.faults.reading(tableName(entry.number), file.read(entry.dataBytes, entry.summaryBytes)),
         file,
-        this.faults,
-        this.cache,
-        this.prefetcher,
+        this,
       );
       this.tables.add(table);
       return table;
@@ -251,7 +272,7 @@ export class TableFolder {
     const replaced = this.current;
     this.current = this.versionOf(runs);
     if (!this.release(replaced)) this.older.add(replaced);
-    this.evict();
+    this.residency.trim();
   }
 
   private versionOf(runs: readonly Run[]): Version {
@@ -262,29 +283,10 @@ export class TableFolder {
     return { runs, holders: 1 };
   }
 
-  /** Drops all committed tables from memory except the newest of the present version. */
-  private evict(): void {
-    const kept = new Set<Table>();
-    let bytes = 0;
-    for (const run of this.runs) {
-      for (const table of run.tables) {
-        bytes += table.entry.dataBytes;
-        if (bytes > this.sizes.residentBytes) break;
-        kept.add(table);
-      }
-    }
-    for (const table of this.residents) if (table.holders > 0 && !kept.has(table)) this.dropResident(table);
-  }
-
-  private dropResident(table: Table): void {
-    table.resident = undefined;
-    this.residents.delete(table);
-  }
-
   /** Removes files one at a time. Node has four threads for files, and the write-ahead log must find one of them free. */
   private remove(table: Table): void {
     if (!this.tables.delete(table)) return;
-    this.dropResident(table);
+    this.residency.drop(table);
     this.leavingBytes += table.entry.dataBytes;
     this.removed = this.removed
       .then(() => table.file.close())

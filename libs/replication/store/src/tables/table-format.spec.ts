@@ -2,31 +2,32 @@ import { execFileSync } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { openDisk } from '@synod/runtime';
+import { openDisk, systemCompression } from '@synod/runtime';
 import { Faults } from './faults';
-import { Prefetcher } from './prefetcher';
 import { DEFAULT_SIZES } from './sizes';
 import { TableFolder } from './table-folder';
 import { View } from './view';
 
 const keyOf = (index: number): Buffer => Buffer.from(`row/${String(index).padStart(3, '0')}`);
 
-// Commit 6f555e8f wrote the sample, which never changes. Its older run has the rows 0 to 199. Its newer run removes every tenth row below
+// Commit 6f555e8f wrote the first sample. The second has the same rows in format 2. Neither ever changes.
+// The older run has the rows 0 to 199. The newer run removes every tenth row below
 // 100, and adds the rows 200 to 219.
-describe('frozen tables with the field `shadows`', () => {
+describe.each([
+  ['shadows', false],
+  ['compressed', true],
+])('the frozen tables of %s.tar.gz', (name, isCompressed) => {
   let root: string;
   let folder: TableFolder;
 
   beforeAll(async () => {
     root = mkdtempSync(join(tmpdir(), 'synod-test-'));
-    execFileSync('tar', ['-xzf', join(__dirname, '../../testdata/shadows.tar.gz'), '-C', root]);
-    folder = new TableFolder(
-      openDisk(root),
-      'tables',
-      new Faults(root, () => undefined),
-      DEFAULT_SIZES,
-      new Prefetcher(undefined),
-    );
+    execFileSync('tar', ['-xzf', join(__dirname, `../../testdata/${name}.tar.gz`), '-C', root]);
+    folder = new TableFolder(openDisk(root), 'tables', new Faults(root, () => undefined), {
+      sizes: DEFAULT_SIZES,
+      compression: systemCompression,
+      pause: () => Promise.resolve(),
+    });
     await folder.open('read-only');
   });
 
@@ -36,6 +37,7 @@ describe('frozen tables with the field `shadows`', () => {
   });
 
   it('every row has its value, and the removed rows are absent', () => {
+    expect(folder.runs.map((run) => run.hasCompressedTables)).toEqual([isCompressed, isCompressed]);
     const view = new View([], folder.runs);
     for (let index = 0; index < 220; index++)
       expect(view.get(keyOf(index))).toEqual(index < 100 && index % 10 === 0 ? undefined : Buffer.alloc(600, index));

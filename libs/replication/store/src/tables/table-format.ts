@@ -1,6 +1,16 @@
-import { ByteReader, ByteWriter, crc32 } from '@synod/runtime';
+import { ByteReader, ByteWriter, type Compression, crc32, FORMATS, SynodError } from '@synod/runtime';
 import { buildFilter } from './bloom-filter';
-import { copyBytes, HEADER_BYTES, isRemoval, keyLength, keyView, recordEnd, writeRecord } from './record';
+import {
+  copyBytes,
+  HEADER_BYTES,
+  isRemoval,
+  keyLength,
+  keyView,
+  recordEnd,
+  recordOffsets,
+  valueStart,
+  writeRecord,
+} from './record';
 import { encodeShadows, type ShadowMark } from './shadows';
 import type { TableSizes } from './sizes';
 
@@ -12,6 +22,12 @@ import type { TableSizes } from './sizes';
 //   summary   first key (blob) | Bloom filter (blob) | number of removals (varint) | shadowed bytes (varint) | index (blob) | shadows (blob)
 //   index     one record for each block. Key: the block's last key. Value: end offset (4) | CRC-32 (4) | number of records (2)
 //   shadows   records. Value: shadowed bytes up to the key (6). Optional: the first release with tables neither writes nor reads them.
+//
+// That is format 1. In format 2, each block is compressed, and the summary goes on:
+//
+//   summary   … | format (varint) | offset in the file after each block (blob, 4 bytes each)
+//
+// The offsets in its index count the bytes before compression. The checksums cover the bytes in the file.
 //
 // A checksum never lies beside the bytes that it covers. The manifest holds that of each summary, and the summary holds those of the blocks.
 // So a block that is intact in itself, but old or in the wrong place, is found too. Source: Bonwick et al., "The Zettabyte File System", 2003.
@@ -28,7 +44,7 @@ const MARKS_PER_TABLE = 16;
 
 /** Location and checksum of a table's summary. */
 export interface Seal {
-  /** Size of all blocks, which is the offset of the summary. */
+  /** Size of all blocks in the file, which is the offset of the summary. */
   readonly dataBytes: number;
   readonly summaryBytes: number;
   readonly checksum: number;
@@ -43,6 +59,8 @@ export interface Summary {
   readonly shadowedBytes: number;
   readonly index: Buffer;
   readonly shadows: Buffer | undefined;
+  /** Offset in the file after each block. Only a compressed table has them. */
+  readonly storedEnds: Buffer | undefined;
 }
 
 export function decodeSummary(bytes: Buffer): Summary {
@@ -54,7 +72,14 @@ export function decodeSummary(bytes: Buffer): Summary {
     shadowedBytes: reader.varint(),
     index: reader.blob(),
     shadows: reader.isAtEnd ? undefined : reader.blob(),
+    storedEnds: reader.isAtEnd ? undefined : readStoredEnds(reader),
   };
+}
+
+function readStoredEnds(reader: ByteReader): Buffer {
+  const format = reader.varint();
+  if (format !== FORMATS.table) throw new SynodError('corrupt', `its format ${format} is unknown`);
+  return reader.blob();
 }
 
 /** Contents of a table file. */
@@ -64,6 +89,35 @@ export interface TableImage {
   readonly seal: Seal;
   /** Hashes of the keys, in their order. */
   readonly hashes: readonly number[];
+}
+
+/** Converts a table of format 1 to format 2. */
+export async function compressTable(plain: TableImage, compression: Compression): Promise<TableImage> {
+  const head = Buffer.from(plain.summary);
+  const { index } = decodeSummary(head);
+  const values = Array.from(recordOffsets(index, 0, index.length), (at) => valueStart(index, at));
+  const { bytes: data, ends } = await compression.compress({
+    bytes: plain.data,
+    ends: values.map((at) => index.readUInt32LE(at + INDEX_VALUE.end)),
+  });
+  const storedEnds = Buffer.alloc(4 * ends.length);
+  for (const [block, end] of ends.entries()) {
+    storedEnds.writeUInt32LE(end, 4 * block);
+    index.writeUInt32LE(
+      crc32(data.subarray(ends[block - 1] ?? 0, end)),
+      (values[block] as number) + INDEX_VALUE.checksum,
+    );
+  }
+  return imageOf(data, new ByteWriter().raw(head).varint(FORMATS.table).blob(storedEnds).finish(), plain.hashes);
+}
+
+function imageOf(data: Buffer, summary: Buffer, hashes: readonly number[]): TableImage {
+  return {
+    data,
+    summary,
+    hashes,
+    seal: { dataBytes: data.length, summaryBytes: summary.length, checksum: crc32(summary) },
+  };
 }
 
 /** Builds one table in memory, from records in ascending order. */
@@ -129,12 +183,7 @@ export class TableBuilder {
       .blob(this.indexOf(data))
       .blob(encodeShadows(this.marks.map(({ at, bytes }): ShadowMark => ({ key: keyView(data, at), bytes }))))
       .finish();
-    return {
-      data,
-      summary,
-      hashes: this.hashes,
-      seal: { dataBytes: data.length, summaryBytes: summary.length, checksum: crc32(summary) },
-    };
+    return imageOf(data, summary, this.hashes);
   }
 
   private markShadow(bytes: number): void {

@@ -3,6 +3,7 @@ import {
   type Entry,
   type ForwardRange,
   type KeyRange,
+  type ReadPurpose,
   type SampledEntry,
   type StoredValue,
   type StoreSnapshot,
@@ -10,6 +11,7 @@ import {
 } from '@synod/runtime';
 import { type Bounds, boundsOf, copyOf } from './record';
 import { sampleOf } from './sample';
+import type { Reader } from './table';
 import type { Version } from './table-folder';
 import type { View } from './view';
 
@@ -18,21 +20,19 @@ export interface SnapshotContext {
   /** Place for the value that a `get` is about to copy. */
   readonly found: StoredValue;
   checkUsable(): void;
-  read(range: KeyRange, held: () => View): Iterable<Entry>;
+  read(range: KeyRange, held: () => View, purpose: ReadPurpose): Iterable<Entry>;
   prefetch(view: View, keys: () => readonly Uint8Array[]): Promise<void> | undefined;
   release(version: Version): void;
 }
 
 /** Snapshot of a `TableStore`: a view, and the version that keeps the view's files on disk. */
 export class TableSnapshot implements StoreSnapshot {
-  /** A scan reads large values one by one, and values that were written together share blocks. */
-  private readonly reader = Symbol('snapshot');
-
   constructor(
     private readonly store: SnapshotContext,
     private view: View | undefined,
     private readonly version: Version,
     private readonly bounds: Bounds | undefined,
+    private readonly reader: Reader,
   ) {}
 
   get(key: Uint8Array): Buffer | undefined {
@@ -53,7 +53,7 @@ export class TableSnapshot implements StoreSnapshot {
 
   range(range: KeyRange): Iterable<Entry> {
     this.checkInside(range);
-    return this.store.read(range, () => this.held());
+    return this.store.read(range, () => this.held(), this.reader.purpose);
   }
 
   sample(range: ForwardRange, strideBytes: number): Iterable<SampledEntry | undefined> {

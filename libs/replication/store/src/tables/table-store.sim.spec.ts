@@ -1,5 +1,5 @@
 import type { Entry } from '@synod/runtime';
-import { World } from '@synod/simulation';
+import { simulatedCompression, World } from '@synod/simulation';
 import { ModelRows } from '../testing/model-rows';
 import { TableStore } from './table-store';
 
@@ -10,6 +10,7 @@ const SIZES = {
   stepBytes: 1 << 10,
   residentBytes: 2 << 10,
   cacheBytes: 16 << 10,
+  largeTables: 4,
 };
 const KEYS = 150;
 const NUMBER = Buffer.from('number');
@@ -39,13 +40,18 @@ it.each([1, 2, 3, 4, 5, 6])(
   async (seed) => {
     const world = new World({ seed });
     const draws = world.draws('test', 'n');
-    let [durable, starts] = [0, 0];
+    let [durable, starts, compressedStarts] = [0, 0, 0];
     const node = world.addNode('n', async ({ disk, timers }) => {
-      const store = await TableStore.open({ disk, timers, folder: 't', sizes: SIZES }).catch((error: Error) => {
-        if (!error.message.includes('EIO')) throw error;
-      });
+      // The store begins to compress in the middle of its life, as after an upgrade.
+      const compressing = { compression: simulatedCompression(timers), mayCompress: () => starts > 20 };
+      const store = await TableStore.open({ disk, timers, folder: 't', sizes: SIZES, ...compressing }).catch(
+        (error: Error) => {
+          if (!error.message.includes('EIO')) throw error;
+        },
+      );
       if (store === undefined) return;
       starts++;
+      if (store.usage.storedBytes < store.usage.recordBytes) compressedStarts++;
       let number = Number(store.get(NUMBER) ?? 0);
       expect(number).toBeGreaterThanOrEqual(durable);
       expectStateAfter(store, number);
@@ -76,6 +82,7 @@ it.each([1, 2, 3, 4, 5, 6])(
       node.disk.mend();
     }
     expect(starts).toBeGreaterThan(30);
+    expect(compressedStarts).toBeGreaterThan(5);
     expect(durable).toBeGreaterThan(100);
   },
 );

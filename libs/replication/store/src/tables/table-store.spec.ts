@@ -2,7 +2,7 @@ import { copyFileSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync,
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { openDisk, readRange, systemTimers } from '@synod/runtime';
+import { openDisk, readRange, systemCompression, systemTimers } from '@synod/runtime';
 import { describeStore } from '@synod/runtime/testing';
 import { type Engine, ModelRun } from '../testing/model-run';
 import { SmallDisk } from '../testing/small-disk';
@@ -87,11 +87,14 @@ it('point reads of a snapshot that move forward fetch many blocks at once, and a
 });
 
 describe('against a model', () => {
-  const play = async (seed: number, wrap = (engine: Engine) => engine) => {
+  const play = async (seed: number, wrap = (engine: Engine) => engine, more: Partial<TableStoreOptions> = {}) => {
     await store.close();
     const sizes = { keys: 1_500, writes: 10_000, batch: 100, flips: 4 };
     const run = new ModelRun({
-      open: async () => wrap(await open({ sizes: { ...SMALL, residentBytes: 48 << 10, cacheBytes: 32 << 10 } })),
+      open: async () =>
+        wrap(
+          await open({ sizes: { ...SMALL, residentBytes: 48 << 10, cacheBytes: 32 << 10, largeTables: 3 }, ...more }),
+        ),
       folder: join(root, 't'),
       seed,
       ...sizes,
@@ -103,6 +106,18 @@ describe('against a model', () => {
   it.each([1, 2])('seed %i gets right answers, or none while a bit is flipped', async (seed) =>
     expect((await play(seed)).refusals).toBeGreaterThan(4),
   );
+
+  it.each([3, 4])('seed %i does so with compressed tables on a cold disk', async (seed) => {
+    const compress = jest.spyOn(systemCompression, 'compress');
+    let nowUs = 0;
+    const more = {
+      compression: systemCompression,
+      mayCompress: () => true,
+      clock: { monotonicUs: () => (nowUs += 500) },
+    };
+    expect((await play(seed, undefined, more)).refusals).toBeGreaterThan(4);
+    expect(compress.mock.calls.length).toBeGreaterThan(10);
+  });
 
   afterEach(() => jest.restoreAllMocks());
 
@@ -320,7 +335,7 @@ it('many range reads merge the runs that they enter, and a few do not', async ()
   expect(await readRange(store, ALL)).toEqual(rows);
 });
 
-it('only the newest tables are read from memory', async () => {
+it('of the tables that nobody has read, only the newest are in memory', async () => {
   await reopen({ sizes: { ...SMALL, residentBytes: 20_000 } });
   await write(0, 200, Buffer.alloc(1_000));
   await write(200, 201, bytes('new'));
@@ -335,7 +350,7 @@ it('a snapshot fetches a block once for neighbouring keys, and again after anoth
   });
   await store.flush();
   await store.settle();
-  const reads = jest.spyOn(Table.prototype, 'verifyBlocks');
+  const reads = jest.spyOn(Table.prototype, 'read');
   const snapshot = store.snapshot();
   for (let index = 0; index < 100; index++) expect(snapshot.get(keyOf(index))).toEqual(Buffer.alloc(100, index));
   // A block holds five of these records.

@@ -1,10 +1,12 @@
 import { invariant } from '@synod/invariant';
 import {
   type Clock,
+  type Compression,
   type Disk,
   type Entry,
   type ForwardRange,
   type KeyRange,
+  type ReadPurpose,
   type Scheduler,
   type Store,
   type StoreSnapshot,
@@ -18,7 +20,6 @@ import { Gaps } from './gaps';
 import { Compactor, isDamage } from './merges/compactor';
 import { garbageOf } from './merges/garbage-policy';
 import { Pacer } from './pacer';
-import { Prefetcher } from './prefetcher';
 import { RangeRead, type ReadContext } from './range-read';
 import { ALL_KEYS, type Bounds, boundsOf, copyKey, copyOf, isRemoval, NONE, noValue, recordEnd } from './record';
 import { Run } from './run';
@@ -44,6 +45,10 @@ export interface TableStoreOptions {
   readonly scheduler?: Pick<Scheduler, 'pause'> | undefined;
   /** Clock with which the store notices a slow disk. Without it, `prefetch` does nothing. */
   readonly clock?: Pick<Clock, 'monotonicUs'>;
+  /** Without it, a store that has compressed tables cannot be opened. */
+  readonly compression?: Compression;
+  /** Reports whether the store may begin to compress tables, which earlier releases cannot read. Default: never. */
+  readonly mayCompress?: () => boolean;
   /** Folder on the disk. The caller must make sure that no other process writes to it. */
   readonly folder: string;
   /** Name of the folder in error messages. Default: `folder`. */
@@ -60,6 +65,20 @@ export interface TableStoreOptions {
   /** Called whenever a read, a compaction or a scrub finds damaged data. */
   readonly onCorruption?: (corruption: SynodError) => void;
   readonly sizes?: TableSizes;
+}
+
+/** Use of memory and disk by a store. */
+export interface StoreUsage {
+  /** Memory for tables and blocks, and its limit. */
+  readonly cacheBytes: number;
+  readonly cacheBytesMax: number;
+  /** Total size of the tables that were loaded into memory. */
+  readonly loadedBytes: number;
+  /** Total time for which reads have blocked the event loop. */
+  readonly blockedUs: number;
+  /** Size of the records in the present tables, before and after compression. */
+  readonly recordBytes: number;
+  readonly storedBytes: number;
 }
 
 /**
@@ -98,10 +117,10 @@ export class TableStore implements Store {
   private readonly snapshotContext: SnapshotContext = {
     found: this.found,
     checkUsable: () => this.checkUsable(),
-    read: (range, held) => this.read(range, held),
+    read: (range, held, purpose) => this.read(range, held, purpose),
     prefetch: (view, keys) => {
       const { prefetcher } = this.folder;
-      return prefetcher.isNeeded ? prefetcher.fetch(keys().flatMap((key) => view.blockOf(key) ?? [])) : undefined;
+      return prefetcher.isNeeded ? prefetcher.fetch(view.blocksOf(keys())) : undefined;
     },
     release: (version) => {
       if (this.folder.release(version) && !this.isReadOnly) this.compactor.released();
@@ -110,31 +129,30 @@ export class TableStore implements Store {
 
   private constructor(
     private readonly folder: TableFolder,
-    { timers, scheduler, mode, freeBytes, reserveBytes = 0, sizes = DEFAULT_SIZES }: TableStoreOptions,
+    { timers, scheduler, mode, freeBytes, mayCompress, reserveBytes = 0, sizes = DEFAULT_SIZES }: TableStoreOptions,
   ) {
-    const pause = (): Promise<void> => new Promise((resolve) => timers.after(0, resolve));
+    const pause = (): Promise<void> => nextTurn(timers);
     this.context = { folder, sizes, pause, roomFor: (bytes) => this.compactor.waitForSpace(bytes) };
     this.compactor = new Compactor({
       ...this.context,
       timers,
       reserveBytes,
       freeBytes: freeBytes ?? (() => Promise.resolve(Infinity)),
+      mayCompress: () => folder.compression !== undefined && mayCompress?.() === true,
       failed: (error) => void this.fail(error),
     });
-    this.readPacer = new Pacer(sizes.stepBytes / READ_STEPS, scheduler?.pause ?? this.context.pause);
+    this.readPacer = new Pacer(sizes.stepBytes / READ_STEPS, scheduler?.pause ?? pause, folder.latency);
     this.isReadOnly = mode === 'read-only';
   }
 
   /** @throws {SynodError} `corrupt` if the manifest or an index is damaged, or a file is missing; `unavailable` if the disk fails */
   static async open(options: TableStoreOptions): Promise<TableStore> {
     const faults = new Faults(options.location ?? options.folder, options.onCorruption ?? (() => undefined));
-    const folder = new TableFolder(
-      options.disk,
-      options.folder,
-      faults,
-      options.sizes ?? DEFAULT_SIZES,
-      new Prefetcher(options.clock),
-    );
+    const folder = new TableFolder(options.disk, options.folder, faults, {
+      ...options,
+      sizes: options.sizes ?? DEFAULT_SIZES,
+      pause: () => nextTurn(options.timers),
+    });
     try {
       await folder.open(options.mode ?? 'create');
     } catch (error) {
@@ -148,6 +166,18 @@ export class TableStore implements Store {
 
   get pendingBytes(): number {
     return this.memtables.reduce((sum, memtable) => sum + memtable.memoryBytes, 0);
+  }
+
+  get usage(): StoreUsage {
+    const { residency, cache, sizes, latency, runs } = this.folder;
+    return {
+      cacheBytes: residency.bytes + cache.bytes,
+      cacheBytesMax: sizes.residentBytes + sizes.cacheBytes,
+      loadedBytes: residency.loadedBytes,
+      blockedUs: latency.blockedUs,
+      recordBytes: runs.reduce((sum, run) => sum + run.bytes, 0),
+      storedBytes: runs.reduce((sum, run) => sum + run.storedBytes, 0),
+    };
   }
 
   private get active(): SkipList {
@@ -220,12 +250,12 @@ export class TableStore implements Store {
   }
 
   /** Returns a view of the present data. Writes nothing and copies nothing. */
-  snapshot(within?: ForwardRange): StoreSnapshot {
+  snapshot(within?: ForwardRange, purpose: ReadPurpose = 'request'): StoreSnapshot {
     this.checkIdle();
     const bounds = within && boundsOf(within);
     const version = this.folder.hold(bounds);
     const view = bounds === undefined ? this.view : new View(this.memtables, version.runs, this.view.moment);
-    return new TableSnapshot(this.snapshotContext, view, version, bounds);
+    return new TableSnapshot(this.snapshotContext, view, version, bounds, { purpose });
   }
 
   /** Drops the tables inside a range, and writes those at its edges again. A few keys get tombstones instead. */
@@ -249,10 +279,11 @@ export class TableStore implements Store {
     return scrubFiles({ ...this.context, pause });
   }
 
-  /** Waits until no compaction is running or needed, and the files of replaced tables are gone. */
+  /** Waits until no compaction or load is running or needed, and the files of replaced tables are gone. */
   async settle(): Promise<void> {
     await this.compactor.settle();
     await this.folder.settle();
+    await this.folder.residency.loading;
   }
 
   async flush(): Promise<void> {
@@ -273,7 +304,7 @@ export class TableStore implements Store {
     }
   }
 
-  private read(range: KeyRange, held: () => View): RangeRead {
+  private read(range: KeyRange, held: () => View, purpose: ReadPurpose = 'request'): RangeRead {
     held();
     if (++this.rangeCount % RANGES_PER_CHECK === 0 && !this.isReadOnly) this.compactor.wake();
     const timeOf = range.omit?.timeOf;
@@ -281,6 +312,7 @@ export class TableStore implements Store {
       range,
       held,
       this.readContexts.find((each) => each.timeOf === timeOf) ?? this.addReadContext(timeOf),
+      purpose,
     );
   }
 
@@ -289,6 +321,7 @@ export class TableStore implements Store {
     const context: ReadContext = {
       gaps,
       pacer: this.readPacer,
+      prefetcher: this.folder.prefetcher,
       gapKeysMin: Math.ceil(this.context.sizes.blockBytes / BLOCK_BYTES_PER_GAP_KEY),
       foundGap: (bounds, { memtables, mark, moment }, time) => {
         // Invariant `gaps-are-empty`: the memtables must still have all writes after the view.
@@ -360,6 +393,7 @@ export class TableStore implements Store {
     const writer = new RunWriter(
       this.context,
       this.folder.runs,
+      'plain',
       sealed.reduce((sum, { mark }) => sum + mark, 0),
     );
     let run: Run;
@@ -391,4 +425,8 @@ export class TableStore implements Store {
     this.checkUsable();
     if (this.inTransaction) throw new SynodError('failed-precondition', 'a transaction of the store is in progress');
   }
+}
+
+function nextTurn(timers: Timers): Promise<void> {
+  return new Promise((resolve) => timers.after(0, resolve));
 }

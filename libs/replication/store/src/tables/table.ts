@@ -1,7 +1,7 @@
-import { compareBytes, crc32, type DiskFile, type StoredValue } from '@synod/runtime';
-import type { BlockCache } from './block-cache';
+import { compareBytes, crc32, type DiskFile, type ReadPurpose, type StoredValue } from '@synod/runtime';
+import type { BlockCache } from './memory/block-cache';
 import { mayContain } from './bloom-filter';
-import type { Faults } from './faults';
+import { BlockFile, type Blocks, type FileContext } from './disk/block-file';
 import {
   areRecords,
   compareKey,
@@ -11,12 +11,13 @@ import {
   keyView,
   locateValue,
   NONE,
+  recordEnd,
   recordOffsets,
   seekInBlock,
   type Span,
   valueStart,
 } from './record';
-import type { ResidentData } from './resident-data';
+import { ResidentData } from './memory/resident-data';
 import { areShadows, encodeShadows, Shadows } from './shadows';
 import { decodeSummary, INDEX_VALUE, type Seal, type Summary } from './table-format';
 
@@ -31,9 +32,21 @@ const AHEAD_BLOCKS_MIN = 4;
 /** Number of shadow marks that are assumed for a table without any. */
 const EVEN_MARKS = 16;
 
+/** Identity of a snapshot. */
+export interface Reader {
+  readonly purpose: ReadPurpose;
+}
+
+/** Parts of the store that all its tables share. */
+export interface TableContext extends FileContext {
+  readonly cache: BlockCache;
+  readonly sizes: { readonly blockBytes: number };
+  readonly residency: { touch(table: Table, bytes: number): void };
+}
+
 /** Verified blocks in a shared buffer, and the reader that has fetched them. A number names the table, so that no closed table stays in memory. */
 interface Fetched extends Blocks {
-  readonly reader: symbol;
+  readonly reader: Reader;
   readonly table: number;
   readonly bytes: Buffer;
 }
@@ -53,21 +66,11 @@ export interface TableEntry extends Seal {
   readonly number: number;
 }
 
-/** Consecutive blocks of a table: from `low` up to, but excluding, `high`. */
-export interface Blocks {
-  readonly low: number;
-  readonly high: number;
-}
-
 export function tableName(number: number): string {
   return `${String(number).padStart(8, '0')}.table`;
 }
 
-/**
- * Open table file.
- * Invariant `blocks-are-checked`: no byte of the file is used before its checksum is verified. That includes the index and the filter, so
- * the answer "absent" is verified too.
- */
+/** Open table. Its index and its filter are verified like its blocks, so the answer "absent" is verified too. */
 export class Table {
   readonly summary: Summary;
   readonly shadows: Shadows;
@@ -75,12 +78,21 @@ export class Table {
   holders = 0;
   /** Offset of the last record in the index, which has the table's last key. */
   readonly lastEntry: number;
-  /** Blocks of a table that this process has written, while they stay in memory. They never were on the disk, so they need no check. */
+  readonly file: BlockFile;
+  /** Size of the records before compression. `entry.dataBytes` is their size on the disk. */
+  readonly recordBytes: number;
+  /** Memory that the table takes while it is resident. */
+  readonly memoryBytes: number;
+  /** Records, while they stay in memory. `Residency` sets this field and the next two. */
   resident: ResidentData | undefined;
+  /** Number of recent reads. */
+  heat = 0;
+  /** Heat at which the table is next considered for a load. */
+  reviewHeat = 0;
+  /** Offset of the record that last added heat. */
+  private touchedAt = -Infinity;
   /** Offset of each block's record in the index. */
   private readonly entries: Int32Array;
-  /** Flag for each block whose record lengths are checked. On later reads, the checksum proves that they are the same. */
-  private readonly wellFormed: Uint8Array;
   /** Places of the latest point reads in two different blocks. Garbage collection reads two key ranges in turns. */
   private finger: Finger = { block: -1, at: 0 };
   private otherFinger: Finger = { block: -1, at: 0 };
@@ -89,19 +101,21 @@ export class Table {
   constructor(
     readonly entry: TableEntry,
     summary: Buffer,
-    readonly file: DiskFile,
-    private readonly faults: Faults,
-    private readonly cache: BlockCache,
-    private readonly prefetcher: { timed(read: () => Buffer): Buffer },
+    file: DiskFile,
+    private readonly context: TableContext,
   ) {
+    const { faults } = context;
     this.verifySummary(summary);
     this.summary = faults.decoding(this.name, () => decodeSummary(summary));
     const { index, shadows } = this.summary;
     const isWhole =
       areRecords(index, 0, index.length, INDEX_VALUE.bytes) && (shadows === undefined || areShadows(shadows));
     this.entries = recordOffsets(index, 0, isWhole ? index.length : 0);
-    if (!isWhole || !this.blocksFillData()) throw faults.corrupt(`the index of ${this.name} is malformed`);
-    this.wellFormed = new Uint8Array(this.blockCount);
+    this.file = new BlockFile(this.name, file, this.summary, this.entries, context);
+    if (!isWhole || !this.file.fills(entry.dataBytes)) throw faults.corrupt(`the index of ${this.name} is malformed`);
+    this.recordBytes = this.startOf(this.blockCount);
+    const keyCount = this.entries.reduce((sum, _, block) => sum + this.countOf(block), 0);
+    this.memoryBytes = ResidentData.sizeFor(this.recordBytes, keyCount);
     this.lastEntry = this.entries.at(-1) as number;
     this.shadows = new Shadows(shadows ?? this.evenShadows());
   }
@@ -123,11 +137,14 @@ export class Table {
    * @param reader identity of a snapshot. Its consecutive reads from one block fetch and verify the block once. If its reads move forward
    * through the table, the blocks ahead are fetched together.
    */
-  locate(key: Uint8Array, hash: number, into: StoredValue, reader?: symbol): boolean | undefined {
+  locate(key: Uint8Array, hash: number, into: StoredValue, reader?: Reader): boolean | undefined {
     const { resident } = this;
     const found = resident?.find(key, hash);
-    if (resident !== undefined && found !== undefined)
-      return found === NONE ? undefined : locateValue(resident.bytes, found, into);
+    if (resident !== undefined && found !== undefined) {
+      if (found === NONE) return undefined;
+      this.touchRecord(found, recordEnd(resident.bytes, found) - found, reader);
+      return locateValue(resident.bytes, found, into);
+    }
     const block = this.blockWith(key, hash);
     if (block === undefined) return undefined;
     const bytes = this.readBlock(block, reader);
@@ -135,6 +152,7 @@ export class Table {
     const at = seekInBlock(bytes, key, finger.at > 0 && compareKey(bytes, finger.at, key) <= 0 ? finger.at : 0);
     if (at >= bytes.length || compareKey(bytes, at, key) !== 0) return undefined;
     finger.at = at;
+    this.touchRecord(this.startOf(block) + at, recordEnd(bytes, at) - at, reader);
     return locateValue(bytes, at, into);
   }
 
@@ -177,9 +195,9 @@ export class Table {
     return this.startOf(high) - this.startOf(low);
   }
 
-  /** Returns the offset of a block in the file. */
+  /** Returns the offset of a block among the records. */
   startOf(block: number): number {
-    return block === 0 ? 0 : this.summary.index.readUInt32LE(this.fieldAt(block - 1, INDEX_VALUE.end));
+    return this.file.starts[block] as number;
   }
 
   /**
@@ -190,64 +208,37 @@ export class Table {
   read(blocks: Blocks, room?: Buffer): Buffer {
     if (this.resident !== undefined)
       return this.resident.bytes.subarray(this.startOf(blocks.low), this.startOf(blocks.high));
-    const size = this.bytesOf(blocks);
-    const target = room !== undefined && size <= room.length ? room.subarray(0, size) : Buffer.allocUnsafe(size);
-    let filled: number;
-    try {
-      filled = this.file.readInto(this.startOf(blocks.low), target);
-    } catch (error) {
-      throw this.faults.explainRead(error, this.name);
-    }
-    this.verifyBlocks(blocks, filled === size ? target : target.subarray(0, filled));
-    return target;
+    return this.file.read(blocks, room);
   }
 
   /** Returns one block like `read`, but through the cache. */
   readCached(block: number): Buffer {
     const blocks = { low: block, high: block + 1 };
     if (this.resident !== undefined) return this.read(blocks);
-    const cached = this.cache.get(this.entry.number, block);
+    const { cache } = this.context;
+    const cached = cache.get(this.entry.number, block);
     if (cached !== undefined) return cached;
-    const size = this.bytesOf(blocks);
-    if (!this.cache.takes(size)) return this.read(blocks);
-    const bytes = this.read(blocks, Buffer.allocUnsafeSlow(size));
-    this.cache.add(this.entry.number, block, bytes);
+    const bytes = this.read(blocks, this.file.isCompressed ? undefined : Buffer.allocUnsafeSlow(this.bytesOf(blocks)));
+    cache.add(this.entry.number, block, bytes);
     return bytes;
   }
 
-  /** @throws {SynodError} `corrupt` unless `bytes` are the contents of the blocks */
-  verifyBlocks({ low, high }: Blocks, bytes: Buffer): void {
-    const base = this.startOf(low);
-    for (let block = low, start = base; block < high; block++) {
-      const end = this.startOf(block + 1);
-      const checksum = this.summary.index.readUInt32LE(this.fieldAt(block, INDEX_VALUE.checksum));
-      if (
-        end - base > bytes.length ||
-        crc32(end - start === bytes.length ? bytes : bytes.subarray(start - base, end - base)) !== checksum
-      )
-        throw this.faults.corrupt(`the block at offset ${start} of ${this.name} has a wrong checksum`);
-      if (this.wellFormed[block] === 0 && !areRecords(bytes, start - base, end - base))
-        throw this.faults.corrupt(`the block at offset ${start} of ${this.name} is malformed`);
-      this.wellFormed[block] = 1;
-      start = end;
-    }
+  /** Counts a request's read of so many bytes. */
+  touch(bytes: number): void {
+    this.context.residency.touch(this, bytes);
   }
 
   /** @throws {SynodError} `corrupt` unless `bytes` are the table's summary */
   verifySummary(bytes: Buffer): void {
     if (bytes.length !== this.entry.summaryBytes || crc32(bytes) !== this.entry.checksum)
-      throw this.faults.corrupt(`the index of ${this.name} has a wrong checksum`);
+      throw this.context.faults.corrupt(`the index of ${this.name} has a wrong checksum`);
   }
 
-  /** Reports whether the blocks of the index follow each other up to the summary. */
-  private blocksFillData(): boolean {
-    let start = 0;
-    for (let block = 0; block < this.blockCount; block++) {
-      const end = this.startOf(block + 1);
-      if (end <= start) return false;
-      start = end;
-    }
-    return start > 0 && start === this.entry.dataBytes;
+  /** Counts a point read. Reads of neighbouring records share a block, and so count once. */
+  private touchRecord(at: number, bytes: number, reader: Reader | undefined): void {
+    if (Math.abs(at - this.touchedAt) < this.context.sizes.blockBytes || reader?.purpose === 'maintenance') return;
+    this.touchedAt = at;
+    this.touch(bytes);
   }
 
   /** Spreads the garbage evenly over a table that does not record its location. */
@@ -272,11 +263,14 @@ export class Table {
     return (this.finger = otherFinger);
   }
 
-  private readBlock(block: number, reader: symbol | undefined): Buffer {
+  private readBlock(block: number, reader: Reader | undefined): Buffer {
     const table = this.entry.number;
     // Deletions of a range and garbage collection read neighbouring keys, in turns with those of other tables.
     const isRepeat = block === this.finger.block || block === this.otherFinger.block;
-    if (this.resident !== undefined || (reader === undefined && isRepeat)) return this.readCached(block);
+    if (this.resident !== undefined || this.file.isCompressed || (reader === undefined && isRepeat))
+      return this.readCached(block);
+    const cached = this.context.cache.get(table, block);
+    if (cached !== undefined) return cached;
     if (reader !== undefined) {
       const own = (fetched: Fetched | undefined) =>
         fetched?.reader === reader && fetched.table === table && block >= fetched.low ? fetched : undefined;
@@ -288,14 +282,14 @@ export class Table {
       if (next !== undefined) return this.blockIn(next, block);
     }
     latest = undefined; // A read that fails has overwritten the buffer too.
-    const bytes = this.prefetcher.timed(() => this.read({ low: block, high: block + 1 }, scratch));
+    const bytes = this.read({ low: block, high: block + 1 }, scratch);
     if (reader !== undefined && bytes.buffer === scratch.buffer)
       latest = { reader, table, low: block, high: block + 1, bytes };
     return bytes;
   }
 
   /** Reads up to `count` blocks in one system call. Returns undefined if not even the first block fits into the buffer. */
-  private readAhead(low: number, count: number, reader: symbol): Fetched | undefined {
+  private readAhead(low: number, count: number, reader: Reader): Fetched | undefined {
     let high = Math.min(this.blockCount, low + count);
     while (this.bytesOf({ low, high }) > aheadScratch.length) high--;
     if (high === low) return undefined;

@@ -1,16 +1,15 @@
 import { isDeepStrictEqual } from 'node:util';
 import { fuzz, ofKind } from '@synod/harness';
-import { ByteWriter, crc32, type Disk, type DiskFile } from '@synod/runtime';
+import { type BlockList, ByteWriter, crc32, type Disk, type DiskFile, systemCompression } from '@synod/runtime';
 import { hashKey } from './bloom-filter';
 import { Faults } from './faults';
 import { encodeManifest, MANIFEST } from './manifest';
-import { Prefetcher } from './prefetcher';
-import { ALL_KEYS, copyKey, locateValue, noValue, NONE, recordOffsets, valueStart, writeRecord } from './record';
+import { ALL_KEYS, copyKey, noValue, NONE, recordEnd, recordOffsets, valueStart, writeRecord } from './record';
 import type { Run } from './run';
 import { DEFAULT_SIZES } from './sizes';
 import { tableName } from './table';
 import { TableFolder } from './table-folder';
-import { decodeSummary, INDEX_VALUE, TableBuilder } from './table-format';
+import { compressTable, decodeSummary, INDEX_VALUE, TableBuilder } from './table-format';
 import { View } from './view';
 
 const KEYS = Array.from('abcdefghijkl', (letter) => Buffer.from(letter));
@@ -23,12 +22,13 @@ for (const [index, key] of KEYS.entries()) {
   writeRecord(record, 0, key, index % 4 === 1 ? undefined : Buffer.alloc(index === 6 ? 60 : index, index));
   builder.add(record, 0, hashKey(key, 0, key.length), index % 4 === 1 ? 300 : 0);
 }
-const { data: DATA, summary: SUMMARY } = builder.finish();
+const IMAGE = builder.finish();
+const { data: DATA, summary: SUMMARY } = IMAGE;
 const TABLE = Buffer.concat([DATA, SUMMARY]);
 
 /** Returns a manifest of two runs, which both consist of the table. */
-function manifestOf(summary: Buffer): Buffer {
-  const entry = { number: 1, dataBytes: DATA.length, summaryBytes: summary.length, checksum: crc32(summary) };
+function manifestOf(summary: Buffer, data = DATA): Buffer {
+  const entry = { number: 1, dataBytes: data.length, summaryBytes: summary.length, checksum: crc32(summary) };
   return encodeManifest(
     [MIDDLE, ALL_KEYS].map(({ start }) => ({ from: start, tables: [{ entry }] }) as unknown as Run),
   );
@@ -51,7 +51,11 @@ async function read(manifest: Buffer, table: Buffer): Promise<unknown[]> {
   const disk = { list: async () => [], open: async (name: string) => fileOf(files[name]) } as unknown as Disk;
   let reported: unknown;
   const faults = new Faults('t', (corruption) => (reported = corruption));
-  const folder = new TableFolder(disk, 't', faults, DEFAULT_SIZES, new Prefetcher(undefined));
+  const folder = new TableFolder(disk, 't', faults, {
+    sizes: { ...DEFAULT_SIZES, residentBytes: 0 },
+    pause: () => Promise.resolve(),
+    compression: systemCompression,
+  });
   try {
     await folder.open('read-only');
     const view = new View([], folder.runs);
@@ -63,13 +67,16 @@ async function read(manifest: Buffer, table: Buffer): Promise<unknown[]> {
 }
 
 function readRun(run: Run): unknown[] {
-  const snapshot = Symbol();
+  const snapshot = { purpose: 'request' } as const;
   const found: unknown[] = KEYS.map((key) =>
     run.tableWith(key)?.locate(key, hashKey(key, 0, key.length), noValue(), snapshot),
   );
   for (const span of [ALL_KEYS, MIDDLE, { ...ALL_KEYS, reverse: true }]) {
     for (const cursor = run.cursor(span); cursor.at !== NONE; cursor.next())
-      found.push(copyKey(cursor.bytes, cursor.at), locateValue(cursor.bytes, cursor.at, noValue()));
+      found.push(
+        copyKey(cursor.bytes, cursor.at),
+        Buffer.from(cursor.bytes.subarray(cursor.at, recordEnd(cursor.bytes, cursor.at))),
+      );
   }
   return [...found, run.bytesIn(MIDDLE), run.shadowedIn(MIDDLE)];
 }
@@ -81,7 +88,7 @@ function withManifest(body: Buffer): Promise<unknown[]> {
 }
 
 function withSummary(summary: Buffer, data = DATA): Promise<unknown[]> {
-  return read(manifestOf(summary), Buffer.concat([data, summary]));
+  return read(manifestOf(summary, data), Buffer.concat([data, summary]));
 }
 
 function withBlocks(blocks: Buffer): Promise<unknown[]> {
@@ -132,5 +139,43 @@ describe('with correct checksums', () => {
     const body = manifestBody();
     body.writeUInt32BE(2 ** 32 - 1, body.length - 8);
     await expect(withManifest(body)).rejects.toThrow('is shorter than');
+  });
+});
+
+describe('a compressed table', () => {
+  /** Reads a table whose blocks are the output of a faulty compressor, with correct checksums. */
+  async function withCompressor(compress: (blocks: BlockList) => Promise<BlockList>): Promise<unknown[]> {
+    const { data, summary } = await compressTable(IMAGE, { ...systemCompression, compress });
+    return withSummary(summary, data);
+  }
+
+  it('gives the answers of the plain table, or none if it is damaged', async () => {
+    const { data, summary } = await compressTable(IMAGE, systemCompression);
+    expect(await withSummary(summary, data)).toEqual(await withSummary(SUMMARY));
+    await fuzz({
+      samples: [Buffer.concat([data, summary])],
+      parse: (bytes) => read(manifestOf(summary, data), bytes),
+      matches: (value, original) => isDeepStrictEqual(value, original),
+      isOwnError,
+    });
+  });
+
+  it('is read or reported as corrupt if its summary has changed under a correct checksum', async () => {
+    const { data, summary } = await compressTable(IMAGE, systemCompression);
+    await fuzz({ samples: [summary], parse: (bytes) => withSummary(bytes, data), isOwnError });
+  });
+
+  it('is read or reported as corrupt if a block has changed under a correct checksum', async () => {
+    let sound: BlockList = { bytes: DATA, ends: [] };
+    await withCompressor(async (blocks) => (sound = await systemCompression.compress(blocks)));
+    const parse = (bytes: Buffer): Promise<unknown[]> =>
+      withCompressor(async () => ({ ...sound, bytes: Buffer.concat([bytes], sound.bytes.length) }));
+    await fuzz({ samples: [sound.bytes], parse, isOwnError });
+  });
+
+  it('is corrupt if a block holds more than its index says', async () => {
+    const inflated = ({ bytes, ends }: BlockList): Promise<BlockList> =>
+      systemCompression.compress({ bytes: Buffer.alloc(6_000 * bytes.length), ends: ends.map((end) => 6_000 * end) });
+    await expect(withCompressor(inflated)).rejects.toThrow('is malformed');
   });
 });

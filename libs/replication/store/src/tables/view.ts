@@ -2,10 +2,12 @@ import type { StoredValue } from '@synod/runtime';
 import { checkKey } from './memtable-transaction';
 import { hashKey } from './bloom-filter';
 import { MergingCursor } from './merging-cursor';
-import type { BlockAddress } from './prefetcher';
+import type { BlockAddress } from './disk/prefetcher';
 import { copyOf, locateValue, NONE, noValue, type Span } from './record';
 import type { Run } from './run';
+import type { CursorOwner } from './run-cursor';
 import type { SkipList } from './skip-list';
+import type { Reader } from './table';
 
 /** Contents of a store at one moment. */
 export class View {
@@ -22,20 +24,29 @@ export class View {
     this.mark = memtables[0]?.mark ?? 0;
   }
 
-  get(key: Uint8Array, reader?: symbol): Buffer | undefined {
+  get(key: Uint8Array, reader?: Reader): Buffer | undefined {
     const found = noValue();
     return this.locate(key, found, reader) ? copyOf(found.bytes, found.start, found.end) : undefined;
   }
 
   /** @param reader see `Table.locate` */
-  locate(key: Uint8Array, into: StoredValue, reader?: symbol): boolean {
+  locate(key: Uint8Array, into: StoredValue, reader?: Reader): boolean {
     return lookUp(this.memtables, this.mark, this.runs, key, into, reader);
   }
 
-  /** Returns the block that `get` would probably read from disk. */
-  blockOf(key: Uint8Array): BlockAddress | undefined {
+  /** Returns the blocks that reading some keys would probably need from the disk. */
+  blocksOf(keys: readonly Uint8Array[]): BlockAddress[] {
+    return keys.flatMap((key) => this.blockOf(key) ?? []);
+  }
+
+  private blockOf(key: Uint8Array): BlockAddress | undefined {
     const hash = hashKey(key, 0, key.length);
-    if (this.memtables.some((memtable) => memtable.recordOf(key, hash, memtable.mark) !== NONE)) return undefined;
+    if (
+      this.memtables.some(
+        (memtable, age) => memtable.recordOf(key, hash, age === 0 ? this.mark : memtable.mark) !== NONE,
+      )
+    )
+      return undefined;
     for (const run of this.runs) {
       const table = run.tableWith(key);
       const block = table?.blockWith(key, hash);
@@ -51,12 +62,12 @@ export class View {
   }
 
   /** Returns a cursor over the newest record of each key, removals included. */
-  cursor(span: Span): MergingCursor {
+  cursor(span: Span, owner?: CursorOwner): MergingCursor {
     for (const run of this.runs) run.reads.count++;
     const inMemory = this.memtables.map((memtable, age) =>
       memtable.cursor(span, age === 0 ? this.mark : memtable.mark),
     );
-    return new MergingCursor([...inMemory, ...this.runs.map((run) => run.cursor(span))], span);
+    return new MergingCursor([...inMemory, ...this.runs.map((run) => run.cursor(span, owner))], span);
   }
 }
 
@@ -67,7 +78,7 @@ export function lookUp(
   runs: readonly Run[],
   key: Uint8Array,
   into: StoredValue,
-  reader?: symbol,
+  reader?: Reader,
 ): boolean {
   checkKey(key);
   const hash = hashKey(key, 0, key.length);

@@ -285,7 +285,11 @@ function scanOf({ snapshot, model }: Reader, low: number, high: number, reverse:
   const { range, entries } = model.scan(low, high, reverse);
   const found = snapshot.range(range);
   return {
-    actual: Symbol.iterator in found ? found[Symbol.iterator]() : found[Symbol.asyncIterator](),
+    // Only an asynchronous read pauses and reads ahead.
+    actual:
+      !(Symbol.asyncIterator in found) || (Symbol.iterator in found && low % 2 === 0)
+        ? (found as Iterable<Entry>)[Symbol.iterator]()
+        : found[Symbol.asyncIterator](),
     expected: entries,
   };
 }

@@ -1,8 +1,7 @@
 import { successor } from '@synod/runtime';
-import { MergingCursor } from '../merging-cursor';
 import { ALL_KEYS, copyKey, NONE, type Span } from '../record';
 import { Run } from '../run';
-import { RunWriter, type WriterContext } from '../run-writer';
+import { RunWriter, type TableForm, type WriterContext } from '../run-writer';
 import type { Table } from '../table';
 
 /** Amount of new data, in tables, after which a compaction commits its progress, and frees the tables that it has read. */
@@ -33,10 +32,11 @@ export class Compaction implements Merge {
   constructor(
     private readonly context: WriterContext,
     private readonly inputs: readonly Run[],
+    private readonly form: TableForm,
     private readonly mayGoOn: (rest: readonly Run[]) => Promise<boolean>,
   ) {
     const { runs } = context.folder;
-    this.writer = new RunWriter(context, runs.slice(runs.indexOf(inputs.at(-1) as Run) + 1));
+    this.writer = new RunWriter(context, runs.slice(runs.indexOf(inputs.at(-1) as Run) + 1), form);
     this.held = inputs;
   }
 
@@ -65,10 +65,11 @@ export class Compaction implements Merge {
     if (await this.merge({ start })) await this.commit([]);
   }
 
-  /** Returns the input tables that a merge would not improve: large ones without removals. They are sorted by their first key. */
+  /** Returns the input tables that a merge would not improve: large ones without removals, in the wanted form. They are sorted by their first key. */
   private keepableTables(): { readonly table: Table; readonly owner: Run }[] {
-    const isKeepable = ({ entry, summary }: Table, { from }: Run): boolean =>
-      2 * entry.dataBytes >= this.context.sizes.tableBytes &&
+    const isKeepable = ({ file, recordBytes, summary }: Table, { from }: Run): boolean =>
+      (file.isCompressed || this.form === 'plain') &&
+      2 * recordBytes >= this.context.sizes.tableBytes &&
       summary.removalCount === 0 &&
       summary.firstKey.compare(from) >= 0;
     return this.inputs
@@ -78,8 +79,7 @@ export class Compaction implements Merge {
 
   /** Merges the records of a span. Returns false if the compaction ends early. */
   private async merge(span: Span): Promise<boolean> {
-    const cursors = this.inputs.map((run) => run.cursor(span));
-    for (const cursor = new MergingCursor(cursors, span); cursor.at !== NONE;) {
+    for (const cursor = this.writer.cursorOver(this.inputs, span); cursor.at !== NONE;) {
       await this.writer.copy(cursor);
       if (cursor.at !== NONE && !(await this.progress(copyKey(cursor.bytes, cursor.at)))) return false;
     }

@@ -2,6 +2,7 @@ import { type Cancel, SynodError, type Timers } from '@synod/runtime';
 import type { Bounds } from '../record';
 import { WRITER_STEPS, type WriterContext } from '../run-writer';
 import { Compaction, type Merge } from './compaction';
+import { isLarge } from './compression-policy';
 import { garbageOf } from './garbage-policy';
 import { type Conditions, type Plan, Planner, SPARE_TABLES, WORKSPACE_TABLES } from './planner';
 import { RangeMerge } from './range-merge';
@@ -13,13 +14,14 @@ const HURRY = { runs: 16, steps: 4 };
 /** Work that merges must do for each flushed byte while they are behind with the garbage, in bytes. */
 const WORK_PER_FLUSHED_BYTE = 16;
 const ROOM_POLL_US = 50_000;
-/** A store is quiet after it has gained less than this share of a table in garbage for this time. */
+/** A store is quiet after it has gained less than this share of a table in garbage for this time, and idle if it has flushed as little. */
 const QUIET = { tables: 1 / 4, us: 10_000_000 };
 
 export interface CompactorOptions extends Omit<WriterContext, 'roomFor'> {
   readonly timers: Timers;
   readonly freeBytes: () => Promise<number>;
   readonly reserveBytes: number;
+  readonly mayCompress: () => boolean;
   /** Called if the disk fails. */
   readonly failed: (error: unknown) => void;
 }
@@ -41,6 +43,10 @@ export class Compactor {
   /** Garbage that flushes have added since `quietTimer` was set. */
   private recentBytes = 0;
   private quietTimer: Cancel | undefined;
+  private writes: Conditions['writes'] = 'busy';
+  /** Size of the flushes since `idleTimer` was set. */
+  private flushedBytes = Infinity;
+  private idleTimer: Cancel | undefined;
   private stepCount = 0;
   /** Value of `stepCount` at which the merges have done their work for the latest flush. */
   private dueStepCount = 0;
@@ -87,6 +93,7 @@ export class Compactor {
         this.wake();
       });
     }
+    this.watchForIdleness(flushedBytes);
     this.wake();
   }
 
@@ -148,7 +155,22 @@ export class Compactor {
   stop(): Promise<void> {
     this.stopped = true;
     this.quietTimer?.();
+    this.idleTimer?.();
     return this.settle();
+  }
+
+  private watchForIdleness(flushedBytes: number): void {
+    const { folder, sizes, timers, mayCompress } = this.options;
+    this.flushedBytes += flushedBytes;
+    if (this.flushedBytes < QUIET.tables * sizes.tableBytes || this.stopped) return;
+    if (!mayCompress() || !isLarge(folder.runs, sizes)) return;
+    this.flushedBytes = 0;
+    this.writes = 'busy';
+    this.idleTimer?.();
+    this.idleTimer = timers.after(QUIET.us, () => {
+      this.writes = 'idle';
+      this.wake();
+    });
   }
 
   private track(work: Promise<void>): void {
@@ -184,13 +206,15 @@ export class Compactor {
       // The space of tables that are being removed is no reason for haste.
       freeBytes: merges.reduce((left, [, claimed]) => left - claimed, freeBytes + this.options.folder.leavingBytes),
       load: this.load,
+      writes: this.writes,
+      mayCompress: this.options.mayCompress(),
       isHeld: (run) => merges.some(([merge]) => merge.holds(run)),
     });
   }
 
-  private mergeFor({ inputs, bounds }: Plan): Merge {
-    if (bounds !== undefined) return new RangeMerge(this.context, inputs, bounds, 'merged');
-    return new Compaction(this.context, inputs, async (rest) =>
+  private mergeFor(plan: Plan): Merge {
+    if (plan.bounds !== undefined) return new RangeMerge(this.context, plan.inputs, plan.bounds, 'merged');
+    return new Compaction(this.context, plan.inputs, plan.form, async (rest) =>
       this.planner.mayReplace({ inputs: rest }, await this.options.freeBytes()),
     );
   }

@@ -86,8 +86,8 @@ function rangeAround(runs: readonly Run[], key: Buffer, reachBytes: number): Bou
   const point = { start: key, end: successor(key) };
   for (const run of runs) {
     let { low, high } = run.overlap(point);
-    for (let bytes = 0; bytes < reachBytes;) bytes += run.tables[--low]?.entry.dataBytes ?? Infinity;
-    for (let bytes = 0; bytes < reachBytes;) bytes += run.tables[high++]?.entry.dataBytes ?? Infinity;
+    for (let bytes = 0; bytes < reachBytes;) bytes += run.tables[--low]?.recordBytes ?? Infinity;
+    for (let bytes = 0; bytes < reachBytes;) bytes += run.tables[high++]?.recordBytes ?? Infinity;
     const [left, right] = [run.tables[low - 1]?.lastKey, run.tables[high]?.summary.firstKey];
     if (left !== undefined && (before === undefined || compareBytes(left, before) > 0)) before = left;
     if (right !== undefined && compareBytes(right, end) < 0) end = right;

@@ -1,9 +1,11 @@
 import { compareBytes } from '@synod/runtime';
 import type { Bounds } from '../record';
 import type { Run } from '../run';
+import type { TableForm } from '../run-writer';
 import type { TableFolder } from '../table-folder';
 import { TABLES_PER_COMMIT } from './compaction';
 import { pickRuns } from './compaction-policy';
+import { formFor, pickPlainRun } from './compression-policy';
 import { garbageOf, pickRange, type RangePlan } from './garbage-policy';
 
 /** Free space that the store leaves to the logs on its disk, in tables. A table can wait for room, but a failed log ends its process. */
@@ -27,18 +29,20 @@ const RECLAIM_TABLES_MIN = 1 / 8;
 const TOMBSTONE_BYTES = 256;
 const SLOW_RANGES_MAX = 64;
 
-/** Merge of whole runs, or of a key range. `bytes` is the disk space that it needs while it runs. */
-export type Plan = RangePlan | (Omit<RangePlan, 'bounds'> & { readonly bounds?: undefined });
+/** Merge of whole runs, or of a key range. `bytes` is the disk space that it needs while it runs, if nothing compresses. */
+export type Plan = RangePlan | (Omit<RangePlan, 'bounds'> & { readonly bounds?: undefined; readonly form: TableForm });
 
 export interface Conditions {
   /** Free disk space that no running merge has claimed. */
   readonly freeBytes: number;
   readonly load: keyof typeof RANGE_SHARES;
+  readonly writes: 'busy' | 'idle';
+  readonly mayCompress: boolean;
   readonly isHeld: (run: Run) => boolean;
 }
 
 /**
- * Chooses the next merge. In order of urgency: runs that have piled up, ranges in which tombstones slow reads down, and garbage.
+ * Chooses the next merge. In order of urgency: runs that have piled up, ranges in which tombstones slow reads down, garbage, and plain runs.
  * Invariant `merges-fit`: a merge begins only if the disk has room for it, including the tables that snapshots keep afterwards.
  */
 export class Planner {
@@ -69,9 +73,10 @@ export class Planner {
     const firstHeld = runs.findIndex(isHeld);
     const oldest = runs.slice(runs.findLastIndex(isHeld) + 1);
     return (
-      this.forRuns(firstHeld < 0 ? runs : runs.slice(0, firstHeld), freeBytes) ??
+      this.forRuns(firstHeld < 0 ? runs : runs.slice(0, firstHeld), conditions) ??
       (firstHeld < 0 ? this.forReads(freeBytes) : undefined) ??
-      this.forGarbage(oldest, conditions)
+      this.forGarbage(oldest, conditions) ??
+      (firstHeld < 0 ? this.forCompression(conditions) : undefined)
     );
   }
 
@@ -96,13 +101,23 @@ export class Planner {
     return keptBytes === 0 || this.folder.retainedBytes + 2 * keptBytes <= this.roomOf(freeBytes);
   }
 
-  private forRuns(runs: readonly Run[], freeBytes: number): Plan | undefined {
+  private forRuns(runs: readonly Run[], { freeBytes, mayCompress }: Conditions): Plan | undefined {
     // If a merge does not fit, one without its oldest run may.
     for (let inputs = pickRuns(runs); inputs !== undefined; inputs = pickRuns(inputs.slice(0, -1))) {
-      const bytes = Math.min(bytesOf(inputs), (TABLES_PER_COMMIT + inputs.length) * this.tableBytes);
-      if (this.fits({ inputs, bytes }, freeBytes)) return { inputs, bytes };
+      const plan = this.planOfRuns(inputs, mayCompress ? formFor(inputs, this.folder.sizes) : 'plain');
+      if (this.fits(plan, freeBytes)) return plan;
     }
     return undefined;
+  }
+
+  private forCompression({ freeBytes, mayCompress, writes }: Conditions): Plan | undefined {
+    const run = mayCompress ? pickPlainRun(this.folder.runs, this.folder.sizes, writes) : undefined;
+    const plan = run && this.planOfRuns([run], 'compressed');
+    return plan !== undefined && this.fits(plan, freeBytes) ? plan : undefined;
+  }
+
+  private planOfRuns(inputs: readonly Run[], form: TableForm): Plan {
+    return { inputs, form, bytes: Math.min(bytesOf(inputs), (TABLES_PER_COMMIT + inputs.length) * this.tableBytes) };
   }
 
   private forReads(freeBytes: number): Plan | undefined {

@@ -1,5 +1,4 @@
 import { successor } from '@synod/runtime';
-import { MergingCursor } from '../merging-cursor';
 import { type Bounds, NONE } from '../record';
 import { Run } from '../run';
 import { RunWriter, type WriterContext } from '../run-writer';
@@ -43,13 +42,12 @@ export class RangeMerge implements Merge {
   private async rewrite(run: Run, sources: readonly Run[]): Promise<Run> {
     const { bounds, context } = this;
     const { runs } = context.folder;
-    const writer = new RunWriter(context, runs.slice(runs.indexOf(run) + 1));
+    // Plain copies of compressed tables would take more space than the merge frees.
+    const isCompressed = [run, ...sources].some((each) => each.within(bounds).hasCompressedTables);
+    const writer = new RunWriter(context, runs.slice(runs.indexOf(run) + 1), isCompressed ? 'compressed' : 'plain');
     this.writers.push(writer);
     const copy = async (from: readonly Run[], span: Bounds): Promise<void> => {
-      const cursor = new MergingCursor(
-        from.map((each) => each.cursor(span)),
-        span,
-      );
+      const cursor = writer.cursorOver(from, span);
       while (cursor.at !== NONE) await writer.copy(cursor);
     };
     const { low, high: overlapEnd } = run.overlap(bounds);

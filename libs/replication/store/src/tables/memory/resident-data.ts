@@ -1,11 +1,11 @@
-import { compareKey, NONE, recordEnd } from './record';
+import { compareKey, NONE, recordEnd } from '../record';
 
 const SLOTS_PER_KEY = 2;
 /** Number of slots that a search tries. Keys that were chosen to collide are found through the table's index instead. */
 const PROBES_MAX = 32;
 
 /**
- * Blocks of a table that this process has written, with a hash table of their keys. A search through the index and a block misses the
+ * Verified records of a whole table, with a hash table of their keys. A search through the index and a block misses the
  * processor's cache at each record that it passes. This one mostly misses it twice.
  */
 export class ResidentData {
@@ -29,6 +29,11 @@ export class ResidentData {
       if (slot < end) slots[slot] = (hash & ~offsetMask) | (at + 1);
       at = recordEnd(bytes, at);
     }
+  }
+
+  /** Returns the memory for a table with so many bytes and keys. */
+  static sizeFor(recordBytes: number, keyCount: number): number {
+    return recordBytes + Int32Array.BYTES_PER_ELEMENT * SLOTS_PER_KEY * keyCount;
   }
 
   /** Returns the offset of a key's record; `NONE` if there is none; undefined if too many keys collide to tell. */

@@ -4,13 +4,14 @@ const BLOCKS_MAX = 2 ** 24;
 const ENTRY_BYTES = 256;
 
 /**
- * Verified blocks at which range reads began, or that point reads needed twice in a row. A list opens a cursor in every run of every shard,
- * and mostly reads one block of each. The cache keeps two generations, and drops the older one when the newer one is full.
+ * Verified, decompressed blocks of the tables that are not resident: prefetched ones, those at which range reads began, and those that
+ * point reads needed twice. The cache keeps two generations, and drops the older one when the newer one is full.
  */
 export class BlockCache {
   private newer = new Map<number, Buffer>();
   private older = new Map<number, Buffer>();
   private newerBytes = 0;
+  private olderBytes = 0;
 
   constructor(private readonly bytesMax: number) {}
 
@@ -28,11 +29,22 @@ export class BlockCache {
     return old;
   }
 
-  /** @param bytes block that shares its memory with nothing */
-  add(table: number, block: number, bytes: Buffer): void {
+  /** Memory in use. A block that is in both generations counts twice. */
+  get bytes(): number {
+    return this.newerBytes + this.olderBytes;
+  }
+
+  /** Keeps a block if it is small enough. The block must never change. */
+  add(table: number, block: number, contents: Buffer): void {
+    if (!this.takes(contents.length)) return;
+    // A part of a larger buffer would keep all of that buffer in memory.
+    const isPart = contents.buffer.byteLength > contents.length + ENTRY_BYTES;
+    const bytes = isPart ? Buffer.allocUnsafeSlow(contents.length) : contents;
+    if (isPart) bytes.set(contents);
     const size = bytes.length + ENTRY_BYTES;
     if (2 * (this.newerBytes + size) > this.bytesMax) {
       this.older = this.newer;
+      this.olderBytes = this.newerBytes;
       this.newer = new Map();
       this.newerBytes = 0;
     }

@@ -1,4 +1,4 @@
-import { NONE, writeRecord } from './record';
+import { NONE, writeRecord } from '../record';
 import { ResidentData } from './resident-data';
 
 const RECORD_BYTES = 7;

@@ -1,0 +1,42 @@
+import type { Compression, Timers } from '@synod/runtime';
+
+const THREAD_US = 300;
+
+/**
+ * Returns a `Compression` that writes each streak of zeros as a zero and its length. The output of zlib depends on its version and on the
+ * processor, so a seed would not replay on another machine.
+ */
+export function simulatedCompression(timers: Timers): Compression {
+  const later = <T>(result: T): Promise<T> => new Promise((resolve) => timers.after(THREAD_US, () => resolve(result)));
+  return {
+    compress: ({ bytes, ends }) => {
+      const blocks = ends.map((end, index) => compressBlock(bytes.subarray(ends[index - 1] ?? 0, end)));
+      let size = 0;
+      return later({ bytes: Buffer.concat(blocks), ends: blocks.map(({ length }) => (size += length)) });
+    },
+    decompress: (bytes, bytesMax) => later(decompressNow(bytes, bytesMax)),
+    decompressNow,
+  };
+}
+
+function compressBlock(block: Buffer): Buffer {
+  const output: number[] = [];
+  let zeros = 0;
+  for (const byte of block) {
+    zeros = byte === 0 ? (zeros % 255) + 1 : 0;
+    if (zeros === 0) output.push(byte);
+    else if (zeros === 1) output.push(0, 1);
+    else output[output.length - 1] = zeros;
+  }
+  return Buffer.from(output);
+}
+
+function decompressNow(bytes: Buffer, bytesMax: number): Buffer | undefined {
+  const output = Buffer.alloc(bytesMax);
+  let size = 0;
+  for (let at = 0; at < bytes.length; at++) {
+    if (bytes[at] === 0) size += bytes[++at] ?? Infinity;
+    else output[size++] = bytes[at] as number;
+  }
+  return size > bytesMax ? undefined : output.subarray(0, size);
+}
