@@ -22,6 +22,7 @@ import {
   RecentReader,
   Routing,
   ShardRouter,
+  type SnapshotHold,
   SnapshotHolds,
   TimestampClient,
 } from '@synod/routing';
@@ -134,20 +135,25 @@ export class StoreClient<C extends Coordination = Coordination> {
   ): AsyncGenerator<ScanPage> {
     let call = nextCall();
     await this.router.ready({ call, timeoutUs: SCAN_TIMEOUT_US });
-    const readTs = await readTimestamp(this.timestamps, asked, 'readTs', call);
+    let hold: SnapshotHold | undefined;
+    const takeSnapshot = async (): Promise<Timestamp> => {
+      hold?.release();
+      hold = this.holds.hold(await readTimestamp(this.timestamps, asked, 'readTs', call));
+      return hold.ts;
+    };
     const scan = new MergedScan(this.router, range, {
       limit,
       pageBytes,
       reverse,
       keysOnly,
-      readTs,
+      // A snapshot of the past needs its protection during the wait too.
+      readTs: asked === undefined ? takeSnapshot : await takeSnapshot(),
       timeoutUs: SCAN_TIMEOUT_US,
     });
-    const hold = this.holds.hold(readTs);
-    const cancelAbort = onAbort(call.signal, () => hold.release());
+    const cancelAbort = onAbort(call.signal, () => hold?.release());
     try {
       for (let hiddenCount = 0; ; call = nextCall()) {
-        const { rows: stored, more } = await scan.nextPage(call, grownLimit(limit, hiddenCount));
+        const { rows: stored, more, readTs } = await scan.nextPage(call, grownLimit(limit, hiddenCount));
         const rows = hidesOverdue === true ? stored.filter((row) => !isOverdue(row, readTs)) : stored;
         hiddenCount += stored.length - rows.length;
         yield { rows, more, readTs };
@@ -155,7 +161,7 @@ export class StoreClient<C extends Coordination = Coordination> {
       }
     } finally {
       cancelAbort();
-      hold.release();
+      hold?.release();
     }
   }
 

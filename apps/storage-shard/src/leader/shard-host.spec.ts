@@ -245,10 +245,10 @@ describe('a scan', () => {
   it('answers with an empty packed page within a long run of keys that are newer than its snapshot', async () => {
     const bench = await filled();
     const readTs = bench.now();
-    const writes = Object.fromEntries(Array.from({ length: 1_500 }, (_, index) => [`0/${1_000 + index}`, 'new']));
+    const writes = Object.fromEntries(Array.from({ length: 5_000 }, (_, index) => [`0/${1_000 + index}`, 'new']));
     await bench.ask(onePhaseOf(0, { txn: 'n', writes }));
     const page = await bench.ask({ ...scanOf(0, '0/', '', readTs, 10), packed: true });
-    expect(page).toEqual({ kind: 'packed', rows: Buffer.alloc(0), resume: Buffer.from('0/2000') });
+    expect(page).toEqual({ kind: 'packed', rows: Buffer.alloc(0), resume: Buffer.from('0/5096') });
   });
 
   it('waits for an intent in its range, also on a key that does not exist yet', async () => {

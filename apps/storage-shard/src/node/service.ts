@@ -93,9 +93,10 @@ export function storageService(
       const range = rangeOf({ ...bounds, reverse, ...(after.length > 0 && { after }) });
       const rowsMax = rowsMaxOf(limit);
       await node.routing.ready();
-      const readTs = await readTimestamp(node.timestamps, asked === '0' ? undefined : BigInt(asked), 'read_ts');
-      const options = { limit: rowsMax, readTs, reverse, keysOnly, timeoutUs: timeoutUs(remainingMs) };
-      const { rows, more } = await scanShards(node.router, range, options);
+      const snapshot = (): Promise<bigint> =>
+        readTimestamp(node.timestamps, asked === '0' ? undefined : BigInt(asked), 'read_ts');
+      const options = { limit: rowsMax, readTs: snapshot, reverse, keysOnly, timeoutUs: timeoutUs(remainingMs) };
+      const { rows, more, readTs } = await scanShards(node.router, range, options);
       const last = more ? rows.at(-1) : undefined;
       return {
         rows: rows.map((row) => rowToWire(keysOnly ? { ...row, value: Buffer.alloc(0) } : row)),
@@ -113,7 +114,7 @@ export function storageService(
       const limit = rowsMaxOf(request.limit);
       const call = callWithin(clock, timeoutUs(remainingMs), signal);
       await node.routing.ready();
-      const readTs = await node.timestamps.nextFor(call);
+      const readTs = (): Promise<bigint> => node.timestamps.nextFor(call);
       const { rows, more } = await scanShards(node.router, range, {
         limit,
         readTs,

@@ -100,6 +100,7 @@ const storageResponses: StorageResponse[] = [
   { kind: 'scan', rows: [{ key: Buffer.from('k'), value: Buffer.from('v'), version: TS }], more: true },
   {
     kind: 'listed',
+    behind: true,
     rows: [
       { key: KEY, value: KEY, version: TS, deadline: TS + 1n },
       { key: KEY, value: Buffer.alloc(0), version: 1n },

@@ -32,6 +32,8 @@ export interface ListResult {
   readonly linked?: readonly Row[] | undefined;
   /** First key of the next page; undefined after the last page. Even a page without rows can have a next page. */
   readonly resume: Buffer | undefined;
+  /** Whether the page has ended early, after many keys that are newer than its timestamp. Nodes up to 0.4.0 never say so. */
+  readonly behind?: true | undefined;
   /** Shards that the node has not read, because it does not lead them. */
   readonly skippedShards: readonly ShardId[];
   /** Leaders that the client must confirm before it uses the answer. */
@@ -48,11 +50,12 @@ export function listFromWire(message: storageV1.ListRequest__Output): ListReques
   return { ...message, readTs: BigInt(readTs), withLinked: withLinked || undefined, attested: attested || undefined };
 }
 
-export function listedToWire({ rows, resume, skippedShards, leads, linked }: ListResult): storageV1.ListResult {
+export function listedToWire({ rows, resume, skippedShards, leads, linked, behind }: ListResult): storageV1.ListResult {
   return {
     rows: rowsToWire(rows),
     ...(linked && { linked: rowsToWire(linked) }),
     ...(resume && { resume }),
+    ...(behind && { behind }),
     skippedShards: [...skippedShards],
     ...leadsToWire(leads),
   };
@@ -64,11 +67,13 @@ export function listedFromWire({
   skippedShards,
   leads,
   linked,
+  behind,
 }: storageV1.ListResult__Output): ListResult {
   return {
     rows: rowsFromWire(rows),
     ...(linked.length > 0 && { linked: rowsFromWire(linked) }),
     resume: resume.length === 0 ? undefined : resume,
+    ...(behind && { behind }),
     skippedShards,
     ...leadsFromWire(leads),
   };

@@ -64,6 +64,10 @@ export class AdmissionWindow {
     this.serviceTime.record(nowUs - startUs);
   }
 
+  narrow(): void {
+    this.size = Math.max(this.bounds.min, this.size - 1);
+  }
+
   /** Reports whether to refuse a waiting call. The last one displaces nobody, so it may always try. */
   refuses(call: Call, followerCount: number, nowUs: number): boolean {
     return followerCount > 0 && this.serviceTime.isTooLate(call, nowUs);

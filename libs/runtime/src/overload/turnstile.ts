@@ -54,6 +54,11 @@ export class Turnstile {
     return this.begin(call);
   }
 
+  /** Admits one call fewer at a time, because a node's refusal has spoiled the work of a running call. */
+  narrow(): void {
+    this.window.narrow();
+  }
+
   private begin(call: Call): Cancel {
     const { clock } = this.ports;
     const [startUs, load] = [clock.monotonicUs(), this.running];

@@ -47,7 +47,7 @@ export const SHARD_CONTENTS_MUTANTS: readonly Mutant[] = [
     area: 'splits',
     breaks: 'A row that is newer than the snapshot keeps its shard from counting as empty.',
     file: 'libs/replication/store/src/mvcc/merged-page.ts',
-    find: 'version instanceof Promise || ',
+    find: 'hasChanged || ',
     replace: '',
     test: {
       file: 'libs/replication/store/src/mvcc/merged-page.spec.ts',

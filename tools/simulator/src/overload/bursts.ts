@@ -11,6 +11,8 @@ export interface Stage {
   readonly crowd: readonly ClientHost[];
   readonly nodes: readonly StorageNode[];
   readonly draws: Draws;
+  /** Number of rows that the range reads of all nodes have passed. */
+  readonly counts: { readonly rangeRows: number };
 }
 
 /** Loads that exceed the processors of the storage nodes. Each resolves when its clients are done. */
@@ -19,6 +21,7 @@ export const BURSTS: Readonly<Record<string, (stage: Stage) => Promise<void>>> =
   'distinct-watches': distinctWatches,
   'page-flood': pageFlood,
   'abandoned-pages': abandonedPages,
+  'pages-beside-writes': pagesBesideWrites,
 };
 
 export function times<T>(count: number, make: (index: number) => T): T[] {
@@ -100,6 +103,41 @@ async function abandonedPages({ crowd, draws }: Stage): Promise<void> {
   const waitedUs = host.clock.monotonicUs() - startUs;
   if (waitedUs > 200_000)
     throw new Broken('invariant', 'no-work-for-callers-who-left', `a page waited ${waitedUs} µs behind aborted ones`);
+}
+
+/** Asks for the latest keys of a growing prefix, so often that pages wait in their client and at the nodes. */
+async function pagesBesideWrites({ crowd, nodes, draws, counts }: Stage): Promise<void> {
+  const [reader, writer] = crowd as [ClientHost, ClientHost];
+  const [limit, writerCount] = [16, 16];
+  // The keys of a hash tag lie on one shard.
+  const [prefix, nodeCount] = draws.chance(1, 2) ? ['{event}/', 1] : ['event/', nodes.length];
+  const endUs = reader.clock.monotonicUs() + 2_000_000;
+  const rowsBefore = counts.rangeRows;
+  let [nextNumber, pageCount, acknowledged] = [1_000_000, 0, ''];
+  const write = async (): Promise<void> => {
+    const key = `${prefix}${nextNumber++}`;
+    await writer.client.kv.put(key, 'x');
+    if (key > acknowledged) acknowledged = key;
+  };
+  const read = async (): Promise<void> => {
+    const known = acknowledged;
+    const [latest] = await reader.client.kv.entries(prefix, { limit, reverse: true }).toArray();
+    if ((latest?.key ?? '') < known) throw new Broken('history', 'reads-are-fresh', `a page lacks ${known}`);
+    pageCount++;
+  };
+  const repeat = async (call: () => Promise<void>): Promise<void> => {
+    while (reader.clock.monotonicUs() < endUs) await call();
+  };
+  await Promise.all([...times(writerCount, () => repeat(write)), ...times(256, () => repeat(read))]);
+  // Each node reads a page and looks ahead. Each writer may add two keys between the timestamp and the arrival of the request.
+  const rowsMax = nodeCount * (limit + 4) + 2 * writerCount;
+  const rows = Math.round((counts.rangeRows - rowsBefore) / pageCount);
+  if (rows > rowsMax)
+    throw new Broken(
+      'invariant',
+      'waiting-adds-no-work',
+      `the mean page has read ${rows} rows, and needed at most ${rowsMax}`,
+    );
 }
 
 /** Reads one page, and reports whether the cluster has answered. */

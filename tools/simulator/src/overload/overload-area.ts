@@ -38,6 +38,7 @@ class OverloadArea {
   private readonly cluster: SimulatedCluster;
   private readonly run: SeedRun<ClientHost>;
   private readonly incident: string;
+  private readonly counts = { rangeRows: 0 };
 
   constructor(options: SeedOptions) {
     this.incident = INCIDENTS[options.seed % INCIDENTS.length] as string;
@@ -45,7 +46,7 @@ class OverloadArea {
     this.cluster = new SimulatedCluster(this.world, SHAPE);
     this.cluster.createStorage = async (given, open) => {
       const { compute } = given.ports as NodePorts;
-      const store = chargedStore((await open()).tables, compute);
+      const store = chargedStore((await open()).tables, compute, this.counts);
       const node = new StorageNode({
         ...given,
         store,
@@ -82,7 +83,7 @@ class OverloadArea {
     const draws = new Draws(world.seed, 'plan', 'overload');
     const nodes = cluster.storage.flatMap(({ host }) => host ?? []);
     await run.finished('overload-ends', async () => {
-      const burst = BURSTS[incident]?.({ crowd, nodes, draws });
+      const burst = BURSTS[incident]?.({ crowd, nodes, draws, counts: this.counts });
       await (burst === undefined ? SLOW_DISKS[incident]?.(cluster, draws.pick(crowd)) : this.beside(burst, bystander));
     });
     await run.endClients();

@@ -35,11 +35,12 @@ export function chargedTransport(transport: Transport, compute: Compute): Transp
   };
 }
 
-/** Returns a store that charges for each row that is read outside a transaction. */
-export function chargedStore(store: PointStore, compute: Compute): PointStore {
+/** Returns a store that charges for each row that is read outside a transaction. Counts the rows of ranges. */
+export function chargedStore(store: PointStore, compute: Compute, counts: { rangeRows: number }): PointStore {
   async function* charged(rows: AsyncIterable<Entry> | Iterable<Entry>): AsyncGenerator<Entry> {
     for await (const row of rows) {
       compute(COST_US.row);
+      counts.rangeRows++;
       yield row;
     }
   }

@@ -1,5 +1,5 @@
-import { URGENT } from '@synod/runtime';
-import { committed, handleOf, onePhaseOf, prepareOf, readOf, resolveOf } from '../../testing/requests';
+import { SynodError, URGENT } from '@synod/runtime';
+import { committed, handleOf, onePhaseOf, prepareOf, readOf, resolveOf, scanOf } from '../../testing/requests';
 import { ShardBench } from '../../testing/shard-bench';
 import { readPage } from './reads';
 
@@ -21,6 +21,61 @@ it('a page of two shards waits for a write that has its timestamp at the second 
   await bench.time.advance(SETTLE_US);
   bench.group(1).release();
   expect((await bench.time.until(page)).entries).toMatchObject([{ value: Buffer.from('x') }]);
+});
+
+/** Starts a page of shard 0, and gives it its slice after `meanwhile`. Returns its keys, and the number of rows that it has read. */
+async function pageAfter(meanwhile: () => Promise<unknown>, limit = 10): Promise<{ keys: string[]; rowCount: number }> {
+  const [store] = bench.shards[0]!.stores;
+  const takeSnapshot = store.snapshot.bind(store);
+  let rowCount = 0;
+  jest.spyOn(store, 'snapshot').mockImplementation(() => {
+    const snapshot = takeSnapshot();
+    const read = snapshot.range.bind(snapshot);
+    snapshot.range = (range) => {
+      const rows = [...read(range)];
+      rowCount += rows.length;
+      return rows;
+    };
+    return snapshot;
+  });
+  let giveSlice!: () => void;
+  const slice = new Promise<void>((resolve) => (giveSlice = resolve));
+  const page = bench.host(0).reads.scan(scanOf(0, '0/', '00', bench.now(), limit), { slice: () => slice });
+  await bench.time.advance(SETTLE_US);
+  await meanwhile();
+  expect(rowCount).toBe(0);
+  giveSlice();
+  const answer = await bench.time.until(page);
+  return { keys: answer.kind === 'scan' ? answer.rows.map(({ key }) => key.toString()) : [], rowCount };
+}
+
+const writeMore = () => bench.ask(onePhaseOf(0, { txn: 'more', writes: { '0/a': 'x', '0/b': 'x', '0/c': 'x' } }));
+
+// Invariant `waiting-adds-no-work`.
+it('a page does not read the keys that are written while it waits for its slice', async () => {
+  await bench.ask(onePhaseOf(0, { txn: 't', writes: { '0/m': 'x' } }));
+  expect(await pageAfter(writeMore)).toEqual({ keys: ['0/m'], rowCount: 1 });
+});
+
+it('a waiting page takes its snapshot of the store once the transactions in its range are decided', async () => {
+  await bench.ask(prepareOf(0, { txn: 't', anchor: 1, writes: { '0/m': 'x' } }));
+  const resolve = resolveOf(0, handleOf('t', 1), committed(bench.now()));
+  const page = await pageAfter(() => bench.ask(resolve).then(writeMore));
+  expect(page).toEqual({ keys: ['0/m'], rowCount: 1 });
+});
+
+it('an undecided transaction beyond a page does not delay it past its slice', async () => {
+  await writeMore();
+  await bench.ask(prepareOf(0, { txn: 't', anchor: 1, writes: { '0/m': 'x' } }));
+  expect((await pageAfter(() => Promise.resolve(), 1)).keys).toEqual(['0/a']);
+  expect(bench.host(0).stateMachine.locks.isEmpty).toBe(false);
+});
+
+it('a page whose slice is refused reports the overload, and not a dispute in its range', async () => {
+  await bench.dispute(0, '0/z');
+  const work = { slice: () => Promise.reject(new SynodError('overloaded', 'back off')) };
+  const page = bench.host(0).reads.scan(scanOf(0, '0/', '00', bench.now()), work);
+  await expect(bench.time.until(page)).rejects.toMatchObject({ kind: 'overloaded' });
 });
 
 // Clients of 0.4.0 ask for the newest versions, and rely on these two rules.

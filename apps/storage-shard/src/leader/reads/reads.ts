@@ -9,7 +9,7 @@ import {
 } from '@synod/messages';
 import { KEY_COST_BYTES, type Probes, successor, SynodError, tooLarge, type Work } from '@synod/runtime';
 import type { ScanPage, Version } from '@synod/store';
-import type { Key, Timestamp, ShardId } from '@synod/two-phase-commit';
+import type { Key, Lock, Timestamp, ShardId } from '@synod/two-phase-commit';
 import type { Gate } from '../gate/gate';
 import type { GuardedRows } from '../gate/guarded-rows';
 import { snapshotExpired } from '../gc/gc-requests';
@@ -37,6 +37,11 @@ const SLICE_BYTES = 1 << 20;
 export interface RangeRead {
   /** Waits until the shard has applied every write that the read must see. */
   catchUp(): Promise<unknown>;
+  /**
+   * Waits for the undecided transactions in the whole range, but only until `slice` begins, because they may lie beyond the page. This
+   * step is optional: it saves a second read. Returns undefined if there are none.
+   */
+  awaitIntentsUntil(slice: Promise<void>): Promise<void> | undefined;
   /** Reports whether this replica has led without a break since the read arrived. */
   isLed(): boolean;
   /** Returns the rows; undefined if the shard is known to be empty. The caller must take its snapshot with no `await` in between. */
@@ -55,6 +60,8 @@ export interface RangeRead {
  */
 export class ShardReads {
   private readonly emptiness: Emptiness;
+  /** Waits of `awaitLocksUntil`. All pages share them, so that they do not use up the places of requests that must wait. */
+  private readonly sleeps = new Map<Lock, Promise<void>>();
 
   constructor(
     private readonly shard: ShardId,
@@ -148,8 +155,8 @@ export class ShardReads {
     const stop = end.length === 0 ? undefined : end;
     for (let from = start; ;) {
       const reads = new Map([[this.shard, this.range(from, stop, readTs)]]);
-      const { entries, resume } = await readPage(reads, { start: from, end: stop }, work, ([rows]) =>
-        rows.page(from, stop, readTs, limit),
+      const { entries, resume } = await readPage(reads, { start: from, end: stop }, work, ([rows], slice) =>
+        rows.page(from, stop, readTs, limit, slice),
       );
       const rows = isJobRowKey(start) && !packed ? entries : entries.filter(({ key }) => !isJobRowKey(key));
       if (packed) return { kind: 'packed', rows: packRows(rows), resume };
@@ -185,6 +192,11 @@ export class ShardReads {
         const lead = await this.gate.catchUp((latched) => keysIn(latched, start, end).length > 0, leads && true);
         if (lead !== undefined) leads?.push({ shard: this.shard, ...lead });
       },
+      awaitIntentsUntil: (slice) => {
+        const { locks } = this.state;
+        const keys = locks.isEmpty ? [] : keysIn(locks.keysWithIntents(), start, end);
+        return keys.length === 0 ? undefined : this.awaitLocksUntil(slice, keys, readTs);
+      },
       isLed: () => this.leadership.isStill(term),
       begin: () => {
         this.leadership.assertStill(term);
@@ -208,6 +220,22 @@ export class ShardReads {
     };
   }
 
+  /** Never rejects: the later steps of the page notice a refused slice or a lost leadership. */
+  private async awaitLocksUntil(slice: Promise<void>, keys: readonly Key[], readTs: Timestamp): Promise<void> {
+    const { gate, sleeps } = this;
+    for (let index = 0; index < keys.length;) {
+      const lock = gate.intentAtOrBelow(keys[index] as Key, readTs);
+      if (lock === undefined) {
+        index++;
+        continue;
+      }
+      const sleep = sleeps.get(lock) ?? gate.waits.sleep(lock).finally(() => sleeps.delete(lock));
+      sleeps.set(lock, sleep);
+      const isOver = await Promise.race([slice.then(() => true), sleep]).catch(() => true);
+      if (isOver === true) return;
+    }
+  }
+
   /** Asks for a slice. Fails if this replica no longer leads after a wait, because its rows may have been erased meanwhile. */
   private slice(work: Work): Promise<unknown> | undefined {
     const slice = work.slice();
@@ -228,13 +256,17 @@ export class ShardReads {
 
 /**
  * Reads one page from several shards, with the steps of `RangeRead` at each (invariant `reads-see-stamped-writes`).
+ *
+ * Invariant `waiting-adds-no-work`: the page takes its snapshot of the store before it waits for its slice. Otherwise it would have to step
+ * over all keys that are written during the wait, which makes the next page wait longer still.
+ * @param page must take its snapshot at once, and await `slice` before it reads
  * @param reads shards to read. One that loses its leader is removed from the map, but if it is the first, the read fails.
  */
 export async function readPage(
   reads: Map<ShardId, RangeRead>,
   { start, end, reverse }: { start: Buffer; end: Buffer | undefined; reverse?: boolean },
   work: Work,
-  page: (rows: [ShardRowsReader, ...ShardRowsReader[]]) => Promise<ScanPage>,
+  page: (rows: [ShardRowsReader, ...ShardRowsReader[]], slice: Promise<void> | undefined) => Promise<ScanPage>,
 ): Promise<ScanPage> {
   const [shard] = reads.keys();
   const atEach = (step: (read: RangeRead) => Promise<unknown>): Promise<unknown> =>
@@ -248,16 +280,29 @@ export async function readPage(
     );
   await atEach((read) => read.catchUp());
   for (;;) {
-    await work.slice();
+    const slice = work.slice();
+    if (slice !== undefined) {
+      // The page may fail before it awaits the slice.
+      slice.catch(() => undefined);
+      for (const read of reads.values()) {
+        const decided = read.awaitIntentsUntil(slice);
+        if (decided !== undefined) await decided;
+      }
+    }
     for (const [each, read] of reads) if (each !== shard && !read.isLed()) reads.delete(each);
     const readers = [...reads.values()];
     const [first, ...others] = readers.map((read) => read.begin()).filter((rows) => rows !== undefined);
     if (shard === undefined) throw new Error('a page needs a shard');
-    const found = await (first === undefined ? NO_PAGE : page([first, ...others])).catch((error: unknown) => {
-      // A disputed row may be unreadable.
-      for (const read of readers) read.finish(start, end);
-      throw error;
-    });
+    const found = await (first === undefined ? NO_PAGE : page([first, ...others], slice)).catch(
+      async (error: unknown) => {
+        // A page whose slice was refused has read nothing.
+        await slice;
+        // A disputed row may be unreadable.
+        for (const read of readers) read.finish(start, end);
+        throw error;
+      },
+    );
+    await slice;
     const { resume } = found;
     const [from, to] = resume === undefined ? [start, end] : reverse ? [successor(resume), end] : [start, resume];
     if (readers.filter((read) => !read.finish(from, to)).length === 0) {

@@ -57,14 +57,19 @@ export async function listAtNode(
     if (host !== undefined && (each === shard || host.serves))
       reads.set(each, host.reads.range(start, end, readTs, leads, request.epochs?.[at]));
   }
-  const { entries, resume } = await readPage(reads, { start, end, reverse }, work, ([first, ...others]) =>
-    first.pageWith(others, { start, end, timestamp: readTs, limit, reverse, keysOnly }),
+  const { entries, resume, behind } = await readPage(
+    reads,
+    { start, end, reverse },
+    work,
+    ([first, ...others], slice) =>
+      first.pageWith(others, { start, end, timestamp: readTs, limit, reverse, keysOnly, slice }),
   );
   for (const each of otherShards) if (reads.has(each)) recordLoad(hosts.get(each) as RequestHost, request, entries);
   const showsAll = isJobRowKey(start) || (isOrderedKey(start) && isOrderedKey(request.end));
   const rows = showsAll ? entries : entries.filter(({ key }) => !isJobRowKey(key));
   const linked = request.withLinked && (await readLinked(hosts.get(shard), request, rows, work, leads));
-  return { kind: 'listed', rows, linked, resume, skippedShards: otherShards.filter((each) => !reads.has(each)), leads };
+  const skippedShards = otherShards.filter((each) => !reads.has(each));
+  return { kind: 'listed', rows, linked, resume, behind, skippedShards, leads };
 }
 
 /** Counts a list as load of one of its `otherShards`. Most ordered ones are empty, so they count only if the page begins or ends in them. */

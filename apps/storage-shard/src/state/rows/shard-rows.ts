@@ -314,9 +314,16 @@ export class ShardRowsReader extends ShardRows {
    * Returns a page of the keys in `[start, end)` that exist at `ts`, with their values. The page can be empty even if more keys follow.
    * Commands that are applied after this call do not change the page.
    * @param end undefined for no upper limit
+   * @param slice see `PageOptions.slice`
    */
-  page(start: Uint8Array, end: Uint8Array | undefined, ts: Timestamp, limit: number): Promise<ScanPage> {
-    return this.keys.versions.page(this.store, { start, end, timestamp: ts, limit, bytesMax: PAGE_BYTES_MAX });
+  page(
+    start: Uint8Array,
+    end: Uint8Array | undefined,
+    ts: Timestamp,
+    limit: number,
+    slice?: Promise<void>,
+  ): Promise<ScanPage> {
+    return this.keys.versions.page(this.store, { start, end, timestamp: ts, limit, bytesMax: PAGE_BYTES_MAX, slice });
   }
 
   /** Returns a page of the keys of this shard and of other shards in the same store, merged into one order. */

@@ -9,7 +9,7 @@ import {
   STORAGE_REQUESTS,
   visibleParts,
 } from '@synod/messages';
-import { type Call, compareBytes, successor, UNLIMITED } from '@synod/runtime';
+import { compareBytes, type Delivery, successor, UNLIMITED } from '@synod/runtime';
 import type { ShardId, Timestamp } from '@synod/two-phase-commit';
 import type { Addressees, Part } from '../pipeline/divide/divider';
 import type { ShardRequestOptions, ShardRouter } from '../pipeline/shard-router';
@@ -22,6 +22,8 @@ const SHARD_ROWS_MIN = 16;
 const REQUEST_ROWS_MAX = 1_000;
 /** Page size limit in bytes. A page ends when its keys and values reach this total size. */
 const PAGE_BYTES_MAX = 8 << 20;
+/** Number of times that a first page may begin again with a new timestamp. After that, it steps over the newer keys. */
+const RENEWALS_MAX = 8;
 
 /** Progress of a scan in the keys that one request reads. */
 interface Source {
@@ -36,6 +38,8 @@ interface Source {
   readonly resume: Buffer | undefined;
   /** Whether `rest` is known to have rows. A list resumes at a live key, unless it has met very many deletions. */
   readonly hasMore: boolean;
+  /** See `ListResult.behind`. */
+  readonly behind?: true | undefined;
 }
 
 type Listed = ListResult & { readonly kind: 'listed' | 'scan' };
@@ -45,7 +49,11 @@ export interface ScanLimits extends ShardRequestOptions {
   readonly limit: number;
   /** Size at which a page ends; 8 MiB by default. */
   readonly pageBytes?: number | undefined;
-  readonly readTs: Timestamp;
+  /**
+   * Timestamp of all pages, or a function that takes a new one. Invariant `timestamp-after-the-queue`: the scan calls it when its first page
+   * has left the client's queue, because the nodes must step over every key that is written after the timestamp.
+   */
+  readonly readTs: Timestamp | (() => Promise<Timestamp>);
   /** Whether to read from the last key to the first. Needs store version 4. */
   readonly reverse?: boolean | undefined;
   /** Whether the values may be left out. */
@@ -56,12 +64,17 @@ export interface ScanLimits extends ShardRequestOptions {
   readonly onLinked?: ((row: Row) => void) | undefined;
 }
 
+interface MergedPage {
+  readonly rows: Row[];
+  readonly more: boolean;
+  readonly readTs: Timestamp;
+}
+
+/** Limits of the requests for one page. */
+type PageLimits = ScanLimits & { readonly readTs: Timestamp };
+
 /** Returns the first page of a `MergedScan`. */
-export function scanShards(
-  router: ShardRouter,
-  range: ScanRange,
-  options: ScanLimits,
-): Promise<{ rows: Row[]; more: boolean }> {
+export function scanShards(router: ShardRouter, range: ScanRange, options: ScanLimits): Promise<MergedPage> {
   return new MergedScan(router, range, options).nextPage();
 }
 
@@ -75,7 +88,8 @@ export async function scanRoot<const R extends RequestOf<'scan'>>(
   const answer = await router.divider.undivided(shard, () => router.send(request, options));
   if (answer !== undefined) return answer;
   await router.ready(options);
-  return { kind: 'scan', ...(await scanShards(router, { start, end }, { ...options, limit, readTs, roots: [shard] })) };
+  const { rows, more } = await scanShards(router, { start, end }, { ...options, limit, readTs, roots: [shard] });
+  return { kind: 'scan', rows, more };
 }
 
 /**
@@ -85,9 +99,10 @@ export async function scanRoot<const R extends RequestOf<'scan'>>(
 export class MergedScan {
   private readonly reverse: boolean;
   private readonly shardCount: number;
-  private readonly sources: Source[];
+  private sources: Source[];
   /** Whether the range belongs to the default namespace, and spans the keys of the others. */
   private readonly passesNamespaces: boolean;
+  private readTs: ScanLimits['readTs'];
 
   constructor(
     private readonly router: ShardRouter,
@@ -99,35 +114,64 @@ export class MergedScan {
     const part =
       roots[0] === map.hashedCount ? undefined : router.divider.whole(STORAGE_REQUESTS.list.keys, range, roots);
     this.reverse = reverse;
+    this.readTs = options.readTs;
     this.passesNamespaces = options.roots === undefined && passesNamespaces(range);
     this.shardCount = part?.shards.length ?? 1;
     this.sources = [{ part, rest: range, rows: [], taken: 0, resume: undefined, hasMore: false }];
   }
 
   /** Returns the next `limit` rows, or fewer if the rows are large. `more` is false if the range has no more rows. */
-  nextPage(call = this.options.call, limit = this.options.limit): Promise<{ rows: Row[]; more: boolean }> {
-    return this.router.pages.run(call ?? UNLIMITED, () => this.readPage(call, limit));
+  nextPage(call = this.options.call, limit = this.options.limit): Promise<MergedPage> {
+    return this.router.pages.run(call ?? UNLIMITED, async () => {
+      const { readTs } = this;
+      const options = { ...this.options, call, limit };
+      if (typeof readTs !== 'bigint') return this.readFirstPage(options, readTs);
+      return (await this.readPage({ ...options, readTs }, () => false)) as MergedPage;
+    });
   }
 
-  private async readPage(call: Call | undefined, limit: number): Promise<{ rows: Row[]; more: boolean }> {
+  /**
+   * Reads the first page at a new timestamp. A refused request is repeated after a pause, and may then be far behind the writers. Such a
+   * page begins again. Invariant `one-snapshot-per-list`: it drops the rows of all sources, and no later page changes the timestamp.
+   */
+  private async readFirstPage(options: ScanLimits, newTimestamp: () => Promise<Timestamp>): Promise<MergedPage> {
+    const unread = [...this.sources];
+    for (let renewals = 0; ; renewals++) {
+      const readTs = await newTimestamp();
+      this.readTs = readTs;
+      const delivery: Delivery = { inDoubt: false, failure: undefined, isWanted: () => true };
+      // Without a failed try, the next timestamp would be just as old on its arrival.
+      const mayRenew = (): boolean => delivery.failure !== undefined && renewals < RENEWALS_MAX;
+      const page = await this.readPage({ ...options, readTs, delivery }, mayRenew);
+      if (page !== undefined) return page;
+      // Further pages should wait here, where they have no timestamp yet.
+      this.router.pages.narrow();
+      this.sources = [...unread];
+    }
+  }
+
+  /** Returns undefined if the page needs more rows of a source that is behind the writers, and `mayRenew` agrees. */
+  private async readPage(options: PageLimits, mayRenew: () => boolean): Promise<MergedPage | undefined> {
+    const { limit, readTs } = options;
     const rows: Row[] = [];
     let bytes = 0;
     // Without this prefetch, the merge would wait for one source at a time.
     const low = this.sources.filter(({ rows, taken, rest }) => rest !== undefined && 2 * taken >= rows.length);
-    await Promise.all(low.map((source) => this.fetch(source, call, limit)));
+    await Promise.all(low.map((source) => this.fetch(source, options)));
     for (let first = this.first(); first !== undefined; first = this.first()) {
       const row = first.rows[first.taken];
       const isFull = rows.length === limit || bytes >= (this.options.pageBytes ?? PAGE_BYTES_MAX);
-      if (isFull && (row !== undefined || first.hasMore)) return { rows, more: true };
+      if (isFull && (row !== undefined || first.hasMore)) return { rows, more: true, readTs };
       if (row === undefined) {
-        await this.fetch(first, call, limit);
+        if (first.behind && mayRenew()) return undefined;
+        await this.fetch(first, options);
         continue;
       }
       first.taken++;
       rows.push(row);
       bytes += row.key.length + row.value.length;
     }
-    return { rows, more: false };
+    return { rows, more: false, readTs };
   }
 
   /** Returns the source with the next key. A source without buffered rows stands at the key at which it resumes. */
@@ -145,11 +189,10 @@ export class MergedScan {
   }
 
   /** Fetches the next rows of a source. Each answer becomes a source in its place. */
-  private async fetch(source: Source, call: Call | undefined, pageRows: number): Promise<void> {
+  private async fetch(source: Source, options: PageLimits): Promise<void> {
     const { router, reverse, sources } = this;
     const { start, end } = source.rest as ScanRange;
-    const options = { ...this.options, call };
-    const ask = (to: Addressees): Promise<Listed> => this.list(to, { start, end }, pageRows, options);
+    const ask = (to: Addressees): Promise<Listed> => this.list(to, { start, end }, options);
     const answers =
       source.part === undefined
         ? [await router.divider.inOrder({ start, end, reverse }, options, ask)]
@@ -166,7 +209,7 @@ export class MergedScan {
     if (resume === undefined)
       return { part, rest: beyond, rows, taken: 0, resume: reverse ? beyond?.end : beyond?.start, hasMore: false };
     const rest = reverse ? { start: range.start, end: successor(resume) } : { start: resume, end: range.end };
-    return { part, rest, rows, taken: 0, resume, hasMore: answer.kind === 'listed' };
+    return { part, rest, rows, taken: 0, resume, hasMore: answer.kind === 'listed', behind: answer.behind };
   }
 
   /**
@@ -182,14 +225,9 @@ export class MergedScan {
     return { ...source, rows, rest, resume: this.reverse ? rest?.end : rest?.start, hasMore: false };
   }
 
-  private async list(
-    to: Addressees,
-    { start, end }: ScanRange,
-    pageRows: number,
-    options: ScanLimits,
-  ): Promise<Listed> {
+  private async list(to: Addressees, { start, end }: ScanRange, options: PageLimits): Promise<Listed> {
     const { router, reverse } = this;
-    const { readTs, keysOnly = false, onLinked } = options;
+    const { limit: pageRows, readTs, keysOnly = false, onLinked } = options;
     const { shard, otherShards, epochs } = to;
     const share = Math.min(REQUEST_ROWS_MAX, Math.ceil((2 * pageRows * (1 + otherShards.length)) / this.shardCount));
     if (reverse || epochs !== undefined || router.routing.store.supports('lists')) {

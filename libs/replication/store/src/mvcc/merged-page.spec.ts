@@ -150,3 +150,35 @@ it('a source counts as empty only if it has no live key at the time of the page 
   ]);
   expect((await mergedPage(store, SOURCES, { ...ALL, timestamp: 3n })).emptySources).toEqual([SOURCES[0]]);
 });
+
+// Invariant `skipped-keys-have-no-past`.
+it('a page finds every old key among many newer ones, whatever their lengths and histories', async () => {
+  const key = fc.oneof(fc.nat(60), fc.integer({ min: 100_000, max: 100_030 }), fc.constant(30));
+  const writes = (maxLength: number) =>
+    fc.array(fc.tuple(key, fc.constantFrom('a', 'b', undefined)), { maxLength, size: 'max' });
+  await fc.assert(
+    fc.asyncProperty(writes(40), writes(600), fc.boolean(), async (old, newer, reverse) => {
+      const options = { ...ALL, limit: 100, reverse, timestamp: BigInt(old.length) };
+      const { entries } = await mergedPage(storeWith([...old, ...newer]), SOURCES, options);
+      expect(entries).toEqual((await mergedPage(storeWith(old), SOURCES, options)).entries);
+    }),
+  );
+});
+
+it.each([
+  { reverse: false, writesPerKey: 1, rangesMax: 18 },
+  { reverse: true, writesPerKey: 1, rangesMax: 18 },
+  { reverse: false, writesPerKey: 2, rangesMax: 90 },
+  { reverse: true, writesPerKey: 2, rangesMax: 90 },
+])(
+  'a page passes thousands of newer keys with few range reads, and says that it is behind: %j',
+  async ({ reverse, writesPerKey, rangesMax }) => {
+    const store = storeWith(Array.from({ length: 5_000 * writesPerKey }, (_, index) => [index % 5_000, 'x']));
+    const snapshot = store.snapshot();
+    const range = jest.spyOn(snapshot, 'range');
+    jest.spyOn(store, 'snapshot').mockReturnValue(snapshot);
+    const page = await mergedPage(store, SOURCES, { ...ALL, timestamp: 0n, reverse });
+    expect(page).toMatchObject({ entries: [], behind: true, resume: keyOf(reverse ? 903 : 4_096) });
+    expect(range.mock.calls.length).toBeLessThanOrEqual(rangesMax);
+  },
+);

@@ -1,6 +1,15 @@
 import { compareBytes, type PointReader, type PointStore, withSnapshot } from '@synod/runtime';
 import { cursorOver, type EntryCursor } from '../tables/entry-cursor';
-import { HISTORY_VISITS, type PageOptions, type ScanEntry, type ScanPage, type Versions, VISITS_MAX } from './versions';
+import type { HistoryReader } from './history-reader';
+import {
+  HISTORY_VISITS,
+  NEWER_KEYS_MAX,
+  type PageOptions,
+  type ScanEntry,
+  type ScanPage,
+  type Versions,
+  VISITS_MAX,
+} from './versions';
 
 export interface MergedPageOptions extends PageOptions {
   /** Whether to read from the last key to the first. */
@@ -13,6 +22,7 @@ export interface MergedPageOptions extends PageOptions {
 interface Head {
   readonly versions: Versions;
   readonly rows: EntryCursor;
+  readonly history: HistoryReader;
   key: Buffer;
   /** Whether all rows so far were deletions at or before the page's timestamp. */
   isEmpty: boolean;
@@ -45,14 +55,22 @@ export function mergedPage(
     heads[at] = head;
   };
   return withSnapshot(store, async (snapshot) => {
+    await options.slice;
     let emptySources: Versions[] | undefined;
     for (const versions of sources) {
       const rows = cursorOver(versions.newestRows(snapshot, options));
-      if (await rows.next()) place({ versions, rows, key: EMPTY, isEmpty: true });
+      if (await rows.next())
+        place({
+          versions,
+          rows,
+          history: versions.historyAt(snapshot, timestamp, direction),
+          key: EMPTY,
+          isEmpty: true,
+        });
       else (emptySources ??= []).push(versions);
     }
     const entries: ScanEntry[] = [];
-    let [bytes, visits] = [0, 0];
+    let [bytes, visits, newerCount] = [0, 0, 0];
     const endAt = (head: Head): ScanPage => {
       // The store remembers the deleted keys that a read has passed once the read ends.
       for (const { rows } of [head, ...heads]) rows.end();
@@ -60,19 +78,22 @@ export function mergedPage(
     };
     for (let head = heads.pop(); head !== undefined; head = heads.pop()) {
       const { versions, rows, key } = head;
+      if (newerCount >= NEWER_KEYS_MAX) return { ...endAt(head), behind: true };
       if (visits >= VISITS_MAX) return endAt(head);
       // A full page still looks for the next live key, so that the last page of a range is known to be the last.
       const isFull = entries.length >= limit || bytes >= bytesMax;
-      const version = versions.versionAt(snapshot, keysOnly || isFull ? NO_VALUES : snapshot, head, timestamp);
+      const version = versions.versionAt(head.history, keysOnly || isFull ? NO_VALUES : snapshot, head);
       visits += version instanceof Promise ? HISTORY_VISITS : 1;
       const found = version instanceof Promise ? await version : version;
-      if (found?.value !== undefined) {
+      if (found === undefined) newerCount++;
+      else if (found.value !== undefined) {
         if (isFull) return endAt(head);
         const value = keysOnly ? EMPTY : found.value;
         entries.push({ key, value, version: found.version, deadline: found.deadline });
         bytes += key.length + value.length;
       }
-      if (version instanceof Promise || found?.value !== undefined) head.isEmpty = false;
+      const hasChanged = version === undefined || version instanceof Promise;
+      if (hasChanged || found?.value !== undefined) head.isEmpty = false;
       const moved = rows.next();
       if (moved === true || (await moved)) place(head);
       else if (head.isEmpty) (emptySources ??= []).push(versions);

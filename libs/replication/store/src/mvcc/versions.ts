@@ -14,6 +14,7 @@ import {
 } from '@synod/runtime';
 import type { EntryCursor } from '../tables/entry-cursor';
 import { HEADER_BYTES as RECORD_HEADER_BYTES } from '../tables/record';
+import { HistoryReader } from './history-reader';
 import { bisect, joinPieces, type Piece, totalBytes } from './pieces';
 import { VersionKeys, type VersionRow } from './version-keys';
 
@@ -44,6 +45,8 @@ export interface PageOptions {
   readonly limit: number;
   /** Target size of a page's keys and values, in bytes. The first entry that reaches this size ends the page. */
   readonly bytesMax: number;
+  /** Wait for the processor. The page takes its snapshot of the store at once, and reads it after this wait. */
+  readonly slice?: Promise<void> | undefined;
 }
 
 /** Key range and limits of a survey, which divides the range into pieces and estimates their sizes. */
@@ -80,6 +83,8 @@ export interface ScanPage {
   readonly entries: readonly ScanEntry[];
   /** First key of the next page. Undefined if this is the last page. Even an empty page can have a next page. */
   readonly resume: Buffer | undefined;
+  /** Whether a merged page has ended early, because it has met many keys that are newer than its timestamp. */
+  readonly behind?: true | undefined;
   /** Some sources of a merged page that have no live key in the whole range, neither at its timestamp nor later. */
   readonly emptySources?: readonly Versions[] | undefined;
 }
@@ -126,6 +131,8 @@ const timestampBits = new DataView(new ArrayBuffer(TIMESTAMP_BYTES));
 const INLINE_BYTES_MAX = 512;
 /** Maximum number of keys that one page examines. Bounds the work for a range with many deleted keys. */
 export const VISITS_MAX = 20_000;
+/** Number of keys that did not exist at the timestamp, after which a page ends. Its client may then take a newer timestamp. */
+export const NEWER_KEYS_MAX = 4_096;
 /** Cost of one read from a key's history, expressed as a number of examined keys. It counts toward the work limit of a page. */
 export const HISTORY_VISITS = 20;
 /** Maximum bytes of large values to read for a size estimate. The remaining large values are assumed to have the mean size. */
@@ -258,19 +265,22 @@ export class Versions {
   }
 
   /** Returns one page of the keys that had a value at `timestamp`, in order. Writes after this call do not change the page. */
-  page(store: PointStore, { start, end, timestamp, limit, bytesMax }: PageOptions): Promise<ScanPage> {
+  page(store: PointStore, { start, end, timestamp, limit, bytesMax, slice }: PageOptions): Promise<ScanPage> {
     return withSnapshot(store, async (snapshot) => {
+      await slice;
+      const history = this.historyAt(snapshot, timestamp);
       const entries: ScanEntry[] = [];
-      let [bytes, visits] = [0, 0];
+      let [bytes, visits, newerCount] = [0, 0, 0];
       for await (const { key: stored, value: row } of this.newestRows(snapshot, { start, end, timestamp })) {
         const key = this.keys.keyOfNewest(stored);
-        if (entries.length >= limit || bytes >= bytesMax || visits >= VISITS_MAX) return { entries, resume: key };
+        if (entries.length >= limit || bytes >= bytesMax || visits >= VISITS_MAX || newerCount >= NEWER_KEYS_MAX)
+          return { entries, resume: key };
         const version = row.readBigInt64BE();
-        const hasChanged = version > timestamp;
-        visits += hasChanged ? HISTORY_VISITS : 1;
-        const found = hasChanged
-          ? await this.readHistory(snapshot, key, timestamp)
-          : this.decode(snapshot, key, row, version);
+        const read =
+          version > timestamp ? this.olderVersion(history, snapshot, key) : this.decode(snapshot, key, row, version);
+        visits += read instanceof Promise ? HISTORY_VISITS : 1;
+        const found = read instanceof Promise ? await read : read;
+        if (found === undefined) newerCount++;
         if (found?.value === undefined) continue;
         entries.push({ key, value: found.value, version: found.version, deadline: found.deadline });
         bytes += key.length + found.value.length;
@@ -305,19 +315,24 @@ export class Versions {
     return rows.keyFrom(this.keys.keyOffset);
   }
 
+  /** Returns the reader of older versions for one pass over a range. */
+  historyAt(snapshot: PointSnapshot, timestamp: bigint, direction?: 1 | -1): HistoryReader {
+    return new HistoryReader(this.keys, snapshot, timestamp, direction);
+  }
+
   /**
-   * Returns the version that a key had at `timestamp`, given a cursor at its newest row. Returns a promise only if the key has changed since.
+   * Returns the version that a key had at the timestamp of `history`, given a cursor at its newest row. Returns a promise or undefined only
+   * if the key has changed since.
    * @param values source of the values that are stored apart from their rows
    */
   versionAt(
-    snapshot: PointSnapshot,
+    history: HistoryReader,
     values: PointReader,
     { key, rows }: { readonly key: Buffer; readonly rows: EntryCursor },
-    timestamp: bigint,
-  ): Version | Promise<Version | undefined> {
+  ): Version | Promise<Version | undefined> | undefined {
     const { bytes, valueStart: start, valueEnd: end } = rows;
     const version = timestampIn(bytes, start, end);
-    if (version > timestamp) return this.readHistory(snapshot, key, timestamp, values);
+    if (version > history.timestamp) return this.olderVersion(history, values, key);
     if (bytes[start + TIMESTAMP_BYTES] !== TAG.inline) return this.decode(values, key, rows.valueFrom(0), version);
     return { value: rows.valueFrom(HEADER_BYTES), version, deadline: undefined };
   }
@@ -531,20 +546,21 @@ export class Versions {
     return { head, storedBytes };
   }
 
-  private async readHistory(
+  /** Returns the version at `timestamp` of a key that has changed since. */
+  async readHistory(
     snapshot: PointSnapshot,
     key: Uint8Array,
     timestamp: bigint,
     values: PointReader = snapshot,
   ): Promise<Version | undefined> {
-    const range = {
-      start: this.keys.history(key, timestamp).finish(),
-      end: this.keys.history(key, 0n).finish(),
-      limit: 1,
-    };
-    for await (const { key: stored, value: row } of snapshot.range(range))
-      return this.decode(values, key, row, this.keys.versionOfHistory(stored));
-    return undefined;
+    return this.olderVersion(this.historyAt(snapshot, timestamp), values, key);
+  }
+
+  /** Like `readHistory`, for the keys of one pass over a range. Returns a promise only if it must search. */
+  olderVersion(history: HistoryReader, values: PointReader, key: Uint8Array): Promise<Version | undefined> | undefined {
+    return history
+      .find(key)
+      ?.then((row) => row && this.decode(values, key, row.value, this.keys.versionOfHistory(row.key)));
   }
 
   private decode(

@@ -126,16 +126,16 @@ export class SkipList {
     return new SkipListCursor(this, span, mark);
   }
 
-  /** Returns the last node with a key below `key`. An undefined key sorts last. */
-  before(key: Uint8Array | undefined): number {
+  /** Returns the last node with a key below `key`. An undefined key sorts last. Leaves out the nodes that are newer than `mark`. */
+  before(key: Uint8Array | undefined, mark = this.mark): number {
     const { cells, records } = this;
     let node = HEAD;
     let limit = HEAD;
     for (let level = LEVELS - 1; level >= 0; level--) {
       let next = cells[node + NEXT + level] as number;
       while (next !== limit && (key === undefined || compareKey(records, cells[next + KEY] as number, key) < 0)) {
-        node = next;
-        next = cells[node + NEXT + level] as number;
+        if ((cells[next + KEY] as number) < mark) node = next;
+        next = cells[next + NEXT + level] as number;
       }
       limit = next;
     }
@@ -369,7 +369,7 @@ class SkipListCursor implements Cursor {
     private readonly mark: number,
   ) {
     this.bytes = list.bytes;
-    this.node = span.reverse === true ? list.before(span.end) : list.after(list.before(span.start));
+    this.node = span.reverse === true ? list.before(span.end, mark) : list.after(list.before(span.start));
     this.next();
   }
 
@@ -381,7 +381,7 @@ class SkipListCursor implements Cursor {
       const { node } = this;
       if (reverse === true) {
         if (compareKey(list.bytes, list.keyAt(node), start) < 0) return;
-        this.node = list.before(keyView(list.bytes, list.keyAt(node)));
+        this.node = list.before(keyView(list.bytes, list.keyAt(node)), this.mark);
       } else {
         if (end !== undefined && compareKey(list.bytes, list.keyAt(node), end) >= 0) return;
         this.node = list.after(node);
