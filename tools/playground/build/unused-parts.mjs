@@ -26,6 +26,8 @@ const CLIENT = [
   [/libs.sdk.src.signatures.signatures\.ts$/, EMPTY],
   [/libs.sdk.src.signatures.refused-options\.ts$/, 'module.exports = { checkRefused() {}, NOT_FOR_RANGES: [] };'],
   [/libs.sdk.src.store.watch\.ts$/, EMPTY],
+  [/store-client.src.watches.store-watches\.ts$/, 'export class StoreWatches {}'],
+  [/store-client.src.spread.spread-writes\.ts$/, 'export class SpreadWrites {}'],
   [/store-client.src.write-check\.ts$/, EMPTY],
 ];
 
@@ -40,7 +42,7 @@ const NODES = [
     /storage-shard.src.node.dispatch-service\.ts$/,
     'export class DispatchService { tick() {} stop() {} checkWatch() {} }',
   ],
-  [/consensus.src.snapshot.bbolt.writer\.ts$/, EMPTY],
+  [/consensus.src.snapshot.snapshot-file\.ts$/, EMPTY],
   [/storage-shard.src.leader.writes.increment-planner\.ts$/, 'module.exports = { IncrementPlanner: class {} };'],
   [/storage-shard.src.leader.pipeline.write-probe\.ts$/, 'module.exports = { WriteProbe: class {} };'],
   [/storage-shard.src.requests.kinds.query\.ts$/, 'export const query = {};'],
@@ -50,8 +52,12 @@ const NODES = [
 const LIBRARIES = [
   // The page has one copy of each class.
   [/libs.runtime.src.shared-class\.ts$/, 'export function shareClass() {}'],
+  // Each dynamic import of a package for Parquet would become a file.
+  [/jobs.engine.src.input.parquet.library\.ts$/, EMPTY],
   // The schema is compiled, so no .proto file is parsed.
   [/node_modules.protobufjs.src.(parse|tokenize|common)\.js$/, EMPTY],
+  // No codec calls `verify`.
+  [/node_modules.protobufjs.src.verifier\.js$/, 'module.exports = () => () => undefined;'],
   [/node_modules.zod.v4.core.(to-json-schema|json-schema-processors)\.js$/, EMPTY],
 ];
 
