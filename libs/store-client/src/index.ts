@@ -22,6 +22,7 @@ export { writeConditionally, Writes } from './writes';
 export { type OpenWatch, StoreWatches, type WatchOptions } from './watches/store-watches';
 
 // Reads and writes of collections.
+export { readNewest } from './collections/newest-view';
 export { PresentView, SnapshotView } from './collections/row-view';
 export { allEnded, TransactionRows } from './collections/transaction-rows';
 export { definitionsAt } from './collections/span-definitions';

@@ -98,7 +98,8 @@ const ROUND_TRIPS = {
   'order after splits': 8.3,
   'record insert': 3.2,
   'record get': 1.1,
-  'page of an index': 2.2,
+  'page of an index': 1.1,
+  'findOne by a unique index': 1.1,
   // The client may have chosen a follower. In etcd, a get under load then takes four.
   'coordination.put': 3.2,
   'coordination.put, 200 a second': 3.2,

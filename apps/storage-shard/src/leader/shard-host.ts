@@ -5,6 +5,7 @@ import type { ShardId } from '@synod/two-phase-commit';
 import { Gate } from './gate/gate';
 import { GuardedRows } from './gate/guarded-rows';
 import { DisputeKeeper } from './dispute-keeper';
+import type { DueKeys } from './writes/due-keys';
 import { KeyExpiry } from './writes/key-expiry';
 import { DigestingMachine } from '../state/digesting-machine';
 import { GcRequests } from './gc/gc-requests';
@@ -138,6 +139,10 @@ export class ShardHost {
       written: (key, ts) => parts.watches.written(shard, key, ts, leadership.leads),
       replaced: () => parts.watches.replaced(shard, state.highestTs),
     };
+  }
+
+  get due(): DueKeys {
+    return this.expiry.due;
   }
 
   get leads(): boolean {

@@ -61,6 +61,11 @@ export class ShardLoad {
     this.untilSample -= count;
   }
 
+  /** Counts a read of several keys. `keys` is called only if the read is sampled. */
+  recordRead(keys: () => readonly Buffer[]): void {
+    this.record({ kind: 'read', shard: 0, readTs: 0n, keys: this.untilSample < 1 ? keys() : [] });
+  }
+
   /** Counts a request without sampling its keys, which nobody has checked. */
   recordRefused(request: StorageRequest): void {
     this.refused += operationsIn(request);

@@ -59,8 +59,7 @@ interface Case<R = StorageRequest> {
 }
 
 const CASES: {
-  readonly [K in Kind]:
-    Case<RequestOf<K>> | 'serves no rows' | 'reads through read and list' | 'see increments.spec.ts';
+  readonly [K in Kind]: Case<RequestOf<K>> | 'serves no rows' | 'see query.spec.ts' | 'see increments.spec.ts';
 } = {
   get: { request: { kind: 'get', shard: 0, keys: [key], wait: true }, wait: 'slice', answers: ['got', 'wrong-shard'] },
   'get-recent': {
@@ -110,7 +109,7 @@ const CASES: {
   status: { request: { kind: 'status', shard: 0, txn }, wait: 'barrier', answers: ['record', 'record'] },
   decide: { request: decideOf(txn, aborted()), wait: 'oracle', answers: ['record', 'record'] },
   resolve: { request: resolveOf(0, txn, aborted()), wait: 'oracle', answers: ['resolved', 'resolved'] },
-  query: 'reads through read and list',
+  query: 'see query.spec.ts',
   increment: 'see increments.spec.ts',
   survey: 'serves no rows',
   'read-index': 'serves no rows',

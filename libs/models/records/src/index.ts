@@ -74,12 +74,25 @@ export type { Explanation } from './plans/explain';
 
 // Reads.
 export type { RowView, ViewPage, ViewRange } from './row-view';
+export type { ByteRange } from './layout';
+export {
+  cursorOverRows,
+  keepRows,
+  keyOfPlace,
+  placeInKey,
+  type RowCursor,
+  type StepView,
+  stepViewOf,
+  type StoredPage,
+  type StoredRow,
+  storedRowOf,
+} from './step-view';
 export { CollectionReader, type OpenCollection, readDefinitions } from './collection-reader';
 export { type FoundPage, PAGE_RECORDS, type PageRequest, readFirst, readPage } from './queries/page';
 export { countMatches, Execution, explainQuery, type QueryScope, rehearse, totalsOf } from './queries/execution';
 export { aggregationOf } from './queries/totals';
 export type { Match } from './queries/step';
-export { decodeStep, runStep } from './queries/remote-step';
+export { decodeStep, type RemoteStep, runStep } from './queries/remote-step';
 export { checkCollection } from './check';
 export { readableRecord, recordsPrefix, standInRows } from './job-input';
 export { planJobQuery, type QueryPart, type QuerySpan, readQueryPart } from './job-query';

@@ -17,7 +17,7 @@ import {
   TRANSACTION_KEYS_MAX,
   VALUE_BYTES_MAX,
 } from '@synod/messages';
-import type { ErrorKind, SynodError } from '@synod/runtime';
+import { type ErrorKind, SynodError } from '@synod/runtime';
 import { matchesAsIndexed } from './conditions/condition';
 import { foldElement } from './conditions/letter-case';
 import { checkName, type Index, whereOf } from './definition';
@@ -27,6 +27,13 @@ import { decodeTuple, encodeElement, NULL, type Packed, packed, unpacked } from 
 
 /** Key of a row without the collection's prefix. */
 export type Place = Packed;
+
+/** Part of a buffer, from `start` up to `end`. */
+export interface ByteRange {
+  readonly bytes: Buffer;
+  readonly start: number;
+  readonly end: number;
+}
 
 /** Row of an index. */
 export interface IndexEntry {
@@ -58,8 +65,19 @@ export function decodeEntry(value: Buffer): { readonly record: Place; readonly p
   return { record: value.toString('latin1', 2, end), previous: packed(value, end) };
 }
 
-export function isFirstEntry(value: Buffer): boolean {
-  return value.length === 2 + value.readUInt16BE();
+export function isFirstEntry(value: ByteRange): boolean {
+  return recordPlaceEnd(value) === value.end;
+}
+
+/** Returns the place of the record that the value of an entry names. */
+export function linkedPlace(value: ByteRange): ByteRange {
+  return { bytes: value.bytes, start: value.start + 2, end: recordPlaceEnd(value) };
+}
+
+function recordPlaceEnd({ bytes, start, end }: ByteRange): number {
+  const size = ((bytes[start] as number) << 8) | (bytes[start + 1] as number);
+  if (start + 2 + size <= end && size <= KEY_BYTES_MAX) return start + 2 + size;
+  throw new SynodError('corrupt', 'an entry of an index is malformed; run "synod collection check"');
 }
 
 /** Returns the key of the record that a row lists; undefined if the row is no index entry. Accepts any bytes. */

@@ -15,14 +15,10 @@ export interface RowView {
   read(keys: readonly Buffer[]): Promise<(Row | undefined)[]>;
   /** Returns about `limit` rows. */
   scan(range: ViewRange, limit: number): Promise<ViewPage>;
-  /** Reads the first keys, as many as fit into one answer. */
-  readSome?(keys: readonly Buffer[]): Promise<(Row | undefined)[]>;
   /** Whether rows can change between two reads, by the writes of the reading transaction. */
   readonly isWritable?: boolean;
-  /** Reports whether a query must leave out a record. */
+  /** Reports whether a query must leave out a record that has a deadline. */
   hides?(row: Row): boolean;
-  /** Lets other work run. */
-  pause?(): Promise<void> | undefined;
   /**
    * Has the node that holds `key` run a step of a query, and returns the encoded result; undefined if the nodes cannot do that yet. Absent
    * if the view must see each row itself.

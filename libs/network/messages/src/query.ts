@@ -8,6 +8,8 @@ export interface QueryRequest {
   readonly shard: ShardId;
   readonly collection: string;
   readonly readTs: Timestamp;
+  /** Whether the leader chooses the snapshot. `readTs` is then 0. */
+  readonly newest?: true | undefined;
   /** Step as @synod/records encodes it. */
   readonly step: string;
   /** Whether to leave out expired records whose deletion is late. */
@@ -19,6 +21,8 @@ export interface QueryRequest {
 export interface QueryResult {
   /** Result as @synod/records encodes it. */
   readonly result: Buffer;
+  /** Timestamp of the snapshot that the leader has chosen, if further steps may read it. */
+  readonly readTs?: Timestamp | undefined;
   /** Leaders that the client must confirm before it uses the answer. */
   readonly leads?: readonly ShardLead[] | undefined;
 }
@@ -27,21 +31,35 @@ export function queryToWire({
   shard,
   collection,
   readTs,
+  newest,
   step,
   hidesOverdue,
   attested,
 }: QueryRequest): storageV1.QueryRequest {
-  return { shard, collection, readTs: wireInt64(readTs), step, hidesOverdue, attested: attested ?? false };
+  return {
+    shard,
+    collection,
+    readTs: wireInt64(readTs),
+    step,
+    hidesOverdue,
+    newest: newest ?? false,
+    attested: attested ?? false,
+  };
 }
 
 export function queryFromWire(message: storageV1.QueryRequest__Output): QueryRequest {
-  return { ...message, readTs: BigInt(message.readTs), attested: message.attested || undefined };
+  return {
+    ...message,
+    readTs: BigInt(message.readTs),
+    newest: message.newest || undefined,
+    attested: message.attested || undefined,
+  };
 }
 
-export function queriedToWire({ result, leads }: QueryResult): storageV1.QueryResult {
-  return { result, ...leadsToWire(leads) };
+export function queriedToWire({ result, readTs, leads }: QueryResult): storageV1.QueryResult {
+  return { result, readTs: wireInt64(readTs ?? 0n), ...leadsToWire(leads) };
 }
 
-export function queriedFromWire({ result, leads }: storageV1.QueryResult__Output): QueryResult {
-  return { result, ...leadsFromWire(leads) };
+export function queriedFromWire({ result, readTs, leads }: storageV1.QueryResult__Output): QueryResult {
+  return { result, readTs: BigInt(readTs) || undefined, ...leadsFromWire(leads) };
 }

@@ -15,5 +15,6 @@ export {
   type SurveyOptions,
   type Version,
 } from './mvcc/versions';
+export { storedPage, type StoredVersions, VersionCursor } from './mvcc/stored-reads';
 export type { Piece } from './mvcc/pieces';
 export { mergedPage, type MergedPageOptions } from './mvcc/merged-page';

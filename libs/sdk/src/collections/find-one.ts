@@ -1,3 +1,4 @@
+import type { Row } from '@synod/messages';
 import {
   type Condition,
   EVERYTHING,
@@ -9,6 +10,7 @@ import {
   operatorName,
   type Plan,
   queryOf,
+  type QueryScope,
   readFirst,
   recordOf,
   whereOf,
@@ -25,15 +27,17 @@ export function findOne(context: Context, scope: Scope, given: unknown, options?
     const query = queryOf(layout, given);
     // Mere values need a unique index, because the whole object may be a request's body.
     const isSearch = query.condition !== EVERYTHING && [given, ...Object.values(given as Fields)].some(searches);
-    const { view, close } = await scope.open(() => call);
-    const found = reader.run(view, query, (queryScope, plan) => {
+    const read = (queryScope: QueryScope, plan: Plan): Promise<Row | undefined> => {
       for (const { isUnique, condition, index } of plan.sources) {
         refuseNull(layout, condition, index);
         if (!isUnique && !isSearch) throw notUnique(layout, plan, Object.keys(given as Fields));
       }
       return readFirst(queryScope, plan, { reverse: false });
-    });
-    const row = await found.finally(close);
+    };
+    const row = await scope.query(
+      () => call,
+      (view) => reader.run(view, query, read),
+    );
     return row && recordOf(row);
   });
 }

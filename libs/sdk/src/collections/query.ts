@@ -137,9 +137,13 @@ export class ScopedQuery implements RecordQuery<Fields> {
 
   toArray(options?: object): Promise<Fields[]> {
     return this.scope.run(async () => {
-      const records = [];
-      for await (const record of this.iterate(options, recordOf)) records.push(record);
-      return records;
+      const nextCall = beginSteps(this.context, options, ['reverse']);
+      return this.scope.query(nextCall, async (view) => {
+        const records: Fields[] = [];
+        for await (const rows of this.batches(view, options, (step) => this.scope.run(step)))
+          for (const row of rows) records.push(recordOf(row));
+        return records;
+      });
     });
   }
 
@@ -157,8 +161,7 @@ export class ScopedQuery implements RecordQuery<Fields> {
   private read<T>(options: unknown, names: readonly string[], read: (view: RowView) => Promise<T>): Promise<T> {
     return this.scope.run(async () => {
       const call = begin(this.context, options, names);
-      const { view, close } = await this.scope.open(() => call);
-      return read(view).finally(close);
+      return this.scope.query(() => call, read);
     });
   }
 
@@ -175,25 +178,34 @@ export class ScopedQuery implements RecordQuery<Fields> {
     const nextCall = beginSteps(context, options, ['reverse']);
     const { view, close } = await scope.run(() => scope.open(() => ending.join(nextCall())));
     try {
-      const goal = { output: 'records', reverse: flagOf(options, 'reverse') } as const;
-      const start = async (queryScope: QueryScope, plan: Plan): Promise<[Execution, number, Match[]]> => {
-        const readsByKey = view.isWritable === true && plan.sources.some(({ index }) => index !== undefined);
-        const wanted = Math.min(readsByKey ? TRANSACTION_BATCH : Infinity, context.pageRows);
-        const execution = new Execution(queryScope, plan, goal);
-        return [execution, wanted, await execution.next(wanted)];
-      };
-      const [execution, wanted, first] = await scope.run(() => ending.race(runQuery(context, view, this.query, start)));
-      // The body of the loop may move a record to another branch or unique value, which the loop has yet to read.
-      const met = view.isWritable === true ? new Set<string>() : undefined;
-      for (let batch = first; ; batch = await scope.run(() => ending.race(execution.next(wanted)))) {
-        for (const { row } of batch) {
-          if (met?.has(packed(row.key)) !== true) yield convert(row);
-          met?.add(packed(row.key));
-        }
-        if (!execution.goesOn()) return;
-      }
+      for await (const rows of this.batches(view, options, (step) => scope.run(() => ending.race(step()))))
+        for (const row of rows) yield convert(row);
     } finally {
       close?.();
+    }
+  }
+
+  /** @param run runs each read */
+  private async *batches(view: RowView, options: object | undefined, run: Scope['run']): AsyncGenerator<Row[], void> {
+    const { context } = this;
+    const goal = { output: 'records', reverse: flagOf(options, 'reverse') } as const;
+    const start = async (queryScope: QueryScope, plan: Plan): Promise<[Execution, number, Match[]]> => {
+      const readsByKey = view.isWritable === true && plan.sources.some(({ index }) => index !== undefined);
+      const wanted = Math.min(readsByKey ? TRANSACTION_BATCH : Infinity, context.pageRows);
+      const execution = new Execution(queryScope, plan, goal);
+      return [execution, wanted, await execution.next(wanted)];
+    };
+    const [execution, wanted, first] = await run(() => runQuery(context, view, this.query, start));
+    // The body of the loop may move a record to another branch or unique value, which the loop has yet to read.
+    const met = view.isWritable === true ? new Set<string>() : undefined;
+    for (let batch = first; ; batch = await run(() => execution.next(wanted))) {
+      const rows: Row[] = [];
+      for (const { row } of batch) {
+        if (met?.has(packed(row.key)) !== true) rows.push(row);
+        met?.add(packed(row.key));
+      }
+      yield rows;
+      if (!execution.goesOn()) return;
     }
   }
 }

@@ -1,7 +1,7 @@
 import type { Row } from '@synod/messages';
 import type { Edit, Fields, Replacement, RowView } from '@synod/records';
 import { type Call, onAbort, SynodError } from '@synod/runtime';
-import { PresentView, SnapshotView, TransactionRows } from '@synod/store-client';
+import { PresentView, readNewest, SnapshotView, TransactionRows } from '@synod/store-client';
 import type { ReadOptions } from '../api/transactions';
 import { OpenTransaction } from '../store/transactions';
 import { type Context, hasKind, warnOnce } from './context';
@@ -18,7 +18,9 @@ export interface Scope {
   edit(edit: Edit, call: Call): Promise<Replacement | undefined>;
   insertMany(edits: readonly Insert[], call: Call): Promise<unknown>;
   increment(increment: Increment, call: Call): Promise<Fields>;
-  /** Returns the rows for one query. */
+  /** Runs a query that has one result. `read` may run twice. */
+  query<T>(nextCall: () => Call, read: (view: RowView) => Promise<T>): Promise<T>;
+  /** Returns the rows for a loop. */
   open(nextCall: () => Call): Promise<{ readonly view: RowView; readonly close?: () => void }>;
 }
 
@@ -41,6 +43,14 @@ export function ownScope(context: Context): Scope {
     edit: (edit, call) => writeAlone(context, edit, call),
     insertMany: (edits, call) => insertTogether(context, edits, call),
     increment: (increment, call) => incrementAlone(context, increment, call),
+    async query(nextCall, read) {
+      const newest = store.reader.hasOneLeader(context.layout.prefix)
+        ? await readNewest(store, nextCall, read)
+        : undefined;
+      if (newest !== undefined) return newest.result;
+      const { view, close } = await this.open(nextCall);
+      return read(view).finally(close);
+    },
     async open(nextCall) {
       const call = nextCall();
       const hold = store.holds.hold(await store.timestamps.nextFor(call));
@@ -105,6 +115,9 @@ export function transactionScope(context: Context, tx: unknown): Scope {
     edit(edit, call) {
       warnIfTimed(call);
       return rows.edit(edit);
+    },
+    async query(nextCall, read) {
+      return read((await this.open(nextCall)).view);
     },
     open(nextCall) {
       warnIfTimed(nextCall());

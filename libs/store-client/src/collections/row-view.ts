@@ -7,7 +7,7 @@ import { readInParts, type SnapshotReader } from '../transactions/snapshot-reade
 import type { TransactionPage } from '../transactions/transaction';
 
 /** Time limit for one request of a call that has none. */
-const TIMEOUT_US = 30_000_000;
+export const TIMEOUT_US = 30_000_000;
 
 /** Rows at one timestamp. Unlike a transaction it remembers no keys, so it can read any number. */
 export class SnapshotView implements RowView {
@@ -38,10 +38,11 @@ export class SnapshotView implements RowView {
     return this.hidesOverdue && isOverdue(row, this.readTs);
   }
 
-  delegate(key: Buffer, step: string): Promise<Buffer | undefined> {
+  async delegate(key: Buffer, step: string): Promise<Buffer | undefined> {
     const { readTs, hidesOverdue } = this;
     const options = { call: this.nextCall(), timeoutUs: TIMEOUT_US };
-    return this.reader.query(key, { collection: collectionOf(key) as string, readTs, step, hidesOverdue }, options);
+    const request = { collection: collectionOf(key) as string, readTs, step, hidesOverdue };
+    return (await this.reader.query(key, request, options))?.result;
   }
 }
 

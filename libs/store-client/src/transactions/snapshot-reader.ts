@@ -1,4 +1,4 @@
-import { BATCH_OPERATIONS_MAX, type RequestOf, type Row, type ScanRange } from '@synod/messages';
+import { type AnswerTo, BATCH_OPERATIONS_MAX, type RequestOf, type Row, type ScanRange } from '@synod/messages';
 import {
   type ScanLimits,
   scanShards,
@@ -6,7 +6,7 @@ import {
   type ShardRouter,
   type VersionedValue,
 } from '@synod/routing';
-import { isTooLarge, UNLIMITED } from '@synod/runtime';
+import { isTooLarge, prefixEnd, UNLIMITED } from '@synod/runtime';
 import type { Timestamp } from '@synod/two-phase-commit';
 
 /** Reads keys from all shards at one timestamp. The result includes every transaction that committed at or below this timestamp. */
@@ -38,20 +38,28 @@ export class SnapshotReader {
     return values;
   }
 
+  /** Reports whether one leader can probably choose the snapshot for a query of the collection with a prefix. */
+  hasOneLeader(prefix: Buffer): boolean {
+    const { routing } = this.router;
+    if (routing.cluster === undefined || !routing.store.supports('newest-queries')) return false;
+    return (
+      !routing.map.hasSplits || routing.map.shardsOf({ start: prefix, end: prefixEnd(prefix) as Buffer }).length === 1
+    );
+  }
+
   /** Has the node that holds `key` run a step of a query. Returns undefined until the upgrade to such nodes is finalized. */
   async query(
     key: Buffer,
     step: Omit<RequestOf<'query'>, 'kind' | 'shard'>,
     options: ShardRequestOptions,
-  ): Promise<Buffer | undefined> {
+  ): Promise<AnswerTo<'query'> | undefined> {
     const { router } = this;
     await router.ready(options);
     if (!router.routing.store.supports('queries')) return undefined;
     // The node follows splits itself, so an outdated map costs only time.
-    const answer = await router.pages.run(options.call ?? UNLIMITED, () =>
+    return router.pages.run(options.call ?? UNLIMITED, () =>
       router.send({ kind: 'query', shard: router.routing.shardOf(key), ...step }, options),
     );
-    return answer.result;
   }
 
   /** Reads the first `limit` rows of a range, or fewer if the rows are large. */

@@ -2,6 +2,7 @@ import { drawFaultPlan, Nemesis, type NodePorts, type SimNode, World } from '@sy
 import { DATAGRAM_PROTOCOLS } from '../cluster-area';
 import { drawLogLimits } from '../log-limits';
 import { FilterUsers } from '../queries/filter-users';
+import { RecordLists } from '../queries/record-lists';
 import { withRequestFaults } from '../request-faults';
 import { Application } from '../sdk/application';
 import type { SeedFault, SeedResult } from '../seed-result';
@@ -26,6 +27,7 @@ export const COLLECTION_STATES = [
   'index-half-built',
   'late-attempt-refused',
   'old-release-kept-new-index',
+  'snapshot-chosen-again',
   'sweep-interrupted',
 ];
 
@@ -83,6 +85,7 @@ class CollectionsArea {
       workloads: [
         this.users,
         ...(work === 'items' ? [new FilterUsers(world, () => this.apps()), new JobWriters(world)] : []),
+        ...(work === 'items' ? [new RecordLists({ world, tally }, ({ synod }: Application) => synod)] : []),
         ...(this.viewers ? [this.viewers] : []),
         ...splitsOf(this.cluster, options.splits),
       ],

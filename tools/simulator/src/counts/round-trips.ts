@@ -14,6 +14,7 @@ import {
   recordInsert,
   startCluster,
   transferAmong,
+  uniqueLookUp,
 } from './operations';
 import { prepareOrders } from './orders';
 
@@ -58,6 +59,7 @@ const LOADS: Readonly<Record<string, Load>> = {
   'record insert': { operation: recordInsert, loops: 1, count: 25 },
   'record get': { operation: recordGet, loops: 1, count: 10 },
   'page of an index': { operation: indexPage, loops: 1, count: 10 },
+  'findOne by a unique index': { operation: uniqueLookUp, loops: 1, count: 10 },
 };
 
 /** Runs all loads on a cluster in three zones, from a client outside of them. */

@@ -1,6 +1,8 @@
 import type { Mutant } from './mutant';
 
 const RECORDS = 'libs/models/records/src';
+const NODE = 'apps/storage-shard/src';
+const STEP_TESTS = `${NODE}/requests/kinds/query.spec.ts`;
 
 export const QUERY_MUTANTS: readonly Mutant[] = [
   {
@@ -28,9 +30,61 @@ export const QUERY_MUTANTS: readonly Mutant[] = [
     name: 'query-not-attested',
     area: 'zones',
     breaks: 'The result of a step counts only if its leader is confirmed.',
-    file: 'apps/storage-shard/src/requests/kinds/node-view.ts',
-    find: 'this.leads?.push(lead)',
-    replace: 'void lead',
+    file: `${NODE}/requests/kinds/query.ts`,
+    find: 'arrival.lead && [{ shard, ...arrival.lead }]',
+    replace: 'undefined',
+  },
+  {
+    name: 'chosen-snapshot-passes-an-intent',
+    area: 'collections',
+    breaks: 'A query without a timestamp sees a commit that is acknowledged, but not resolved.',
+    file: `${NODE}/leader/reads/chosen-snapshot.ts`,
+    find: '[...host.stateMachine.locks.all()]',
+    replace: '[]',
+  },
+  {
+    name: 'chosen-snapshot-passes-a-latch',
+    area: 'collections',
+    breaks: 'A query without a timestamp sees a write that was stamped before it arrived.',
+    file: `${NODE}/leader/reads/chosen-snapshot.ts`,
+    find: 'this.latches = latches;',
+    replace: 'this.latches = latches.slice(0, 0);',
+    test: { file: STEP_TESTS, title: 'a step sees a write that was stamped before it arrived' },
+  },
+  {
+    name: 'chosen-snapshot-is-always-offered',
+    area: 'collections',
+    breaks: 'Further steps read a chosen snapshot only if it has all earlier writes of the collection.',
+    file: `${NODE}/requests/kinds/query.ts`,
+    find: 'snapshot.misses(inCollection) ?',
+    replace: 'snapshot.misses(() => []) ?',
+  },
+  {
+    name: 'snapshot-chosen-after-a-split',
+    area: 'collections',
+    breaks: 'A leader chooses a snapshot only for a collection that it has whole.',
+    file: `${NODE}/requests/kinds/query.ts`,
+    find: '!ownership.ownsCollection(layout.prefix)',
+    replace: '!ownership.owns(layout.prefix)',
+    test: { file: STEP_TESTS, title: 'a leader chooses no snapshot once the collection has split' },
+  },
+  {
+    name: 'step-passes-a-latch',
+    area: 'collections',
+    breaks: 'A step waits for the batches that may write below its timestamp.',
+    file: `${NODE}/leader/reads/step-reads.ts`,
+    find: 'if (met.length > 0)',
+    replace: 'if (met.length < 0)',
+    test: { file: STEP_TESTS, title: 'a step sees a write that was stamped before it arrived' },
+  },
+  {
+    name: 'step-passes-an-intent',
+    area: 'collections',
+    breaks: 'A step waits for the intents on its records.',
+    file: `${NODE}/leader/reads/step-reads.ts`,
+    find: 'await host.gate.awaitIntents(names, readTs);',
+    replace: '',
+    test: { file: STEP_TESTS, title: 'a step sees a commit that is acknowledged, but not resolved' },
   },
   {
     name: 'step-begins-at-its-mark',

@@ -1,8 +1,10 @@
 import { Draws } from '@synod/simulation';
 import { drawLogLimits } from '../log-limits';
+import { RecordLists } from '../queries/record-lists';
 import type { Scenario } from '../scenarios';
 import { Watchers } from '../watches/watchers';
 import { Timestamps } from '../workload/timestamps';
+import type { ClientHost } from '../workload/workload';
 import { EqualPairs } from './equal-pairs';
 import { FreshReads } from './fresh-reads';
 import { SilentCoups } from './silent-coups';
@@ -34,6 +36,7 @@ export function zonesScenario(seed: number): Scenario {
     workloads: (context, cluster) => [
       new SilentCoups(context, cluster),
       ...(seed % 2 === 0 ? [new EqualPairs(context)] : []),
+      ...(seed % 2 === 1 ? [new RecordLists(context, ({ client }: ClientHost) => client)] : []),
       new Timestamps(context, 4),
       seed % 4 === 1 ? new Watchers(context, cluster, RETENTION_MS) : new FreshReads(context),
     ],

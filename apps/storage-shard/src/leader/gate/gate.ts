@@ -16,7 +16,7 @@ import type { Update } from '../../state/rows/row-codec';
 import type { ShardStateMachine } from '../../state/shard-state-machine';
 import type { Leadership } from '../leadership';
 import type { ShardHostOptions } from '../options';
-import type { WritePipeline } from '../pipeline/write-pipeline';
+import type { Latch, WritePipeline } from '../pipeline/write-pipeline';
 import type { LazyResolves } from '../recovery/lazy-resolves';
 import type { Recovery } from '../recovery/recovery';
 import type { GuardedRows, VoteOutcome } from './guarded-rows';
@@ -96,8 +96,13 @@ export class Gate {
    * @returns the leadership that the attester must confirm; undefined if a majority has confirmed this leader
    */
   catchUp(overlaps: (latched: ReadonlySet<Key>) => boolean, attested?: true): Promise<Lead | undefined> {
-    const met: Promise<void>[] = [];
-    for (const latch of this.parts.pipeline.latches) if (overlaps(latch.keys)) met.push(latch.released);
+    const met: Latch[] = [];
+    for (const latch of this.parts.pipeline.latches) if (overlaps(latch.keys)) met.push(latch);
+    return this.afterLatches(met, attested);
+  }
+
+  /** Like `catchUp`, for a read that knows the batches for which it must wait. */
+  afterLatches(met: readonly Latch[], attested?: true): Promise<Lead | undefined> {
     const barrier = (): Promise<Lead | undefined> => {
       // No attester confirms an error, and the dispute of a deposed leader may be over.
       const lead = attested && this.state.dispute === undefined ? this.leadership.lead() : undefined;
@@ -105,7 +110,7 @@ export class Gate {
     };
     if (met.length === 0) return barrier();
     this.ports.probes.sometimes('read-met-latch');
-    return Promise.all(met).then(barrier);
+    return Promise.all(met.map(({ released }) => released)).then(barrier);
   }
 
   /** Waits for the batches in flight that write one of the keys. An increment does so after another write has spoiled its first try. */

@@ -228,6 +228,9 @@ export class WritePipeline implements ReadyShard {
   }
 }
 
+/** Batch in flight, as a read sees it. */
+export type Latch = Readonly<Pick<BatchLatch, 'keys' | 'released' | 'isReleased'>>;
+
 /**
  * In-memory lock that blocks reads of a batch's keys until the batch finishes. Most latches meet no read, so the set of keys and the promise
  * are made on demand.
@@ -237,7 +240,7 @@ class BatchLatch {
   private keySet: Set<Key> | undefined;
   private promise: Promise<void> | undefined;
   private resolve: (() => void) | undefined;
-  private isReleased = false;
+  isReleased = false;
 
   constructor(readonly writes: readonly Queued[]) {}
 

@@ -1,3 +1,4 @@
+import { isOverdue } from '@synod/routing';
 import type { Clock } from '@synod/runtime';
 import type { Timestamp } from '@synod/two-phase-commit';
 import { keySubject } from '../../state/disputes/subject';
@@ -47,6 +48,12 @@ export class DueKeys {
     const { earliest } = this.state.rows.keys.deadlines;
     if (earliest === NEVER) return false;
     return this.seen === undefined || earliest <= this.estimate() + spanOf(Math.floor(withinUs / 1_000));
+  }
+
+  /** Estimates whether the deletion of some expired key is so late that lists leave the key out. */
+  mayBeOverdue(): boolean {
+    const deadline = this.state.rows.keys.deadlines.lowerBound;
+    return deadline !== NEVER && (this.seen === undefined || isOverdue({ deadline }, this.estimate()));
   }
 
   /** Estimates whether a deadline has passed. */

@@ -1,65 +1,139 @@
+import { type ListResult, type RequestOf, type Row, type ScanRange, TRANSACTION_BYTES_MAX } from '@synod/messages';
 import {
-  type AnswerTo,
-  isDefinitionKey,
-  type RequestOf,
-  type Row,
-  type ScanRange,
-  type ShardLead,
-} from '@synod/messages';
-import type { RowView, ViewPage, ViewRange } from '@synod/records';
+  type ByteRange,
+  cursorOverRows,
+  keepRows,
+  keyOfPlace,
+  type Layout,
+  placeInKey,
+  type RowCursor,
+  type StepView,
+  type StoredPage,
+  type StoredRow,
+  storedRowOf,
+  type ViewRange,
+} from '@synod/records';
 import { isOverdue } from '@synod/routing';
-import { type Call, callWithin, isTooLarge, successor, SynodError, type Work } from '@synod/runtime';
+import {
+  type Call,
+  callWithin,
+  type Clock,
+  isTooLarge,
+  successor,
+  SynodError,
+  tooLarge,
+  type Work,
+} from '@synod/runtime';
 import type { ShardId } from '@synod/two-phase-commit';
+import type { ChosenSnapshot } from '../../leader/reads/chosen-snapshot';
+import { keysIn } from '../../leader/reads/reads';
+import { arrive, namesOf, StepReads } from '../../leader/reads/step-reads';
 import type { RequestHost } from '../../leader/shard-host';
 import type { RequestNode } from '../declaration';
 import { listAtNode } from './list';
 
 /** Time limit for the reads of one step at other nodes, unless the caller leaves sooner. */
 const STEP_US = 30_000_000;
-/** Number of rows that a step lists in one slice. Another node sends more, to save round trips. */
-const SLICE_ROWS = 1_000;
+/** Number of rows that a step lists at a time. Another node sends more, to save round trips. */
+const PAGE_ROWS = 1_000;
+/** A slice ends after this time, or after it has asked for this many rows. The start of a range costs as much as `rowsPerRange`. */
+const SLICE = { us: 2_000, rows: 2_200, rowsPerRange: 100 } as const;
+
+/** Surroundings of one step. */
+export interface StepScope {
+  readonly node: RequestNode;
+  /** Shard that the client has addressed. */
+  readonly host: RequestHost;
+  readonly layout: Layout;
+  readonly work: Work;
+  readonly hidesOverdue: boolean;
+}
+
+type Listed = Pick<ListResult, 'resume' | 'skippedShards'> & { readonly rows: readonly StoredRow[] };
 
 /**
  * Rows of a snapshot, for one step of a query. The node reads the shards that it leads directly, and asks the leaders of the others.
- *
- * Invariant `confirmed-once-per-step`: a shard's leader is confirmed after the snapshot's timestamp was issued, by a majority or by the
- * client's attester. Any later leader writes above that timestamp, so the further reads of the step need no confirmation.
+ * Create it at the start of a slice.
  */
-export class NodeView implements RowView {
-  private readonly confirmed = new Set<ShardId>();
+export class NodeView implements StepView {
+  /** Reads of the further shards that this node leads. */
+  private readonly others = new Map<ShardId, Promise<StepReads>>();
   private readonly options: { readonly call: Call };
-  /** Whether the latest slice has listed a page here, and has read no records yet. */
-  private hasListed = false;
+  private readonly clock: Clock;
+  private sliceEndUs: number;
+  private sliceRows = 0;
 
-  /** @param leads present if the client asks an attester for `request.shard` */
+  /**
+   * @param home reads of the addressed shard
+   * @param chosen present if this leader has chosen the snapshot
+   */
   constructor(
-    private readonly node: RequestNode,
-    private readonly request: RequestOf<'query'>,
-    private readonly work: Work,
-    private readonly leads: ShardLead[] | undefined,
+    private readonly scope: StepScope,
+    private readonly home: StepReads,
+    private readonly chosen?: ChosenSnapshot,
   ) {
-    const { clock } = node.router.waits;
-    this.options = { call: callWithin(clock, Math.min(STEP_US, (work.deadlineUs ?? Infinity) - clock.monotonicUs())) };
+    this.clock = scope.node.router.waits.clock;
+    const nowUs = this.clock.monotonicUs();
+    this.options = { call: callWithin(this.clock, Math.min(STEP_US, (scope.work.deadlineUs ?? Infinity) - nowUs)) };
+    this.sliceEndUs = nowUs + SLICE.us;
   }
 
-  async read(keys: readonly Buffer[]): Promise<(Row | undefined)[]> {
-    const { values } = await (this.isOwnDefinition(keys) ? this.readOwnDefinition(keys) : this.readAtOwners(keys));
-    return values.map(
-      ({ value, version, deadline }, at) => value && { key: keys[at] as Buffer, value, version, deadline },
-    );
+  async scan(range: ViewRange, limit: number): Promise<StoredPage> {
+    const page = await this.firstRows(range, limit);
+    if (this.chosen?.hasOpenWrites === true) {
+      const { start, end, reverse } = range;
+      const [from, to] =
+        page.after === undefined ? [start, end] : reverse ? [page.after, end] : [start, successor(page.after)];
+      await this.chosen.check((written) => keysIn(written, from, to));
+    }
+    return page;
   }
 
-  readSome(keys: readonly Buffer[]): Promise<(Row | undefined)[]> {
-    return this.read(keys).catch((error: unknown) => {
-      if (!isTooLarge(error) || keys.length < 2) throw error;
-      return this.readSome(keys.slice(0, Math.ceil(keys.length / 4)));
-    });
+  async locate(places: readonly ByteRange[]): Promise<RowCursor> {
+    const { host, layout } = this.scope;
+    if (this.chosen?.hasOpenWrites === true) {
+      const names = namesOf(layout, places);
+      await this.chosen.check((written) => names.filter((name) => written.has(name)));
+    }
+    // Every shard of a collection has a copy of its definition, whose place is empty.
+    const isDefinition = places.every(({ start, end }) => start === end);
+    if (host.parts.owns(layout.prefix) && (isDefinition || host.stateMachine.ownership.ownsCollection(layout.prefix)))
+      try {
+        if (!isDefinition) host.load.recordRead(() => places.map((place) => keyOfPlace(layout, place)));
+        return await this.home.locate(layout, places);
+      } catch (error) {
+        if (!hasKind(error, 'wrong-shard')) throw error;
+      }
+    return cursorOverRows(await this.readAtOwners(places.map((place) => keyOfPlace(layout, place))));
   }
 
-  async scan({ reverse, keysOnly, ...range }: ViewRange, limit: number): Promise<ViewPage> {
-    const { readTs } = this.request;
-    for (let { start, end } = range; ;) {
-      const { answer, beyond } = await this.node.router.divider.inOrder(
+  hides(row: Row): boolean {
+    return this.scope.hidesOverdue && isOverdue(row, this.home.readTs);
+  }
+
+  isLate(): boolean {
+    return this.clock.monotonicUs() >= this.sliceEndUs;
+  }
+
+  async pause(): Promise<void> {
+    await this.scope.work.slice();
+    this.sliceEndUs = this.clock.monotonicUs() + SLICE.us;
+    this.sliceRows = 0;
+  }
+
+  private readonly pauseIfLate = (): Promise<void> | undefined => (this.isLate() ? this.pause() : undefined);
+
+  /** Waits until a slice has room for some rows. The clock is not enough, because many ranges begin before any has used time. */
+  private reserve(rowCount: number): Promise<void> | undefined {
+    this.sliceRows += rowCount;
+    if (this.sliceRows <= SLICE.rows && !this.isLate()) return undefined;
+    return this.pause().then(() => void (this.sliceRows = rowCount));
+  }
+
+  private async firstRows({ start, end, reverse, keysOnly }: ViewRange, limit: number): Promise<StoredPage> {
+    const { readTs } = this.home;
+    for (;;) {
+      const { answer, beyond } = await this.scope.node.router.divider.inOrder(
         { start, end, reverse },
         this.options,
         ({ shard, otherShards, epochs }) =>
@@ -73,106 +147,97 @@ export class NodeView implements RowView {
     }
   }
 
-  hides(row: Row): boolean {
-    return this.request.hidesOverdue && isOverdue(row, this.request.readTs);
-  }
-
-  pause(): Promise<void> | undefined {
-    this.hasListed = false;
-    return this.work.slice();
-  }
-
-  /** A page of entries shares its slice with the first read of its records. Otherwise every waiting step would hold a page. */
-  private sliceForRead(): Promise<void> | undefined {
-    if (!this.hasListed) return this.work.slice();
-    this.hasListed = false;
-    return undefined;
-  }
-
-  /** Every shard of a collection has a copy of its definition. */
-  private isOwnDefinition([key, other]: readonly Buffer[]): boolean {
-    return (
-      key !== undefined &&
-      other === undefined &&
-      isDefinitionKey(key) &&
-      this.node.hostOf(this.request.shard).parts.owns(key)
-    );
-  }
-
-  private readOwnDefinition(keys: readonly Buffer[]): Promise<Pick<AnswerTo<'read'>, 'values'>> {
-    return this.readAt(this.request.shard, keys).catch((error: unknown) => {
-      if (!hasKind(error, 'wrong-shard')) throw error;
-      return this.readAtOwners(keys);
-    });
-  }
-
-  private readAtOwners(keys: readonly Buffer[]): Promise<Pick<AnswerTo<'read'>, 'values'>> {
-    return this.node.router.divider.byKeys(keys, this.options, (shard, own) => this.readAt(shard, own));
-  }
-
-  private readAt(shard: ShardId, keys: readonly Buffer[]): Promise<AnswerTo<'read'>> {
-    const { readTs } = this.request;
-    return this.send({ kind: 'read', shard, keys, readTs }, async (host, attested) => {
-      const answer = await host.reads.read(
-        { kind: 'read', shard, keys, readTs, attested },
-        { slice: () => this.sliceForRead() },
-      );
-      this.confirm(shard, answer.lead && { shard, ...answer.lead });
-      return answer;
-    });
-  }
-
-  private list(request: RequestOf<'list'>): Promise<AnswerTo<'list'>> {
-    if (request.otherShards.length > 0) return this.listSeveral(request);
-    return this.send(request, async (host, attested) => {
-      const limit = Math.min(request.limit, SLICE_ROWS);
-      const answer = await listAtNode(new Map([[request.shard, host]]), { ...request, limit, attested }, this.work);
-      this.confirm(request.shard, answer.leads?.[0]);
-      this.hasListed = true;
-      return answer;
-    });
+  private async list(request: RequestOf<'list'>): Promise<Listed> {
+    const limit = Math.min(request.limit, PAGE_ROWS);
+    if (request.otherShards.length > 0) return listedOf(await this.listSeveral(request, limit));
+    const work = { slice: () => this.reserve(SLICE.rowsPerRange + limit), pauseIfLate: this.pauseIfLate };
+    const page = await this.ifLedHere(request, (reads) => reads.scan(request, limit, request.epochs?.[0] ?? 0, work));
+    if (page !== undefined) return { rows: page.entries, resume: page.resume, skippedShards: [] };
+    return listedOf(await this.scope.node.router.send(request, this.options));
   }
 
   /** Lists shards of one node, most of which are empty. */
-  private async listSeveral(request: RequestOf<'list'>): Promise<AnswerTo<'list'>> {
-    const { router, replicas } = this.node;
+  private async listSeveral(request: RequestOf<'list'>, limit: number): Promise<ListResult> {
+    const { node, work } = this.scope;
+    const { router, replicas } = node;
     const host = replicas.hosts.get(request.shard);
     if (host?.serves === true)
       try {
         host.load.record(request);
-        const limit = Math.min(request.limit, SLICE_ROWS);
-        return await router.listHere({ ...request, limit }, (list) => listAtNode(replicas.hosts, list, this.work));
+        return await router.listHere({ ...request, limit }, (list) => listAtNode(replicas.hosts, list, work));
       } catch (error) {
         if (!hasKind(error, 'not-leader')) throw error;
       }
     return router.send(request, this.options);
   }
 
-  private send<const R extends RequestOf<'read' | 'list'>>(
-    request: R,
-    runHere: (host: RequestHost, attested: true | undefined) => Promise<AnswerTo<R>>,
-  ): Promise<AnswerTo<R>> {
-    const { node, options } = this;
-    const { shard } = request;
-    const isAddressed = shard === this.request.shard;
-    if (!isAddressed && node.replicas.hosts.get(shard)?.serves !== true) return node.router.send(request, options);
-    const host = node.hostOf(shard);
-    host.checkHasSpan();
-    if (request.kind === 'list' || !this.isOwnDefinition(request.keys)) host.load.record(request);
-    const answer = runHere(host, this.confirmed.has(shard) || (isAddressed && this.leads !== undefined) || undefined);
-    // The client would take this error as news about the shard that it has addressed.
-    return isAddressed
-      ? answer
-      : answer.catch((error: unknown) => {
-          if (!hasKind(error, 'not-leader')) throw error;
-          return node.router.send(request, options);
-        });
+  /** Reads the first keys, as many as fit into the answers. */
+  private async readAtOwners(keys: readonly Buffer[]): Promise<(Row | undefined)[]> {
+    const { divider } = this.scope.node.router;
+    try {
+      return (
+        await divider.byKeys(keys, this.options, async (shard, own) => ({ values: await this.readAt(shard, own) }))
+      ).values;
+    } catch (error) {
+      if (!isTooLarge(error) || keys.length < 2) throw error;
+      return this.readAtOwners(keys.slice(0, Math.ceil(keys.length / 4)));
+    }
   }
 
-  private confirm(shard: ShardId, lead: ShardLead | undefined): void {
-    if (lead !== undefined && !this.confirmed.has(shard)) this.leads?.push(lead);
-    this.confirmed.add(shard);
+  private async readAt(shard: ShardId, keys: readonly Buffer[]): Promise<(Row | undefined)[]> {
+    const request = { kind: 'read', shard, keys, readTs: this.home.readTs } as const;
+    const rows = await this.ifLedHere(request, (reads) => this.copyRows(reads, keys));
+    if (rows !== undefined) return rows;
+    const { values } = await this.scope.node.router.send(request, this.options);
+    return values.map(
+      ({ value, version, deadline }, at) => value && { key: keys[at] as Buffer, value, version, deadline },
+    );
   }
+
+  /** Reads rows that must outlast the wait for the answers of other shards. */
+  private async copyRows(reads: StepReads, keys: readonly Buffer[]): Promise<(Row | undefined)[]> {
+    const { layout } = this.scope;
+    await this.reserve(keys.length);
+    const cursor = await reads.locate(
+      layout,
+      keys.map((key) => placeInKey(layout, key)),
+    );
+    let bytes = 0;
+    return keepRows(cursor, ({ value }) => {
+      bytes += value.length;
+      if (bytes > TRANSACTION_BYTES_MAX) throw tooLarge(`records hold more than ${TRANSACTION_BYTES_MAX} bytes`);
+      return this.pauseIfLate();
+    });
+  }
+
+  /** Runs `read` in place of a request. Returns undefined if another node leads the shard. */
+  private async ifLedHere<T>(
+    request: RequestOf<'read' | 'list'>,
+    read: (reads: StepReads) => Promise<T>,
+  ): Promise<T | undefined> {
+    const { shard } = request;
+    const isHome = shard === this.scope.host.parts.shard;
+    const host = isHome ? this.scope.host : this.scope.node.replicas.hosts.get(shard);
+    if (host === undefined || !(isHome || host.serves)) return undefined;
+    host.load.record(request);
+    if (isHome) return read(this.home);
+    const reads = this.others.get(shard) ?? this.open(host);
+    this.others.set(shard, reads);
+    return reads.then(read).catch((error: unknown) => {
+      // The client would take this error as news about the shard that it has addressed.
+      if (!hasKind(error, 'not-leader')) throw error;
+      return undefined;
+    });
+  }
+
+  private async open(host: RequestHost): Promise<StepReads> {
+    const { term, latches } = await arrive(host, undefined);
+    return new StepReads(host, term, this.home.readTs, latches);
+  }
+}
+
+function listedOf({ rows, resume, skippedShards }: ListResult): Listed {
+  return { rows: rows.map(storedRowOf), resume, skippedShards };
 }
 
 function hasKind(error: unknown, kind: SynodError['kind']): boolean {

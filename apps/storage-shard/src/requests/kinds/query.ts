@@ -1,28 +1,80 @@
-import { checkTimestamp, type ShardLead } from '@synod/messages';
-import { decodeStep, Layout, runStep } from '@synod/records';
-import { SynodError } from '@synod/runtime';
-import type { NodeRequest } from '../declaration';
-import { NodeView } from './node-view';
+import { type AnswerTo, checkTimestamp, type RequestOf } from '@synod/messages';
+import { decodeStep, Layout, type RemoteStep, runStep } from '@synod/records';
+import { SynodError, type Work } from '@synod/runtime';
+import { ChosenSnapshot, Outdated, type Overlap } from '../../leader/reads/chosen-snapshot';
+import { type Arrival, arrive, StepReads } from '../../leader/reads/step-reads';
+import { keyText } from '../../state/rows/key-text';
+import type { NodeRequest, RequestNode } from '../declaration';
+import { NodeView, type StepScope } from './node-view';
+
+type Result = Pick<AnswerTo<'query'>, 'result' | 'readTs'>;
+
+/** Answer to a step without a timestamp, if the leader cannot choose one. */
+const NEEDS_TIMESTAMP: Result = { result: Buffer.alloc(0) };
+/** Number of snapshots that a leader chooses for one step. Each earlier transaction could spoil one. */
+const CHOICES_MAX = 3;
 
 export const query: NodeRequest<'query'> = {
   callers: ['store-user', 'txn-coordinator', 'storage-shard'],
   // Between its slices, a step holds one batch of records and its results.
   cost: { lane: 'long', bytes: 128 << 10 },
-  async runAtNode(node, request, work) {
-    const host = node.hostOf(request.shard);
-    host.checkHasSpan();
-    checkTimestamp(request.readTs, 'readTs');
-    const layout = new Layout(request.collection);
-    const step = decodeStep(layout, request.step);
-    const leads: ShardLead[] | undefined = request.attested && [];
-    try {
-      return { kind: 'queried', result: await runStep(new NodeView(node, request, work, leads), layout, step), leads };
-    } catch (error) {
-      const isAboutRows =
-        error instanceof SynodError && (error.kind === 'corrupt' || error.kind === 'invalid-argument');
-      if (!isAboutRows || !leads?.length) throw error;
-      // No attester confirms an error, and the rows of a deposed leader may be outdated.
-      return { kind: 'queried', result: await runStep(new NodeView(node, request, work, undefined), layout, step) };
-    }
-  },
+  runAtNode: answer,
 };
+
+async function answer(node: RequestNode, request: RequestOf<'query'>, work: Work): Promise<AnswerTo<'query'>> {
+  const { shard } = request;
+  const host = node.hostOf(shard);
+  checkTimestamp(request.readTs, 'readTs');
+  const layout = new Layout(request.collection);
+  const step = decodeStep(layout, request.step);
+  const arrival = await arrive(host, request.attested);
+  const scope = { node, host, layout, work, hidesOverdue: request.hidesOverdue };
+  try {
+    const { result, readTs } = await (request.newest
+      ? runOnNewest(scope, arrival, step)
+      : runAt(request.readTs, scope, arrival, step));
+    return { kind: 'queried', result, readTs, leads: arrival.lead && [{ shard, ...arrival.lead }] };
+  } catch (error) {
+    const isAboutRows = error instanceof SynodError && (error.kind === 'corrupt' || error.kind === 'invalid-argument');
+    if (!isAboutRows || arrival.lead === undefined) throw error;
+    // No attester confirms an error, and the rows of a deposed leader may be outdated.
+    return answer(node, { ...request, attested: undefined }, work);
+  }
+}
+
+async function runAt(readTs: bigint, scope: StepScope, { term, latches }: Arrival, step: RemoteStep): Promise<Result> {
+  await scope.work.slice();
+  const view = new NodeView(scope, new StepReads(scope.host, term, readTs, latches));
+  return { result: await runStep(view, scope.layout, step) };
+}
+
+/** Runs a step on a snapshot that is chosen when the step has its slice. So the step never falls behind the writers while it waits. */
+async function runOnNewest(scope: StepScope, arrival: Arrival, step: RemoteStep): Promise<Result> {
+  const { host, layout, work } = scope;
+  const snapshot = new ChosenSnapshot(host, arrival);
+  const inCollection: Overlap = (keys) => firstWithPrefix(keys, keyText(layout.prefix));
+  // A count or a total would mostly meet a batch only after much work.
+  if (step.goal.output !== 'records') await snapshot.awaitBatches(inCollection);
+  for (let choices = 0; choices < CHOICES_MAX; choices++) {
+    await work.slice();
+    const { ownership, dispute } = host.stateMachine;
+    if (!host.parts.owns(layout.prefix) || !ownership.ownsCollection(layout.prefix)) break;
+    // Only the oracle's time may hide an expired record.
+    if (dispute !== undefined || host.due.mayBeOverdue()) break;
+    const readTs = snapshot.choose();
+    try {
+      const view = new NodeView(scope, new StepReads(host, arrival.term, readTs, []), snapshot);
+      const result = await runStep(view, layout, step);
+      // Further steps would not notice an earlier write.
+      return snapshot.misses(inCollection) ? { result } : { result, readTs };
+    } catch (error) {
+      if (!(error instanceof Outdated)) throw error;
+    }
+  }
+  return NEEDS_TIMESTAMP;
+}
+
+function firstWithPrefix(keys: Iterable<string>, prefix: string): string[] {
+  for (const key of keys) if (key.startsWith(prefix)) return [key];
+  return [];
+}

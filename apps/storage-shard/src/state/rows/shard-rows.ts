@@ -6,7 +6,10 @@ import {
   mergedPage,
   type MergedPageOptions,
   type ScanPage,
+  storedPage,
+  type StoredVersions,
   type Version,
+  VersionCursor,
   type VersionId,
   Versions,
 } from '@synod/store';
@@ -17,6 +20,7 @@ import {
   type PointReader,
   type PointStore,
   readRange,
+  type StoredValue,
   successor,
   type PointTransaction,
 } from '@synod/runtime';
@@ -330,6 +334,18 @@ export class ShardRowsReader extends ShardRows {
   pageWith(others: readonly ShardRowsReader[], options: Omit<MergedPageOptions, 'bytesMax'>): Promise<ScanPage> {
     const sources = [this, ...others].map(({ keys }) => keys.versions);
     return mergedPage(this.store, sources, { ...options, bytesMax: PAGE_BYTES_MAX });
+  }
+
+  /** Returns a page whose rows stay in the memory of the store. */
+  storedPage(
+    options: Omit<MergedPageOptions, 'bytesMax'>,
+    pause: () => Promise<void> | undefined,
+  ): Promise<StoredVersions> {
+    return storedPage(this.store, this.keys.versions, { ...options, bytesMax: PAGE_BYTES_MAX }, pause);
+  }
+
+  cursorAt(ts: Timestamp, prefix: Buffer, suffixes: readonly StoredValue[]): VersionCursor {
+    return new VersionCursor(this.store, this.keys.versions, ts, prefix, suffixes);
   }
 
   /** Searches for old versions that are safe to delete. Reads at or above the safe point do not need them. */

@@ -40,6 +40,12 @@ export class Ownership {
     return row === undefined || (row.kind === 'owner' && spanOwns(row.span, key));
   }
 
+  /** Reports whether the shard has all rows of the collection with a prefix. */
+  ownsCollection(prefix: Buffer): boolean {
+    if (this.row === undefined) return true;
+    return this.owns(prefix) && (spanOfCollection(prefix) as Span).end <= (this.owner as Owner).span.end;
+  }
+
   /** Like `owns`, but also true for the shard's copy of a definition. */
   holds(key: Buffer): boolean {
     const { row } = this;
@@ -62,9 +68,7 @@ export class Ownership {
 
   private canRun(mutation: Mutation): boolean {
     if (mutation.kind !== 'conditional') return this.owns(mutation.key);
-    const isOnlyHere = (key: Buffer): boolean =>
-      this.owns(key) &&
-      (!isDefinitionKey(key) || (spanOfCollection(key) as Span).end <= (this.owner as Owner).span.end);
+    const isOnlyHere = (key: Buffer): boolean => (isDefinitionKey(key) ? this.ownsCollection(key) : this.owns(key));
     return mutation.checks.every(({ key }) => this.holds(key)) && mutation.writes.every(({ key }) => isOnlyHere(key));
   }
 }

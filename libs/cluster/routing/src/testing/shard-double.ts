@@ -12,7 +12,7 @@ import {
   type WatchedKeys,
 } from '@synod/messages';
 import { deadlineAt } from '@synod/metadata';
-import { decodeStep, Layout, type RowView, runStep } from '@synod/records';
+import { decodeStep, Layout, type RowView, runStep, stepViewOf } from '@synod/records';
 import { SynodError } from '@synod/runtime';
 import {
   isFinal,
@@ -58,7 +58,8 @@ export class ShardDouble {
   }
 
   /** Runs a step of a query on the rows of this shard alone. */
-  async query({ shard, collection, step, readTs }: Asked<'query'>): Promise<StorageResponse> {
+  async query({ shard, collection, step, newest, ...given }: Asked<'query'>): Promise<StorageResponse> {
+    const readTs = newest ? this.nextTs() : given.readTs;
     const rowAt = (key: Buffer): Row | undefined => {
       const { value, version } = this.at(key.toString('latin1'), readTs);
       return value && { key, value, version };
@@ -71,7 +72,11 @@ export class ShardDouble {
       },
     };
     const layout = new Layout(collection);
-    return { kind: 'queried', result: await runStep(view, layout, decodeStep(layout, step)) };
+    return {
+      kind: 'queried',
+      result: await runStep(stepViewOf(view, layout), layout, decodeStep(layout, step)),
+      readTs: newest && readTs,
+    };
   }
 
   private run(request: StorageRequest): StorageResponse {

@@ -3,6 +3,7 @@ import type { Layout } from '../layout';
 import { type Plan, sortsInMemory } from '../plans/planner';
 import { sortedPosition, unsortedPosition } from '../plans/positions';
 import { type Fields, stringifyRecord } from '../record-json';
+import { keyOfPlace, type StoredRow } from '../step-view';
 import { FieldPicker } from './field-picker';
 import type { Entry } from './merged-entries';
 import type { PathGuard } from './path-guard';
@@ -44,7 +45,7 @@ export class Collector {
   }
 
   /** @param whole the record, if the caller has parsed it already */
-  add(entry: Entry, row: Row, whole: Fields | undefined): void {
+  add(entry: Entry, row: StoredRow, whole: Fields | undefined): void {
     const { layout, plan, goal, guard } = this;
     let parsed = whole;
     if (guard?.suspects(row) === true) {
@@ -59,7 +60,7 @@ export class Collector {
       plan.order.length > 0
         ? entry.group
         : unsortedPosition(plan, entry.run.sourceNumber, layout.placeOf(entry.row.key));
-    this.push({ position, row: this.resultRow(row, parsed) });
+    this.push({ position, row: this.resultRow(entry, row, parsed) });
   }
 
   /** Keeps only the matches that the call can use. */
@@ -69,8 +70,9 @@ export class Collector {
     this.bytes = this.matches.reduce((sum, match) => sum + sizeOf(match), 0);
   }
 
-  private addUnsorted({ group }: Entry, row: Row, record: Fields): void {
+  private addUnsorted(entry: Entry, row: StoredRow, record: Fields): void {
     const { sorted } = this;
+    const { group } = entry;
     const { after, reverse, keep = Infinity } = this.goal;
     sorted.latest = group === this.group ? sorted.latest + 1 : 1;
     sorted.largest = Math.max(sorted.largest, sorted.latest);
@@ -78,11 +80,11 @@ export class Collector {
     const position = sortedPosition(this.plan, record);
     if (after !== undefined && (reverse ? position >= after : position <= after)) return;
     this.count++;
-    this.push({ position, row: this.resultRow(row, record) });
+    this.push({ position, row: this.resultRow(entry, row, record) });
     if (this.matches.length > 2 * keep) this.trim();
   }
 
-  private addToTotals(totals: Totals, row: Row, record: Fields): void {
+  private addToTotals(totals: Totals, row: StoredRow, record: Fields): void {
     try {
       totals.add(record);
     } catch (error) {
@@ -95,12 +97,13 @@ export class Collector {
     this.bytes += sizeOf(match);
   }
 
-  private resultRow(row: Row, parsed: Fields | undefined): Row {
+  private resultRow(entry: Entry, row: StoredRow, parsed: Fields | undefined): Row {
     const { select } = this.plan.query;
-    if (this.goal.output === 'keys') return { key: row.key, value: EMPTY, version: 0n };
-    if (select === undefined) return row;
+    if (this.goal.output === 'keys')
+      return { key: keyOfPlace(this.layout, entry.recordPlace), value: EMPTY, version: 0n };
+    if (select === undefined) return row.keep();
     const record = parsed ?? this.picker.pick(row);
     const chosen = select.filter((field) => Object.hasOwn(record, field)).map((field) => [field, record[field]]);
-    return { ...row, value: this.layout.recordValue(stringifyRecord(Object.fromEntries(chosen)), []) };
+    return { ...row.keep(), value: this.layout.recordValue(stringifyRecord(Object.fromEntries(chosen)), []) };
   }
 }

@@ -46,11 +46,18 @@ const { record } = fc.letrec<{ record: object; value: unknown }>((tie) => ({
   ),
 }));
 
+/** Returns a row that lies between other bytes, which would complete a record that is cut off. */
+function rowOf(value: Buffer) {
+  const row = { key, value, version: 1n };
+  const bytes = Buffer.concat([Buffer.from('{"'), value, Buffer.from('}],"a":3}","a":4}')]);
+  return { ...row, bytes, start: 2, end: 2 + value.length, keep: () => row };
+}
+
 it('picked fields have the values that JSON.parse gives', () => {
   const dependents = fc.constantFrom([], ['i{"a":1}']);
   fc.assert(
     fc.property(record, fc.array(name), dependents, (fields, paths, places) => {
-      const row = { key, value: layout.recordValue(stringifyRecord(fields), places) };
+      const row = rowOf(layout.recordValue(stringifyRecord(fields), places));
       const [picked, whole] = [new FieldPicker(paths).pick(row), recordOf(row)];
       const readingsIn = (parsed: Fields) => paths.map((path) => [valuesAt(parsed, path), doubtAbout(parsed, path)]);
       return isDeepStrictEqual(readingsIn(picked), readingsIn(whole));
@@ -63,7 +70,7 @@ it('no other field is parsed, whatever it holds', () => {
   fc.assert(
     fc.property(record, (fields) => {
       const value = layout.recordValue(stringifyRecord({ ...fields, last: 1 }), []);
-      expect(new FieldPicker(['last', 'missing']).pick({ key, value })).toEqual({ last: 1 });
+      expect(new FieldPicker(['last', 'missing']).pick(rowOf(value))).toEqual({ last: 1 });
     }),
     { numRuns: 2_000 },
   );
@@ -73,10 +80,10 @@ it('a changed record is read or corrupt', () =>
   fuzz({
     samples: [layout.recordValue(stringifyRecord({ b: [{ a: `${'x'.repeat(40)}"\\` }], a: new Date(0), n: 12 }), [])],
     tokens: JSON_TOKENS,
-    parse: (value) => new FieldPicker(['a', 'n']).pick({ key, value }),
+    parse: (value) => new FieldPicker(['a', 'n']).pick(rowOf(value)),
     isOwnError: ofKind('corrupt'),
   }));
 
 it.each(['', '{"a":1', '{"a":}', '{"b":"x', '{"b":[1,"a":2}'])('the record %j is corrupt', (json) => {
-  expect(() => new FieldPicker(['a']).pick({ key, value: layout.recordValue(json, []) })).toThrow('malformed');
+  expect(() => new FieldPicker(['a']).pick(rowOf(layout.recordValue(json, [])))).toThrow('malformed');
 });

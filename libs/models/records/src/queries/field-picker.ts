@@ -1,7 +1,8 @@
-import { decodeDependents, type Row } from '@synod/messages';
+import { decodeDependents } from '@synod/messages';
 import { topNamesOf } from '../conditions/unclear-paths';
 import { recordOf } from '../layout';
 import { type Fields, parseStored, stringifyName } from '../record-json';
+import type { StoredRow } from '../step-view';
 
 interface Name {
   readonly text: string;
@@ -42,21 +43,21 @@ export class FieldPicker {
    * Returns a record that has the same values at the paths as the stored one, in every reading of them.
    * @throws {SynodError} `corrupt`
    */
-  pick(row: Pick<Row, 'key' | 'value'>): Fields {
-    const { key, value } = row;
-    const start = value[0] === 0 ? 1 : value.length - decodeDependents(key, value).rest.length;
-    return (this.names && pickFrom(value, start, this.names)) ?? recordOf(row);
+  pick(row: StoredRow): Fields {
+    const { bytes, start, end } = row;
+    const json = bytes[start] === 0 ? start + 1 : end - decodeDependents(row.key, row.value).rest.length;
+    return (this.names && pickFrom(bytes, json, end, this.names)) ?? recordOf(row);
   }
 }
 
-/** Returns undefined for a text that it cannot follow. */
-function pickFrom(json: Buffer, start: number, names: readonly Name[]): Fields | undefined {
+/** Parses the text from `start` up to `limit`. Returns undefined if it cannot follow the text. */
+function pickFrom(json: Buffer, start: number, limit: number, names: readonly Name[]): Fields | undefined {
   if (json[start] !== OPEN_BRACE) return undefined;
   const fields: Fields = {};
   for (let at = start + 1, missing = names.length; json[at] === QUOTE;) {
-    const colon = closingQuote(json, at) + 1;
-    const end = valueEnd(json, colon + 1);
-    if (json[colon] !== COLON || end >= json.length) return undefined;
+    const colon = closingQuote(json, at, limit) + 1;
+    const end = valueEnd(json, colon + 1, limit);
+    if (json[colon] !== COLON || end >= limit) return undefined;
     const name = nameIn(json, at, colon, names);
     if (name !== undefined) {
       fields[name] = integerIn(json, colon + 1, end) ?? parseStored(json.toString('utf8', colon + 1, end));
@@ -78,13 +79,12 @@ function nameIn(json: Buffer, start: number, end: number, names: readonly Name[]
   return undefined;
 }
 
-/** Returns the offset of the comma or brace after a value; at least the text's length if there is none. */
-function valueEnd(json: Buffer, start: number): number {
-  const { length } = json;
+/** Returns the offset of the comma or brace after a value; at least `limit` if there is none. */
+function valueEnd(json: Buffer, start: number, limit: number): number {
   let at = start;
-  for (let depth = 0; at < length; at++) {
+  for (let depth = 0; at < limit; at++) {
     const byte = json[at];
-    if (byte === QUOTE) at = closingQuote(json, at);
+    if (byte === QUOTE) at = closingQuote(json, at, limit);
     else if (depth === 0 && (byte === COMMA || byte === CLOSE_BRACE)) break;
     else if (byte === OPEN_BRACE || byte === OPEN_BRACKET) depth++;
     else if (byte === CLOSE_BRACE || byte === CLOSE_BRACKET) depth--;
@@ -92,23 +92,22 @@ function valueEnd(json: Buffer, start: number): number {
   return at;
 }
 
-/** Returns the offset of the quote that ends a string; the text's length if there is none. */
-function closingQuote(json: Buffer, opening: number): number {
-  const { length } = json;
-  for (let at = opening + 1; at < length;) {
-    for (const stop = Math.min(length, at + LOOP_BYTES_MAX); at < stop; at++) {
+/** Returns the offset of the quote that ends a string; `limit` if there is none. */
+function closingQuote(json: Buffer, opening: number, limit: number): number {
+  for (let at = opening + 1; at < limit;) {
+    for (const stop = Math.min(limit, at + LOOP_BYTES_MAX); at < stop; at++) {
       const byte = json[at];
       if (byte === QUOTE) return at;
       if (byte === BACKSLASH) at++;
     }
     const quote = json.indexOf(QUOTE, at);
-    if (quote < 0) break;
+    if (quote < 0 || quote >= limit) break;
     let backslashes = 0;
     while (json[quote - 1 - backslashes] === BACKSLASH) backslashes++;
     if (backslashes % 2 === 0) return quote;
     at = quote + 1;
   }
-  return length;
+  return limit;
 }
 
 /** Returns the value of a short run of digits; undefined for any other text. */

@@ -1,11 +1,11 @@
-import { type Row, SCAN_ROWS_MAX } from '@synod/messages';
+import { SCAN_ROWS_MAX } from '@synod/messages';
 import { partitionPoint } from '@synod/runtime';
 import { compareText, type Range } from '../conditions/ranges';
-import { decodeEntry, type Layout } from '../layout';
+import { type ByteRange, decodeEntry, type Layout, linkedPlace } from '../layout';
 import type { Plan } from '../plans/planner';
 import { groupOf, type Position } from '../plans/positions';
 import { type Course, type Run, runsOf } from '../plans/runs';
-import type { RowView } from '../row-view';
+import { placeInKey, readPlaces, type StepView, type StoredRow, storedRowOf } from '../step-view';
 
 /** Row that lists a record: an entry of an index, or the record's own row. */
 export class Entry {
@@ -14,17 +14,26 @@ export class Entry {
   constructor(
     private readonly scope: { readonly layout: Layout; readonly plan: Plan },
     readonly run: Run,
-    readonly row: Row,
+    readonly row: StoredRow,
     /** Knowledge about the record: `row` is it; it exists; or nobody has looked for it yet. */
     readonly record: 'loaded' | 'listed' | 'unknown',
   ) {}
+
+  get recordPlace(): ByteRange {
+    return this.run.source.index === undefined ? placeInKey(this.scope.layout, this.row.key) : linkedPlace(this.row);
+  }
 
   /** Group of the record. It is computed at its first use, because most entries that a filter rejects need none. */
   get group(): Position {
     const { plan, layout } = this.scope;
     if (plan.presortedCount === 0) return '';
-    const { key, value } = this.row;
-    return (this.knownGroup ??= groupOf(plan, this.run.source, layout.placeOf(key), () => decodeEntry(value).record));
+    const { row } = this;
+    return (this.knownGroup ??= groupOf(
+      plan,
+      this.run.source,
+      layout.placeOf(row.key),
+      () => decodeEntry(row.value).record,
+    ));
   }
 }
 
@@ -55,7 +64,7 @@ export class MergedEntries {
 
   /** @param needs `records` if the caller will read each record that is listed */
   constructor(
-    private readonly view: RowView,
+    private readonly view: StepView,
     readonly layout: Layout,
     readonly plan: Plan,
     private readonly course: Course,
@@ -150,10 +159,11 @@ export class MergedEntries {
   private async lookUp(run: Run, ranges: readonly Range[]): Promise<Entry[]> {
     const keys = ranges.map(({ start }) => this.layout.keyAt(start));
     if (run.source.index === undefined)
-      return keys.map((key) => new Entry(this, run, { key, value: EMPTY, version: 0n }, 'unknown'));
+      return keys.map((key) => new Entry(this, run, storedRowOf({ key, value: EMPTY, version: 0n }), 'unknown'));
     // A transaction may read far more keys than ranges. Its commit checks a missing key too.
-    return (await this.view.read(keys)).flatMap((row) =>
-      row === undefined ? [] : new Entry(this, run, row, 'listed'),
+    const places = keys.map((key) => placeInKey(this.layout, key));
+    return (await readPlaces(this.view, places)).flatMap((row) =>
+      row === undefined ? [] : new Entry(this, run, storedRowOf(row), 'listed'),
     );
   }
 

@@ -29,8 +29,8 @@ export class PathGuard {
   }
 
   /** Reports whether the unfiltered paths need a check in a record. It parses nothing, so a page by a nested field stays cheap. */
-  suspects({ value }: Row): boolean {
-    return this.signs?.some((sign) => value.includes(sign)) ?? true;
+  suspects(row: Row): boolean {
+    return this.unfiltered.length > 0 && (this.signs?.some((sign) => row.value.includes(sign)) ?? true);
   }
 
   /**

@@ -4,6 +4,7 @@ import type { Layout } from '../layout';
 import { fitsOneStep, type Plan } from '../plans/planner';
 import { type Mark, markAt, runsOf } from '../plans/runs';
 import type { RowView } from '../row-view';
+import { stepViewOf } from '../step-view';
 import { decodeResult, encodeStep } from './remote-step';
 import type { Goal, StepLimits, StepResult } from './step';
 import { Walk } from './walk';
@@ -72,7 +73,7 @@ export class PlanSteps implements Steps {
     }
     if (guess !== undefined) throw new WrongGuess();
     admitStep?.();
-    this.walk = new Walk(view, layout, plan, goal, mark);
+    this.walk = new Walk(stepViewOf(view, layout), layout, plan, goal, mark);
     return this.walk.step(limits);
   }
 

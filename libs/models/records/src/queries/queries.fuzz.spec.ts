@@ -6,6 +6,7 @@ import { explain } from '../plans/explain';
 import { planOf } from '../plans/planner';
 import { stringifyRecord } from '../record-json';
 import { ArrayCollection } from '../testing/array-collection';
+import { stepViewOf } from '../step-view';
 import { decodeStep, encodeStep, runStep } from './remote-step';
 import { aggregationOf } from './totals';
 
@@ -52,7 +53,7 @@ it('a changed step is refused, or runs', () =>
       }),
     ]).map((step) => Buffer.from(step)),
     tokens,
-    parse: (bytes) => runStep(view, layout, decodeStep(layout, bytes.toString())),
+    parse: (bytes) => runStep(stepViewOf(view, layout), layout, decodeStep(layout, bytes.toString())),
     isOwnError: ofKind('invalid-argument'),
   }));
 

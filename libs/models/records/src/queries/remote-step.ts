@@ -13,7 +13,7 @@ import { type Query, queryOf } from '../plans/query';
 import type { Mark } from '../plans/runs';
 import { STEP_RUNS_MAX } from '../plans/source';
 import { type Fields, isPlain, parseStored, stringifyRecord } from '../record-json';
-import type { RowView } from '../row-view';
+import { placeInKey, readPlaces, type StepView } from '../step-view';
 import { packed, unpacked } from '../tuple';
 import type { Goal, Match, StepLimits, StepResult } from './step';
 import { aggregationOf } from './totals';
@@ -73,11 +73,11 @@ export function decodeStep(layout: Layout, text: string): RemoteStep {
 
 /** Runs a step, and returns its encoded result. That is empty if the snapshot has another definition than the client has guessed. */
 export async function runStep(
-  view: RowView,
+  view: StepView,
   layout: Layout,
   { query, choice, version, goal, limits, mark }: RemoteStep,
 ): Promise<Buffer> {
-  const [row] = await view.read([layout.prefix]);
+  const [row] = await readPlaces(view, [placeInKey(layout, layout.prefix)]);
   if (row === undefined || (version !== undefined && version !== String(row.version))) return Buffer.alloc(0);
   const plan = chosenPlan(decodeDefinition(layout.name, row.value), query, choice, STEP_RUNS_MAX);
   check(plan !== undefined);

@@ -3,13 +3,13 @@ import { compoundPathsOf, matchesAsIndexed, testsOf } from '../conditions/condit
 import { valuesAt } from '../conditions/field-values';
 import { type Range, rangeWith } from '../conditions/ranges';
 import { listsUnclearRecords } from '../index-paths';
-import { decodeEntry, isFirstEntry, type Layout, linkedKey, recordOf } from '../layout';
+import { type ByteRange, decodeEntry, isFirstEntry, type Layout, recordOf } from '../layout';
 import { hasFilter, type Plan, sortsInMemory } from '../plans/planner';
 import { listingPlace } from '../plans/positions';
 import { type Mark, placesOf } from '../plans/runs';
 import type { Source } from '../plans/source';
 import type { Fields } from '../record-json';
-import type { RowView } from '../row-view';
+import type { RowCursor, StepView, StoredRow } from '../step-view';
 import { Collector } from './collector';
 import { FieldPicker } from './field-picker';
 import { type Entry, MergedEntries } from './merged-entries';
@@ -31,6 +31,22 @@ const ENTRIES_MAX = 10_000;
 const READ = { firstRows: 128, rowsMax: 2_000, bytes: 1 << 20 } as const;
 /** Factor by which a batch overestimates the entries that will not match. A few more rows cost less than another read. */
 const WASTE_MARGIN = 1.1;
+/** Number of records after which a step looks at the clock. Each may have waited for the disk. */
+const RECORDS_PER_LOOK = 4;
+
+/** Progress of one step. */
+interface Progress extends StepLimits {
+  readonly collector: Collector;
+  /** Units of work so far, and at the latest pause. */
+  work: number;
+  pausedAt: number;
+  examined: number;
+  rejected: number;
+  /** Number and size of the records that the latest cursor has shown. */
+  located: number;
+  locatedBytes: number;
+  last: Entry | undefined;
+}
 
 /** Runs the steps of a plan over the rows of a view. Nodes and writing transactions use the same class. */
 export class Walk {
@@ -39,6 +55,7 @@ export class Walk {
   private readonly entries: MergedEntries;
   private readonly needsRecords: boolean;
   private readonly readsRecords: boolean;
+  private readonly keepsSample: boolean;
   private readonly workPerByte: number;
   /** For each source: the verdict at a record's first entry in its ranges. */
   private readonly firstVerdicts: readonly Verdict[];
@@ -54,7 +71,7 @@ export class Walk {
   private readRows: number = READ.firstRows;
 
   constructor(
-    private readonly view: RowView,
+    private readonly view: StepView,
     private readonly layout: Layout,
     private readonly plan: Plan,
     private readonly goal: Goal,
@@ -70,6 +87,7 @@ export class Walk {
     this.needsRecords =
       (output !== 'count' && output !== 'keys') || plan.sources.some(({ index }) => listsUnclearRecords(index));
     this.readsRecords = this.needsRecords || this.firstVerdicts.some((verdict) => verdict !== 'matches');
+    this.keepsSample = view.isWritable === true && (this.needsRecords || plan.sources.every(hasFilter));
     const measured = typeof output === 'object' ? Object.values(output).flat() : [];
     this.workPerByte = 1 + (testsOf(plan.query.condition).length + measured.length) / 4;
     this.entries = new MergedEntries(
@@ -82,45 +100,34 @@ export class Walk {
   }
 
   async step({ wanted, rejectedMax }: StepLimits): Promise<StepResult> {
-    const { view, layout, plan } = this;
+    const { layout, plan } = this;
     const collector = new Collector(layout, plan, this.goal, this.needsRecords ? this.guard : undefined);
-    const hasGroups = sortsInMemory(plan);
-    const keepsSample = view.isWritable === true && (this.needsRecords || plan.sources.every(hasFilter));
-    let [work, pausedAt, rejected, examined] = [0, 0, 0, 0];
-    let last: Entry | undefined;
-    const isGroupOpen = (): boolean =>
-      hasGroups && this.next < this.batch.length && this.batch[this.next]?.group === (last ?? this.mark)?.group;
-    const isDone = (): boolean =>
-      work >= WORK.step || rejected > rejectedMax || collector.isFull || (collector.count >= wanted && !isGroupOpen());
-    const pause = (): Promise<void> | undefined => {
-      pausedAt = work;
-      return view.pause?.();
-    };
-    const examineNext = async (count: number): Promise<void> => {
-      for (const row of await this.rowsOf(this.batch.slice(this.next, this.next + count))) {
-        last = this.batch[this.next++] as Entry;
-        examined++;
-        if (keepsSample && row !== undefined && this.sample.length < SAMPLE_RECORDS) this.sample.push(row);
-        work +=
-          row === undefined || !this.readsRecords ? WORK.entry : WORK.record + row.value.length * this.workPerByte;
-        if (row !== undefined && view.hides?.(row) !== true && this.examine(last, row, collector) === 'rejected')
-          rejected++;
-        if (isDone()) break;
-        if (work - pausedAt >= WORK.slice) await pause();
-      }
+    const step: Progress = {
+      wanted,
+      rejectedMax,
+      collector,
+      work: 0,
+      pausedAt: 0,
+      examined: 0,
+      rejected: 0,
+      located: 0,
+      locatedBytes: 0,
+      last: undefined,
     };
     for (;;) {
-      const count = this.batchSize(wanted - collector.count, collector.count, examined);
+      const count = this.batchSize(wanted - collector.count, collector.count, step.examined);
       // Only the next entry shows whether a group is complete.
-      if (this.next === this.batch.length && (hasGroups || !isDone())) {
+      if (this.next === this.batch.length && (sortsInMemory(plan) || !this.isDone(step))) {
         // The garbage collector copies all rows that are held during a wait. So this is also the best time for a pause.
         [this.batch, this.next] = [[], 0];
-        if (2 * (work - pausedAt) >= WORK.slice) await pause();
+        if (2 * (step.work - step.pausedAt) >= WORK.slice) await this.pause(step);
         this.batch = await this.entries.take(count);
       }
-      if (this.next === this.batch.length || isDone()) break;
-      await examineNext(count);
+      if (this.next === this.batch.length || this.isDone(step)) break;
+      await this.examineNext(step, count);
     }
+    const { last, rejected } = step;
+    const isGroupOpen = this.isGroupOpen(step);
     collector.trim();
     if (last !== undefined)
       this.mark = { group: last.group, run: last.run.number, place: layout.placeOf(last.row.key) };
@@ -129,8 +136,8 @@ export class Walk {
       subtotals: collector.totals?.subtotals() ?? [],
       count: collector.count,
       rejected,
-      sorted: isGroupOpen() ? collector.sorted.latest : collector.sorted.largest,
-      isGroupOpen: isGroupOpen(),
+      sorted: isGroupOpen ? collector.sorted.latest : collector.sorted.largest,
+      isGroupOpen,
       resume: this.next === this.batch.length && this.entries.hasEnded ? undefined : this.mark,
     };
   }
@@ -142,40 +149,89 @@ export class Walk {
     return Math.min(estimate, this.readsRecords ? this.readRows : ENTRIES_MAX);
   }
 
-  /** Returns a row for each of the first entries: that of its record if it is needed, and undefined if the entry is to be skipped. */
-  private async rowsOf(entries: readonly Entry[]): Promise<(Row | undefined)[]> {
-    const { view, layout } = this;
-    const missing: number[] = [];
-    const rows = entries.map((entry, at): Row | undefined => {
-      const verdict = this.verdictOf(entry);
-      if (verdict === 'repeats') return undefined;
-      const needsRow =
-        entry.record !== 'loaded' && (this.needsRecords || verdict !== 'matches' || entry.record === 'unknown');
-      if (needsRow) missing.push(at);
-      return this.goal.output === 'keys' ? { ...entry.row, key: this.recordKey(entry) } : entry.row;
-    });
-    if (missing.length === 0) {
-      if (entries[0]?.record === 'loaded') this.readRows = READ.rowsMax;
-      return rows;
-    }
-    const keys = missing.slice(0, this.readRows).map((at) => this.recordKey(entries[at] as Entry));
-    const found = await (view.readSome?.(keys) ?? view.read(keys));
-    let bytes = 1;
-    found.forEach((row, number) => {
-      const at = missing[number] as number;
-      const { index } = (entries[at] as Entry).run.source;
-      // A transaction may have deleted the record since its scan.
-      if (row === undefined && index !== undefined && view.isWritable !== true)
-        throw layout.error('corrupt', `the index ${index.name} lists a missing record; run "synod collection check"`);
-      rows[at] = row;
-      bytes += row?.value.length ?? 0;
-    });
-    this.readRows = Math.min(READ.rowsMax, Math.ceil((READ.bytes * found.length) / bytes));
-    return rows.slice(0, missing[found.length]);
+  private isDone(step: Progress): boolean {
+    const { collector } = step;
+    if (step.work >= WORK.step || step.rejected > step.rejectedMax || collector.isFull) return true;
+    return collector.count >= step.wanted && !this.isGroupOpen(step);
   }
 
-  private recordKey({ run, row }: Entry): Buffer {
-    return run.source.index === undefined ? row.key : (linkedKey(this.layout.prefix, row) as Buffer);
+  private isGroupOpen({ last }: Progress): boolean {
+    const { plan, batch, next } = this;
+    return sortsInMemory(plan) && next < batch.length && batch[next]?.group === (last ?? this.mark)?.group;
+  }
+
+  private pause(step: Progress): Promise<void> | undefined {
+    step.pausedAt = step.work;
+    return this.view.pause?.();
+  }
+
+  /** Examines up to `count` entries of the batch, with the records that they need. */
+  private async examineNext(step: Progress, count: number): Promise<void> {
+    const end = Math.min(this.batch.length, this.next + count);
+    const places = this.missingPlaces(end);
+    if (places.length === 0 && this.batch[this.next]?.record === 'loaded') this.readRows = READ.rowsMax;
+    const records = places.length === 0 ? undefined : await this.view.locate(places);
+    [step.located, step.locatedBytes] = [0, 1];
+    try {
+      for (let wait; (wait = this.examineUntilWait(step, end, records)) !== undefined;) await wait;
+    } finally {
+      records?.close();
+    }
+    if (step.located > 0)
+      this.readRows = Math.min(READ.rowsMax, Math.ceil((READ.bytes * step.located) / step.locatedBytes));
+  }
+
+  /** Returns the places of the first records that the entries before `end` need. */
+  private missingPlaces(end: number): ByteRange[] {
+    const places: ByteRange[] = [];
+    for (let at = this.next; at < end && places.length < this.readRows; at++) {
+      const entry = this.batch[at] as Entry;
+      if (this.lacksRecord(entry, this.verdictOf(entry))) places.push(entry.recordPlace);
+    }
+    return places;
+  }
+
+  /** The loop of every query. Returns a promise if it must wait; the caller then calls it again. */
+  private examineUntilWait(step: Progress, end: number, records: RowCursor | undefined): Promise<void> | undefined {
+    const { view, batch } = this;
+    while (this.next < end) {
+      const entry = batch[this.next] as Entry;
+      const verdict = this.verdictOf(entry);
+      let row = verdict === 'repeats' ? undefined : entry.row;
+      let isLate = false;
+      if (this.lacksRecord(entry, verdict)) {
+        if (records === undefined || step.located === records.length) break;
+        const found = records.next();
+        if (found instanceof Promise) return found;
+        row = found;
+        if (row === undefined) this.checkMayLack(entry);
+        else step.locatedBytes += row.end - row.start;
+        isLate = ++step.located % RECORDS_PER_LOOK === 0 && view.isLate?.() === true;
+      }
+      this.next++;
+      step.last = entry;
+      step.examined++;
+      step.work +=
+        row === undefined || !this.readsRecords ? WORK.entry : WORK.record + (row.end - row.start) * this.workPerByte;
+      if (row !== undefined && this.examine(entry, verdict, row, step.collector) === 'rejected') step.rejected++;
+      if (this.isDone(step)) break;
+      const pause = isLate || step.work - step.pausedAt >= WORK.slice ? this.pause(step) : undefined;
+      if (pause !== undefined) return pause;
+    }
+    return undefined;
+  }
+
+  private lacksRecord({ record }: Entry, verdict: Verdict): boolean {
+    if (verdict === 'repeats' || record === 'loaded') return false;
+    return this.needsRecords || verdict !== 'matches' || record === 'unknown';
+  }
+
+  /** @throws {SynodError} `corrupt` unless the record of an entry may be missing */
+  private checkMayLack({ run }: Entry): void {
+    const { index } = run.source;
+    // A transaction may have deleted the record since its scan.
+    if (index === undefined || this.view.isWritable === true) return;
+    throw this.layout.error('corrupt', `the index ${index.name} lists a missing record; run "synod collection check"`);
   }
 
   private verdictOf(entry: Entry): Verdict {
@@ -186,15 +242,16 @@ export class Walk {
 
   /** Reports whether an entry is its record's first in the ranges. Each entry names the previous one, so this mostly needs no record. */
   private standingOf({ run: { source, sourceNumber }, row }: Entry): 'first' | 'repeats' | 'unsure' {
-    if (source.index === undefined || isFirstEntry(row.value)) return 'first';
+    if (source.index === undefined || isFirstEntry(row)) return 'first';
     const places = (this.places[sourceNumber] ??= placesOf(source));
     const { previous } = decodeEntry(row.value);
     if (previous < (places[0] as Range).start) return 'first';
     return rangeWith(places, previous) === undefined ? 'unsure' : 'repeats';
   }
 
-  private examine(entry: Entry, row: Row, collector: Collector): 'rejected' | void {
-    const verdict = this.verdictOf(entry);
+  private examine(entry: Entry, verdict: Verdict, row: StoredRow, collector: Collector): 'rejected' | void {
+    if (this.keepsSample && this.sample.length < SAMPLE_RECORDS) this.sample.push(row.keep());
+    if (row.deadline !== undefined && this.view.hides?.(row) === true) return;
     if (verdict === 'matches') return collector.add(entry, row, undefined);
     const { source, sourceNumber } = entry.run;
     const picked = (this.pickers[sourceNumber] as FieldPicker).pick(row);

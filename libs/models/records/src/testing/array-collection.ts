@@ -9,6 +9,7 @@ import type { QueryScope } from '../queries/execution';
 import { decodeStep, runStep } from '../queries/remote-step';
 import { type Fields, stringifyRecord } from '../record-json';
 import type { RowView } from '../row-view';
+import { type StepView, stepViewOf } from '../step-view';
 import { packed, unpacked } from '../tuple';
 
 export type Indexes = Readonly<Record<string, string[] | (Pick<DeclaredIndex, 'fields'> & Partial<DeclaredIndex>)>>;
@@ -33,7 +34,7 @@ export class ArrayCollection implements QueryScope {
     const rows = this.rowsOf(records);
     const keys = [...rows.keys()].sort();
     const numberOf = (bound: string): number => partitionPoint(keys.length, (at) => (keys[at] as string) < bound);
-    const atNode: RowView = {
+    const view: RowView = {
       read(wanted) {
         work.rows += wanted.length;
         return Promise.resolve(wanted.map((key) => rows.get(packed(key))));
@@ -44,15 +45,15 @@ export class ArrayCollection implements QueryScope {
         work.rows += page.length;
         return Promise.resolve({ rows: page, after: range.length > limit ? page.at(-1)?.key : undefined });
       },
-      pause: () => void work.pauses++,
     };
+    const atNode: StepView = { ...stepViewOf(view, layout), pause: () => void work.pauses++ };
     const delegate = async (_key: Buffer, step: string): Promise<Buffer> => {
       const answer = await runStep(atNode, layout, decodeStep(layout, step));
       work.steps++;
       work.answerBytes += answer.length;
       return answer;
     };
-    this.view = { ...atNode, delegate };
+    this.view = { ...view, delegate };
   }
 
   readonly warn = (problem: string): void => void this.warnings.push(problem);
@@ -62,7 +63,7 @@ export class ArrayCollection implements QueryScope {
     return planOf(this.layout, this.definition, queryOf(this.layout, parseOperators(stringifyRecord(where)), options));
   }
 
-  private rowsOf(records: readonly Fields[]): Map<string, Row> {
+  rowsOf(records: readonly Fields[]): Map<string, Row> {
     const { layout, definition } = this;
     const rows = new Map<string, Row>();
     const put = (key: Buffer, value: Buffer): unknown => rows.set(packed(key), { key, value, version: 1n });

@@ -9,7 +9,6 @@ import {
   readRange,
   type SampledEntry,
   successor,
-  SynodError,
   withSnapshot,
 } from '@synod/runtime';
 import type { EntryCursor } from '../tables/entry-cursor';
@@ -17,6 +16,7 @@ import { HEADER_BYTES as RECORD_HEADER_BYTES } from '../tables/record';
 import { HistoryReader } from './history-reader';
 import { bisect, joinPieces, type Piece, totalBytes } from './pieces';
 import { VersionKeys, type VersionRow } from './version-keys';
+import { HAS_DEADLINE, HEADER_BYTES, missingValue, TAG, TIMESTAMP_BYTES } from './version-row';
 
 /** State of a key after one write. */
 export interface Version {
@@ -113,16 +113,6 @@ export interface GarbagePage {
   readonly visited: number;
 }
 
-/**
- * Tag byte that says where a version's value is stored. A row contains a timestamp, the tag, and the value if it is inline. A row's
- * timestamp is initially the version's write time. When `put` moves the row into the history, the timestamp changes to the time of the
- * overwrite.
- */
-const TAG = { deleted: 0, inline: 1, separate: 2 } as const;
-/** Flag bit in a row's tag byte. Set if the row ends with an expiry deadline. */
-const HAS_DEADLINE = 0x80;
-const TIMESTAMP_BYTES = 8;
-const HEADER_BYTES = TIMESTAMP_BYTES + 1;
 const timestampBits = new DataView(new ArrayBuffer(TIMESTAMP_BYTES));
 /**
  * Maximum size of a value that is stored inline, in the version's row. An inline value must be copied when its key is overwritten. A
@@ -153,7 +143,7 @@ const SURVEY_SCALE_MIN = 1 / 2;
 export class Versions {
   /** Keys that reads of ranges show; by default all. */
   window: KeyWindow | undefined;
-  private readonly keys: VersionKeys;
+  readonly keys: VersionKeys;
 
   /**
    * Creates an accessor for the stored versions of keys.
@@ -574,7 +564,7 @@ export class Versions {
     if (tagOf(row) === TAG.inline) return { value: row.subarray(HEADER_BYTES, end), version, deadline };
     if (tagOf(row) === TAG.deleted) return { value: undefined, version };
     const value = reader.get(this.keys.value(key, version).lend());
-    if (value === undefined) throw new SynodError('corrupt', `store: the value of version ${version} is missing`);
+    if (value === undefined) throw missingValue(version);
     return { value, version, deadline };
   }
 }

@@ -1,0 +1,171 @@
+import type { Permit } from '@synod/access';
+import { EXPIRED_VISIBLE_MS, ORDERED_SPAN, type RequestOf } from '@synod/messages';
+import { type Fields, recordOf } from '@synod/records';
+import { decodeResult, encodeStep, ArrayCollection } from '@synod/records/testing';
+import { URGENT, type Work } from '@synod/runtime';
+import { keyText } from '../../state/rows/key-text';
+import { spanOf } from '../../state/rows/timestamps';
+import { committed, handleOf, onePhaseOf, prepareOf, resolveOf } from '../../testing/requests';
+import { ShardBench } from '../../testing/shard-bench';
+import type { RequestNode } from '../declaration';
+import { query } from './query';
+
+const SETTLE_US = 20_000;
+const INDEXES = { byName: { fields: ['name'], unique: true } };
+const things = new ArrayCollection(INDEXES);
+const thing = (id: number, text: string) => ({ id, name: `n${id}`, text });
+const keyOf = (id: number) => things.layout.keyAt(things.layout.recordPlace(['id'], { id }));
+
+/** Every writer checks the definition. */
+const reads = [{ key: things.layout.prefix, version: 1n }];
+
+let bench: ShardBench;
+let txnCount = 0;
+beforeEach(async () => {
+  bench = new ShardBench(2);
+  const writes = [...things.rowsOf([thing(1, 'old'), thing(2, 'old')]).values()];
+  await bench.ask({ ...onePhaseOf(0, { txn: 'load' }), reads: [{ key: things.layout.prefix, version: 0n }], writes });
+  bench.host(0).sweep();
+  await bench.time.advance(SETTLE_US);
+});
+
+/** Returns the write of a record. Its entry stays as it is. */
+function writesOf(id: number, text: string) {
+  return [{ key: keyOf(id), value: things.layout.recordValue(JSON.stringify(thing(id, text)), []) }];
+}
+
+const put = (id: number, text: string) =>
+  bench.send({ ...onePhaseOf(0, { txn: `put ${txnCount++}` }), reads, writes: writesOf(id, text) });
+const prepare = (id: number) =>
+  bench.ask({ ...prepareOf(0, { txn: 'far', anchor: 1 }), reads, writes: writesOf(id, 'new') });
+const resolve = (commitTs: bigint) => bench.send(resolveOf(0, handleOf('far', 1), committed(commitTs)));
+
+/** Runs one step at the leader of shard 0, by default without a timestamp. */
+async function ask(where: Fields, work: Work = URGENT, own: Partial<RequestOf<'query'>> = { newest: true }) {
+  const host = bench.host(0);
+  const inOrder = async (_range: unknown, _options: unknown, list: (to: object) => Promise<unknown>) => ({
+    answer: await list({ shard: 0, otherShards: [] }),
+  });
+  const node = { hostOf: () => host, router: { waits: { clock: bench.time }, divider: { inOrder } } };
+  const step = encodeStep(things.plan(where), undefined, {
+    goal: { output: 'records', reverse: false },
+    limits: { wanted: 10, rejectedMax: 10 },
+    mark: undefined,
+  });
+  const request = {
+    kind: 'query',
+    shard: 0,
+    collection: 'things',
+    readTs: 0n,
+    step,
+    hidesOverdue: true,
+    ...own,
+  } as const;
+  const { result, readTs } = await query.runAtNode(node as unknown as RequestNode, request, work, {} as Permit);
+  const texts =
+    result.length === 0 ? 'needs a timestamp' : decodeResult(result).matches.map(({ row }) => recordOf(row)['text']);
+  return { texts, readTs };
+}
+
+async function stateOf(answer: Promise<unknown>) {
+  await bench.time.advance(SETTLE_US);
+  return Promise.race([answer, Promise.resolve('waiting')]);
+}
+
+/** Holds a step before its first slice while `event` runs. */
+async function askAround(event: () => unknown, where: Fields, own?: Partial<RequestOf<'query'>>) {
+  let give!: () => void;
+  const slice = new Promise<void>((start) => (give = start));
+  const answer = ask(where, { slice: () => slice }, own);
+  expect(await stateOf(answer)).toBe('waiting');
+  await event();
+  give();
+  return answer;
+}
+
+it('a step without a timestamp needs no oracle, and names its snapshot', async () => {
+  bench.oracleHeld = true;
+  expect(await stateOf(ask({}))).toEqual({ texts: ['old', 'old'], readTs: bench.clock });
+});
+
+describe.each([
+  ['a range', { id: { $lt: 2 } }],
+  ['a unique index', { name: 'n1' }],
+])('reading %s', (_name, where) => {
+  it('a step sees a write that was stamped before it arrived', async () => {
+    bench.oracleHeld = true;
+    void put(1, 'new');
+    await bench.time.advance(SETTLE_US);
+    const answers = [ask(where), ask(where, URGENT, { readTs: bench.now() })];
+    expect(await stateOf(Promise.race(answers))).toBe('waiting');
+    bench.releaseOracle();
+    expect(await stateOf(Promise.all(answers))).toMatchObject([{ texts: ['new'] }, { texts: ['new'] }]);
+  });
+
+  it('a step sees a commit that is acknowledged, but not resolved', async () => {
+    await prepare(1);
+    const commitTs = bench.now();
+    const answers = [ask(where), ask(where, URGENT, { readTs: bench.now() })];
+    expect(await stateOf(Promise.race(answers))).toBe('waiting');
+    void resolve(commitTs);
+    expect(await stateOf(Promise.all(answers))).toMatchObject([{ texts: ['new'] }, { texts: ['new'] }]);
+  });
+
+  it('a step passes the open writes of other rows, but then offers its snapshot to no further step', async () => {
+    await prepare(2);
+    expect(await stateOf(ask(where))).toEqual({ texts: ['old'], readTs: undefined });
+  });
+
+  it('a step chooses its snapshot after its wait for a slice', async () => {
+    expect(await askAround(() => bench.time.until(put(1, 'new')), where)).toMatchObject({ texts: ['new'] });
+  });
+
+  it('a step with a timestamp finds a large value that has been replaced since', async () => {
+    const large = 'x'.repeat(2_000);
+    await bench.time.until(put(1, large));
+    expect(await stateOf(ask(where))).toMatchObject({ texts: [large] });
+    expect(await askAround(() => bench.time.until(put(1, 'new')), where, { readTs: bench.now() })).toMatchObject({
+      texts: [large],
+    });
+  });
+
+  it.each([
+    ['disputed', () => bench.dispute(0, keyText(keyOf(1)))],
+    ['not-leader', () => bench.host(0).rows.retire()],
+    ['not-leader', () => bench.failOver(0)],
+    ['expired', () => raiseSafePoint(1_000n)],
+  ])('a step notices after its wait that the answer is %s', async (kind, event) => {
+    await expect(askAround(event, where, { readTs: bench.now() })).rejects.toMatchObject({ kind });
+  });
+});
+
+function raiseSafePoint(safePoint: bigint) {
+  return bench.propose(0, { kind: 'raise-floor', safePoint, horizon: 0n, clockTs: (bench.clock = 2n * safePoint) });
+}
+
+it('an idle shard reads at its safe point', async () => {
+  await raiseSafePoint(1_000n);
+  expect(await stateOf(ask({}))).toEqual({ texts: ['old', 'old'], readTs: 1_000n });
+});
+
+it('a leader chooses no snapshot once the collection has split', async () => {
+  const cut = keyText(keyOf(2));
+  const [kept, given] = [
+    { ...ORDERED_SPAN, end: cut },
+    { ...ORDERED_SPAN, start: cut },
+  ];
+  const split = async () => {
+    await bench.propose(0, { kind: 'split', step: { kind: 'begin', child: 2, kept, given } });
+    await bench.propose(0, { kind: 'split', step: { kind: 'commit', child: 2 } });
+  };
+  expect(await askAround(split, {})).toEqual({ texts: 'needs a timestamp' });
+});
+
+it('a leader chooses no snapshot while the deletion of an expired record is late', async () => {
+  const writes = writesOf(1, 'new').map((write) => ({ ...write, ttlMs: 1_000 }));
+  await bench.ask({ ...onePhaseOf(0, { txn: 'expiring' }), reads, writes });
+  bench.host(0).due.setTime(bench.clock);
+  expect(await stateOf(ask({}))).toMatchObject({ texts: ['new', 'old'] });
+  bench.host(0).due.setTime(bench.clock + spanOf(1_000 + EXPIRED_VISIBLE_MS));
+  expect(await stateOf(ask({}))).toEqual({ texts: 'needs a timestamp' });
+});

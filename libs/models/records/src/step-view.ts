@@ -1,0 +1,131 @@
+// A step examines many more rows than it returns. So it reads each row where it lies, and copies only its results. At a node, that is the
+// memory of the store. Transactions and the answers of other nodes have plain rows, which get the same shape here.
+import type { Row } from '@synod/messages';
+import type { ByteRange, Layout } from './layout';
+import type { RowView, ViewRange } from './row-view';
+
+/** Row whose value is a `ByteRange`. Its `key`, `value` and `version` may be made at each use. */
+export interface StoredRow extends Row, ByteRange {
+  /** Returns a plain row that stays valid. */
+  keep(): Row;
+}
+
+export interface StoredPage {
+  readonly rows: readonly StoredRow[];
+  /** Key after which to go on; undefined if the range has no more rows. */
+  readonly after: Buffer | undefined;
+}
+
+/** Rows at a list of places, in its order. */
+export interface RowCursor {
+  /** Number of places that the cursor covers: all, or the first ones if the rows are large. */
+  readonly length: number;
+  /**
+   * Returns the row at the next place; undefined if there is none. The row is valid only until the caller's next call or `await`.
+   * @returns a promise if the row is not at hand. The caller must await it, and then call again.
+   */
+  next(): StoredRow | undefined | Promise<void>;
+  close(): void;
+}
+
+/** Rows of one collection, as a step of a query reads them. */
+export interface StepView extends Pick<RowView, 'isWritable' | 'hides'> {
+  /** Returns about `limit` rows. */
+  scan(range: ViewRange, limit: number): Promise<StoredPage>;
+  /** Prepares the reading of rows. They come as a list, so that one request, or one wait for the disk, serves many. */
+  locate(places: readonly ByteRange[]): Promise<RowCursor>;
+  /** Reports whether the step has used up the time of its slice. */
+  isLate?(): boolean;
+  /** Lets other work run. */
+  pause?(): Promise<void> | undefined;
+}
+
+export function stepViewOf(view: RowView, layout: Layout): StepView {
+  return {
+    isWritable: view.isWritable === true,
+    hides: (row) => view.hides?.(row) === true,
+    async scan(range, limit) {
+      const { rows, after } = await view.scan(range, limit);
+      return { rows: rows.map(storedRowOf), after };
+    },
+    locate: async (places) => cursorOverRows(await view.read(places.map((place) => keyOfPlace(layout, place)))),
+  };
+}
+
+export function storedRowOf(row: Row): StoredRow {
+  return new PlainRow(row);
+}
+
+export function cursorOverRows(rows: readonly (Row | undefined)[]): RowCursor {
+  let at = 0;
+  const next = (): StoredRow | undefined => {
+    const row = rows[at++];
+    return row && storedRowOf(row);
+  };
+  return { length: rows.length, next, close: () => undefined };
+}
+
+/** Returns the rows at all places. */
+export async function readPlaces(view: StepView, places: readonly ByteRange[]): Promise<(Row | undefined)[]> {
+  const rows: (Row | undefined)[] = [];
+  while (rows.length < places.length) rows.push(...(await keepRows(await view.locate(places.slice(rows.length)))));
+  return rows;
+}
+
+/**
+ * Returns the rows of a cursor, and closes it.
+ * @param admit called with each row; it may throw, or return a promise to let other work run
+ */
+export async function keepRows(
+  cursor: RowCursor,
+  admit?: (row: Row) => Promise<void> | undefined,
+): Promise<(Row | undefined)[]> {
+  const rows: (Row | undefined)[] = [];
+  try {
+    while (rows.length < cursor.length) {
+      const row = cursor.next();
+      if (row instanceof Promise) {
+        await row;
+        continue;
+      }
+      const kept = row?.keep();
+      rows.push(kept);
+      const wait = kept && admit?.(kept);
+      if (wait !== undefined) await wait;
+    }
+    return rows;
+  } finally {
+    cursor.close();
+  }
+}
+
+export function placeInKey({ prefix }: Layout, key: Buffer): ByteRange {
+  return { bytes: key, start: prefix.length, end: key.length };
+}
+
+export function keyOfPlace({ prefix }: Pick<Layout, 'prefix'>, { bytes, start, end }: ByteRange): Buffer {
+  const key = Buffer.allocUnsafe(prefix.length + end - start);
+  key.set(prefix);
+  for (let from = start, to = prefix.length; from < end; from++, to++) key[to] = bytes[from] as number;
+  return key;
+}
+
+class PlainRow implements StoredRow {
+  readonly key: Buffer;
+  readonly value: Buffer;
+  readonly version: Row['version'];
+  readonly deadline: Row['deadline'];
+  readonly bytes: Buffer;
+  readonly start = 0;
+  readonly end: number;
+
+  constructor(private readonly row: Row) {
+    ({ key: this.key, value: this.value, version: this.version, deadline: this.deadline } = row);
+    this.bytes = row.value;
+    this.end = row.value.length;
+  }
+
+  keep(): Row {
+    return this.row;
+  }
+}

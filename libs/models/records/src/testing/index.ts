@@ -1,0 +1,2 @@
+export { decodeResult, encodeStep } from '../queries/remote-step';
+export { ArrayCollection } from './array-collection';
