@@ -22,7 +22,7 @@ export { writeConditionally, Writes } from './writes';
 export { type OpenWatch, StoreWatches, type WatchOptions } from './watches/store-watches';
 
 // Reads and writes of collections.
-export { readNewest } from './collections/newest-view';
+export { LateView, readNewest } from './collections/present-views';
 export { PresentView, SnapshotView } from './collections/row-view';
 export { allEnded, TransactionRows } from './collections/transaction-rows';
 export { definitionsAt } from './collections/span-definitions';

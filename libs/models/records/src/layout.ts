@@ -96,7 +96,8 @@ export function linkedKey(
 
 /** Returns the JSON in the row of a record. */
 export function jsonOf(row: { readonly key: Buffer; readonly value: Buffer }): string {
-  return decodeDependents(row.key, row.value).rest.toString();
+  const { value } = row;
+  return value[0] === 0 ? value.toString('utf8', 1) : decodeDependents(row.key, value).rest.toString();
 }
 
 export function recordOf(row: { readonly key: Buffer; readonly value: Buffer }): Fields {

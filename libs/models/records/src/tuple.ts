@@ -17,7 +17,7 @@ export const UNSORTABLE: Packed = 'z';
 
 const BIGINT_BYTES_MAX = 127;
 const PLAIN_ASCII = /^[\x02-\x7f]*$/;
-const scratch = Buffer.alloc(8);
+const scratch = new DataView(new ArrayBuffer(8));
 
 export function packed(bytes: Buffer, start = 0): Packed {
   return bytes.toString('latin1', start);
@@ -151,8 +151,10 @@ function unescape(text: Packed): Buffer {
 
 /** Sets the sign bit of a positive number, and inverts a negative one. -0 equals 0. */
 function encodeDouble(value: number): Packed {
-  scratch.writeDoubleBE(-Math.abs(value));
-  return packed(value < 0 ? invert(scratch) : scratch);
+  scratch.setFloat64(0, -Math.abs(value));
+  const flip = value < 0 ? 0xff : 0;
+  const byte = (at: number): number => scratch.getUint8(at) ^ flip;
+  return String.fromCharCode(byte(0), byte(1), byte(2), byte(3), byte(4), byte(5), byte(6), byte(7));
 }
 
 function decodeDouble(text: Packed): number {

@@ -48,12 +48,9 @@ export function queryToWire({
 }
 
 export function queryFromWire(message: storageV1.QueryRequest__Output): QueryRequest {
-  return {
-    ...message,
-    readTs: BigInt(message.readTs),
-    newest: message.newest || undefined,
-    attested: message.attested || undefined,
-  };
+  const { shard, collection, step, hidesOverdue } = message;
+  const [newest, attested] = [message.newest || undefined, message.attested || undefined];
+  return { shard, collection, readTs: BigInt(message.readTs), step, hidesOverdue, newest, attested };
 }
 
 export function queriedToWire({ result, readTs, leads }: QueryResult): storageV1.QueryResult {

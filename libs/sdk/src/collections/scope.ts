@@ -1,7 +1,7 @@
 import type { Row } from '@synod/messages';
 import type { Edit, Fields, Replacement, RowView } from '@synod/records';
-import { type Call, onAbort, SynodError } from '@synod/runtime';
-import { PresentView, readNewest, SnapshotView, TransactionRows } from '@synod/store-client';
+import { type Call, SynodError } from '@synod/runtime';
+import { LateView, readNewest, SnapshotView, TransactionRows } from '@synod/store-client';
 import type { ReadOptions } from '../api/transactions';
 import { OpenTransaction } from '../store/transactions';
 import { type Context, hasKind, warnOnce } from './context';
@@ -51,15 +51,9 @@ export function ownScope(context: Context): Scope {
       const { view, close } = await this.open(nextCall);
       return read(view).finally(close);
     },
-    async open(nextCall) {
-      const call = nextCall();
-      const hold = store.holds.hold(await store.timestamps.nextFor(call));
-      const cancel = onAbort(call.signal, () => hold.release());
-      const close = (): void => {
-        cancel();
-        hold.release();
-      };
-      return { view: new PresentView(store.reader, hold.ts, nextCall), close };
+    open(nextCall) {
+      const view = new LateView(store, nextCall);
+      return Promise.resolve({ view, close: view.close });
     },
   };
 }

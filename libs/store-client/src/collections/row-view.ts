@@ -1,4 +1,4 @@
-import { collectionOf, type Row } from '@synod/messages';
+import type { Row } from '@synod/messages';
 import type { RowView, ViewRange } from '@synod/records';
 import { isOverdue } from '@synod/routing';
 import type { Call } from '@synod/runtime';
@@ -41,8 +41,7 @@ export class SnapshotView implements RowView {
   async delegate(key: Buffer, step: string): Promise<Buffer | undefined> {
     const { readTs, hidesOverdue } = this;
     const options = { call: this.nextCall(), timeoutUs: TIMEOUT_US };
-    const request = { collection: collectionOf(key) as string, readTs, step, hidesOverdue };
-    return (await this.reader.query(key, request, options))?.result;
+    return (await this.reader.query(key, { step, hidesOverdue, at: readTs }, options))?.result;
   }
 }
 

@@ -1,4 +1,11 @@
-import { type AnswerTo, BATCH_OPERATIONS_MAX, type RequestOf, type Row, type ScanRange } from '@synod/messages';
+import {
+  type AnswerTo,
+  BATCH_OPERATIONS_MAX,
+  collectionOf,
+  type RequestOf,
+  type Row,
+  type ScanRange,
+} from '@synod/messages';
 import {
   type ScanLimits,
   scanShards,
@@ -8,6 +15,11 @@ import {
 } from '@synod/routing';
 import { isTooLarge, prefixEnd, UNLIMITED } from '@synod/runtime';
 import type { Timestamp } from '@synod/two-phase-commit';
+
+interface StepAt extends Pick<RequestOf<'query'>, 'step' | 'hidesOverdue'> {
+  /** Snapshot: a timestamp, a function that takes one after the wait in the client's queue, or the choice of the leader. */
+  readonly at: Timestamp | (() => Promise<Timestamp>) | 'newest';
+}
 
 /** Reads keys from all shards at one timestamp. The result includes every transaction that committed at or below this timestamp. */
 export class SnapshotReader {
@@ -50,16 +62,22 @@ export class SnapshotReader {
   /** Has the node that holds `key` run a step of a query. Returns undefined until the upgrade to such nodes is finalized. */
   async query(
     key: Buffer,
-    step: Omit<RequestOf<'query'>, 'kind' | 'shard'>,
+    { step, hidesOverdue, at }: StepAt,
     options: ShardRequestOptions,
   ): Promise<AnswerTo<'query'> | undefined> {
     const { router } = this;
     await router.ready(options);
     if (!router.routing.store.supports('queries')) return undefined;
-    // The node follows splits itself, so an outdated map costs only time.
-    return router.pages.run(options.call ?? UNLIMITED, () =>
-      router.send({ kind: 'query', shard: router.routing.shardOf(key), ...step }, options),
-    );
+    return router.pages.run(options.call ?? UNLIMITED, async () => {
+      const newest = at === 'newest' || undefined;
+      const readTs = at === 'newest' ? 0n : typeof at === 'bigint' ? at : await at();
+      // The node follows splits itself, so an outdated map costs only time.
+      const [shard, collection] = [router.routing.shardOf(key), collectionOf(key) as string];
+      return router.send(
+        { kind: 'query', shard, collection, readTs, newest, step, hidesOverdue, attested: undefined },
+        options,
+      );
+    });
   }
 
   /** Reads the first `limit` rows of a range, or fewer if the rows are large. */

@@ -36,8 +36,8 @@ export class StepReads {
     host.leadership.assertStill(this.term);
     const read = host.reads.range(start, end, readTs, undefined, epoch);
     read.catchUp = () => this.awaitLatches((keys) => keysIn(keys, start, end).length > 0);
-    return readPage(new Map([[host.parts.shard, read]]), range, work, ([rows]) =>
-      rows.storedPage({ start, end, timestamp: readTs, limit, reverse, keysOnly }, work.pauseIfLate),
+    return readPage(new Map([[host.parts.shard, read]]), range, work, ([rows], slice) =>
+      rows.storedPage({ start, end, timestamp: readTs, limit, reverse, keysOnly, slice }, work.pauseIfLate),
     ) as Promise<StoredVersions>;
   }
 

@@ -341,7 +341,7 @@ export class ShardRowsReader extends ShardRows {
     options: Omit<MergedPageOptions, 'bytesMax'>,
     pause: () => Promise<void> | undefined,
   ): Promise<StoredVersions> {
-    return storedPage(this.store, this.keys.versions, { ...options, bytesMax: PAGE_BYTES_MAX }, pause);
+    return storedPage(this.store, this.keys.versions, { bytesMax: PAGE_BYTES_MAX, ...options }, pause);
   }
 
   cursorAt(ts: Timestamp, prefix: Buffer, suffixes: readonly StoredValue[]): VersionCursor {

@@ -5,7 +5,7 @@ import type { Timestamp } from '@synod/two-phase-commit';
 import { conditionText } from '../conditions/condition';
 import { parseOperators } from '../conditions/condition-json';
 import { CONDITION_MAX } from '../conditions/operators';
-import { decodeDefinition } from '../definition';
+import { decodeDefinition, type Definition } from '../definition';
 import { QueryError } from '../field-error';
 import type { Layout } from '../layout';
 import { type Choice, chosenPlan, type Plan } from '../plans/planner';
@@ -32,10 +32,14 @@ export interface RemoteStep {
 const STEP_LENGTH_MAX = 4 * CONDITION_MAX.bytes;
 const LATIN_1 = /^[\0-\xff]*$/;
 
+/** Decoded definitions, by their stored form. Each step reads one, and the planner keeps facts about its indexes. */
+const definitions = new Map<string, Definition>();
+const KEPT_DEFINITIONS = { count: 128, bytesMax: 8 << 10 } as const;
+
 export function encodeStep(
   { query, choice }: Plan,
   guess: Timestamp | undefined,
-  step: Pick<RemoteStep, 'goal' | 'limits' | 'mark'>,
+  { goal, limits, mark }: Pick<RemoteStep, 'goal' | 'limits' | 'mark'>,
 ): string {
   const sort = Object.fromEntries(query.sort.map(({ field, isDescending }) => [field, isDescending ? 'desc' : 'asc']));
   return JSON.stringify({
@@ -44,7 +48,9 @@ export function encodeStep(
     select: query.select,
     choice,
     version: guess?.toString(),
-    ...step,
+    goal,
+    limits,
+    mark,
   });
 }
 
@@ -79,10 +85,14 @@ export async function runStep(
 ): Promise<Buffer> {
   const [row] = await readPlaces(view, [placeInKey(layout, layout.prefix)]);
   if (row === undefined || (version !== undefined && version !== String(row.version))) return Buffer.alloc(0);
-  const plan = chosenPlan(decodeDefinition(layout.name, row.value), query, choice, STEP_RUNS_MAX);
+  const plan = chosenPlan(definitionIn(layout, row.value), query, choice, STEP_RUNS_MAX);
   check(plan !== undefined);
-  const { matches, ...summary } = await new Walk(view, layout, plan, goal, mark).step(limits);
-  const to = new ByteWriter().blob(Buffer.from(stringifyRecord(summary)));
+  const walk = new Walk(view, layout, plan, goal, mark);
+  const { matches, subtotals, count, rejected, sorted, isGroupOpen, resume } = await walk.step(limits);
+  const summary = { subtotals, count, rejected, sorted, isGroupOpen, resume };
+  // Only totals can hold values that plain JSON lacks.
+  const text = subtotals.length === 0 ? JSON.stringify(summary) : stringifyRecord(summary);
+  const to = new ByteWriter().blob(Buffer.from(text));
   for (const {
     position,
     row: { key, value, version, deadline = 0n },
@@ -102,13 +112,23 @@ export function decodeResult(bytes: Buffer): StepResult {
       row: { key: from.blob(), value: from.blob(), version: from.int64(), deadline: from.int64() || undefined },
     });
   }
-  return { ...summary, matches };
+  return Object.assign(summary, { matches });
+}
+
+function definitionIn(layout: Layout, stored: Buffer): Definition {
+  const text = packed(stored);
+  const known = definitions.get(text);
+  if (known !== undefined) return known;
+  const definition = decodeDefinition(layout.name, stored);
+  if (definitions.size >= KEPT_DEFINITIONS.count) definitions.clear();
+  if (text.length <= KEPT_DEFINITIONS.bytesMax) definitions.set(text, definition);
+  return definition;
 }
 
 function objectIn(text: string): Fields {
   check(text.length <= STEP_LENGTH_MAX);
   try {
-    return { ...(JSON.parse(text) as Fields) };
+    return (JSON.parse(text) as Fields | null) ?? {};
   } catch {
     throw new QueryError('the step of the query is not JSON');
   }

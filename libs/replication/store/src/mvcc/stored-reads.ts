@@ -2,6 +2,7 @@
 import { type PointSnapshot, type PointStore, type StoredValue, withSnapshot } from '@synod/runtime';
 import { cursorOver, type EntryCursor } from '../tables/entry-cursor';
 import { copyBytes, copyOf, noValue } from '../tables/record';
+import type { HistoryReader } from './history-reader';
 import type { MergedPageOptions } from './merged-page';
 import { StoredVersion, type Words, wordsOf } from './stored-version';
 import { missingValue, TAG } from './version-row';
@@ -9,6 +10,8 @@ import { HISTORY_VISITS, type ScanPage, type Versions, VISITS_MAX } from './vers
 
 /** Number of rows whose blocks are fetched together. */
 const PREFETCH_ROWS = 128;
+/** Number of rows after which a cursor offers its keys again, if the store has declined them. These rows may show that the disk is cold. */
+const OFFER_ROWS = 16;
 
 export interface StoredVersions extends ScanPage {
   readonly entries: readonly StoredVersion[];
@@ -26,6 +29,7 @@ export function storedPage(
   pause: () => Promise<void> | undefined,
 ): Promise<StoredVersions> {
   return withSnapshot(store, async (snapshot) => {
+    await options.slice;
     const page = new PageReader(snapshot, versions, options);
     for (let wait; (wait = page.readUntilWait()) !== undefined;) await wait;
     if (page.hasLargeValues && !options.keysOnly) await page.loadLargeValues(pause);
@@ -39,6 +43,7 @@ class PageReader {
   hasLargeValues = false;
   private readonly rows: EntryCursor;
   private readonly time: Words;
+  private history: HistoryReader | undefined;
   private hasEnded = false;
   private bytes = 0;
   private visits = 0;
@@ -74,8 +79,7 @@ class PageReader {
       }
       if (row.tag === TAG.separate) {
         if (at >= fetched) {
-          // The amount grows with the page, because a few huge values may fill it.
-          const ahead = entries.slice(at, (fetched = at + Math.min(PREFETCH_ROWS, at + 4)));
+          const ahead = entries.slice(at, (fetched = valuesEnd(at)));
           await snapshot.prefetch?.(() => ahead.flatMap((each) => largeValueKey(versions, each)));
         }
         locateLargeValue(snapshot, versions, row);
@@ -109,10 +113,14 @@ class PageReader {
     return undefined;
   }
 
-  private async addEarlier(row: StoredVersion): Promise<void> {
-    this.visits += HISTORY_VISITS;
-    row.revertTo(await this.versions.readHistory(this.snapshot, row.key, this.options.timestamp));
-    this.add(row);
+  private addEarlier(row: StoredVersion): Promise<void> | undefined {
+    const { versions, snapshot, options } = this;
+    this.history ??= versions.historyAt(snapshot, options.timestamp, options.reverse ? -1 : 1);
+    return versions.olderVersion(this.history, snapshot, row.key)?.then((earlier) => {
+      this.visits += HISTORY_VISITS;
+      row.revertTo(earlier);
+      this.add(row);
+    });
   }
 
   private add(row: StoredVersion): void {
@@ -141,8 +149,8 @@ export class VersionCursor {
   /** Buffer for the store keys of each length of a suffix. */
   private readonly storeKeys: (Buffer | undefined)[] = [];
   private at = 0;
-  /** Number of keys whose blocks are fetched. */
-  private fetched = 0;
+  /** Number of the key at which to prefetch again: the rows, and the large values that they name. */
+  private readonly due = { rows: 0, values: 0 };
   /** Version of the next key, if it has come from the history. */
   private earlier: StoredVersion | undefined;
 
@@ -165,10 +173,11 @@ export class VersionCursor {
    * @returns a promise if the version is not at hand. The caller must await it, and then call again.
    */
   next(): StoredVersion | undefined | Promise<void> {
-    const fetching = this.at === this.fetched ? this.prefetch() : undefined;
+    const fetching = this.at >= this.due.rows ? this.prefetch('rows') : undefined;
     if (fetching !== undefined) return fetching;
     const row = this.earlier ?? this.newest(this.suffixes[this.at] as StoredValue);
     if (this.earlier === undefined && row?.isAfter(this.time) === true) return this.findEarlier(row);
+    if (row?.tag === TAG.separate && this.at >= this.due.values) return this.prefetch('values') ?? this.next();
     this.earlier = undefined;
     this.at++;
     if (row === undefined || row.tag === TAG.deleted) return undefined;
@@ -191,15 +200,16 @@ export class VersionCursor {
     this.earlier = row;
   }
 
-  /** Fetches the blocks of the next rows, and then those of the large values that the rows name. */
-  private prefetch(): Promise<void> | undefined {
-    const { snapshot, at } = this;
-    this.fetched = at + PREFETCH_ROWS;
-    const ahead = (): StoredValue[] => this.suffixes.slice(at, this.fetched);
-    const fetchValues = (): Promise<void> | undefined =>
-      snapshot.prefetch?.(() => ahead().flatMap((suffix) => largeValueKey(this.versions, this.newest(suffix))));
-    const rows = snapshot.prefetch?.(() => ahead().map((suffix) => Buffer.from(this.lendKey(suffix))));
-    return rows === undefined ? fetchValues() : rows.then(fetchValues);
+  private prefetch(part: 'rows' | 'values'): Promise<void> | undefined {
+    const { at, due } = this;
+    due[part] = at + OFFER_ROWS;
+    return this.snapshot.prefetch?.(() => {
+      // Only the rows that are fetched can name their values without a wait for the disk.
+      due[part] = part === 'rows' ? at + PREFETCH_ROWS : Math.min(due.rows, valuesEnd(at));
+      const ahead = this.suffixes.slice(at, due[part]);
+      if (part === 'rows') return ahead.map((suffix) => Buffer.from(this.lendKey(suffix)));
+      return ahead.flatMap((suffix) => largeValueKey(this.versions, this.newest(suffix)));
+    });
   }
 
   /** Returns the store key for a suffix. The next call may overwrite it. */
@@ -213,6 +223,11 @@ export class VersionCursor {
 
 /** Result of the latest `locate`. */
 const found = noValue();
+
+/** Returns the row up to which large values are fetched. The amount grows with the read, because a few huge values may end it. */
+function valuesEnd(at: number): number {
+  return at + Math.min(PREFETCH_ROWS, at + 4);
+}
 
 function largeValueKey({ keys }: Versions, row: StoredVersion | undefined): Buffer[] {
   return row?.tag === TAG.separate ? [keys.value(row.key, row.version).finish()] : [];

@@ -293,7 +293,8 @@ export class Versions {
     }: Pick<PageOptions, 'start' | 'end' | 'timestamp'> & { readonly reverse?: boolean },
   ): AsyncIterable<Entry> | Iterable<Entry> {
     const omit = { timeOf: deletionTime, through: timestamp };
-    return this.shown(snapshot.range({ ...this.shownRange(start, end), reverse, omit }));
+    const range = this.shownRange(start, end);
+    return this.shown(snapshot.range({ start: range.start, end: range.end, reverse, omit }));
   }
 
   keyOf(newest: Entry): Buffer {

@@ -1,9 +1,66 @@
-import { collectionOf, type Row } from '@synod/messages';
+// Views for the queries outside any snapshot or transaction. Both get their timestamp as late as they can, because a node must step over
+// every row that is written after it.
+import type { Row } from '@synod/messages';
 import type { RowView, ViewPage, ViewRange } from '@synod/records';
-import type { SnapshotHold, SnapshotHolds } from '@synod/routing';
-import { type Call, SynodError } from '@synod/runtime';
+import type { SnapshotHold, SnapshotHolds, TimestampClient } from '@synod/routing';
+import { type Call, type Cancel, onAbort, SynodError } from '@synod/runtime';
 import type { SnapshotReader } from '../transactions/snapshot-reader';
 import { PresentView, TIMEOUT_US } from './row-view';
+
+interface Store {
+  readonly reader: SnapshotReader;
+  readonly holds: SnapshotHolds;
+  readonly timestamps: Pick<TimestampClient, 'nextFor'>;
+}
+
+/** Rows at a timestamp of the oracle, which the first read takes (invariant `timestamp-after-the-queue`). The caller must close it. */
+export class LateView implements RowView {
+  private opening: Promise<PresentView> | undefined;
+  private opened: PresentView | undefined;
+  private readonly releases: Cancel[] = [];
+  private isClosed = false;
+
+  constructor(
+    private readonly store: Store,
+    private readonly nextCall: () => Call,
+  ) {}
+
+  async delegate(key: Buffer, step: string): Promise<Buffer | undefined> {
+    const at = async (): Promise<bigint> => (await this.open()).readTs;
+    const options = { call: this.nextCall(), timeoutUs: TIMEOUT_US };
+    return (await this.store.reader.query(key, { step, hidesOverdue: true, at }, options))?.result;
+  }
+
+  async read(keys: readonly Buffer[]): Promise<(Row | undefined)[]> {
+    return (await this.open()).read(keys);
+  }
+
+  async scan(range: ViewRange, limit: number): Promise<ViewPage> {
+    return (await this.open()).scan(range, limit);
+  }
+
+  hides(row: Row): boolean {
+    return this.opened?.hides(row) === true;
+  }
+
+  readonly close = (): void => {
+    this.isClosed = true;
+    for (const release of this.releases.splice(0)) release();
+  };
+
+  private open(): Promise<PresentView> {
+    return (this.opening ??= this.takeTimestamp());
+  }
+
+  private async takeTimestamp(): Promise<PresentView> {
+    const { timestamps, holds, reader } = this.store;
+    const call = this.nextCall();
+    const hold = holds.hold(await timestamps.nextFor(call));
+    this.releases.push(() => hold.release(), onAbort(call.signal, this.close));
+    if (this.isClosed) this.close();
+    return (this.opened = new PresentView(reader, hold.ts, this.nextCall));
+  }
+}
 
 /** Signal that a call must start again, with a timestamp of the oracle. */
 class NeedsTimestamp extends Error {}
@@ -13,7 +70,7 @@ class NeedsTimestamp extends Error {}
  * @returns undefined if the call needs a timestamp after all. `read` must have no effects, so that it can run again.
  */
 export async function readNewest<T>(
-  store: { readonly reader: SnapshotReader; readonly holds: SnapshotHolds },
+  store: Store,
   nextCall: () => Call,
   read: (view: RowView) => Promise<T>,
 ): Promise<{ readonly result: T } | undefined> {
@@ -64,7 +121,7 @@ class NewestView implements RowView {
   private async firstStep(key: Buffer, step: string): Promise<Buffer | undefined> {
     const answer = await this.reader.query(
       key,
-      { collection: collectionOf(key) as string, readTs: 0n, newest: true, step, hidesOverdue: true },
+      { step, hidesOverdue: true, at: 'newest' },
       { call: this.nextCall(), timeoutUs: TIMEOUT_US },
     );
     this.readTs = answer?.readTs;
