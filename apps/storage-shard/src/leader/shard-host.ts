@@ -5,7 +5,6 @@ import type { ShardId } from '@synod/two-phase-commit';
 import { Gate } from './gate/gate';
 import { GuardedRows } from './gate/guarded-rows';
 import { DisputeKeeper } from './dispute-keeper';
-import type { DueKeys } from './writes/due-keys';
 import { KeyExpiry } from './writes/key-expiry';
 import { DigestingMachine } from '../state/digesting-machine';
 import { GcRequests } from './gc/gc-requests';
@@ -96,7 +95,7 @@ export class ShardHost {
   readonly recovery: Recovery;
   readonly load: ShardLoad;
   readonly options: ShardHostOptions;
-  private readonly expiry: KeyExpiry;
+  readonly expiry: KeyExpiry;
 
   constructor(readonly parts: ShardHostParts) {
     const { shard, ports, router, timestamps, addressOf } = parts;
@@ -139,10 +138,6 @@ export class ShardHost {
       written: (key, ts) => parts.watches.written(shard, key, ts, leadership.leads),
       replaced: () => parts.watches.replaced(shard, state.highestTs),
     };
-  }
-
-  get due(): DueKeys {
-    return this.expiry.due;
   }
 
   get leads(): boolean {

@@ -61,8 +61,8 @@ export const ZONES_MUTANTS: readonly Mutant[] = [
     area: 'zones',
     breaks: 'A read waits for all batches in flight that have its keys.',
     file: 'apps/storage-shard/src/leader/gate/gate.ts',
-    find: 'Promise.all(met)',
-    replace: 'Promise.race(met)',
+    find: 'Promise.all(met.map(({ released }) => released)).then',
+    replace: 'Promise.race(met.map(({ released }) => released)).then',
     livenessChecks: ['watches-catch-up'],
   },
   {

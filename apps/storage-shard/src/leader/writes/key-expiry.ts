@@ -23,6 +23,8 @@ const COMMAND_KEYS = 1_024;
 export class KeyExpiry {
   readonly due: DueKeys;
   private running = false;
+  /** Latest search for the earliest deadline. */
+  private search: Promise<void> | undefined;
   /** Deletions that requests have started, by key. */
   private readonly deletions = new Map<Key, Promise<void>>();
 
@@ -50,7 +52,7 @@ export class KeyExpiry {
     this.running = true;
     try {
       const { keys, store } = this.state.rows;
-      await keys.deadlines.findEarliest(store);
+      await (this.search = keys.deadlines.findEarliest(store));
       if (!this.due.mayExist()) return;
       const now = await this.readTime();
       const { rows } = this.state;
@@ -60,6 +62,12 @@ export class KeyExpiry {
     } finally {
       this.running = false;
     }
+  }
+
+  /** Starts a sweep, and waits only until it knows the earliest deadline. A new leader knows just a lower bound. Never rejects. */
+  async learnEarliest(): Promise<void> {
+    void this.sweep();
+    await this.search?.catch(() => undefined);
   }
 
   /**

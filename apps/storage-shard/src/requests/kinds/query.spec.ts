@@ -1,10 +1,17 @@
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { Permit } from '@synod/access';
 import { EXPIRED_VISIBLE_MS, ORDERED_SPAN, type RequestOf } from '@synod/messages';
 import { type Fields, recordOf } from '@synod/records';
 import { decodeResult, encodeStep, ArrayCollection } from '@synod/records/testing';
-import { URGENT, type Work } from '@synod/runtime';
+import { openDisk, systemTimers, URGENT, type Work } from '@synod/runtime';
+import { SlowDisk } from '@synod/runtime/testing';
+import { sizesWithCache, TableStore } from '@synod/store';
 import { keyText } from '../../state/rows/key-text';
 import { spanOf } from '../../state/rows/timestamps';
+import { prefixOf } from '../../state/shard-groups';
 import { committed, handleOf, onePhaseOf, prepareOf, resolveOf } from '../../testing/requests';
 import { ShardBench } from '../../testing/shard-bench';
 import type { RequestNode } from '../declaration';
@@ -25,8 +32,6 @@ beforeEach(async () => {
   bench = new ShardBench(2);
   const writes = [...things.rowsOf([thing(1, 'old'), thing(2, 'old')]).values()];
   await bench.ask({ ...onePhaseOf(0, { txn: 'load' }), reads: [{ key: things.layout.prefix, version: 0n }], writes });
-  bench.host(0).sweep();
-  await bench.time.advance(SETTLE_US);
 });
 
 /** Returns the write of a record. Its entry stays as it is. */
@@ -49,7 +54,7 @@ async function ask(where: Fields, work: Work = URGENT, own: Partial<RequestOf<'q
   const node = { hostOf: () => host, router: { waits: { clock: bench.time }, divider: { inOrder } } };
   const step = encodeStep(things.plan(where), undefined, {
     goal: { output: 'records', reverse: false },
-    limits: { wanted: 10, rejectedMax: 10 },
+    limits: { wanted: 10, rejectedMax: 10_000 },
     mark: undefined,
   });
   const request = {
@@ -164,8 +169,59 @@ it('a leader chooses no snapshot once the collection has split', async () => {
 it('a leader chooses no snapshot while the deletion of an expired record is late', async () => {
   const writes = writesOf(1, 'new').map((write) => ({ ...write, ttlMs: 1_000 }));
   await bench.ask({ ...onePhaseOf(0, { txn: 'expiring' }), reads, writes });
-  bench.host(0).due.setTime(bench.clock);
+  bench.host(0).expiry.due.setTime(bench.clock);
   expect(await stateOf(ask({}))).toMatchObject({ texts: ['new', 'old'] });
-  bench.host(0).due.setTime(bench.clock + spanOf(1_000 + EXPIRED_VISIBLE_MS));
+  bench.host(0).expiry.due.setTime(bench.clock + spanOf(1_000 + EXPIRED_VISIBLE_MS));
   expect(await stateOf(ask({}))).toEqual({ texts: 'needs a timestamp' });
+});
+
+describe.each([
+  ['an index', 400, { name: { $gte: '' } }],
+  ['an index', 4_000, { name: { $gte: '' } }],
+  ['the key', 4_000, {}],
+])('on a disk whose reads take 1 ms, a filter by %s over records of %d bytes', (_name, size, range) => {
+  const RECORDS = 2_000;
+  let root: string;
+  beforeEach(() => (root = mkdtempSync(join(tmpdir(), 'synod-query-'))));
+  afterEach(() => rmSync(root, { recursive: true }));
+
+  /** A store without a clock never notices that its disk is slow. */
+  async function examineAll(hasClock: boolean): Promise<SlowDisk> {
+    const { stateMachine, leadership } = (bench = new ShardBench(1)).host(0);
+    const scattered = (id: number) => (id * 769) % RECORDS;
+    const records = Array.from({ length: RECORDS }, (_, id) => ({
+      id,
+      name: `n${scattered(id)}`,
+      text: `t${id}`,
+      fill: 'x'.repeat(size),
+    }));
+    const sizes = { ...sizesWithCache(), residentBytes: 0 };
+    const options = { disk: openDisk(root), timers: systemTimers, folder: 't', sizes };
+    const written = await TableStore.open(options);
+    for (const [at, { key, value }] of [...things.rowsOf(records).values()].entries())
+      written.transaction((to) => stateMachine.rows.keys.versions.put(to, key, BigInt(1 + scattered(7 * at)), value));
+    await written.close();
+    const slow = new SlowDisk(options.disk);
+    const store = await TableStore.open({ ...options, disk: slow.disk, ...(hasClock && { clock: slow.clock }) });
+    stateMachine.load(prefixOf(0), store);
+    bench.time.monotonicUs = () => slow.clock.monotonicUs();
+    jest.spyOn(leadership, 'barrier').mockResolvedValue(undefined);
+    const answer = await ask({ ...range, text: 't1234' }, { slice: () => nextTurn() }, { readTs: BigInt(RECORDS) });
+    await store.close();
+    expect(answer.texts).toEqual(['t1234']);
+    return slow;
+  }
+
+  it('ends its slices by time', async () => {
+    const slow = await examineAll(false);
+    expect(slow.blockingReads).toBeGreaterThan(100);
+    expect(slow.mostInOneTurn).toBeLessThanOrEqual(16);
+  });
+
+  it('leaves most reads to other threads', async () => {
+    const slow = await examineAll(true);
+    const blockCount = (RECORDS * size) / 4_096;
+    expect(slow.blockingReads).toBeLessThan(blockCount / 8);
+    expect(slow.mostInOneTurn).toBeLessThanOrEqual(16);
+  });
 });

@@ -55,12 +55,13 @@ async function runOnNewest(scope: StepScope, arrival: Arrival, step: RemoteStep)
   const inCollection: Overlap = (keys) => firstWithPrefix(keys, keyText(layout.prefix));
   // A count or a total would mostly meet a batch only after much work.
   if (step.goal.output !== 'records') await snapshot.awaitBatches(inCollection);
+  if (host.expiry.due.mayBeOverdue()) await host.expiry.learnEarliest();
   for (let choices = 0; choices < CHOICES_MAX; choices++) {
     await work.slice();
     const { ownership, dispute } = host.stateMachine;
     if (!host.parts.owns(layout.prefix) || !ownership.ownsCollection(layout.prefix)) break;
     // Only the oracle's time may hide an expired record.
-    if (dispute !== undefined || host.due.mayBeOverdue()) break;
+    if (dispute !== undefined || host.expiry.due.mayBeOverdue()) break;
     const readTs = snapshot.choose();
     try {
       const view = new NodeView(scope, new StepReads(host, arrival.term, readTs, []), snapshot);
