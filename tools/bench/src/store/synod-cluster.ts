@@ -1,6 +1,7 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import {
   addressesOf,
   type ClusterShape,
@@ -18,6 +19,8 @@ import { type System, untilIdle } from './system';
 
 const SHAPE = { ...DEFAULT_SHAPE, 'mapreduce-master': 0, 'mapreduce-worker': 0 };
 export const READY_MS = 120_000;
+/** Time after the last write by which a storage node has flushed, and has begun the merges that wait for a quiet store. */
+const QUIET_MS = 22_000;
 
 export interface SynodCluster extends System {
   /** Temporary folder that is removed with the cluster. */
@@ -68,6 +71,7 @@ export async function startSynod(
 export async function restartStorage(cluster: SynodCluster): Promise<void> {
   const { supervisor } = cluster;
   const ids = supervisor.running().flatMap(({ service, id }) => (service === 'storage-shard' ? id : []));
+  await sleep(QUIET_MS);
   await untilIdle(cluster);
   await supervisor.restart(ids);
   await supervisor.ready(READY_MS, ids);
