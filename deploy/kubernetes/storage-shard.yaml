@@ -21,6 +21,9 @@ spec:
       containers:
         - name: node
           command: [synod-storage-shard]
+          env:
+            # Keep this equal to the request. Without it, the cache would follow the memory of the whole machine.
+            - { name: SYNOD_MEMORY_MB, value: '1024' }
           ports:
             - { name: client, containerPort: 2500 }
             - { name: peer, containerPort: 2600 }

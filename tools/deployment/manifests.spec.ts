@@ -207,7 +207,11 @@ it.each(SERVICES.filter((service) => service !== 'mapreduce-worker'))(
   'a pod of %s requests the memory that the node plans with',
   (service) => {
     const [, size, unit] = /^(\d+)(Mi|Gi)$/.exec(containerIn(`${service}.yaml`).resources.requests.memory) ?? [];
-    const plannedMb = memoryShareMb(service, [service], { sizeMb: 65_536, isShared: true });
+    const given = containerIn(`${service}.yaml`).env?.find(({ name }) => name === 'SYNOD_MEMORY_MB')?.value;
+    const plannedMb = memoryShareMb(service, [service], {
+      sizeMb: Number(given ?? 65_536),
+      isShared: given === undefined,
+    });
     expect(Number(size) * (unit === 'Gi' ? 1_024 : 1)).toBe(plannedMb);
   },
 );
