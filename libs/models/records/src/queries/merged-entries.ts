@@ -90,11 +90,11 @@ export class MergedEntries {
   async take(count: number): Promise<Entry[]> {
     const { heads, empty } = this;
     while (empty.length > 0) await Promise.all(empty.splice(0, SCANS_MAX).map((reading) => this.fetch(reading, count)));
-    const entries: Entry[] = [];
+    let entries: Entry[] = [];
     while (entries.length < count && empty.length === 0 && heads.length > 0) {
       const reading = heads.pop() as Reading;
-      do entries.push(reading.entries[reading.taken++] as Entry);
-      while (heads.length === 0 && entries.length < count && reading.taken < reading.entries.length);
+      if (heads.length > 0) entries.push(reading.entries[reading.taken++] as Entry);
+      else entries = entries.concat(reading.entries.slice(reading.taken, (reading.taken += count - entries.length)));
       this.enqueue(reading);
     }
     return entries;

@@ -168,17 +168,18 @@ export class Walk {
   /** Examines up to `count` entries of the batch, with the records that they need. */
   private async examineNext(step: Progress, count: number): Promise<void> {
     const end = Math.min(this.batch.length, this.next + count);
-    const places = this.missingPlaces(end);
-    if (places.length === 0 && this.batch[this.next]?.record === 'loaded') this.readRows = READ.rowsMax;
-    const records = places.length === 0 ? undefined : await this.view.locate(places);
+    if (this.batch[this.next]?.record === 'loaded') this.readRows = READ.rowsMax;
+    // Most counts need no record at all.
+    for (let wait; (wait = this.examineUntilWait(step, end, undefined)) !== undefined;) await wait;
+    if (this.next === end || this.isDone(step)) return;
+    const records = await this.view.locate(this.missingPlaces(end));
     [step.located, step.locatedBytes] = [0, 1];
     try {
       for (let wait; (wait = this.examineUntilWait(step, end, records)) !== undefined;) await wait;
     } finally {
-      records?.close();
+      records.close();
     }
-    if (step.located > 0)
-      this.readRows = Math.min(READ.rowsMax, Math.ceil((READ.bytes * step.located) / step.locatedBytes));
+    this.readRows = Math.min(READ.rowsMax, Math.ceil((READ.bytes * step.located) / step.locatedBytes));
   }
 
   /** Returns the places of the first records that the entries before `end` need. */

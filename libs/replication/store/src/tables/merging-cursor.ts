@@ -7,6 +7,8 @@ interface Source {
 }
 
 const NO_BYTES = Buffer.alloc(0);
+/** After a source has stayed in front for `after` records, one comparison tests its next `records`. Source: galloping in Timsort. */
+const GALLOP = { after: 4, records: 16 } as const;
 
 /** Cursor over several cursors. Of the records with the same key, it shows only the newest, which may be a removal. */
 export class MergingCursor implements Cursor {
@@ -22,6 +24,10 @@ export class MergingCursor implements Cursor {
   private readonly direction: number;
   /** Length of the prefix that all keys of the span have. */
   private readonly shared: number;
+  /** Number of comparisons in a row that the front source has won. */
+  private wins = 0;
+  /** Number of its further records that are known to precede those of all other sources. */
+  private lead = 0;
 
   /** @param cursors cursors over `span`, newest first */
   constructor(cursors: readonly Cursor[], span: Span) {
@@ -34,16 +40,29 @@ export class MergingCursor implements Cursor {
   next(): void {
     this.hiddenBytes = 0;
     const { queue } = this;
-    const { cursor } = queue[queue.length - 1] as Source;
+    const front = queue[queue.length - 1] as Source;
+    const { cursor } = front;
     cursor.next();
     // A flush mostly has a single source.
-    if (queue.length === 1) {
+    if (queue.length === 1 || (this.lead > 0 && cursor.at !== NONE)) {
       this.bytes = cursor.bytes;
       this.at = cursor.at;
+      if (this.lead > 0 && --this.lead === 0) this.gallop(cursor);
       return;
     }
+    this.lead = 0;
     this.enqueue(queue.pop() as Source);
     this.show();
+    if (this.at === NONE || queue[queue.length - 1] !== front) this.wins = 0;
+    else if (++this.wins >= GALLOP.after && queue.length > 1) this.gallop(cursor);
+  }
+
+  private gallop(front: Cursor): void {
+    const { cursor: second } = this.queue[this.queue.length - 2] as Source;
+    const ahead = front.peek?.(GALLOP.records) ?? NONE;
+    // That record may lie beyond the span, and so lack the shared prefix.
+    if (ahead !== NONE && compareRecords(front.bytes, ahead, second.bytes, second.at) < 0) this.lead = GALLOP.records;
+    else this.wins = GALLOP.after - GALLOP.records;
   }
 
   private enqueue(first: Source): void {

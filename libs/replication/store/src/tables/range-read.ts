@@ -146,12 +146,12 @@ class Walk implements EntryCursor {
 
   next(): boolean | Promise<boolean> {
     const { readAhead } = this;
-    if (readAhead === undefined) return this.open()?.then(() => this.next()) ?? this.next();
+    if (readAhead === undefined) return this.nextAfter(this.open());
     const { pacer } = this.context;
     while (this.entryCount < this.range.limit) {
-      if (readAhead.isDue) return readAhead.wait().then(() => this.next());
+      if (readAhead.isDue) return this.nextAfter(readAhead.wait());
       if (!this.step()) break;
-      if (pacer.count(this.stepBytes)) return pacer.pause().then(() => this.isAtEntry || this.next());
+      if (pacer.count(this.stepBytes)) return this.pause();
       if (this.isAtEntry) return true;
     }
     this.end();
@@ -170,12 +170,7 @@ class Walk implements EntryCursor {
     this.valueEnd = recordEnd(bytes, at);
     const { omit } = this.range;
     const deletedAt = this.isAtEntry ? omit?.timeOf(bytes, this.valueStart, this.valueEnd) : 0n;
-    if (deletedAt === undefined || deletedAt > (omit?.through ?? 0n)) this.endStreak(this.context.gapKeysMin);
-    else {
-      const streak = (this.streak ??= { from: this.position(), count: 0, time: 0n });
-      streak.count++;
-      if (deletedAt > streak.time) streak.time = deletedAt;
-    }
+    if (deletedAt !== undefined || this.streak !== undefined) this.followStreak(deletedAt);
     this.bytes = bytes;
     this.at = at;
     this.stepBytes = cursor.hiddenBytes + this.valueEnd - this.valueStart;
@@ -193,6 +188,15 @@ class Walk implements EntryCursor {
     return { done: true, value: undefined };
   }
 
+  // A closure in `next` would cost an allocation for each row.
+  private nextAfter(wait: Promise<void> | undefined): boolean | Promise<boolean> {
+    return wait?.then(() => this.next()) ?? this.next();
+  }
+
+  private pause(): Promise<boolean> {
+    return this.context.pacer.pause().then(() => this.isAtEntry || this.next());
+  }
+
   /** Prepares an asynchronous read. Returns a promise if the first blocks come from a cold disk. */
   private open(): Promise<void> | undefined {
     const { prefetcher } = this.context;
@@ -208,8 +212,15 @@ class Walk implements EntryCursor {
   }
 
   private advance(): MergingCursor {
-    const { cursor, view: earlier } = this;
+    const { cursor } = this;
     const view = this.held();
+    if (cursor === undefined || view !== this.view || this.streak !== undefined) return this.advanceOrSeek(view);
+    cursor.next();
+    return cursor;
+  }
+
+  private advanceOrSeek(view: View): MergingCursor {
+    const { cursor, view: earlier } = this;
     if (view !== earlier) this.endStreak(this.context.gapKeysMin);
     this.view = view;
     if (cursor === undefined || (view !== earlier && earlier.isOutdatedIn(this.restFrom(this.position()))))
@@ -235,6 +246,14 @@ class Walk implements EntryCursor {
     const { reverse, omit } = this.range;
     const reader = { moment: this.view.moment, time: omit?.through ?? 0n };
     return this.context.gaps.skip(this.position(), reverse ? -1 : 1, reader);
+  }
+
+  private followStreak(deletedAt: bigint | undefined): void {
+    if (deletedAt === undefined || deletedAt > (this.range.omit?.through ?? 0n))
+      return this.endStreak(this.context.gapKeysMin);
+    const streak = (this.streak ??= { from: this.position(), count: 0, time: 0n });
+    streak.count++;
+    if (deletedAt > streak.time) streak.time = deletedAt;
   }
 
   private endStreak(countMin: number): void {

@@ -18,6 +18,8 @@ export interface Cursor {
   /** Offset of the current record; `NONE` at the end. */
   readonly at: number;
   next(): void;
+  /** Returns the offset of the record `count` places further in ascending order; `NONE` if `bytes` ends before. */
+  peek?(count: number): number;
 }
 
 /** Keys that a cursor visits: from `start` up to, but excluding, `end`. Without `end`, there is no upper limit. */

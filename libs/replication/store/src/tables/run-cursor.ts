@@ -126,6 +126,14 @@ class ForwardCursor implements Cursor {
     this.arrive();
   }
 
+  peek(count: number): number {
+    const { bytes } = this;
+    const { length } = bytes;
+    let { at } = this;
+    for (let left = count; left > 0 && at < length; left--) at = recordEnd(bytes, at);
+    return at < length ? at : NONE;
+  }
+
   private moveTo(at: number): void {
     if (at < this.bytes.length) {
       this.at = at;
