@@ -16,5 +16,6 @@ export {
   type Version,
 } from './mvcc/versions';
 export { storedPage, type StoredVersions, VersionCursor } from './mvcc/stored-reads';
+export { isCold, prefetchNewest } from './mvcc/value-prefetch';
 export type { Piece } from './mvcc/pieces';
 export { mergedPage, type MergedPageOptions } from './mvcc/merged-page';

@@ -7,31 +7,30 @@ import {
   TRANSACTION_BYTES_MAX,
   type NewestValue,
 } from '@synod/messages';
-import { KEY_COST_BYTES, type Probes, successor, SynodError, tooLarge, type Work } from '@synod/runtime';
+import { type Clock, KEY_COST_BYTES, type Probes, successor, SynodError, tooLarge, type Work } from '@synod/runtime';
 import type { ScanPage, Version } from '@synod/store';
 import type { Key, Lock, Timestamp, ShardId } from '@synod/two-phase-commit';
 import type { Gate } from '../gate/gate';
 import type { GuardedRows } from '../gate/guarded-rows';
 import { snapshotExpired } from '../gc/gc-requests';
 import { keyText } from '../../state/rows/key-text';
-import type { ShardRowsReader, ShardRows } from '../../state/rows/shard-rows';
+import type { ShardRowsReader } from '../../state/rows/shard-rows';
 import type { ShardStateMachine } from '../../state/shard-state-machine';
 import type { Leadership } from '../leadership';
 import type { ShardHostOptions } from '../options';
 import type { KeyExpiry } from '../writes/key-expiry';
 import { Emptiness } from './emptiness';
-
-/** Size limit for a `get` response, in bytes. The client requests any remaining keys separately. */
-const GET_BYTES_MAX = 1 << 20;
+import { NEVER_WRITTEN, newestValues, prefetch, SliceTime } from './point-reads';
 
 /** Time for which a batch of gets waits for the deletion of expired keys. The client then asks for each of these keys alone. */
 const BATCH_WAIT_US = 50_000;
 
 const NO_PAGE: Promise<ScanPage> = Promise.resolve({ entries: [], resume: undefined });
-const NEVER_WRITTEN = { value: undefined, version: 0n } as const;
 
 /** Amount that a read of many keys handles in one slice. It is that of a full `get`. */
 const SLICE_BYTES = 1 << 20;
+/** Time after which such a slice ends in any case. */
+const SLICE_US = 4_000;
 
 /** Steps that one shard takes around the read of a page. They run in this order, and from `begin` on again if `finish` returns false. */
 export interface RangeRead {
@@ -71,7 +70,7 @@ export class ShardReads {
     private readonly gate: Gate,
     private readonly expiry: KeyExpiry,
     private readonly options: ShardHostOptions,
-    private readonly ports: { readonly probes: Probes },
+    private readonly ports: { readonly clock: Clock; readonly probes: Probes },
   ) {
     this.emptiness = new Emptiness(state);
   }
@@ -88,12 +87,19 @@ export class ShardReads {
     const { keys, wait, attested } = request;
     const names = keys.map(keyText);
     const lead = await this.gate.catchUp((latched) => names.some((name) => latched.has(name)), attested);
+    const fetching = this.prefetch(keys, 0);
+    const wanted = fetching === undefined ? keys : keys.slice(0, await fetching);
     const slice = this.slice(work);
     if (slice !== undefined) await slice;
     const horizon = this.gate.newestIntentTs(names);
     if (wait) await this.gate.awaitIntents(names, horizon);
     const values = this.rows.read({ keys }, ({ rows }) =>
-      newestValues(rows, keys, (_, index) => this.gate.intentAtOrBelow(names[index] as Key, horizon) !== undefined),
+      newestValues(
+        rows,
+        wanted,
+        this.ports.clock,
+        (_, index) => this.gate.intentAtOrBelow(names[index] as Key, horizon) !== undefined,
+      ),
     );
     const claimed = this.gate.claims.among(names);
     if (claimed !== undefined)
@@ -120,11 +126,17 @@ export class ShardReads {
     await this.gate.awaitIntents(names, newest ? this.gate.newestIntentTs(names) : readTs);
     return this.rows.read({ keys }, async (state): Promise<AnswerTo<'read'>> => {
       let bytes = 0;
-      let sliceBytes = Infinity;
+      let sliceBytes = 0;
+      /** Undefined between two slices. */
+      let time: SliceTime | undefined;
+      let prefetchedCount = 0;
       const values: (Version & { claimed?: true })[] = [];
       for (const key of keys) {
-        if (sliceBytes >= SLICE_BYTES) {
+        if (time === undefined) {
+          const fetching = values.length < prefetchedCount ? undefined : this.prefetch(keys, values.length);
+          if (fetching !== undefined) prefetchedCount = await fetching;
           sliceBytes = 0;
+          time = new SliceTime(this.ports.clock, SLICE_US);
           const slice = this.slice(work);
           if (slice !== undefined) await slice;
         }
@@ -137,6 +149,7 @@ export class ShardReads {
           throw tooLarge(`keys hold more than ${TRANSACTION_BYTES_MAX} bytes: read fewer`);
         this.checkRetained(readTs);
         values.push(this.gate.claims.isClaimed(names[values.length] as Key) ? { ...found, claimed: true } : found);
+        if (sliceBytes >= SLICE_BYTES || values.length === prefetchedCount || time.endsAfterKey()) time = undefined;
       }
       return { kind: 'read', values, lead };
     });
@@ -236,6 +249,11 @@ export class ShardReads {
     }
   }
 
+  /** Prefetches keys if the disk is cold. Fails after the wait as `slice` does. */
+  private prefetch(keys: readonly Buffer[], from: number): Promise<number> | undefined {
+    return prefetch(this.rows, keys, this.ports.clock, from)?.finally(() => this.leadership.current());
+  }
+
   /** Asks for a slice. Fails if this replica no longer leads after a wait, because its rows may have been erased meanwhile. */
   private slice(work: Work): Promise<unknown> | undefined {
     const slice = work.slice();
@@ -316,22 +334,4 @@ export async function readPage(
 export function keysIn(keys: Iterable<Key>, start: Buffer, end: Buffer | undefined): Key[] {
   const [from, to] = [keyText(start), end === undefined ? undefined : keyText(end)];
   return [...keys].filter((key) => key >= from && (to === undefined || key < to));
-}
-
-/** Reads the newest committed value of each unlocked key, until the response is full. */
-export function newestValues(
-  rows: ShardRows,
-  keys: readonly Buffer[],
-  isLocked: (key: Buffer, index: number) => boolean,
-): NewestValue[] {
-  const values: NewestValue[] = [];
-  let bytes = 0;
-  for (const key of keys) {
-    const found = isLocked(key, values.length) ? 'locked' : (rows.newest(key) ?? NEVER_WRITTEN);
-    values.push(found);
-    if (found === 'locked') continue;
-    bytes += found.value?.length ?? 0;
-    if (bytes >= GET_BYTES_MAX) break;
-  }
-  return values;
 }

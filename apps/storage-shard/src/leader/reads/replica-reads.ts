@@ -5,7 +5,7 @@ import { keyText } from '../../state/rows/key-text';
 import type { LockTable } from '../../state/rows/lock-table';
 import type { GuardedRows } from '../gate/guarded-rows';
 import type { Leadership } from '../leadership';
-import { newestValues } from './reads';
+import { newestValues, prefetch } from './point-reads';
 import type { ShardRouter } from '../ports';
 import type { DueKeys } from '../writes/due-keys';
 
@@ -48,6 +48,10 @@ export class ReplicaReads {
    * @throws {SynodError} `not-leader` if the state of a follower may be too old
    */
   async get({ keys, maxAgeUs }: RequestOf<'get-recent'>): Promise<AnswerTo<'get-recent'>> {
+    const { clock } = this.ports;
+    // The age counts only after this wait. A follower that is too old already redirects at once.
+    const fetching = this.leadership.leads || this.ageUs() <= maxAgeUs ? prefetch(this.rows, keys, clock) : undefined;
+    const wanted = fetching === undefined ? keys : keys.slice(0, await fetching);
     let ageUs = this.ageUs();
     // Renew early, so that steady readers never find the state too old.
     if (ageUs > maxAgeUs / 2 && this.next === undefined) void this.requestReadIndex();
@@ -62,7 +66,7 @@ export class ReplicaReads {
     if (!this.leadership.leads) this.ports.probes.sometimes('follower-answered');
     // An intent may belong to a transaction that committed long ago. The client then asks the leader, which waits for the decision.
     const isLocked = (key: Buffer): boolean => this.locks.intent(keyText(key)) !== undefined;
-    const stored = this.rows.read({ keys }, ({ rows }) => newestValues(rows, keys, isLocked));
+    const stored = this.rows.read({ keys }, ({ rows }) => newestValues(rows, wanted, clock, isLocked));
     // Only the leader can delete an expired key.
     const values = stored.map((found) => (found !== 'locked' && this.due.seemsOver(found.deadline) ? 'locked' : found));
     this.counts.answered += values.length;

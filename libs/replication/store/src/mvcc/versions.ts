@@ -118,7 +118,7 @@ const timestampBits = new DataView(new ArrayBuffer(TIMESTAMP_BYTES));
  * Maximum size of a value that is stored inline, in the version's row. An inline value must be copied when its key is overwritten. A
  * separately stored value costs one more row and one more read.
  */
-const INLINE_BYTES_MAX = 512;
+export const INLINE_BYTES_MAX = 512;
 /** Maximum number of keys that one page examines. Bounds the work for a range with many deleted keys. */
 export const VISITS_MAX = 20_000;
 /** Number of keys that did not exist at the timestamp, after which a page ends. Its client may then take a newer timestamp. */
@@ -193,10 +193,13 @@ export class Versions {
     transaction.put(this.keys.history(key, timestamp).lend(), row);
   }
 
-  /** Returns the newest version of a key; undefined if the key was never written. */
-  newest(reader: PointReader, key: Uint8Array): Version | undefined {
+  /**
+   * Returns the newest version of a key; undefined if the key was never written.
+   * @param values source of the values that are stored apart from their rows
+   */
+  newest(reader: PointReader, key: Uint8Array, values: PointReader = reader): Version | undefined {
     const row = reader.get(this.keys.newest(key).lend());
-    return row && this.decode(reader, key, row);
+    return row && this.decode(values, key, row);
   }
 
   /** Returns the store key that a write of a key reads. */
