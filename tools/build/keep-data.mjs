@@ -24,6 +24,7 @@ const { values: flags } = parseArgs({
     pause: { type: 'string', default: '0' },
     backup: { type: 'boolean', default: false },
     split: { type: 'boolean', default: false },
+    compress: { type: 'boolean', default: false },
     namespace: { type: 'boolean', default: false },
   },
 });
@@ -285,6 +286,16 @@ async function storedRows(nodeId) {
   return { nodeId, count: lines.length, sha256: sha256(lines.join('\n')) };
 }
 
+/** Lets the checkout's engine compress the store of a stopped node. A node does that only with more data than a sample should have. */
+async function compress(nodeId) {
+  const { TableStore, sizesWithCache } = await load(inCheckout('libs/replication/store/src/index.ts'));
+  const { tablesIn } = await load(inCheckout('apps/storage-shard/src/maintenance/folders.ts'));
+  const sizes = { ...sizesWithCache(), largeTables: Number.EPSILON };
+  const store = await TableStore.open({ ...tablesIn(path.join(folder, nodeId)), sizes, mayCompress: () => true });
+  while (store.usage.storedBytes > store.usage.recordBytes / 2) await sleep(100);
+  await store.close();
+}
+
 function pack(archive, names) {
   execFileSync('tar', ['--exclude=LOCK', '--sort=name', '--sparse', '-czf', archive, '-C', folder, ...names]);
 }
@@ -317,6 +328,7 @@ try {
     earlier = await read(client);
     // A restart moves the rows from the engine's journal into a table.
     await stop(NODES, 'SIGTERM');
+    if (round === restarts - 1 && flags.compress) for (const nodeId of NODES) await compress(nodeId);
     startStorage();
     await ready([10, 13, 16]);
   }

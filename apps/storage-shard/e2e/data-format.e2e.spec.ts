@@ -17,8 +17,8 @@ const NODES = [
   ['storage-shard', 's3'],
   ['txn-coordinator', 't1'],
 ] as const;
-/** Samples that the releases wrote. The campaign opens the others too. */
-const RELEASED = ['storage-1', 'storage-4', 'storage-6-split', 'storage-7-namespace'];
+/** Samples that the releases wrote, and that of the newest format. The campaign opens the others too. */
+const RELEASED = ['storage-1', 'storage-4', 'storage-6-split', 'storage-7-namespace', 'storage-8'];
 const HOUR_MS = 3_600_000;
 const SHOP = Namespace.of('shop');
 
@@ -154,6 +154,7 @@ const RESTORED_IN_CAMPAIGN = [
 it.each([
   ['storage-4', 'backup'],
   ['storage-6', 'folders'],
+  ['storage-8', 'folders'],
   ['storage-7-namespace', 'backup'],
   ...(IN_CAMPAIGN ? RESTORED_IN_CAMPAIGN : []),
 ])('%s is restored from its %s with every key and value, and its keys still expire', async (kept, source) => {

@@ -3,10 +3,11 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { StoppedLog, survivingLog } from '@synod/groups';
 import { type PointStore, readRange, silentLog } from '@synod/runtime';
+import { TableStore } from '@synod/store';
 import { decodeCommand, DIGEST_KIND, type ShardCommand } from '../../state/commands';
 import { shardOfGroup } from '../../state/shard-groups';
 import { NodeStorage } from '../disk/node-storage';
-import { WAL_FOLDER } from '../folders';
+import { tablesIn, WAL_FOLDER } from '../folders';
 import type { StoppedFolder } from '../rescue/best-copies';
 import { StoppedFolders } from '../rescue/stopped-folders';
 import { keptSamples, sha256, unpack } from '../../testing/kept-samples';
@@ -40,6 +41,14 @@ it.each(keptSamples().filter(({ stores }) => stores.length > 0))(
     for (const expected of [...stores, ...stores]) expect(await storedRows(expected.nodeId)).toEqual(expected);
   },
 );
+
+it.each(['s1', 's2', 's3'])('node %s of storage-8 has compressed tables', async (nodeId) => {
+  unpack('storage-8', root);
+  const store = await TableStore.open({ ...tablesIn(path.join(root, nodeId)), mode: 'read-only' });
+  const { storedBytes, recordBytes } = store.usage;
+  await store.close();
+  expect(storedBytes).toBeLessThan(recordBytes / 2);
+});
 
 /** Returns the commands that a node has logged, but not yet stored. It replays them at its next start. */
 async function commandsToReplay(nodeId: string): Promise<ShardCommand[]> {
