@@ -48,9 +48,9 @@ class CompressionThread {
   }
 
   compress({ bytes, ends }: BlockList): Promise<BlockList> {
-    const copy = new Uint8Array(bytes);
     this.worker.ref();
-    this.worker.postMessage({ bytes: copy, ends }, [copy.buffer]);
+    // The bytes are copied. After the first transfer of a buffer, V8 would add a check to every access to a typed array in this thread.
+    this.worker.postMessage({ bytes, ends });
     return new Promise((resolve, reject) => this.waiting.push({ resolve, reject }));
   }
 
