@@ -1,5 +1,4 @@
-import type { StoreSettings } from '../store-records';
-import type { StoreState } from './store-state';
+import type { ShardReport, StoreSettings } from '../store-records';
 
 /** Size and load at which a shard is due to split. */
 export interface SplitLimits {
@@ -18,7 +17,13 @@ export function hasSpareNodes({ lastingNodes = 0, replicas }: StoreSettings): bo
 }
 
 /** Returns the limits that are in effect: the operator's, or else the defaults for the store's nodes and data. */
-export function splitLimitsOf({ settings, shards }: Pick<StoreState, 'settings' | 'shards'>): SplitLimits {
+export function splitLimitsOf({
+  settings,
+  shards,
+}: {
+  readonly settings: StoreSettings;
+  readonly shards: readonly { readonly report: ShardReport }[];
+}): SplitLimits {
   return splitLimitsFor(
     settings,
     shards.map(({ report }) => report.bytes),
