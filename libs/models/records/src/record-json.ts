@@ -17,6 +17,9 @@ export const DEPTH_MAX = 100;
  */
 const REQUEST_DIGITS_MAX = AMOUNTS_BYTES_MAX;
 
+/** Name, text, bracket or number in JSON. */
+const TOKEN = /("[^"\\]*(?:\\.[^"\\]*)*")\s*(:)?|[{}[\]]|-?\d[\d.eE+-]*/g;
+
 /** Function that converts an object with a tag to its value. */
 type Untag = (tag: string, tagged: Fields, field: string) => unknown;
 
@@ -178,11 +181,13 @@ function untagChecked(tag: string, tagged: Fields, field: string, digitsMax: num
 function checkTokens(json: string): void {
   const open: { readonly names: Set<string>; readonly field: string }[] = [];
   let field = '';
-  for (const [token, text, colon] of json.matchAll(/("[^"\\]*(?:\\.[^"\\]*)*")\s*(:)?|[{}[\]]|-?\d[\d.eE+-]*/g)) {
+  TOKEN.lastIndex = 0;
+  for (let match; (match = TOKEN.exec(json)) !== null;) {
+    const [token, text, colon] = match;
     if (token === '{' || token === '[') open.push({ names: new Set(), field });
     else if (token === '}' || token === ']') field = open.pop()?.field ?? '';
     else if (text !== undefined && colon !== undefined) {
-      const [name, outer] = [JSON.parse(text) as string, open.at(-1)];
+      const [name, outer] = [text.includes('\\') ? (JSON.parse(text) as string) : text.slice(1, -1), open.at(-1)];
       if (outer?.names.has(name) === true) throw new FieldError(name, 'occurs twice');
       outer?.names.add(name);
       field = fieldAt(name, outer?.field ?? '');

@@ -32,10 +32,11 @@ function operatorsOf(json: unknown, field: string | undefined): unknown {
     if (typeof json === 'object') checkValue(json, field);
     return json;
   }
-  const { $ignoreCase: ignoreCase, ...members } = json;
-  const entries = Object.entries(field === undefined ? json : members);
-  if (field !== undefined && entries.length === 0) throw new FieldError(field, 'has neither a value nor an operator');
-  const parts = entries.map(([name, operand]) => {
+  const ignoreCase = json['$ignoreCase'];
+  const names = Object.keys(json).filter((name) => field === undefined || name !== '$ignoreCase');
+  if (field !== undefined && names.length === 0) throw new FieldError(field, 'has neither a value nor an operator');
+  const parts = names.map((name) => {
+    const operand = json[name];
     if (field !== undefined || /^\$(?!\$)/.test(name)) return operatorOf(name, operand, field, ignoreCase);
     const unescaped = name.replace(/^\$/, '');
     return { [unescaped]: operatorsOf(operand, unescaped) };

@@ -1,6 +1,7 @@
 // A condition is a tree whose leaves each test one field. The functions here build it in a normal form, so that the same question has
 // the same text, however it was written. That text travels to the nodes, and stands in the definition of a partial index.
 import { describe, FieldError } from '../field-error';
+import { flatMapped } from '../flat-mapped';
 import { type Fields, stringifyName, stringifyValue } from '../record-json';
 import { encodeElement, HIGHEST, NULL, type Packed } from '../tuple';
 import { type ComparedField, elementsAt, textsAt } from './field-values';
@@ -55,6 +56,8 @@ export function matchesAsIndexed(condition: Condition, record: Fields): boolean 
 
 /** Returns the paths of a condition that some record can make unclear. */
 export function compoundPathsOf(condition: Condition): readonly string[] {
+  if ('field' in condition) return isCompound(condition.field) ? [condition.field] : [];
+  if ('parts' in condition && condition.parts.length === 0) return [];
   const known = compoundPaths.get(condition);
   if (known !== undefined) return known;
   const paths = [...new Set(testsOf(condition).map(({ field }) => field))].filter(isCompound);
@@ -157,7 +160,7 @@ export function boundTest(compared: ComparedField, name: BoundName, value: unkno
 /** Returns the condition that all parts hold. The bounds of a field become one range, because an index can read only that. */
 export function conjunction(given: readonly Condition[]): Condition {
   const parts: Condition[] = [];
-  for (const part of given.flatMap(conjunctsOf)) {
+  for (const part of flatMapped(given, conjunctsOf)) {
     const at =
       part.kind === 'bounds' ? parts.findIndex((other) => other.kind === 'bounds' && isSameField(other, part)) : -1;
     const other = at < 0 ? undefined : parts[at];
@@ -187,7 +190,7 @@ export function conjunctsOf(condition: Condition): readonly Condition[] {
 
 export function testsOf(condition: Condition): readonly Test[] {
   if (condition.kind === 'not') return testsOf(condition.part);
-  return 'parts' in condition ? condition.parts.flatMap(testsOf) : [condition];
+  return 'parts' in condition ? flatMapped(condition.parts, testsOf) : [condition];
 }
 
 function isSameField(a: ComparedField, b: ComparedField): boolean {
@@ -197,7 +200,7 @@ function isSameField(a: ComparedField, b: ComparedField): boolean {
 /** Returns the JSON that `parseCondition` reads. */
 export function conditionText(condition: Condition): string {
   const parts = conjunctsOf(condition);
-  if (new Set(parts.map(nameOf)).size < parts.length) return `{"$allOf":${bodyOf(condition)}}`;
+  if (parts.length > 1 && new Set(parts.map(nameOf)).size < parts.length) return `{"$allOf":${bodyOf(condition)}}`;
   return `{${parts.map((part) => `${stringifyName(nameOf(part))}:${bodyOf(part)}`).join(',')}}`;
 }
 

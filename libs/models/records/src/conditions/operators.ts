@@ -140,7 +140,7 @@ class Binder {
 
   private values(field: string, values: readonly unknown[]): unknown[] {
     checkLimit('values', (this.used.values += values.length));
-    return Array.from(values, (value) => {
+    return [...values].map((value) => {
       if (isPlain(value))
         throw new FieldError(
           field,

@@ -4,6 +4,7 @@
 import { type Condition, conjunctsOf } from '../conditions/condition';
 import { implies, restrictionOf } from '../conditions/implication';
 import { type Definition, type Index, whereOf } from '../definition';
+import { flatMapped } from '../flat-mapped';
 import type { Layout } from '../layout';
 import { NULL } from '../tuple';
 import { type NamedRange, resolveNamed } from './named-query';
@@ -86,9 +87,9 @@ export function chosenPlan(
     whole: query.condition,
     runsMax,
   };
-  const sources = branches.flatMap((branch, at) => {
+  const sources = flatMapped(branches, (branch, at) => {
     const index = definition.indexes.find(({ id, state }) => id === ids[at] && state === 'ready');
-    return (index?.id ?? 0) === ids[at] && implies(branch, whereOf(index)) ? sourceOf(index, branch, needs) : [];
+    return (index?.id ?? 0) === ids[at] && implies(branch, whereOf(index)) ? [sourceOf(index, branch, needs)] : [];
   });
   return sources.length < ids.length ? undefined : assemble(definition, query, needs.order, split, sources);
 }

@@ -46,14 +46,15 @@ export const ALL_RECORDS: Query = {
 
 export const SORT_FIELDS_MAX = 16;
 const LISTED_FIELDS_MAX = 256;
+const FIND_OPTIONS = ['sort', 'select', 'scan', 'index'];
 
 /** Checks and encodes the arguments of `find(condition, options)`. */
 export function queryOf(layout: Layout, where: unknown, options: unknown = {}): Query {
   return naming(layout.name, () => {
     const condition = conditionOf(where);
     if (!isPlain(options)) throw new QueryError(`the options of find are ${describe(options)}: pass an object`);
-    const { sort = {}, select, scan = false, index, ...others } = options;
-    const [other] = Object.keys(others);
+    const { sort = {}, select, scan = false, index } = options;
+    const other = Object.keys(options).find((name) => !FIND_OPTIONS.includes(name));
     if (other !== undefined) {
       const advice =
         'it takes sort, select, scan and index; pass a limit or a cursor to the next call, as in page({ limit })';

@@ -2,6 +2,7 @@
 // group one run after the other.
 import { KEY_BYTES_MAX } from '@synod/messages';
 import { EVERY_VALUE, type Range } from '../conditions/ranges';
+import { flatMapped } from '../flat-mapped';
 import type { Layout, Place } from '../layout';
 import { HIGHEST, NULL, type Packed } from '../tuple';
 import { type Plan, sortsInMemory } from './planner';
@@ -97,7 +98,7 @@ function appended(place: Place, value: Packed = ''): Place {
 function combinationsOf(columns: readonly Column[], lead: readonly Range[] = []): (readonly Range[])[] {
   let combinations = [lead];
   for (const column of columns)
-    combinations = combinations.flatMap((parts) => rangesOf(column).map((range) => [...parts, range]));
+    combinations = flatMapped(combinations, (parts) => rangesOf(column).map((range) => [...parts, range]));
   return combinations;
 }
 

@@ -1,6 +1,7 @@
 import { SCAN_ROWS_MAX } from '@synod/messages';
 import { partitionPoint } from '@synod/runtime';
 import { compareText, type Range } from '../conditions/ranges';
+import { flatMapped } from '../flat-mapped';
 import { type ByteRange, decodeEntry, type Layout, linkedPlace } from '../layout';
 import type { Plan } from '../plans/planner';
 import { groupOf, type Position } from '../plans/positions';
@@ -153,7 +154,7 @@ export class MergedEntries {
         loads && at === 0 ? 'loaded' : 'listed',
       ),
     );
-    return (await Promise.all(scans)).flat();
+    return flatMapped(await Promise.all(scans), (parts) => parts);
   }
 
   private async lookUp(run: Run, ranges: readonly Range[]): Promise<Entry[]> {
@@ -162,8 +163,8 @@ export class MergedEntries {
       return keys.map((key) => new Entry(this, run, storedRowOf({ key, value: EMPTY, version: 0n }), 'unknown'));
     // A transaction may read far more keys than ranges. Its commit checks a missing key too.
     const places = keys.map((key) => placeInKey(this.layout, key));
-    return (await readPlaces(this.view, places)).flatMap((row) =>
-      row === undefined ? [] : new Entry(this, run, storedRowOf(row), 'listed'),
+    return flatMapped(await readPlaces(this.view, places), (row) =>
+      row === undefined ? [] : [new Entry(this, run, storedRowOf(row), 'listed')],
     );
   }
 
