@@ -2,7 +2,7 @@ import type { Scheduler, Store } from '@synod/runtime';
 import type { AuthSpace } from '../state/auth/auth-space';
 import { EtcdError } from '../state/errors';
 import type { KeySpace } from '../state/key-space';
-import { StateSnapshot } from './state-snapshot';
+import { type SnapshotReader, StateSnapshot } from './state-snapshot';
 
 /** Maximum number of open snapshots. While a snapshot is open, the store cannot remove the tables that it has merged. */
 const VIEWS_MAX = 4;
@@ -33,10 +33,11 @@ export class SnapshotViews {
       this.open_--;
       reader.release();
     };
+    const counted: SnapshotReader = { get: (key) => reader.get(key), range: (range) => reader.range(range), release };
     const { pause } = this.scheduler;
     // Copy the key prefix. If a snapshot from another member replaces the state, this reader must still find the old records under their old
     // prefix.
-    return new StateSnapshot(this.keySpace.copy(), this.authSpace.copy(), { ...reader, release }, pause);
+    return new StateSnapshot(this.keySpace.copy(), this.authSpace.copy(), counted, pause);
   }
 
   /** Opens a snapshot, calls `read` with it, and releases the snapshot afterwards. */

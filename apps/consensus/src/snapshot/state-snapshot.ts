@@ -2,6 +2,8 @@ import type { Entry, StoreSnapshot } from '@synod/runtime';
 import type { AuthSpace } from '../state/auth/auth-space';
 import type { KeySpace, Lease, Meta, Version } from '../state/key-space';
 
+export type SnapshotReader = Pick<StoreSnapshot, 'get' | 'range' | 'release'>;
+
 /** Maximum number of entries in a page. The limit is low, because reading a page blocks the event loop. */
 const PAGE_ENTRIES = 500;
 const PAGE_BYTES = 256 * 1024;
@@ -13,7 +15,7 @@ export class StateSnapshot {
   constructor(
     readonly keySpace: KeySpace,
     readonly authSpace: AuthSpace,
-    readonly reader: StoreSnapshot,
+    readonly reader: SnapshotReader,
     /** Waits for a later turn of the event loop, so that other work can run. */
     private readonly pause: () => Promise<void>,
   ) {
