@@ -53,7 +53,9 @@ type Listed = Pick<ListResult, 'resume' | 'skippedShards'> & { readonly rows: re
 
 /**
  * Rows of a snapshot, for one step of a query. The node reads the shards that it leads directly, and asks the leaders of the others.
- * Create it at the start of a slice.
+ *
+ * A step with a chosen snapshot has its first slice already. Any other step asks for it in its first read, which takes a snapshot of the
+ * store before it waits (invariant `waiting-adds-no-work`).
  */
 export class NodeView implements StepView {
   /** Reads of the further shards that this node leads. */
@@ -75,7 +77,7 @@ export class NodeView implements StepView {
     this.clock = scope.node.router.waits.clock;
     const nowUs = this.clock.monotonicUs();
     this.options = { call: callWithin(this.clock, Math.min(STEP_US, (scope.work.deadlineUs ?? Infinity) - nowUs)) };
-    this.sliceEndUs = nowUs + SLICE.us;
+    this.sliceEndUs = chosen === undefined ? nowUs : nowUs + SLICE.us;
   }
 
   async scan(range: ViewRange, limit: number): Promise<StoredPage> {
@@ -97,6 +99,7 @@ export class NodeView implements StepView {
     }
     // Every shard of a collection has a copy of its definition, whose place is empty.
     const isDefinition = places.every(({ start, end }) => start === end);
+    if (!isDefinition && this.isLate()) await this.pause();
     if (host.parts.owns(layout.prefix) && (isDefinition || host.stateMachine.ownership.ownsCollection(layout.prefix)))
       try {
         if (!isDefinition) host.load.recordRead(() => places.map((place) => keyOfPlace(layout, place)));

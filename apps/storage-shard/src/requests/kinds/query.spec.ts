@@ -137,7 +137,6 @@ describe.each([
   it.each([
     ['disputed', () => bench.dispute(0, keyText(keyOf(1)))],
     ['not-leader', () => bench.host(0).rows.retire()],
-    ['not-leader', () => bench.failOver(0)],
     ['expired', () => raiseSafePoint(1_000n)],
   ])('a step notices after its wait that the answer is %s', async (kind, event) => {
     await expect(askAround(event, where, { readTs: bench.now() })).rejects.toMatchObject({ kind });
@@ -147,6 +146,19 @@ describe.each([
 function raiseSafePoint(safePoint: bigint) {
   return bench.propose(0, { kind: 'raise-floor', safePoint, horizon: 0n, clockTs: (bench.clock = 2n * safePoint) });
 }
+
+it('a step with a timestamp does not meet the rows that are written while it waits', async () => {
+  const search = jest.spyOn(bench.host(0).stateMachine.rows.keys.versions, 'olderVersion');
+  const readTs = bench.now();
+  expect(await askAround(() => bench.time.until(put(3, 'new')), {}, { readTs })).toEqual({ texts: ['old', 'old'] });
+  expect(search).not.toHaveBeenCalled();
+  await stateOf(ask({}, URGENT, { readTs }));
+  expect(search).toHaveBeenCalled();
+});
+
+it('a leader that was deposed during the wait chooses no snapshot', async () => {
+  await expect(askAround(() => bench.failOver(0), {})).rejects.toMatchObject({ kind: 'not-leader' });
+});
 
 it('an idle shard reads at its safe point', async () => {
   await raiseSafePoint(1_000n);

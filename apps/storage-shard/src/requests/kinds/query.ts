@@ -43,7 +43,6 @@ async function answer(node: RequestNode, request: RequestOf<'query'>, work: Work
 }
 
 async function runAt(readTs: bigint, scope: StepScope, { term, latches }: Arrival, step: RemoteStep): Promise<Result> {
-  await scope.work.slice();
   const view = new NodeView(scope, new StepReads(scope.host, term, readTs, latches));
   return { result: await runStep(view, scope.layout, step) };
 }

@@ -30,6 +30,8 @@ export interface RemoteStep {
 }
 
 const STEP_LENGTH_MAX = 4 * CONDITION_MAX.bytes;
+/** Number of ranges above which their preparation needs a slice of its own. */
+const FEW_RANGES = 32;
 const LATIN_1 = /^[\0-\xff]*$/;
 
 /** Decoded definitions, by their stored form. Each step reads one, and the planner keeps facts about its indexes. */
@@ -87,6 +89,7 @@ export async function runStep(
   if (row === undefined || (version !== undefined && version !== String(row.version))) return Buffer.alloc(0);
   const plan = chosenPlan(definitionIn(layout, row.value), query, choice, STEP_RUNS_MAX);
   check(plan !== undefined);
+  if (plan.sources.reduce((sum, { rangeCount }) => sum + rangeCount, 0) > FEW_RANGES) await view.pause?.();
   const walk = new Walk(view, layout, plan, goal, mark);
   const { matches, subtotals, count, rejected, sorted, isGroupOpen, resume } = await walk.step(limits);
   const summary = { subtotals, count, rejected, sorted, isGroupOpen, resume };
