@@ -25,6 +25,8 @@ const QUEUED_BYTES_MAX = 32 << 20;
 const STEPS_MAX = 128;
 /** Number of paused reads at which no further long work begins. Each holds a snapshot and a part of its answer. */
 const PAUSED_MAX = 16;
+/** Number of range reads that wait for the disk, at which no further long work begins. They keep all reading threads busy. */
+const DISK_WAITS_MAX = 4;
 
 class LaneState {
   readonly starts = new RoundRobin<unknown, Waiter>();
@@ -32,6 +34,8 @@ class LaneState {
   queuedBytes = 0;
   /** Time that queued work has taken in this turn. */
   spentUs = 0;
+  /** Number of the lane's reads that wait for the disk. */
+  diskWaitCount = 0;
 
   constructor(
     /** Processor time in each turn. */
@@ -45,6 +49,7 @@ class LaneState {
 
   /** Number of steps that the lane could use now. */
   get steps(): number {
+    if (this.diskWaitCount >= DISK_WAITS_MAX) return 0;
     return this.slices.size + Number(this.canStart);
   }
 }
@@ -138,6 +143,18 @@ export class Scheduler {
 
   /** Waits for the next slice of long work that cannot be dropped: a digest, a copy, or a read that the store has interrupted. */
   readonly pause = (): Promise<void> => this.enqueue(this.paused, undefined);
+
+  /**
+   * Waits for the disk on behalf of a range read. Its slice has ended early, so without this count all queued pages would begin. They
+   * would then queue for the disk, where none can be dropped.
+   */
+  readonly awaitDisk = (read: Promise<void>): Promise<void> => {
+    this.lanes.long.diskWaitCount++;
+    return read.finally(() => {
+      this.lanes.long.diskWaitCount--;
+      this.stepLater();
+    });
+  };
 
   private enqueue(lane: LaneState, task: Task | undefined): Promise<void> {
     return new Promise((start, refuse) => {

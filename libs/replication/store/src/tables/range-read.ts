@@ -34,6 +34,8 @@ const BufferView = Reflect.get(Buffer, Symbol.species) as new (
 export interface ReadContext {
   readonly pacer: Pacer;
   readonly prefetcher: Prefetcher;
+  /** See `Scheduler.awaitDisk`. */
+  readonly awaitDisk: (read: Promise<void>) => Promise<void>;
   /** Gaps for the kind of deletions that the read omits. */
   readonly gaps: Gaps;
   /** Number of consecutive deleted keys that cost as much as a jump. */
@@ -149,7 +151,7 @@ class Walk implements EntryCursor {
     if (readAhead === undefined) return this.nextAfter(this.open());
     const { pacer } = this.context;
     while (this.entryCount < this.range.limit) {
-      if (readAhead.isDue) return this.nextAfter(readAhead.wait());
+      if (readAhead.isDue) return this.nextAfter(this.context.awaitDisk(readAhead.wait()));
       if (!this.step()) break;
       if (pacer.count(this.stepBytes)) return this.pause();
       if (this.isAtEntry) return true;
@@ -202,7 +204,8 @@ class Walk implements EntryCursor {
     const { prefetcher } = this.context;
     this.readAhead = new ReadAhead(prefetcher, READ_BYTES_MAX);
     if (!prefetcher.isNeeded) return undefined;
-    return prefetcher.fetch(this.held().runs.flatMap((run) => run.firstBlockOf(this.range) ?? []));
+    const fetching = prefetcher.fetch(this.held().runs.flatMap((run) => run.firstBlockOf(this.range) ?? []));
+    return fetching && this.context.awaitDisk(fetching);
   }
 
   private viewOf(start: number, end: number): Buffer {

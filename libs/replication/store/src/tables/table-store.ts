@@ -42,7 +42,7 @@ export interface TableStoreOptions {
   readonly disk: Disk;
   readonly timers: Timers;
   /** Scheduler of the node, from which long range reads take their slices. Without it, each read gets a slice in every turn. */
-  readonly scheduler?: Pick<Scheduler, 'pause'> | undefined;
+  readonly scheduler?: Pick<Scheduler, 'pause' | 'awaitDisk'> | undefined;
   /** Clock with which the store notices a slow disk. Without it, `prefetch` does nothing. */
   readonly clock?: Pick<Clock, 'monotonicUs'>;
   /** Without it, a store that has compressed tables cannot be opened. */
@@ -99,6 +99,7 @@ export class TableStore implements Store {
   private readonly compactor: Compactor;
   /** Pacer of all range reads together, because a caller may chain many short reads. */
   private readonly readPacer: Pacer;
+  private readonly awaitDisk: ReadContext['awaitDisk'];
   private readonly isReadOnly: boolean;
   private failure: SynodError | undefined;
   /** Context of range reads, for each `timeOf` with which they omit deletions. */
@@ -142,6 +143,7 @@ export class TableStore implements Store {
       failed: (error) => void this.fail(error),
     });
     this.readPacer = new Pacer(sizes.stepBytes / READ_STEPS, scheduler?.pause ?? pause, folder.latency);
+    this.awaitDisk = scheduler?.awaitDisk ?? ((read) => read);
     this.isReadOnly = mode === 'read-only';
   }
 
@@ -322,6 +324,7 @@ export class TableStore implements Store {
       gaps,
       pacer: this.readPacer,
       prefetcher: this.folder.prefetcher,
+      awaitDisk: this.awaitDisk,
       gapKeysMin: Math.ceil(this.context.sizes.blockBytes / BLOCK_BYTES_PER_GAP_KEY),
       foundGap: (bounds, { memtables, mark, moment }, time) => {
         // Invariant `gaps-are-empty`: the memtables must still have all writes after the view.
