@@ -4,7 +4,7 @@ import { openClient } from '@synod/client';
 import { freePorts } from '@synod/launcher';
 import { serviceDefinition } from '@synod/messages';
 import { table, whole } from '../measure';
-import { type ReplicaSet, startMongo } from '../mongodb';
+import { limitCache, type ReplicaSet, startMongo } from '../mongodb';
 import { restartStorage, startSynod, type SynodCluster } from '../store/synod-cluster';
 import { untilIdle } from '../store/system';
 import { loadTickets, mongoTickets, synodTickets } from './ticket-stores';
@@ -29,6 +29,8 @@ export async function diskRows(say: (text: string) => void, megabytes: number): 
   try {
     // During a split, the moved rows would count twice.
     await client.etcd.write(serviceDefinition('synod.consensus.v1.StoreAdmin').ChangeSettings, { splitBytes: 2 ** 40 });
+    // With random keys and a small cache, MongoDB's load would take an hour.
+    if (mongo !== undefined) await limitCache(mongo, Math.max(512, 4 * megabytes));
     const stores = [await synodTickets(client), ...(mongo ? [await mongoTickets(mongo.client)] : [])];
     const tickets = new Tickets(megabytes * 1e6);
     const loaded = await loadTickets(say, tickets, stores);
