@@ -43,6 +43,18 @@ it('long work gets 4 ms of each turn, and connections take turns', async () => {
   expect([await turn(), await turn(), await turn()]).toEqual([['a1'], ['b1', 'a2'], ['a3', 'a4']]);
 });
 
+it('no further long work begins while four range reads wait for the disk', async () => {
+  const { scheduler, work, turn } = aNode();
+  const ends: (() => void)[] = [];
+  const waits = [1, 2, 3, 4].map(() => scheduler.awaitDisk(new Promise((end) => ends.push(end))));
+  work('page', 1);
+  work('get', 1, { lane: 'read' });
+  expect([await turn(), await turn()]).toEqual([['get'], []]);
+  ends[0]?.();
+  await waits[0];
+  expect(await turn()).toEqual(['page']);
+});
+
 it('reads run at once until their time is spent, then before long work, and never starve it', async () => {
   const { work, turn, events } = aNode();
   work('page', 1_000);

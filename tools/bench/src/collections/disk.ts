@@ -29,7 +29,7 @@ export async function diskRows(say: (text: string) => void, megabytes: number): 
   try {
     // During a split, the moved rows would count twice.
     await client.etcd.write(serviceDefinition('synod.consensus.v1.StoreAdmin').ChangeSettings, { splitBytes: 2 ** 40 });
-    // With random keys and a small cache, MongoDB's load would take an hour.
+    // The keys are random, so the load touches all pages of the indexes.
     if (mongo !== undefined) await limitCache(mongo, Math.max(512, 4 * megabytes));
     const stores = [await synodTickets(client), ...(mongo ? [await mongoTickets(mongo.client)] : [])];
     const tickets = new Tickets(megabytes * 1e6);
