@@ -28,7 +28,7 @@ export class LateView implements RowView {
   async delegate(key: Buffer, step: string): Promise<Buffer | undefined> {
     const at = async (): Promise<bigint> => (await this.open()).readTs;
     const options = { call: this.nextCall(), timeoutUs: TIMEOUT_US };
-    return (await this.store.reader.query(key, { step, hidesOverdue: true, at }, options))?.result;
+    return (await this.store.reader.queryAt(key, { step, hidesOverdue: true, at }, options))?.result;
   }
 
   async read(keys: readonly Buffer[]): Promise<(Row | undefined)[]> {
@@ -119,7 +119,7 @@ class NewestView implements RowView {
   }
 
   private async firstStep(key: Buffer, step: string): Promise<Buffer | undefined> {
-    const answer = await this.reader.query(
+    const answer = await this.reader.queryAt(
       key,
       { step, hidesOverdue: true, at: 'newest' },
       { call: this.nextCall(), timeoutUs: TIMEOUT_US },

@@ -1,4 +1,4 @@
-import type { Row } from '@synod/messages';
+import { collectionOf, type Row } from '@synod/messages';
 import type { RowView, ViewRange } from '@synod/records';
 import { isOverdue } from '@synod/routing';
 import type { Call } from '@synod/runtime';
@@ -38,10 +38,10 @@ export class SnapshotView implements RowView {
     return this.hidesOverdue && isOverdue(row, this.readTs);
   }
 
-  async delegate(key: Buffer, step: string): Promise<Buffer | undefined> {
+  delegate(key: Buffer, step: string): Promise<Buffer | undefined> {
     const { readTs, hidesOverdue } = this;
     const options = { call: this.nextCall(), timeoutUs: TIMEOUT_US };
-    return (await this.reader.query(key, { step, hidesOverdue, at: readTs }, options))?.result;
+    return this.reader.query(key, { collection: collectionOf(key) as string, readTs, step, hidesOverdue }, options);
   }
 }
 

@@ -17,6 +17,7 @@ import { isTooLarge, prefixEnd, UNLIMITED } from '@synod/runtime';
 import type { Timestamp } from '@synod/two-phase-commit';
 
 interface StepAt extends Pick<RequestOf<'query'>, 'step' | 'hidesOverdue'> {
+  readonly collection?: string;
   /** Snapshot: a timestamp, a function that takes one after the wait in the client's queue, or the choice of the leader. */
   readonly at: Timestamp | (() => Promise<Timestamp>) | 'newest';
 }
@@ -62,7 +63,16 @@ export class SnapshotReader {
   /** Has the node that holds `key` run a step of a query. Returns undefined until the upgrade to such nodes is finalized. */
   async query(
     key: Buffer,
-    { step, hidesOverdue, at }: StepAt,
+    { collection, step, hidesOverdue, readTs }: Omit<RequestOf<'query'>, 'kind' | 'shard' | 'newest'>,
+    options: ShardRequestOptions,
+  ): Promise<Buffer | undefined> {
+    return (await this.queryAt(key, { collection, step, hidesOverdue, at: readTs }, options))?.result;
+  }
+
+  /** Like `query`, for a step that may not have its timestamp yet. */
+  async queryAt(
+    key: Buffer,
+    { collection = collectionOf(key) as string, step, hidesOverdue, at }: StepAt,
     options: ShardRequestOptions,
   ): Promise<AnswerTo<'query'> | undefined> {
     const { router } = this;
@@ -72,7 +82,7 @@ export class SnapshotReader {
       const newest = at === 'newest' || undefined;
       const readTs = at === 'newest' ? 0n : typeof at === 'bigint' ? at : await at();
       // The node follows splits itself, so an outdated map costs only time.
-      const [shard, collection] = [router.routing.shardOf(key), collectionOf(key) as string];
+      const shard = router.routing.shardOf(key);
       return router.send(
         { kind: 'query', shard, collection, readTs, newest, step, hidesOverdue, attested: undefined },
         options,
