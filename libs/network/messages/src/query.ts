@@ -58,5 +58,5 @@ export function queriedToWire({ result, readTs, leads }: QueryResult): storageV1
 }
 
 export function queriedFromWire({ result, readTs, leads }: storageV1.QueryResult__Output): QueryResult {
-  return { result, readTs: BigInt(readTs) || undefined, ...leadsFromWire(leads) };
+  return { result, readTs: BigInt(readTs) || undefined, leads: leadsFromWire(leads).leads };
 }

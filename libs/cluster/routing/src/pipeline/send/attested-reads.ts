@@ -124,12 +124,16 @@ export class AttestedReads {
     for (const { request } of gathered) inquiries.set(this.routing.firstNodeOf(request.shard), { shards: [] });
     const byShard = new Map<ShardId, Inquiry>();
     const isAttested = gathered.map(({ request }) => this.assign(request, inquiries, byShard));
-    for (const [address, inquiry] of inquiries)
-      if (inquiry.shards.length > 0) inquiry.answer = this.inquire(address, inquiry.shards, gathered);
-    gathered.forEach((read, index) => {
+    const send = (read: Read, index: number): void => {
       const request = isAttested[index] === true ? withAttester(read.request) : read.request;
       read.resolve(this.confirmed(read, request, byShard, sentUs));
-    });
+    };
+    // The leader of a query has more work than the attester, so its request leaves first.
+    const leadersFirst = gathered[0]?.request.kind === 'query';
+    if (leadersFirst) gathered.forEach(send);
+    for (const [address, inquiry] of inquiries)
+      if (inquiry.shards.length > 0) inquiry.answer = this.inquire(address, inquiry.shards, gathered);
+    if (!leadersFirst) gathered.forEach(send);
   }
 
   /** Chooses an attester for each shard of a request. Reports whether all have one. */
