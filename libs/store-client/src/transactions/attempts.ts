@@ -50,6 +50,8 @@ export class Attempts<T> {
   /** Id and anchor. The first attempt with writes chooses them, and later attempts keep them (invariant `one-record-per-transaction`). */
   private txn: TxnHandle | undefined;
   private runs = 0;
+  /** Number of aborted attempts. The number of an attempt can be higher, because giving claims back uses one up. */
+  private abortCount = 0;
   /** Number of commits whose answer was lost. */
   private settled = 0;
   private leaveTurnstile: Cancel | undefined;
@@ -82,19 +84,20 @@ export class Attempts<T> {
         run ??= await this.runFunction().catch((error: unknown) => this.afterOutdatedRun(error));
         if (run === undefined) continue;
         const { value, footprint, transaction } = run;
-        const attempts = this.claims.attempt;
+        const { attempt } = this.claims;
+        const attempts = this.abortCount + 1;
         // All reads come from one snapshot, so a transaction without writes is already serializable and needs no commit.
         if (footprint.writes.length === 0) return { value, attempts, ts: transaction.readTs, settled: this.settled };
         if (this.hold.lost) throw outlived();
         const txn = (this.txn ??= await this.chooseHandle(footprint));
-        const ended = await this.tryCommit({ txn, attempt: attempts, priority: this.hold.ts }, run);
+        const ended = await this.tryCommit({ txn, attempt, priority: this.hold.ts }, run);
         if (ended.outcome.state === 'aborted') {
           run = await this.afterRefusal(run, ended);
           continue;
         }
         // The owner may commit under the same id, so a foreign attempt is bad input and must not stop a coordinator.
-        if (this.options.owner !== undefined && ended.outcome.attempt !== attempts) throw idReused();
-        invariant(ended.outcome.attempt === attempts, 'one-attempt-commits', () => `${txn.id}: ${attempts}`);
+        if (this.options.owner !== undefined && ended.outcome.attempt !== attempt) throw idReused();
+        invariant(ended.outcome.attempt === attempt, 'one-attempt-commits', () => `${txn.id}: ${attempt}`);
         committed = footprint;
         this.parts.ports.onWrites?.(footprint.writes);
         return { value, attempts, ts: ended.outcome.commitTs, settled: this.settled, txn };
@@ -193,6 +196,7 @@ export class Attempts<T> {
       abort,
     );
     this.runs = next.runs;
+    this.abortCount++;
     claims.release();
     return next;
   }
@@ -211,9 +215,8 @@ export class Attempts<T> {
   private async afterRefusal(run: Run<T>, ended: AttemptOutcome): Promise<Run<T> | undefined> {
     const { claims, time } = this;
     const { ports, router, traffic } = this.parts;
-    const { attempt } = claims;
     const { action, pauses, queuesAt } = this.abort({ kind: 'refused', footprint: run.footprint, key: ended.key });
-    if (action === 'give-up') throw aborted(ended, attempt);
+    if (action === 'give-up') throw aborted(ended, this.abortCount);
     traffic.leave(this.pace);
     if (pauses) await this.backoff.pause(time.limit);
     if (queuesAt !== undefined) {
@@ -221,11 +224,11 @@ export class Attempts<T> {
       try {
         this.leaveTurnstile ??= await traffic.contended.of(queuesAt.toString('latin1')).enter(time.limit);
       } catch (error) {
-        throw this.call.signal?.aborted === true || router.closed.aborted ? error : aborted(ended, attempt);
+        throw this.call.signal?.aborted === true || router.closed.aborted ? error : aborted(ended, this.abortCount);
       }
     }
     await claims.queue();
-    if (ports.clock.monotonicUs() >= time.limit.deadlineUs) throw aborted(ended, attempt);
+    if (ports.clock.monotonicUs() >= time.limit.deadlineUs) throw aborted(ended, this.abortCount);
     if (ended.conflict) time.retryAfterConflict(ended.reason);
     return action === 'commit-again' ? run : undefined;
   }
