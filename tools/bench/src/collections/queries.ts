@@ -8,7 +8,7 @@ import type { MongoClient } from 'mongodb';
 import { startMongo } from '../mongodb';
 import { Comparison } from '../store/comparison';
 import { fill, uniform } from '../store/keys';
-import { restartStorage, startSynod } from '../store/synod-cluster';
+import { startSynod } from '../store/synod-cluster';
 import { DISTANCE_MS, runDistant } from './distance';
 
 interface Task {
@@ -39,7 +39,7 @@ const LAYOUTS = ['whole', 'split'];
 
 export const anyProject = uniform(PROJECTS);
 
-/** Benchmarks filters, counts and sums against MongoDB: on one shard after a restart of the storage nodes, and after the collection has split. */
+/** Benchmarks filters, counts and sums against MongoDB: on one shard, and after the collection has split. */
 export async function queryRows(say: (text: string) => void, only: RegExp): Promise<string> {
   if (distantRows(only).length > 0) await runDistant(say, 'count', [only.source]);
   const rows = LAYOUTS.flatMap((layout) =>
@@ -59,7 +59,6 @@ export async function queryRows(say: (text: string) => void, only: RegExp): Prom
   try {
     const ours = { name: 'synod', system: cluster, tasks: await synodTasks(client) };
     const sides = mongo ? [{ name: 'MongoDB', system: mongo, tasks: await mongoTasks(mongo.client) }, ours] : [ours];
-    await restartStorage(cluster);
     for (const { name, layout, call, inflight } of rows) {
       if (layout === 'split') say(await splitTasks(client));
       await comparison.run(
