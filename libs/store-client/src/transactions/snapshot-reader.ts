@@ -72,7 +72,7 @@ export class SnapshotReader {
   /** Like `query`, for a step that may not have its timestamp yet. */
   async queryAt(
     key: Buffer,
-    { collection = collectionOf(key) as string, step, hidesOverdue, at }: StepAt,
+    { collection = collectionOf(key) ?? '', step, hidesOverdue, at }: StepAt,
     options: ShardRequestOptions,
   ): Promise<AnswerTo<'query'> | undefined> {
     const { router } = this;

@@ -230,7 +230,7 @@ describe('a store of a hundred tables', () => {
   it('a read that waits for its next slice keeps only the tables of its range', async () => {
     let resume = () => {};
     const paused = new Promise<void>((resolve) => (resume = resolve));
-    await reopen({ scheduler: { pause: () => paused } });
+    await reopen({ scheduler: { awaitDisk: (read) => read, pause: () => paused } });
     const read = readRange(store, rangeOf(100, 200));
     await write(numbers(0, ROWS), undefined);
     const { usedBytes } = disk;
