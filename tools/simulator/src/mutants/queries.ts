@@ -58,6 +58,10 @@ export const QUERY_MUTANTS: readonly Mutant[] = [
     file: `${NODE}/requests/kinds/query.ts`,
     find: 'snapshot.misses(inCollection) ?',
     replace: 'snapshot.misses(() => []) ?',
+    test: {
+      file: STEP_TESTS,
+      title: 'a step passes the open writes of other rows, but then offers its snapshot to no further step',
+    },
   },
   {
     name: 'snapshot-chosen-after-a-split',

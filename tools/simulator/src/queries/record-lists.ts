@@ -11,7 +11,7 @@ const DECLARATION = {
   key: ['id'],
   indexes: { byShelf: ['shelf'], byName: { fields: ['name'], unique: true } },
 } as const;
-/** Key of `kv` with one more list. It lies on another shard, which is the anchor of the transactions. */
+/** Key of `kv` with one more list. It lies on another shard. */
 const JOURNAL = 'journal';
 const SLOW_READ_US = 30_000;
 
@@ -85,6 +85,8 @@ export class RecordLists<H extends Host> implements Workload<H> {
           tx.get(JOURNAL),
           ...ids.map((each) => lists.in(tx).update({ id: each }, change)),
         ]);
+        // The shard of the counter becomes the anchor, so the records get intents.
+        tx.increment('appends');
         tx.put(JOURNAL, `${journal ?? ''} ${value}`);
         return [];
       }),
