@@ -88,7 +88,7 @@ export const QUERY_MUTANTS: readonly Mutant[] = [
     file: `${NODE}/leader/reads/step-reads.ts`,
     find: 'await host.gate.awaitIntents(names, readTs);',
     replace: '',
-    test: { file: STEP_TESTS, title: 'a step sees a commit that is acknowledged, but not resolved' },
+    test: { file: STEP_TESTS, title: 'a step waits for an intent on a record whose entry has none' },
   },
   {
     name: 'step-begins-at-its-mark',

@@ -160,6 +160,15 @@ it('a leader that was deposed during the wait chooses no snapshot', async () => 
   await expect(askAround(() => bench.failOver(0), {})).rejects.toMatchObject({ kind: 'not-leader' });
 });
 
+it('a step waits for an intent on a record whose entry has none', async () => {
+  await prepare(1);
+  const commitTs = bench.now();
+  const answer = ask({ name: { $gte: '' } }, URGENT, { readTs: bench.now() });
+  expect(await stateOf(answer)).toBe('waiting');
+  void resolve(commitTs);
+  expect(await stateOf(answer)).toEqual({ texts: ['new', 'old'] });
+});
+
 it('an idle shard reads at its safe point', async () => {
   await raiseSafePoint(1_000n);
   expect(await stateOf(ask({}))).toEqual({ texts: ['old', 'old'], readTs: 1_000n });
