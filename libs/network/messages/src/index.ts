@@ -155,3 +155,4 @@ export { ALL_KEYS, cursorAfter, keyOfCursor, type ListOrder } from './ranges/cur
 export { bounded, contains, rangeAfter, type ScanRange } from './ranges/scan-range';
 export { workerSessionProtocol } from './worker-session';
 export { decodeStatusDetails, encodeStatusDetails, type ErrorInfo } from './status-details';
+export { FIRST_PART_BYTES_MAX, firstPartLength, type Subject, type SubjectKind, subjectOf } from './subject';

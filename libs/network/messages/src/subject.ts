@@ -1,0 +1,58 @@
+// A subject is the name under which `synod top` and `synod usage` count a stored key.
+import { Namespace } from './namespace';
+import { collectionOf, definitionKeyOf } from './ordered-keys';
+import { queueNameOf, queuePrefix } from './queue-keys';
+
+/** `keys` are those of `kv`. `internal` rows are Synod's own, such as schedules and the progress of jobs. */
+export type SubjectKind = 'collection' | 'queue' | 'keys' | 'internal';
+
+export interface Subject {
+  /** Empty for the default namespace. */
+  readonly namespace: string;
+  readonly kind: SubjectKind;
+  /** Name of the collection or the queue, or the first part of the key with its separator. Empty for a key of one part. */
+  readonly name: string;
+  /** Length of a beginning of the key that only keys of this subject have; 0 if there is none. */
+  readonly prefixLength: number;
+}
+
+/** Number of bytes within which a first part must end. A longer one is rather an id than a name. */
+export const FIRST_PART_BYTES_MAX = 64;
+const [SLASH, COLON] = [0x2f, 0x3a];
+const INTERNAL = [
+  { name: 'schedules', prefix: 'synod/schedules/' },
+  { name: 'jobs', prefix: '\0synod/jobs/' },
+  { name: 'request ids', prefix: '\0synod/n/.requests/' },
+] as const;
+
+/** Returns the subject of a stored key. Its name is never a whole key, unless that ends with a separator. */
+export function subjectOf(stored: Buffer): Subject {
+  const collection = collectionOf(stored);
+  if (collection !== undefined) {
+    const { namespace, name } = Namespace.split(collection);
+    return { namespace: namespace.name, kind: 'collection', name, prefixLength: definitionKeyOf(stored)?.length ?? 0 };
+  }
+  const { name: namespace, keys } = Namespace.ofKey(stored);
+  const key = keys.remove(stored);
+  const named = (kind: SubjectKind, name: string, length: number): Subject => ({
+    namespace,
+    kind,
+    name,
+    prefixLength: length && keys.bytes.length + length,
+  });
+  const length = firstPartLength(key);
+  const first = key.toString('utf8', 0, length);
+  if (first !== 'synod/' && first !== '\0synod/') return named('keys', first, length);
+  const queue = queueNameOf(key);
+  if (queue !== undefined) return named('queue', queue, Buffer.byteLength(queuePrefix(queue)));
+  const internal = INTERNAL.find(({ prefix }) => key.indexOf(prefix) === 0);
+  if (internal !== undefined) return named('internal', internal.name, internal.prefix.length);
+  return first === 'synod/' ? named('keys', first, 0) : named('internal', '', 0);
+}
+
+/** Returns the length of a key up to and with its first `/` or `:`; 0 if it has none. A leading separator does not count. */
+export function firstPartLength(key: Uint8Array, start = 0): number {
+  const end = Math.min(key.length, start + FIRST_PART_BYTES_MAX);
+  for (let at = start + 1; at < end; at++) if (key[at] === SLASH || key[at] === COLON) return at + 1 - start;
+  return 0;
+}
