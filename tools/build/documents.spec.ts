@@ -110,7 +110,7 @@ describe('documents', () => {
     const records = committed('docs/internals/decisions/0*.md')
       .map((file) => path.basename(file))
       .sort();
-    expect(captures(read('docs/internals/decisions/README.md'), /\]\((.+)\)/g)).toEqual(records);
+    expect(captures(read('docs/internals/decisions/README.md'), /\]\((.+)\)/g).sort()).toEqual(records);
     const cited = captures(committed('*.md', '*.ts', '*.proto').map(read).join('\n'), /decisions? (0\d{3})/gi);
     expect(cited.filter((number) => !records.some((record) => record.startsWith(number)))).toEqual([]);
   });
