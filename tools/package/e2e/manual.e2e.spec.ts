@@ -30,9 +30,11 @@ it('no page with TypeScript lacks a test', () => {
     'develop/collections',
     'develop/job-inputs',
     'develop/jobs',
+    'develop/live-queries',
     'develop/modelling',
     'develop/queries',
     'develop/queues',
+    'develop/schemas',
     'develop/sdk',
     'develop/transactions',
     'develop/watches',
@@ -129,12 +131,12 @@ it('the jobs in "Writing a job" compile strictly and run', async () => {
   expect(read('node_modules/synod/jobs.d.mts')).not.toMatch(/(?<!\*\/\n)^export /m);
 });
 
-it('the examples in "Collections" compile strictly, and find their records', async () => {
+it('the examples of collections, schemas and live queries compile strictly, and find their records', async () => {
   mkdirSync(path.join(folder, 'collections/node_modules'), { recursive: true });
   symlinkSync(path.join(WORKSPACE, 'node_modules/zod'), path.join(folder, 'collections/node_modules/zod'));
-  const [schemas = ''] = /^## Schemas and derived fields$.*?(?=^## )/ms.exec(page('develop/collections')) ?? [];
-  const others = page('develop/collections').replace(schemas, '');
-  const [first = '', live = '', liveCount = '', partial = '', ...rest] = codeIn(others);
+  const schemas = page('develop/schemas');
+  const others = page('develop/collections') + page('develop/live-queries');
+  const [first = '', partial = '', live = '', liveCount = '', ...rest] = codeIn(others);
   const recipes = program('collections/recipes.ts', codeIn(schemas).join(''));
   const [file, accounts] = [program('collections/issues.ts', first), program('collections/accounts.ts', partial)];
   // The loops never end, so they are only compiled.
