@@ -54,25 +54,31 @@ describe('documents', () => {
     expect(links.filter((link) => !/^(How|工作原理)/.test(link))).toEqual([]);
   });
 
-  describe.each(['README', 'docs/start/four-ideas', 'docs/internals/how-synod-works'])('the Chinese %s', (name) => {
-    const [english, chinese] = [read(`${name}.md`), read(`${name}.zh-CN.md`)];
-    const comment = / +(#|\/\/) (?!\[).*$/gm;
-    // A translated comment must still be there.
-    const inEnglish = (text: string) => text.replaceAll(/\.zh-CN|\?lang=zh-CN/g, '').replaceAll(comment, ' $1');
+  describe.each(committed('*.zh-CN.md'))('%s', (file) => {
+    const [english, chinese] = [read(file.replace('.zh-CN', '')), read(file)];
+    const comment = /(?: +(#|\/\/)|^(\/\*\*)) (?!\[|prints ).*$/gm;
+    // A translated comment must still be there. One that shows output must be equal.
+    const inEnglish = (text: string) =>
+      text
+        .replaceAll(/\.zh-CN|\?lang=zh-CN/g, '')
+        .replaceAll('# 输出 ', '# prints ')
+        .replaceAll(comment, ' $1$2');
 
     it.each(
       Object.entries({
         'headings, lists and tables': /^(#+|-|\|) /gm,
+        paragraphs: /\n\n/g,
         code: /^```\w+$.*?^```$/gms,
+        'names in backticks': /`[^`\n]+`/g,
         links: /\]\([^)]+\)/g,
         figures: /\d+(\.\d+)?/g,
       }),
-    )('has the %s of the English one', (_, pattern) => {
+    )('each section has the %s of the English one', (_, pattern) => {
       const found = (text: string) =>
         inEnglish(text)
           .replaceAll(/(?<=\d),(?=\d{3})/g, '')
-          .match(pattern)
-          ?.sort();
+          .split(/^(?=##+ )/m)
+          .map((section) => section.match(pattern)?.sort());
       expect(found(chinese)).toEqual(found(english));
     });
   });

@@ -47,6 +47,7 @@ it('no page with TypeScript lacks a test', () => {
     'develop/namespaces', // development.e2e.spec.ts
     'develop/adapters', // adapters.e2e.spec.ts
     'develop/nextjs', // nextjs.campaign.spec.ts
+    'start/guide.zh-CN', // tools/build/documents.spec.ts compares its code with that of start/guide
     // These show toys, which use no part of Synod.
     'internals/how-synod-works',
     'internals/how-synod-works.zh-CN',
