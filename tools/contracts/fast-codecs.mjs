@@ -328,24 +328,33 @@ class Module {
 }
 
 /**
- * Returns the code for the fields that a batch carries for its requests: the id of their cluster, and their time limits.
+ * Returns the code for the fields that a batch carries for its requests: the id of their cluster, their time limits and their origins.
  * @param {Type} batch
  * @param {string} decoded name of the decoded requests
  */
 function envelopeOf(batch, decoded) {
   const [clusterId, timeoutsMs] = [fieldOf(batch, 'clusterId').id, fieldOf(batch, 'timeoutsMs').id];
+  const origins = fieldOf(batch, 'origins').id;
   return {
     write: `const clusterId = batch[batch.length - 1]?.clusterId;
       if (clusterId !== undefined) writer.delimited(${clusterId}).string(clusterId);
       const timeoutsMs: number[] = [];
       for (const { timeoutMs = 0 } of batch) timeoutsMs.push(timeoutMs);
-      if (timeoutsMs.some(Boolean)) writer.packed(${timeoutsMs}, timeoutsMs);`,
+      if (timeoutsMs.some(Boolean)) writer.packed(${timeoutsMs}, timeoutsMs);
+      let count = batch.length;
+      while (count > 0 && (batch[count - 1]?.origin ?? '') === (count > 1 ? (batch[count - 2]?.origin ?? '') : '')) count--;
+      for (let at = 0; at < count; at++) writer.delimited(${origins}).string(batch[at]?.origin ?? '');`,
     read: `const clusterId = reader.name(${clusterId});
       const timeoutsMs = reader.packed(${timeoutsMs});
       let index = 0;
+      let origin: string | undefined;
+      let hasOrigins = true;
       for (const request of ${decoded}) {
         request.clusterId = clusterId;
         request.timeoutMs = timeoutsMs[index++] || undefined;
+        if (hasOrigins) hasOrigins = !reader.isAtEnd;
+        if (hasOrigins) origin = reader.name(${origins}) || undefined;
+        request.origin = origin;
       }`,
   };
 }
@@ -363,7 +372,7 @@ function typeOf(shape, type) {
   const properties = Object.entries(shape.properties).map(([name, property]) => {
     if (property.is === 'constant') return `${name}: ${JSON.stringify(property.value)}`;
     if (property.is === 'rare') return `${name}?: never`;
-    if (property.is === 'of-batch') return `${name}: ${name === 'clusterId' ? 'string' : 'number'} | undefined`;
+    if (property.is === 'of-batch') return `${name}: ${name === 'timeoutMs' ? 'number' : 'string'} | undefined`;
     if (property.is !== 'field') return `${name}: ${typeOf(property.is === 'inline' ? property.of : property, type)}`;
     const own = typeOfField(fieldOf(type, property.from ?? name), property);
     if (property.absent === 'omitted') return `${name}?: ${own}`;

@@ -13,7 +13,15 @@ const nullable = field({ absent: 'undefined' });
 
 /** @type {(body: Properties[string]) => import('./shapes.mjs').Message} */
 const request = (body) =>
-  message({ id: plain, body, clusterId: ofBatch, timeoutMs: ofBatch, traceparent: rare, cancels: rare });
+  message({
+    id: plain,
+    body,
+    clusterId: ofBatch,
+    timeoutMs: ofBatch,
+    origin: ofBatch,
+    traceparent: rare,
+    cancels: rare,
+  });
 /** @type {(members: Parameters<typeof oneof>[0]) => import('./shapes.mjs').Message} */
 const response = (members) => message({ id: plain, body: oneof(members) });
 

@@ -30,6 +30,7 @@ export function table(given: readonly (readonly string[])[]): string {
     .join('');
 }
 
-function widthOf(cell: string): number {
+/** Returns the number of columns that a text takes in a terminal. */
+export function widthOf(cell: string): number {
   return [...inertText(plainText(cell)).replace(WITHOUT_WIDTH, '').replace(WIDE, '  ')].length;
 }

@@ -20,6 +20,7 @@ import { playCommand } from './commands/play';
 import { queueCommand } from './commands/queue';
 import { serveCommand } from './serve/serve';
 import { snapshotCommand } from './commands/snapshot';
+import { topCommand } from './top/top';
 import { traceCommand } from './commands/trace';
 import { txnCommand } from './commands/txn';
 import { upCommand } from './commands/up';
@@ -51,6 +52,7 @@ export const COMMANDS = {
     statusCommand(),
     shardsCommand(),
     refusingRepeats(locateCommand()),
+    refusingRepeats(topCommand()),
     traceCommand(),
     consoleCommand(),
     doctorCommand(),

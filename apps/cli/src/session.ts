@@ -172,7 +172,13 @@ export async function withClient<T>(
 ): Promise<T> {
   const target = await targetOf(options);
   const tracer = options.trace === true ? clientTracer() : undefined;
-  const client = await openClient({ ...target, ...warnings, namespace: options.namespace, tracer });
+  const client = await openClient({
+    ...target,
+    ...warnings,
+    namespace: options.namespace,
+    tracer,
+    application: 'synod cli',
+  });
   try {
     return await (tracer === undefined ? work(client, target) : printingStory(client, () => work(client, target)));
   } catch (error) {

@@ -24,8 +24,8 @@ const SEALED_CODE = new RegExp(`${SEAL}(\u001b\\[\\d+m)`);
 const guarded = new WeakMap<TextStream, (text: string) => boolean>();
 
 /**
- * Keeps control characters out of a stream, whichever command writes them, because a pipe often ends at a terminal too. Only `colorsOf` and
- * `progressBar` can then control a terminal.
+ * Keeps control characters out of a stream, whichever command writes them, because a pipe often ends at a terminal too. Only `colorsOf`,
+ * `redraw` and `progressBar` can then control a terminal.
  *
  * - A string is text or JSON. Its remaining control characters become `\uNNNN`, which suits both.
  * - Bytes are data, such as the value of `kv get`. A pipe or a file gets them unchanged, and a terminal as `proseText`.
@@ -67,6 +67,14 @@ export function colorsOf(stream: TextStream): Colors {
 /** Returns text without its colours. */
 export function plainText(text: string): string {
   return stripVTControlCharacters(text.replaceAll(SEAL, ''));
+}
+
+/** Replaces the screen of a terminal by the first lines of a text, and cuts them at its edge. */
+export function redraw(stream: NodeJS.WriteStream, text: string): void {
+  const write = guarded.get(stream) ?? stream.write.bind(stream);
+  const lines = text.split('\n').slice(0, (stream.rows || Infinity) - 1);
+  // One write turns the wrapping off and on again, so Ctrl-C cannot leave it off.
+  write(`\u001b[H\u001b[J\u001b[?7l${inertText(lines.join('\n'))}\u001b[?7h\n`);
 }
 
 export interface ProgressBar {

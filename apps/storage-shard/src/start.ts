@@ -1,7 +1,9 @@
 import { identifyWith } from '@synod/access';
+import { ACCOUNTS_SERVICE } from '@synod/accounts';
 import { reportQuarantine } from '@synod/membership';
 import { openDisk } from '@synod/runtime';
 import { ClusterLink, commonOptions, openNode, type Running, type ServiceContext, timedDisk } from '@synod/service-kit';
+import { accountsService } from './node/activity/accounts-service';
 import { activityService, requestMeter } from './node/activity/activity-service';
 import { HotKeys } from './node/activity/hot-keys';
 import { readConfig } from './node/config';
@@ -77,7 +79,7 @@ export async function startStorageShard(context: ServiceContext): Promise<Runnin
       consensus: config.consensus,
       failed,
       applied: () => watch.written(),
-      metered: requestMeter(ports.clock, node.vitals, hotKeys),
+      answered: requestMeter(node.vitals, hotKeys),
     });
     const watch: DiskWatch = new DiskWatch({
       folder: storage,
@@ -103,6 +105,9 @@ export async function startStorageShard(context: ServiceContext): Promise<Runnin
     clients.addService(SERVICE, handlers, { identify: identifyWith(guard, SERVICE) });
     clients.addService(COLLECTIONS_SERVICE, collectionsService(shards, guard), {
       identify: identifyWith(guard, COLLECTIONS_SERVICE),
+    });
+    clients.addService(ACCOUNTS_SERVICE, accountsService(shards.accounts, guard), {
+      identify: identifyWith(guard, ACCOUNTS_SERVICE),
     });
     cluster.serveNode(clients);
     await node.listenForPeers(peers);

@@ -2,6 +2,7 @@ import { unreachable } from '@synod/invariant';
 import type { AnswerTo, Footprint, RequestOf } from '@synod/messages';
 import type { ShardRouter } from '@synod/routing';
 import {
+  callWithin,
   type Cancel,
   type Clock,
   type Patience,
@@ -59,6 +60,7 @@ export class CommitDriver {
   private cancels: Cancel[] = [];
   private isTickDue = false;
   private abandoned = false;
+  private origin: string | undefined;
   private readonly startUs: number;
   /** Time limits of this commit. They grow together while the shards are slow. */
   private readonly options: CoordinatorOptions;
@@ -88,7 +90,9 @@ export class CommitDriver {
     this.answer = new Promise((resolve) => (this.resolveAnswer = resolve));
   }
 
-  start(): void {
+  /** @param origin client to which the shards charge their votes */
+  start(origin?: string): void {
+    this.origin = origin;
     const { prepareUs, replyUs } = this.options;
     const { timers } = this.ports;
     // The first time limit is for the votes of the shards. The second one is for the answer to the client.
@@ -160,7 +164,8 @@ export class CommitDriver {
   private async vote(shard: ShardId, request: VoteRequest): Promise<Vote> {
     this.silent.add(shard);
     try {
-      const response = await this.ports.shards.send(request, { timeoutUs: this.options.prepareUs });
+      const call = callWithin(this.ports.clock, this.options.prepareUs, undefined, this.origin);
+      const response = await this.ports.shards.send(request, { call });
       this.answered(shard);
       if (response.kind === 'conflict') this.conflictKey ??= response.key;
       return voteOf(shard, response);

@@ -7,7 +7,7 @@ import {
   type Write,
 } from '@synod/messages';
 import { divide, noSpace, type Routing } from '@synod/routing';
-import { SynodError, UNLIMITED } from '@synod/runtime';
+import { SynodError, UNLIMITED, type Call } from '@synod/runtime';
 import type { AttemptOutcome } from '@synod/store-client';
 import {
   type DecisionRecord,
@@ -50,12 +50,13 @@ export class Commits {
    * Commits one attempt of a transaction. Repeated requests for the same attempt return the same outcome.
    * @throws {SynodError} `outcome-unknown` if the attempt may have committed; any other error if the attempt had no effect
    */
-  async commit(attempt: TxnAttempt, footprint: Footprint): Promise<AttemptOutcome> {
+  async commit(attempt: TxnAttempt, footprint: Footprint, call?: Pick<Call, 'origin'>): Promise<AttemptOutcome> {
     const { routing } = this.ports;
     if (routing.mayBeNew(attempt.txn.anchor)) await routing.readMap();
     checkCommit({ attempt, ...footprint }, routing.shardCount);
     await this.ports.shards.admit(COORDINATOR_REQUESTS.commit.needs(footprint), UNLIMITED);
-    const driver = this.drivers.get(nameOf(attempt.txn, attempt.attempt)) ?? this.drive(attempt, footprint);
+    const driver =
+      this.drivers.get(nameOf(attempt.txn, attempt.attempt)) ?? this.drive(attempt, footprint, call?.origin);
     const told = this.told(attempt, await driver.answer);
     if (told.outcome.state === 'aborted' && driver.rejection !== undefined) throw driver.rejection;
     return told.conflict && driver.conflictKey !== undefined ? { ...told, key: driver.conflictKey } : told;
@@ -103,7 +104,7 @@ export class Commits {
     this.drivers.clear();
   }
 
-  private drive(attempt: TxnAttempt, footprint: Footprint): CommitDriver {
+  private drive(attempt: TxnAttempt, footprint: Footprint, origin: string | undefined): CommitDriver {
     if (this.drivers.size >= this.options.commitsMax) {
       throw new SynodError('overloaded', `${this.options.commitsMax} commits are in progress; back off`);
     }
@@ -120,7 +121,7 @@ export class Commits {
       this.ended(name);
     });
     this.drivers.set(name, driver);
-    driver.start();
+    driver.start(origin);
     return driver;
   }
 

@@ -18,6 +18,7 @@ import {
   type Timers,
   type Tracer,
   type Transport,
+  type Work,
 } from '@synod/runtime';
 import { SnapshotReader, TransactionClient } from '@synod/store-client';
 import { Commits, SMALL_COMMIT_BYTES } from './commits';
@@ -137,7 +138,7 @@ export class CoordinatorNode {
     serveRequests<CoordinatorRequest, CoordinatorResponse>(
       this.parts.ports,
       coordinatorProtocol(),
-      (request, caller) => this.handle(request, caller),
+      (request, caller, work) => this.handle(request, caller, work),
       {
         identify: identifyWith(this.parts.guard, 'synod.txn.v1.TransactionCoordinator/Exchange'),
         inflightMax: this.options.inflightMax,
@@ -188,7 +189,11 @@ export class CoordinatorNode {
     return { commits: this.commits.size, sessions: this.thin.size };
   }
 
-  private async handle(request: CoordinatorRequest, caller: Caller | undefined): Promise<CoordinatorResponse> {
+  private async handle(
+    request: CoordinatorRequest,
+    caller: Caller | undefined,
+    work: Work,
+  ): Promise<CoordinatorResponse> {
     const admitted = this.parts.guard.admit(caller, request.kind, AUDIENCES[request.kind]);
     const permit = admitted instanceof Permit ? admitted : await admitted;
     switch (request.kind) {
@@ -197,7 +202,7 @@ export class CoordinatorNode {
       case 'commit':
         permit.checkFootprint(request);
         permit.checkOwnTxn(request.attempt.txn);
-        return { kind: 'outcome', ...(await this.undated.commit(request.attempt, request)) };
+        return { kind: 'outcome', ...(await this.undated.commit(request.attempt, request, work)) };
       case 'outcome':
         authorizeOutcome(request.txn, permit);
         return { kind: 'outcome', ...(await this.undated.outcome(request.txn, request.attempt)) };

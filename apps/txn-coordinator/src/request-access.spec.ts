@@ -77,7 +77,12 @@ it('only the owner and operators learn an outcome', async () => {
 it('Execute checks the conditions and both branches, and its transaction belongs to the caller', async () => {
   const { service, until, node } = await begun();
   const { requestSerialize, requestDeserialize } = serviceDefinition('synod.txn.v1.TransactionCoordinator').Execute;
-  const context = { peer: 'a:1', token: 'ada', remainingMs: 5_000 } as CallContext;
+  const context = {
+    peer: 'a:1',
+    token: 'ada',
+    remainingMs: 5_000,
+    metadata: () => undefined,
+  } as unknown as CallContext;
   const execute = (request: txnV1.ExecuteRequest) =>
     until(service.Execute!(requestDeserialize(requestSerialize(request)), context));
   const forbidden: txnV1.ExecuteRequest[] = [

@@ -1,7 +1,7 @@
 import { type Guard, guardedService } from '@synod/access';
 import { expiryFromWire, recordToWire, type txnV1 } from '@synod/messages';
 import type { ServiceHandlers } from '@synod/rpc';
-import { SynodError, UNLIMITED } from '@synod/runtime';
+import { originOfCall, SynodError, UNLIMITED } from '@synod/runtime';
 import {
   type BufferedTransaction,
   type Condition,
@@ -22,7 +22,8 @@ export function coordinatorService(
   guard: Guard,
 ): ServiceHandlers<'synod.txn.v1.TransactionCoordinator'> {
   return guardedService(guard, 'synod.txn.v1.TransactionCoordinator', {
-    Execute: async (request, { remainingMs, signal, memory }, permit) => {
+    Execute: async (request, context, permit) => {
+      const { remainingMs, signal, memory } = context;
       const transaction = {
         conditions: request.conditions.map(conditionFromWire),
         then: operationsFromWire(request.then, 'then'),
@@ -35,7 +36,7 @@ export function coordinatorService(
         return run(tx);
       };
       const timeoutUs = Math.min(remainingMs * 1_000, EXECUTE_US_MAX);
-      const call = { ...UNLIMITED, signal };
+      const call = { ...UNLIMITED, signal, origin: originOfCall(context) };
       const at = BigInt(request.readTs);
       const { value: result, ts } = await (at === 0n
         ? transactions.run(work, {
@@ -47,8 +48,8 @@ export function coordinatorService(
         : transactions.read(work, at, { timeoutUs, call }));
       return { succeeded: result.succeeded, values: result.gets.map(rowToWire), ts: ts.toString() };
     },
-    Begin: async (_request, _context, permit) => {
-      const { name, readTs } = await thin.begin(permit);
+    Begin: async (_request, context, permit) => {
+      const { name, readTs } = await thin.begin(permit, originOfCall(context));
       return { transaction: name, readTs: readTs.toString() };
     },
     Get: async ({ transaction, key, lock }, _context, permit) => {

@@ -1,7 +1,16 @@
 import { ownedTxnId, type Permit } from '@synod/access';
 import type { Expiry, Footprint } from '@synod/messages';
 import type { Routing, ShardRouter, SnapshotHold, SnapshotHolds, TimestampClient } from '@synod/routing';
-import { type Call, callWithin, type Cancel, type Clock, type Random, SynodError, type Timers } from '@synod/runtime';
+import {
+  type Call,
+  callWithin,
+  type Cancel,
+  type Clock,
+  type Random,
+  SynodError,
+  type Timers,
+  UNLIMITED,
+} from '@synod/runtime';
 import {
   anchorKeyOf,
   type AttemptOutcome,
@@ -31,6 +40,7 @@ interface Session {
   readonly id: string;
   /** User who began the transaction; undefined in a cluster without users. */
   readonly owner: string | undefined;
+  readonly origin: string | undefined;
   /** Buffered reads and writes; undefined from the first commit request on. */
   transaction: BufferedTransaction | undefined;
   /** Timestamp of the snapshot, as of the first commit request. */
@@ -87,18 +97,24 @@ export class ThinTransactions {
    * Begins a transaction.
    * @returns the transaction's read timestamp and its name (`coordinator/txn_id`). All later calls need this name.
    */
-  async begin(permit: Permit): Promise<{ name: string; readTs: Timestamp }> {
+  async begin(permit: Permit, origin?: string): Promise<{ name: string; readTs: Timestamp }> {
     const owner = permit.user?.name;
     const readTs = await this.parts.timestamps.next();
     // Check after the wait, or concurrent calls would all find room.
     this.checkRoom(owner);
     const id = ownedTxnId(datedTxnId(readTs, this.parts.random.bytes(4).toString('hex')), owner);
-    const waitLimits = (): Call => callWithin(this.parts.clock, READ_TIMEOUT_US);
+    const waitLimits = (): Call => callWithin(this.parts.clock, READ_TIMEOUT_US, undefined, origin);
     const claims = new TransactionClaims(this.parts, readTs, waitLimits);
-    const transaction = new BufferedTransaction(this.parts.reader, readTs, { timeoutUs: READ_TIMEOUT_US }, claims);
+    const transaction = new BufferedTransaction(
+      this.parts.reader,
+      readTs,
+      { call: { ...UNLIMITED, origin }, timeoutUs: READ_TIMEOUT_US },
+      claims,
+    );
     const session: Session = {
       id,
       owner,
+      origin,
       transaction,
       readTs,
       readBytes: 0,
@@ -199,7 +215,7 @@ export class ThinTransactions {
     const commit = async (): Promise<AttemptOutcome> => {
       // The user may have lost a right since the write was buffered.
       permit.checkFootprint(footprint);
-      return this.parts.commits.commit(attempt, footprint);
+      return this.parts.commits.commit(attempt, footprint, { origin: session.origin });
     };
     const { outcome, conflict, reason } = await commit().catch((error: unknown) => {
       if (!(error instanceof SynodError)) throw error;

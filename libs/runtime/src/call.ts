@@ -11,19 +11,21 @@ export interface Call {
   /** Length of the time limit, for error messages. */
   readonly timeoutUs: number;
   readonly signal?: AbortSignal | undefined;
+  /** Client for which a node makes this call; see origin.ts. Absent if a process calls for itself. */
+  readonly origin?: string | undefined;
 }
 
 /** Call without a time limit and without a signal. Each request of such a call has its default limit. */
-export const UNLIMITED: Call = { deadlineUs: Infinity, timeoutUs: Infinity, signal: undefined };
+export const UNLIMITED: Call = { deadlineUs: Infinity, timeoutUs: Infinity, signal: undefined, origin: undefined };
 
 /** Returns a call whose time limit starts now. */
-export function callWithin(clock: Clock, timeoutUs: number, signal?: AbortSignal): Call {
-  return { deadlineUs: clock.monotonicUs() + timeoutUs, timeoutUs, signal };
+export function callWithin(clock: Clock, timeoutUs: number, signal?: AbortSignal, origin?: string): Call {
+  return { deadlineUs: clock.monotonicUs() + timeoutUs, timeoutUs, signal, origin };
 }
 
 /** Returns the call itself if it has a time limit, and otherwise the call with the limit `defaultUs`. */
 export function orWithin(call: Call, clock: Clock, defaultUs: number): Call {
-  return call.deadlineUs === Infinity ? callWithin(clock, defaultUs, call.signal) : call;
+  return call.deadlineUs === Infinity ? callWithin(clock, defaultUs, call.signal, call.origin) : call;
 }
 
 const NOTHING: Cancel = () => undefined;

@@ -7,6 +7,8 @@ export interface Caller {
   /** User name from the caller's certificate. */
   readonly commonName?: string | undefined;
   readonly token?: string | undefined;
+  /** Name of the user, for accounts and logs. The guard sets it when it has verified the credentials. */
+  user?: string | undefined;
 }
 
 /** Reports whether a node's claimed id differs from the id in its certificate. Such a node is rejected (invariant `peer-is-certified`). */

@@ -104,7 +104,17 @@ export {
   type RequestProtocol,
 } from './request-protocol';
 export { RequestStream } from './request-stream';
-export { serveRequests, type RequestObserver } from './request-server';
+export { serveRequests, type RequestObserver, type ServedRequest } from './request-server';
+export {
+  APPLICATION_HEADER,
+  APPLICATION_NAME,
+  APPLICATION_WANTED,
+  type Origin,
+  originOfBatch,
+  originOfCall,
+  originOfPart,
+  parseOrigin,
+} from './origin';
 
 // Overload: the scheduler of a node, and the queues of a client.
 export { Scheduler, type Starter } from './overload/scheduler';

@@ -10,6 +10,8 @@ export interface Numbered<T> {
   readonly clusterId?: string | undefined;
   /** Trace context of a request. Absent unless the request is traced. */
   readonly traceparent?: string | undefined;
+  /** Application and user for which a request is sent; see origin.ts. */
+  readonly origin?: string | undefined;
   /** Time for which the caller waits for the answer. Absent if the client or the protocol is too old to say. */
   readonly timeoutMs?: number | undefined;
   /** Whether the message only says that the caller of request `id` has left. It gets no response of its own. */

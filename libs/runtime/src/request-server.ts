@@ -1,6 +1,7 @@
 import type { Caller, Identify } from './caller';
 import type { Clock, Timers } from './clock';
 import { SynodError } from './errors';
+import { verifiedOrigin } from './origin';
 import type { Scheduler, Starter } from './overload/scheduler';
 import { type Demand, exceedsShare, type Lane, SHED, type Task, URGENT, type Work } from './overload/task';
 import { LARGE_WRITE_BYTES } from './overload/write-credit';
@@ -29,9 +30,23 @@ const CREDIT_WINDOWS = 1.5;
 
 /** Metrics hooks for the requests that a server answers. */
 export interface RequestObserver {
+  /** Returns the time on the node's monotonic clock. */
   nowUs(): number;
   /** Called for each answer. @param result `ok`, or the kind of the error */
   ended(protocol: string, kind: string, result: string, startedUs: number): void;
+}
+
+/** Circumstances of an answered request. */
+export interface ServedRequest {
+  /** Verified origin; see origin.ts. */
+  readonly origin: string;
+  readonly peer: string;
+  readonly arrivedUs: number;
+  readonly answeredUs: number;
+  /** Processor time of its long slices. */
+  readonly slicedUs: number;
+  /** Work that its handler was given. */
+  readonly work: Work;
 }
 
 interface ServerPorts {
@@ -51,7 +66,7 @@ interface Schedule<Req> {
   readonly refused?: (request: Req) => void;
 }
 
-interface ServerOptions<Req> {
+interface ServerOptions<Req, Res> {
   /** Maximum number of concurrent requests across all connections. Further requests fail with `overloaded`; see `exceedsShare`. */
   readonly inflightMax: number;
   /** If absent, all requests are urgent. */
@@ -63,13 +78,15 @@ interface ServerOptions<Req> {
   readonly obstacle?: () => string | undefined;
   /** Reports whether the open requests may never end. The server then sends no heartbeats, so that its clients go elsewhere. */
   readonly isStuck?: () => boolean;
+  /** Called for each answer, also for a refusal. Needs a `schedule`. */
+  readonly answered?: (request: Req, answer: Res | ErrorResponse, served: ServedRequest) => void;
   /** Called with every thrown error that is not a `SynodError`. */
   readonly failed?: (error: unknown) => void;
 }
 
 type Handler<Req, Res> = (request: Req, caller: Caller | undefined, work: Work) => Promise<Res | ErrorResponse>;
 
-interface Server<Req, Res> extends ServerOptions<Req> {
+interface Server<Req, Res> extends ServerOptions<Req, Res> {
   readonly ports: ServerPorts;
   readonly name: string;
   readonly protocol: RequestProtocol<Req, Res>;
@@ -85,7 +102,7 @@ export function serveRequests<Req, Res extends { readonly kind: string }>(
   ports: ServerPorts,
   protocol: RequestProtocol<Req, Res>,
   handle: Handler<Req, Res>,
-  options: ServerOptions<Req>,
+  options: ServerOptions<Req, NoInfer<Res>>,
 ): void {
   const sendsHeartbeats = protocol.longPollUs === undefined;
   const server: Server<Req, Res> = {
@@ -109,6 +126,8 @@ class ServedConnection<Req, Res extends { readonly kind: string }> implements Co
   private inflight = 0;
   private largeWrites = 0;
   private isSigning = false;
+  /** Origin of the latest request. That of a client never changes. */
+  private latest = { given: undefined as string | undefined, user: undefined as string | undefined, verified: '' };
 
   constructor(
     private readonly server: Server<Req, Res>,
@@ -119,7 +138,7 @@ class ServedConnection<Req, Res extends { readonly kind: string }> implements Co
     if (request.cancels) return this.open.get(request.id)?.cancel();
     const { server } = this;
     const { schedule } = server;
-    const arrivedUs = server.ports.requests?.nowUs() ?? 0;
+    const arrivedUs = schedule?.clock.monotonicUs() ?? server.ports.requests?.nowUs() ?? 0;
     const demand = schedule?.demandOf(request.body);
     // An urgent request releases what others wait for, so it counts like that of a light connection.
     const own = schedule !== undefined && demand === undefined ? 0 : this.inflight;
@@ -159,6 +178,13 @@ class ServedConnection<Req, Res extends { readonly kind: string }> implements Co
     this.fail(request, arrivedUs, error);
   }
 
+  originOf({ origin: given }: Numbered<Req>): string {
+    const { caller } = this.connection;
+    if (given !== this.latest.given || caller?.user !== this.latest.user)
+      this.latest = { given, user: caller?.user, verified: verifiedOrigin(caller, given) };
+    return this.latest.verified;
+  }
+
   /** Counts a large write in or out. */
   countLargeWrite(change: 1 | -1): void {
     this.server.largeWriters += Math.sign(this.largeWrites + change) - Math.sign(this.largeWrites);
@@ -179,6 +205,7 @@ class ServedConnection<Req, Res extends { readonly kind: string }> implements Co
       schedule?.scheduler.shedding.note(
         requestName(name, kindOf(request.body)),
         this.connection.caller?.peer ?? 'unknown',
+        this.originOf(request),
       );
     this.answer(request, arrivedUs, { kind: 'error', error });
   }
@@ -196,6 +223,7 @@ class ServedConnection<Req, Res extends { readonly kind: string }> implements Co
     const { server, connection } = this;
     server.inflight--;
     this.inflight--;
+    if (server.answered !== undefined) this.report(request, arrivedUs, body);
     this.open.delete(request.id);
     const result = body.kind === 'error' ? (body as ErrorResponse).error.kind : 'ok';
     server.ports.requests?.ended(server.name, kindOf(request.body), result, arrivedUs);
@@ -203,6 +231,26 @@ class ServedConnection<Req, Res extends { readonly kind: string }> implements Co
     // The client has disconnected, or its queue is full. Closing makes its requests fail at once, and not only after their time limit.
     connection.close();
     this.closed();
+  }
+
+  private report(request: Numbered<Req>, arrivedUs: number, body: Res | ErrorResponse): void {
+    const { schedule, answered, failed } = this.server;
+    if (schedule === undefined) return;
+    const task = this.open.get(request.id);
+    const answeredUs = schedule.clock.monotonicUs();
+    try {
+      answered?.(request.body, body, {
+        origin: this.originOf(request),
+        peer: this.connection.caller?.peer ?? 'unknown',
+        arrivedUs,
+        answeredUs,
+        slicedUs: task?.lane === 'long' ? schedule.scheduler.slicedUsOf(task, answeredUs) : 0,
+        work: task ?? URGENT,
+      });
+    } catch (error) {
+      // A bug in the counting must not cost the caller its answer.
+      failed?.(error);
+    }
   }
 
   private signLater(): void {
@@ -232,6 +280,7 @@ class RequestTask<Req, Res extends { readonly kind: string }> implements Task, S
   readonly timeoutUs: number;
   readonly isLargeWrite: boolean;
   deadlineUs: number;
+  slicedUs = 0;
 
   constructor(
     readonly flow: ServedConnection<Req, Res>,
@@ -247,7 +296,16 @@ class RequestTask<Req, Res extends { readonly kind: string }> implements Task, S
     this.isLargeWrite = demand.lane === 'write' && demand.bytes >= LARGE_WRITE_BYTES;
     // A request may wait twice: for its start, and for a slice.
     this.patienceUs = Math.min(PATIENCE_US_MAX, timeoutUs / 3);
-    this.deadlineUs = schedule.clock.monotonicUs() + timeoutUs;
+    this.deadlineUs = arrivedUs + timeoutUs;
+  }
+
+  get origin(): string {
+    return this.flow.originOf(this.request);
+  }
+
+  times(): { readonly timeUs: number; readonly cpuUs: number } {
+    const nowUs = this.schedule.clock.monotonicUs();
+    return { timeUs: nowUs - this.arrivedUs, cpuUs: this.schedule.scheduler.slicedUsOf(this, nowUs) };
   }
 
   cancel(): void {

@@ -52,6 +52,7 @@ interface RequestOptions {
   /** Signal that ends the wait for the response. */
   readonly signal?: AbortSignal | undefined;
   readonly clusterId?: string | undefined;
+  readonly origin?: string | undefined;
   /** Progress of a write that carries several calls, which may end while the write waits for credit. */
   readonly delivery?: Delivery | undefined;
 }
@@ -192,13 +193,13 @@ export class RequestStream<Req, Res extends { readonly kind: string }> {
     const connection = this.connected();
     if (connection === undefined) return Promise.reject(this.unreachable(this.brokenReason));
     const id = this.nextId++;
-    const { timeoutUs, signal, clusterId, delivery } = options;
+    const { timeoutUs, signal, clusterId, origin, delivery } = options;
     const sentUs = this.ports.clock.monotonicUs();
     const usualUs = sentUs + timeoutUs;
     const { patientUntilUs = usualUs } = options;
     const deadlineUs = Math.max(usualUs, Math.min(patientUntilUs, usualUs + this.patience.extraUs));
     const timeoutMs = Math.min(TIMEOUT_MS_MAX, Math.max(1, Math.ceil((patientUntilUs - sentUs) / 1_000)));
-    if (!connection.send({ id, body, clusterId, traceparent, timeoutMs }))
+    if (!connection.send({ id, body, clusterId, traceparent, timeoutMs, origin }))
       return refuse('overloaded', `the queue to ${this.address} is full; back off`);
     return new Promise((resolve, reject) => {
       const cancelAbort = signal && onAbort(signal, () => this.giveUp(id, 'before the call was aborted'));

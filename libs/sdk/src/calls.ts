@@ -16,6 +16,8 @@ export class Calls {
   constructor(
     private readonly clock: Clock,
     private readonly warn: (text: string) => void,
+    /** See `ClientOptions.origins`. */
+    private readonly origins?: WeakMap<AbortSignal, string>,
   ) {}
 
   /** Signal that aborts in `close`. Its reason is a `failed-precondition` error. */
@@ -34,10 +36,11 @@ export class Calls {
     const { signal, timeoutMs } = options;
     if (signal != null && !isSignal(signal)) throw wrong(signal, 'signal', 'an AbortSignal');
     signal?.throwIfAborted();
-    if (timeoutMs === undefined) return signal == null ? UNLIMITED : { ...UNLIMITED, signal };
+    const origin = signal == null ? undefined : this.origins?.get(signal);
+    if (timeoutMs === undefined) return signal == null ? UNLIMITED : { ...UNLIMITED, signal, origin };
     if (typeof timeoutMs !== 'number' || !(timeoutMs >= 0))
       throw wrong(timeoutMs, 'timeoutMs', 'a number of at least 0');
-    return callWithin(this.clock, Math.ceil(Math.min(timeoutMs, TIMEOUT_MS_MAX) * 1_000), signal ?? undefined);
+    return callWithin(this.clock, Math.ceil(Math.min(timeoutMs, TIMEOUT_MS_MAX) * 1_000), signal ?? undefined, origin);
   }
 
   /** Starts a call that consists of other public calls. Returns a function that gives the options of the next: the signal, and the time left. */

@@ -44,6 +44,8 @@ export interface ClientOptions {
   readonly warn?: (text: string) => void;
   /** Suspect messages of the process, if it has several clients. */
   readonly suspects?: Suspects;
+  /** Origins of the calls of a gateway, whose callers share this client. The signal names a call, because all its steps pass it on. */
+  readonly origins?: WeakMap<AbortSignal, string>;
   /** Closes the ports, as the last step of `close`. */
   readonly release?: () => void | Promise<void>;
 }
@@ -78,7 +80,7 @@ export function createClient(ports: Ports, options: ClientOptions): Client {
   const namespace = Namespace.of(options.namespace);
   const etcd = options.etcd ?? new EtcdCoordination(ports, { endpoints, identity: 'client' });
   const { warn = warnProcess } = options;
-  const calls = new Calls(ports.clock, warn);
+  const calls = new Calls(ports.clock, warn, options.origins);
   const outside = new OutsideWrites(ports.callContext);
   const store = new StoreClient(
     etcd,

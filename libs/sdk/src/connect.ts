@@ -3,7 +3,7 @@ import { Namespace } from '@synod/messages';
 import { ZONE_NAME, ZONE_WANTED } from '@synod/metadata';
 import { dialCluster, tunnelWanted } from '@synod/routing';
 import { listening, localAddress } from '@synod/rpc';
-import { SynodError, systemClock, systemTimers } from '@synod/runtime';
+import { APPLICATION_NAME, APPLICATION_WANTED, SynodError, systemClock, systemTimers } from '@synod/runtime';
 import type { LazySynod } from './api/lazy';
 import type { ConnectOptions, Synod } from './api/synod';
 import { checkInteger, checkObject, checkText, isOrdinary, wrong } from './arguments';
@@ -19,7 +19,7 @@ import { clientCollector, traced } from './traced';
 
 /** Ports of the consensus members that `synod up` starts on this machine. */
 const LOCAL_PORTS = [2379, 2389, 2399];
-const TEXT_OPTIONS = ['certsDir', 'user', 'password', 'token', 'zone'] as const;
+const TEXT_OPTIONS = ['certsDir', 'user', 'password', 'token', 'zone', 'name'] as const;
 const NESTED_FIELDS = { credentials: ['user', 'password', 'token'], tls: ['ca', 'cert', 'key'] };
 /** A crash ends the handlers of all connections, so they share one record of suspect messages. */
 const suspects = new Suspects();
@@ -38,14 +38,19 @@ export async function connect(options: ConnectOptions = {}, ...surplus: unknown[
   const zone = options.zone ?? (process.env['SYNOD_ZONE'] || undefined);
   if (zone !== undefined && !ZONE_NAME.test(zone))
     throw wrong(zone, options.zone === undefined ? 'SYNOD_ZONE' : 'zone', ZONE_WANTED);
+  const { name: application } = options;
+  if (application !== undefined && !APPLICATION_NAME.test(application))
+    throw wrong(application, 'name', APPLICATION_WANTED);
   const namespace = namespaceOf(options, process.env);
   const tunnel = tunnelWanted(options.tunnel, process.env);
   const endpoints = options.endpoints ?? (await endpointsIn(process.env));
   const tracer = clientTracer(options.tracing === false ? undefined : clientCollector());
-  const link = await dialCluster({ ...identity, endpoints, tunnel, tracer }, call).catch(async (error: unknown) => {
-    await tracer.close();
-    throw error;
-  });
+  const link = await dialCluster({ ...identity, endpoints, tunnel, tracer, application }, call).catch(
+    async (error: unknown) => {
+      await tracer.close();
+      throw error;
+    },
+  );
   const release = async (): Promise<void> => {
     link.release();
     await tracer.close();

@@ -246,6 +246,7 @@ function storeProbes({ clusterId, readTs, transaction, shard }: Fixtures) {
   });
   const aborted = { state: 'STATE_ABORTED', attempt: 1 } as const;
   return {
+    'synod.storage.v1.Accounts': { at: 'storage-shard', methods: { GetAccounts: only(USERS, {}) } },
     'synod.storage.v1.Dispatch': {
       at: 'storage-shard',
       methods: {

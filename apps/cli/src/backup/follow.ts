@@ -114,7 +114,7 @@ async function awaitCluster(target: Target, signal: AbortSignal): Promise<Client
   for (let attempt = 0; !signal.aborted; attempt++) {
     let client: Client | undefined;
     try {
-      client = await openClient(target, { ...UNLIMITED, signal });
+      client = await openClient({ ...target, application: 'synod backup' }, { ...UNLIMITED, signal });
       await waitFor(PORTS, callWithin(systemClock, CONNECT.limitUs, signal), client.store.routing.ready(), 'the store');
       return client;
     } catch (error) {

@@ -1,5 +1,11 @@
 import { type Command, Option } from 'commander';
-import { readStoreState, type SplitLimits, splitLimitsOf, type StoreSettings } from '@synod/metadata';
+import {
+  readStoreState,
+  SLOW_QUERY_MS_DEFAULT,
+  type SplitLimits,
+  splitLimitsOf,
+  type StoreSettings,
+} from '@synod/metadata';
 import { SynodError } from '@synod/runtime';
 import { table } from '../format';
 import { withClient } from '../session';
@@ -14,6 +20,7 @@ interface SettingsOptions extends ViewOptions {
   readonly leaderZone?: string | false;
   readonly splitSize?: number;
   readonly splitLoad?: number;
+  readonly slowQuery?: number;
 }
 
 const MEANINGS = {
@@ -24,6 +31,7 @@ const MEANINGS = {
   leaderZone: 'zone whose nodes lead while they run',
   splitSize: 'size above which a shard is due to split',
   splitLoad: 'operations a second above which a shard is due to split',
+  slowQuery: 'time from which a query is logged as slow',
 };
 
 export function settingsCommand(): Command {
@@ -36,11 +44,12 @@ export function settingsCommand(): Command {
     .option('--no-leader-zone', 'spread the leaders over all zones')
     .option('--split-size <size>', `${MEANINGS.splitSize}, such as 512MiB`, parseSize)
     .option('--split-load <count>', `${MEANINGS.splitLoad}, such as 10000`, parseCount)
+    .option('--slow-query <duration>', `${MEANINGS.slowQuery}, such as 250ms`, parseDuration)
     .action((options: SettingsOptions) => settings(options));
 }
 
 async function settings(options: SettingsOptions): Promise<void> {
-  const { replicas, grace, retention, moveRate, leaderZone, splitSize, splitLoad } = options;
+  const { replicas, grace, retention, moveRate, leaderZone, splitSize, splitLoad, slowQuery } = options;
   const changes = {
     ...(replicas !== undefined && { replicas: Number(replicas) }),
     ...(grace !== undefined && { graceMs: grace }),
@@ -49,14 +58,19 @@ async function settings(options: SettingsOptions): Promise<void> {
     ...(leaderZone !== undefined && { leaderZone: leaderZone || '' }),
     ...(splitSize !== undefined && { splitBytes: splitSize }),
     ...(splitLoad !== undefined && { splitLoad }),
+    ...(slowQuery !== undefined && { slowQueryMs: slowQuery }),
   };
   const store = await withClient(options, async ({ etcd: coordination }) => {
     if (Object.keys(changes).length > 0) await order(coordination, ADMIN.ChangeSettings, changes);
     return readStoreState(coordination);
   });
   if (leaderZone) checkLeaderZone(store, leaderZone);
-  const limits = splitLimitsOf(store);
-  if ((splitSize ?? limits.splitBytes) !== limits.splitBytes || (splitLoad ?? limits.splitLoad) !== limits.splitLoad)
+  const limits = { ...splitLimitsOf(store), slowQueryMs: store.settings.slowQueryMs ?? SLOW_QUERY_MS_DEFAULT };
+  if (
+    (slowQuery ?? limits.slowQueryMs) !== limits.slowQueryMs ||
+    (splitSize ?? limits.splitBytes) !== limits.splitBytes ||
+    (splitLoad ?? limits.splitLoad) !== limits.splitLoad
+  )
     throw new SynodError('failed-precondition', 'a consensus member has ignored the limit; upgrade all members first');
   show(options, { ...store.settings, ...limits }, settingsText(store.settings, limits));
 }
@@ -87,5 +101,6 @@ function settingsText(stored: StoreSettings, { splitBytes, splitLoad }: SplitLim
     ['--leader-zone', leaderZone, MEANINGS.leaderZone],
     ['--split-size', sizeText(splitBytes), MEANINGS.splitSize + origin],
     ['--split-load', String(splitLoad), MEANINGS.splitLoad],
+    ['--slow-query', durationText(stored.slowQueryMs ?? SLOW_QUERY_MS_DEFAULT), MEANINGS.slowQuery],
   ]);
 }

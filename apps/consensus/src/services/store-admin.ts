@@ -48,5 +48,6 @@ export function settingsChangeOf(request: Parameters<Handlers['ChangeSettings']>
     ...(leaderZone !== undefined && { leaderZone: leaderZone || undefined }),
     ...(splitBytes !== undefined && { splitBytes: integerFromWire(splitBytes, 'split_bytes', 0) }),
     ...(splitLoad !== undefined && { splitLoad: integerFromWire(splitLoad, 'split_load', 0) }),
+    ...(request.slowQueryMs !== undefined && { slowQueryMs: integerFromWire(request.slowQueryMs, 'slow_query_ms', 0) }),
   };
 }

@@ -24,7 +24,7 @@ export function clusterPorts({ endpoints, credentialsFile, certsDir, token, trac
   const tls = certsDir === '' ? undefined : clientTlsFiles(certsDir);
   const credentials = token === undefined ? password : { token };
   const store = clusterStore(async () => {
-    const link = await dialCluster({ endpoints, credentials, tls, tracer });
+    const link = await dialCluster({ endpoints, credentials, tls, tracer, application: 'synod job' });
     return new StoreClient(link.etcd, () => link.endpoints, link.ports);
   });
   const channels = new GrpcChannels({}, channelTls(tls && new TlsMaterial(tls, silentLog)));

@@ -16,7 +16,7 @@ import type {
   Tracer,
   Transport,
 } from '@synod/runtime';
-import type { StorageHandler } from '../requests/declaration';
+import type { NodeAccounts } from '../requests/accounts/node-accounts';
 import type { ShardHostOptions } from '../leader/options';
 import type { WatchLimits } from '../requests/watches/node-watches';
 
@@ -74,8 +74,8 @@ export interface StorageNodeOptions {
   readonly failed: (error: unknown) => void;
   /** Called after the node has applied log entries. */
   readonly applied?: () => void;
-  /** Middleware that wraps the node's request handler to record metrics. */
-  readonly metered?: (handle: StorageHandler) => StorageHandler;
+  /** Called for each answered request that the accounts record. */
+  readonly answered?: NodeAccounts['record'];
   readonly times?: ReplicationTimes;
   readonly logLimits?: LogLimits;
   readonly observer?: ReplicationObserver;

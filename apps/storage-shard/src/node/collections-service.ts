@@ -19,7 +19,7 @@ import {
 } from '@synod/records';
 import { OrderedSpan, rangeOf } from '@synod/routing';
 import type { CallContext, ServiceHandlers } from '@synod/rpc';
-import { callWithin, SynodError, systemClock } from '@synod/runtime';
+import { callWithin, originOfCall, SynodError, systemClock } from '@synod/runtime';
 import { PresentView, SnapshotReader } from '@synod/store-client';
 import type { ServedNode } from './service';
 
@@ -40,12 +40,17 @@ export function collectionsService(
   /** Returns undefined if the cluster has never had a collection. */
   async function snapshotOf(
     prefix: Buffer | string,
-    remainingMs: number,
+    context: CallContext,
     permit: Permit,
   ): Promise<RowView | undefined> {
     const { start, end } = rangeOf({ prefix });
     permit.checkScan(start, end);
-    const call = callWithin(clock, Math.min(remainingMs * 1_000, TIMEOUT_US_MAX));
+    const call = callWithin(
+      clock,
+      Math.min(context.remainingMs * 1_000, TIMEOUT_US_MAX),
+      undefined,
+      originOfCall(context),
+    );
     if (!(await new OrderedSpan(router).exists(call))) return undefined;
     return new PresentView(new SnapshotReader(router), await timestamps.nextFor(call), () => call);
   }
@@ -54,7 +59,7 @@ export function collectionsService(
     const namespace = Namespace.ofCall(context);
     // Without the header, a stored name such as `@staging:orders` works too.
     const layout = namespace.isDefault ? new Layout(name) : Layout.in(namespace, name);
-    const view = await snapshotOf(layout.prefix, context.remainingMs, permit);
+    const view = await snapshotOf(layout.prefix, context, permit);
     if (view === undefined) throw layout.error('not-found', 'it does not exist', { reason: 'collection-not-found' });
     return [layout, view];
   }
@@ -62,7 +67,7 @@ export function collectionsService(
   return guardedService(guard, COLLECTIONS_SERVICE, {
     List: async (_request, context, permit) => {
       const prefixes = permit.user?.rights.collectionPrefixes();
-      const view = await snapshotOf(prefixes?.[0] ?? ORDERED_PREFIX, context.remainingMs, permit);
+      const view = await snapshotOf(prefixes?.[0] ?? ORDERED_PREFIX, context, permit);
       const collections = [...(view ? await readDefinitions(view, prefixes, Namespace.ofCall(context)) : [])].map(
         ([name, { key, indexes, restoring }]) => ({
           name,

@@ -7,7 +7,7 @@ import { MemoryCluster } from '@synod/store-client/testing';
 import { storageService } from './service';
 import { onePhaseOf } from '../testing/requests';
 
-const context = { remainingMs: 5_000, token: 'ada' } as CallContext;
+const context = { remainingMs: 5_000, token: 'ada', metadata: () => undefined } as unknown as CallContext;
 
 async function served(guard = openGuard, cluster = new MemoryCluster()) {
   const { routing, router, timestamps, direct, recent } = cluster.client();

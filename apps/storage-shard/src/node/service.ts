@@ -30,8 +30,8 @@ import {
   type ShardRouter,
   type TimestampClient,
 } from '@synod/routing';
-import type { ServiceHandlers } from '@synod/rpc';
-import { callWithin, SynodError, systemClock } from '@synod/runtime';
+import type { CallContext, ServiceHandlers } from '@synod/rpc';
+import { type Call, callWithin, originOfCall, SynodError, systemClock } from '@synod/runtime';
 import { coversAllKeys, deleteKeys, type StoreWatches } from '@synod/store-client';
 import type { ShardId } from '@synod/two-phase-commit';
 import { authorizeWrites } from '../requests/dispatch';
@@ -62,27 +62,29 @@ export function storageService(
   guard: Guard,
   clock = systemClock,
 ): ServiceHandlers<'synod.storage.v1.Storage'> {
+  const callFor = (context: CallContext, signal?: AbortSignal): Call =>
+    callWithin(clock, Math.min(context.remainingMs * 1_000, TIMEOUT_US_MAX), signal, originOfCall(context));
   return guardedService(guard, 'synod.storage.v1.Storage', {
-    Get: async ({ key, maxAgeMs }, { remainingMs }, permit) => {
+    Get: async ({ key, maxAgeMs }, context, permit) => {
       permit.checkKey('read', key);
       checkKey(key, 'key');
-      const call = callWithin(clock, timeoutUs(remainingMs));
+      const call = callFor(context);
       const { value, version, deadline } = await (maxAgeMs === 0
         ? node.direct.get(key, call)
         : node.recent.get(key, maxAgeMs, call));
       return { ...(value && { value }), ...timesToWire(version, deadline) };
     },
-    Mutate: async (request, { remainingMs, signal }, permit) => {
+    Mutate: async (request, context, permit) => {
       const mutations = request.mutations.map(mutationFromWire);
       for (const key of checkedKeysOf(mutations)) permit.checkKey('read', key);
       authorizeWrites(writesOf(mutations), permit);
       checkMutations(mutations);
       if (mutations.some(isSuccessor)) throw invalid('conditional.follows is set, but these mutations have no order');
-      const call = callWithin(clock, timeoutUs(remainingMs), signal);
+      const call = callFor(context, context.signal);
       const running = mutations.map((mutation) => node.direct.mutate(mutation, call));
       return { results: (await Promise.allSettled(running)).map(mutationResult) };
     },
-    Scan: async (request, { remainingMs }, permit) => {
+    Scan: async (request, context, permit) => {
       const { limit, reverse, keysOnly, readTs: asked } = request;
       const bounds = boundsOf(request);
       const order = { ...rangeOf(bounds), reverse, scope: bounds.prefix === undefined ? ALL_KEYS : undefined };
@@ -95,7 +97,7 @@ export function storageService(
       await node.routing.ready();
       const snapshot = (): Promise<bigint> =>
         readTimestamp(node.timestamps, asked === '0' ? undefined : BigInt(asked), 'read_ts');
-      const options = { limit: rowsMax, readTs: snapshot, reverse, keysOnly, timeoutUs: timeoutUs(remainingMs) };
+      const options = { limit: rowsMax, readTs: snapshot, reverse, keysOnly, call: callFor(context) };
       const { rows, more, readTs } = await scanShards(node.router, range, options);
       const last = more ? rows.at(-1) : undefined;
       return {
@@ -105,14 +107,14 @@ export function storageService(
         cursor: last === undefined ? '' : cursorAfter(order, last.key),
       };
     },
-    DeleteRange: async (request, { remainingMs, signal }, permit) => {
+    DeleteRange: async (request, context, permit) => {
       const order = { ...rangeOf(boundsOf(request)), reverse: false };
       permit.checkScan(order.start, order.end);
       if (coversAllKeys(order) && !request.all) throw invalid('the range covers all keys; set all to delete them');
       const range =
         request.cursor === '' ? order : rangeAfter(order, keyOfCursor(order, request.cursor, 'cursor'), order);
       const limit = rowsMaxOf(request.limit);
-      const call = callWithin(clock, timeoutUs(remainingMs), signal);
+      const call = callFor(context, context.signal);
       await node.routing.ready();
       const readTs = (): Promise<bigint> => node.timestamps.nextFor(call);
       const { rows, more } = await scanShards(node.router, range, {
@@ -195,10 +197,6 @@ function replicaStatus(shard: ShardId, status: GroupStatus): storageV1.ReplicaSt
     appliedThrough: status.appliedThrough,
     memberNodeIds: status.members.map(({ nodeId }) => nodeId),
   };
-}
-
-function timeoutUs(remainingMs: number): number {
-  return Math.min(remainingMs * 1_000, TIMEOUT_US_MAX);
 }
 
 function changeToWire({ key, value, version, deadline }: Change): storageV1.Change {

@@ -40,6 +40,7 @@ import { Throttle } from '../maintenance/replicas/throttle';
 import { SplitTrigger } from '../maintenance/splits/split-trigger';
 import { Splitter } from '../maintenance/splits/splitter';
 import { SpreadExpiry } from '../maintenance/splits/spread-expiry';
+import { NodeAccounts } from '../requests/accounts/node-accounts';
 import { authorize, checkFeature, countRefused, demandOf, runAtShard } from '../requests/dispatch';
 import type { RequestNode } from '../requests/declaration';
 import { declarationOf } from '../requests/table';
@@ -61,6 +62,7 @@ export class StorageNode implements RequestNode {
   /** Watches that this node runs for simple clients. */
   readonly clientWatches: StoreWatches;
   readonly watches: NodeWatches;
+  readonly accounts: NodeAccounts;
   readonly notifier: Notifier;
   readonly dispatch: DispatchService;
   readonly replicas: ShardReplicas;
@@ -90,7 +92,13 @@ export class StorageNode implements RequestNode {
 
   constructor(readonly options: StorageNodeOptions) {
     const { nodeId, incarnation, advertised, coordination } = options;
-    const ports = { ...options.ports, transport: options.clientTransport, zone: advertised.zone };
+    const ports = {
+      ...options.ports,
+      transport: options.clientTransport,
+      zone: advertised.zone,
+      application: 'synod storage',
+    };
+    this.accounts = new NodeAccounts(ports, options.answered);
     this.routing = new Routing({ ...ports, coordination });
     this.timestamps = new TimestampClient(ports, () => this.oracleAddresses(), this.routing);
     this.router = new ShardRouter(ports, this.routing);
@@ -145,12 +153,12 @@ export class StorageNode implements RequestNode {
     };
     this.dispatch = new DispatchService(this, store, options.guard, ports, options.dispatchBudget);
     this.tasks.add(this.dispatch);
-    const handle = this.handle.bind(this);
     const refused = (request: StorageRequest): void => countRefused(this.replicas.hosts, request);
-    serveRequests(ports, storageProtocol(), options.metered?.(handle) ?? handle, {
+    serveRequests(ports, storageProtocol(), this.handle.bind(this), {
       identify: identifyWith(this.options.guard, 'synod.storage.v1.Storage/Exchange'),
       inflightMax: REQUESTS_INFLIGHT_MAX,
       schedule: { scheduler: ports.scheduler, clock: ports.clock, demandOf, refused },
+      answered: this.accounts.record.bind(this.accounts),
       clusterId: () => this.routing.cluster?.clusterId,
       obstacle: () => this.groupCommit.obstacle(),
       // A write may wait for the disk although its shard has another leader.
@@ -280,6 +288,7 @@ export class StorageNode implements RequestNode {
   }
 
   private metadataChanged({ shards, hasSpans }: StoreChange): void {
+    this.accounts.configure(this.routing.store.settings);
     const { active } = this.tasks;
     if (shards === undefined) active.touchAll();
     for (const shard of shards ?? []) {

@@ -1,20 +1,16 @@
 import type { Audience, Permit, User } from '@synod/access';
 import type { Group } from '@synod/groups';
-import type { AnswerTo, RequestOf, StorageRequest, StorageResponse } from '@synod/messages';
+import type { AnswerTo, RequestOf, StorageRequest } from '@synod/messages';
 import type { ShardRouter } from '@synod/routing';
-import type { Caller, Demand, Work } from '@synod/runtime';
+import type { Demand, Work } from '@synod/runtime';
 import type { ShardId } from '@synod/two-phase-commit';
 import type { RequestHost } from '../leader/shard-host';
+import type { NodeAccounts } from './accounts/node-accounts';
 import type { NodeWatches } from './watches/node-watches';
 
 export type Kind = StorageRequest['kind'];
 export type { RequestOf };
 export type Answer<K extends Kind = Kind> = AnswerTo<K> | Promise<AnswerTo<K>>;
-export type StorageHandler = (
-  request: StorageRequest,
-  caller: Caller | undefined,
-  work: Work,
-) => Promise<StorageResponse>;
 
 /** Cost of a request for one page. A page holds little memory until it gets its slice. */
 export const PAGE: Demand = { lane: 'long', bytes: 16 << 10 };
@@ -66,6 +62,7 @@ export interface RequestNode {
   readonly groups: ReadonlyMap<ShardId, Pick<Group<unknown>, 'status'>>;
   readonly router: Pick<ShardRouter, 'send' | 'listHere' | 'divider' | 'waits'>;
   readonly watches: NodeWatches;
+  readonly accounts: Pick<NodeAccounts, 'steps'>;
   readonly dispatch: { checkWatch(request: RequestOf<'changes'>): Promise<void> | undefined };
   readonly admission: { readonly pong: AnswerTo<'ping'> };
   readonly digests: { readonly exchange: { answer(request: RequestOf<'digest'>): Answer<'digest'> } };

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import { checkHandle, type Footprint } from '@synod/messages';
 import type { StoreView } from '@synod/metadata';
-import { SynodError } from '@synod/runtime';
+import { SynodError, type Call } from '@synod/runtime';
 import type { AttemptOutcome } from '@synod/store-client';
 import {
   beginTsOf,
@@ -43,12 +43,12 @@ export class UndatedTransactions implements Pick<Commits, 'commit' | 'outcome'> 
     private readonly options: CoordinatorOptions,
   ) {}
 
-  commit(attempt: TxnAttempt, footprint: Footprint): Promise<AttemptOutcome> {
+  commit(attempt: TxnAttempt, footprint: Footprint, call?: Pick<Call, 'origin'>): Promise<AttemptOutcome> {
     const { commits, routing } = this.parts;
     // A coordinator of an earlier release would not find the alias, and would report a committed transaction as aborted.
     return beginTsOf(attempt.txn) === undefined && routing.store.supports('transaction-aliases')
-      ? this.commitUnderAlias(attempt, footprint)
-      : commits.commit(attempt, footprint);
+      ? this.commitUnderAlias(attempt, footprint, call)
+      : commits.commit(attempt, footprint, call);
   }
 
   /** @throws {SynodError} `outcome-unknown` also if an undated id has no record, because the store may have forgotten it */
@@ -71,13 +71,17 @@ export class UndatedTransactions implements Pick<Commits, 'commit' | 'outcome'> 
     );
   }
 
-  private async commitUnderAlias(attempt: TxnAttempt, footprint: Footprint): Promise<AttemptOutcome> {
+  private async commitUnderAlias(
+    attempt: TxnAttempt,
+    footprint: Footprint,
+    call?: Pick<Call, 'origin'>,
+  ): Promise<AttemptOutcome> {
     const { commits, routing } = this.parts;
     checkCommit({ attempt, ...footprint }, routing.shardCount);
     // This request may be a late copy of one that was decided under its own id, before the upgrade was finalized.
     if (decides(await this.recordOf(attempt.txn), attempt.attempt))
       return commits.outcome(attempt.txn, attempt.attempt);
-    return commits.commit({ ...attempt, txn: aliasOf(attempt.txn, attempt.priority) }, footprint);
+    return commits.commit({ ...attempt, txn: aliasOf(attempt.txn, attempt.priority) }, footprint, call);
   }
 
   private async aliasesAreInUse(): Promise<boolean> {

@@ -34,12 +34,15 @@ interface Demand {
   readonly bytes: number;
   /** Whether the call may wait for long. */
   readonly waits: boolean;
+  /** Application and user to which the storage nodes charge the work. */
+  readonly origin: string;
 }
 
 /** Runs the calls of the service `Store`, within the coordinator's limits. It opens nothing before the first call. */
 export class StoreHost {
   private readonly stopping = new AbortController();
   private readonly clients: Clients;
+  private readonly origins = new WeakMap<AbortSignal, string>();
   private readonly inflight = new Shares(INFLIGHT_BYTES_MAX, 'requests in progress');
   private readonly waiting = new Shares(WAITING_BYTES_MAX, 'calls that wait');
   private readonly largeTotals = new Shares(1, 'large totals in progress');
@@ -50,7 +53,10 @@ export class StoreHost {
     const { ports, endpoints, coordination, clientsMax = CLIENTS_MAX } = parts;
     const warn = (text: string): void => ports.log.info('the client of the service Store warns', { text });
     const create = (namespace: string | undefined): Client =>
-      createClient(ports, { endpoints, etcd: coordination(), namespace, cacheBytes: 0, warn });
+      createClient(
+        { ...ports, application: 'synod coordinator' },
+        { endpoints, etcd: coordination(), namespace, cacheBytes: 0, warn, origins: this.origins },
+      );
     this.clients = new Clients(create, clientsMax, ports.timers, this.stopping.signal);
   }
 
@@ -63,13 +69,14 @@ export class StoreHost {
   async run<Response>(
     plan: Plan<Response>,
     { user, namespace }: CallRights,
-    { bytes, waits }: Demand,
+    { bytes, waits, origin }: Demand,
     { signal, remainingMs, memory }: Pick<CallContext, 'signal' | 'remainingMs' | 'memory'>,
   ): Promise<Response> {
     this.stopping.signal.throwIfAborted();
     const leave = waits ? this.waiting.enter(user, WAIT_BYTES + bytes) : this.inflight.enter(user, CALL_BYTES + bytes);
     const { clock } = this.parts.ports;
-    const whole = callWithin(clock, Math.min(remainingMs, waits ? Infinity : CALL_MS_MAX) * 1_000, signal);
+    const whole = callWithin(clock, Math.min(remainingMs, waits ? Infinity : CALL_MS_MAX) * 1_000, signal, origin);
+    this.origins.set(signal, origin);
     const limits: StoreCall['limits'] = () => ({
       signal,
       timeoutMs: Math.max(0, whole.deadlineUs - clock.monotonicUs()) / 1_000,

@@ -1,6 +1,7 @@
 import { type Guard, guardedService, type GuardedMethods } from '@synod/access';
 import { CLIENT_METHODS, Namespace, serviceDefinition, type ServiceTypes } from '@synod/messages';
 import type { ServiceHandlers } from '@synod/rpc';
+import { originOfCall } from '@synod/runtime';
 import { explaining } from './errors';
 import { execute } from './execute';
 import type { StoreHost } from './host';
@@ -51,7 +52,11 @@ export function storeService(host: StoreHost, guard: Guard): ServiceHandlers<typ
     const waits = CLIENT_METHODS[STORE_SERVICE][name as keyof Methods].isCountedApart === true;
     const guarded: GuardedMethods<typeof STORE_SERVICE>['Execute'] = async (request, context, permit) => {
       const rights = new CallRights(permit, Namespace.ofCall(context));
-      const demand = { bytes: method.requestSerialize(request).length + parsedBytesOf(request), waits };
+      const demand = {
+        bytes: method.requestSerialize(request).length + parsedBytesOf(request),
+        waits,
+        origin: originOfCall(context),
+      };
       const plan = planOf(request, rights, new Once(method, request, rights));
       const answer = await host.run(plan, rights, demand, context);
       encodeAnswer(method, answer);

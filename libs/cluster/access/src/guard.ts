@@ -67,6 +67,7 @@ export class SecureGuard implements Guard {
     };
     const permitFor = (principal: Principal, follow?: Follow): Permit => {
       const permit = new Permit(principal, refused, follow);
+      if (caller !== undefined && principal.kind === 'user') caller.user = principal.name;
       // A repeated check runs outside the call's span.
       if (follow !== undefined && principal.kind === 'user') this.ports.tracer?.active()?.identify(principal.name);
       if (audiences.some((audience) => belongsTo(principal, audience))) return permit;

@@ -64,6 +64,7 @@ export {
   reportKey,
   reportsPrefix,
   settingsCodec,
+  SLOW_QUERY_MS_DEFAULT,
   settingsKey,
   STORE_VERSION,
   storeNodeCodec,

@@ -23,6 +23,8 @@ export interface StoreSettings {
   readonly splitBytes?: number | undefined;
   /** Operations a second above which an ordered shard splits, if that divides them. */
   readonly splitLoad?: number | undefined;
+  /** Time from which a query or a list is logged as slow; by default `SLOW_QUERY_MS_DEFAULT`. */
+  readonly slowQueryMs?: number | undefined;
   /** Whether an upgrade has left a store version whose engine could damage rows. Each shard then compares its replicas once. */
   readonly comparesAfterUpgrade?: boolean | undefined;
   /** Whether hashed shards split by themselves, which shuts out SDKs before 0.3.0. Only the bootstrap sets it, for `--shards auto`. */
@@ -166,6 +168,8 @@ const count = z.int().min(0);
 const positive = z.int().min(1);
 const folder = { nodeId: name, incarnation: name };
 
+export const SLOW_QUERY_MS_DEFAULT = 100;
+
 export const settingsCodec: MetadataCodec<StoreSettings> = codec(
   z.object({
     storeVersion: positive,
@@ -177,6 +181,7 @@ export const settingsCodec: MetadataCodec<StoreSettings> = codec(
     leaderZone: name.optional(),
     splitBytes: positive.optional(),
     splitLoad: positive.optional(),
+    slowQueryMs: count.optional(),
     comparesAfterUpgrade: z.boolean().optional(),
     autoSplits: z.boolean().optional(),
     lastingNodes: positive.optional(),

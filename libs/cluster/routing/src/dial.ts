@@ -40,6 +40,8 @@ export interface DialOptions {
   readonly tls?: TlsFiles | undefined;
   /** Whether to call all other nodes through the endpoints. */
   readonly tunnel?: boolean | undefined;
+  /** Name of this program in `synod top`. */
+  readonly application?: string | undefined;
   readonly log?: Log;
   readonly tracer?: Tracer | undefined;
 }
@@ -105,7 +107,7 @@ export function linkTo(options: DialOptions): ClusterLink {
   const tokens = material?.isCluster === true ? etcd : undefined;
   const transport = grpcTransport({ channels, log, fault: crash });
   const reach = isTunnelled ? undefined : new DirectReach(endpoints);
-  const ports = { ...system, transport, log, tokens, tracer, isTunnelled, reach };
+  const ports = { ...system, transport, log, tokens, tracer, isTunnelled, reach, application: options.application };
   const stopLogging = hostNames.logTo(log);
   const release = (): void => {
     stopLogging();

@@ -16,6 +16,8 @@ export interface ClientPorts {
   /** Tells an application about a broken link. */
   readonly warn?: ((text: string) => void) | undefined;
   readonly reach?: Reach | undefined;
+  /** Name under which the nodes count the requests that this process makes for itself. */
+  readonly application?: string | undefined;
   /** Zone in which this process runs. Where several nodes could answer, it prefers those of this zone. */
   readonly zone?: string | undefined;
   /** Function that receives the writes of each call, in the asynchronous context of its caller. */

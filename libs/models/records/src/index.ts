@@ -89,9 +89,10 @@ export {
 } from './step-view';
 export { CollectionReader, type OpenCollection, readDefinitions } from './collection-reader';
 export { type FoundPage, PAGE_RECORDS, type PageRequest, readFirst, readPage } from './queries/page';
-export { countMatches, Execution, explainQuery, type QueryScope, rehearse, totalsOf } from './queries/execution';
+export { countMatches, Execution, explainQuery, type QueryScope, rehearse, totalsOf, WASTE } from './queries/execution';
 export { aggregationOf } from './queries/totals';
 export type { Match } from './queries/step';
+export { type Spent, StepRecord } from './queries/step-record';
 export { decodeStep, type RemoteStep, runStep } from './queries/remote-step';
 export { checkCollection } from './check';
 export { readableRecord, recordsPrefix, standInRows } from './job-input';

@@ -14,6 +14,8 @@ export interface Claim {
   readonly end?: Buffer | undefined;
   /** Whether the transaction writes the key without reading it. Such claims are granted together. */
   readonly shared: boolean;
+  /** Whether the previous attempt found this key claimed, and ended without a commit. */
+  readonly yielded?: true;
 }
 
 /** Transaction attempt that holds or awaits claims. It has no handle yet, so its priority names it. */
@@ -48,14 +50,22 @@ export function checkClaims({ priority, attempt, claims, leaseMs }: ClaimRequest
 }
 
 export function claimToWire({ shard, priority, attempt, claims, leaseMs, wait }: ClaimRequest): storageV1.ClaimRequest {
-  const wired = claims.map(({ key, end, shared }) => ({ key, ...(end && { end }), shared }));
+  const wired = claims.map(({ key, end, shared, yielded }) => ({
+    key,
+    ...(end && { end }),
+    shared,
+    ...(yielded && { yielded }),
+  }));
   return { shard, priority: wireInt64(priority), attempt, claims: wired, leaseMs, wait };
 }
 
 export function claimFromWire(message: storageV1.ClaimRequest__Output): ClaimRequest {
   const { shard, priority, attempt, leaseMs, wait } = message;
-  const claims = message.claims.map(({ key, end, shared }) =>
-    end.length === 0 ? { key, shared } : { key, end, shared },
-  );
+  const claims = message.claims.map(({ key, end, shared, yielded }) => ({
+    key,
+    ...(end.length > 0 && { end }),
+    shared,
+    ...(yielded && { yielded }),
+  }));
   return { shard, priority: BigInt(priority), attempt, claims, leaseMs, wait };
 }

@@ -34,6 +34,7 @@ interface WireBatch<Wire> {
   clusterId?: string;
   timeoutsMs: number[];
   cancelledIds: number[];
+  origins: string[];
 }
 
 /** @param cancellation see `RequestProtocol.cancellation` */
@@ -54,22 +55,31 @@ export function requestCodec<Body, Input, Output extends { readonly id: number; 
         requests: requests.map(traced),
         ...(clusterId !== undefined && { clusterId }),
         timeoutsMs: timeoutsMs.some(Boolean) ? timeoutsMs : [],
+        origins: originsOf(requests),
         cancelledIds: batch.filter(({ cancels }) => cancels).map(({ id }) => id),
       });
     },
     decode(bytes) {
-      const { requests, clusterId, timeoutsMs, cancelledIds } = batches.decode(bytes);
+      const { requests, clusterId, timeoutsMs, cancelledIds, origins } = batches.decode(bytes);
       const batch = requests.map((message, index): Numbered<Body> => ({
         id: message.id,
         body: fromWire(message),
         clusterId,
         traceparent: message.traceparent || undefined,
         timeoutMs: timeoutsMs[index] || undefined,
+        origin: (origins[index] ?? origins.at(-1)) || undefined,
       }));
       for (const id of cancelledIds) batch.push({ id, body: cancellation, cancels: true });
       return batch;
     },
   };
+}
+
+/** Returns the origins of a batch without the repeats at its end. A client without a name thus sends none. */
+function originsOf(requests: readonly Numbered<unknown>[]): string[] {
+  const origins = requests.map(({ origin = '' }) => origin);
+  while (origins.length > 0 && origins.at(-1) === (origins.at(-2) ?? '')) origins.pop();
+  return origins;
 }
 
 export function responseCodec<Body, Input, Output extends { readonly id: number }>(

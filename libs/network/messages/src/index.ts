@@ -155,4 +155,12 @@ export { ALL_KEYS, cursorAfter, keyOfCursor, type ListOrder } from './ranges/cur
 export { bounded, contains, rangeAfter, type ScanRange } from './ranges/scan-range';
 export { workerSessionProtocol } from './worker-session';
 export { decodeStatusDetails, encodeStatusDetails, type ErrorInfo } from './status-details';
-export { FIRST_PART_BYTES_MAX, firstPartLength, type Subject, type SubjectKind, subjectOf } from './subject';
+export {
+  FIRST_PART_BYTES_MAX,
+  firstPartLength,
+  keyNamespaceLength,
+  subjectLength,
+  type Subject,
+  type SubjectKind,
+  subjectOf,
+} from './subject';

@@ -241,7 +241,12 @@ export type StorageResponse =
   | ({ readonly kind: 'queried' } & QueryResult)
   | ({ readonly kind: 'changes' } & ChangesResult)
   /** Answer to a `claim`. If `granted` is false, another transaction still holds one of the keys. */
-  | { readonly kind: 'claimed'; readonly granted: boolean }
+  | {
+      readonly kind: 'claimed';
+      readonly granted: boolean;
+      /** Key that was claimed already when the request arrived. It serves the leader's accounts, and is not sent. */
+      readonly contended?: Buffer | undefined;
+    }
   | { readonly kind: 'released' }
   /**
    * Page of a scan in the format of `packRows`. `resume` is the key at which the next page starts. An empty page does not mean that the

@@ -1,4 +1,4 @@
-import { subjectOf } from './subject';
+import { subjectLength, subjectOf } from './subject';
 
 it.each([
   ['user/ann/cart', '', 'keys', 'user/', 'user/'],
@@ -19,4 +19,18 @@ it.each([
   ['\0synod/restore', '', 'internal', '', ''],
 ])('the key %j has its subject', (key, namespace, kind, name, prefix) => {
   expect(subjectOf(Buffer.from(key))).toEqual({ namespace, kind, name, prefixLength: Buffer.byteLength(prefix) });
+});
+
+it('keys with the same deciding beginning have the same subject', () => {
+  const parts = ['', '\0synod/', 'synod/', 'n/', 'c/', 'queues/', 'jobs/', 'schedules/', '.requests/', 'a', ':', '/'];
+  const keys = [1, 2, 3, 4].reduce((all) => all.flatMap((key) => parts.map((part) => key + part)), ['']);
+  const subjects = new Map<string, string>();
+  const differing = [...keys, ...keys.map((key) => `\0synod/n/shop/${key}`)].filter((text) => {
+    const key = Buffer.from(text);
+    const [beginning, subject] = [text.slice(0, subjectLength(key)), JSON.stringify(subjectOf(key))];
+    if (!subjects.has(beginning)) subjects.set(beginning, subject);
+    return subjects.get(beginning) !== subject;
+  });
+  expect(differing.slice(0, 10)).toEqual([]);
+  expect(subjectLength(Buffer.from('\0synod/n/shop/cart/7/a'))).toBe('\0synod/n/shop/cart/'.length);
 });

@@ -1,6 +1,6 @@
 // A subject is the name under which `synod top` and `synod usage` count a stored key.
-import { Namespace } from './namespace';
-import { collectionOf, definitionKeyOf } from './ordered-keys';
+import { isNamespacedKey, Namespace, NAMESPACE_MARKS } from './namespace';
+import { collectionOf, definitionKeyOf, isOrderedKey, ORDERED_PREFIX } from './ordered-keys';
 import { queueNameOf, queuePrefix } from './queue-keys';
 
 /** `keys` are those of `kv`. `internal` rows are Synod's own, such as schedules and the progress of jobs. */
@@ -18,7 +18,8 @@ export interface Subject {
 
 /** Number of bytes within which a first part must end. A longer one is rather an id than a name. */
 export const FIRST_PART_BYTES_MAX = 64;
-const [SLASH, COLON] = [0x2f, 0x3a];
+const [SLASH, COLON, DOT] = [0x2f, 0x3a, 0x2e];
+const OWN_PART = Buffer.from('synod/');
 const INTERNAL = [
   { name: 'schedules', prefix: 'synod/schedules/' },
   { name: 'jobs', prefix: '\0synod/jobs/' },
@@ -48,6 +49,33 @@ export function subjectOf(stored: Buffer): Subject {
   const internal = INTERNAL.find(({ prefix }) => key.indexOf(prefix) === 0);
   if (internal !== undefined) return named('internal', internal.name, internal.prefix.length);
   return first === 'synod/' ? named('keys', first, 0) : named('internal', '', 0);
+}
+
+/** Returns the length of the beginning that decides the subject of a key. It allocates nothing, because it runs for each operation. */
+export function subjectLength(key: Buffer): number {
+  let start = 0;
+  if (key[0] === 0) {
+    if (isOrderedKey(key)) return afterSlash(key, ORDERED_PREFIX.length);
+    start = keyNamespaceLength(key);
+    // No namespace begins with a dot, so these rows are Synod's own.
+    if (start > 0 && key[NAMESPACE_MARKS.keys.first.length] === DOT) return start;
+  }
+  const end = start + firstPartLength(key, start);
+  const first = key[start] === 0 ? start + 1 : start;
+  if (end - first !== OWN_PART.length) return end;
+  for (let at = first; at < end; at++) if (key[at] !== OWN_PART[at - first]) return end;
+  return afterSlash(key, afterSlash(key, end));
+}
+
+/** Returns the length of the namespace's prefix in a key of `kv` or of a queue; 0 for the default namespace. */
+export function keyNamespaceLength(key: Buffer): number {
+  return isNamespacedKey(key) ? afterSlash(key, NAMESPACE_MARKS.keys.first.length) : 0;
+}
+
+/** Returns the position after the next slash; `from` if there is none. */
+function afterSlash(key: Buffer, from: number): number {
+  for (let at = from; at < key.length; at++) if (key[at] === SLASH) return at + 1;
+  return from;
 }
 
 /** Returns the length of a key up to and with its first `/` or `:`; 0 if it has none. A leading separator does not count. */

@@ -76,6 +76,8 @@ export class Scheduler {
   /** Lane of the latest step, and the time at which that step began. */
   private stepped: { readonly lane: LaneState; readonly atUs: number } | undefined;
   private hasSteps = false;
+  /** Task whose long slice is running, and the start of that slice. */
+  private sliced: { readonly task: Task; readonly atUs: number } | undefined;
 
   constructor(private readonly ports: { readonly clock: Clock; readonly timers: Timers; readonly log: Log }) {
     this.shedding = new Shedding(ports);
@@ -141,6 +143,11 @@ export class Scheduler {
     return isFree && !task.isAbandoned() ? undefined : this.enqueue(lane, task);
   }
 
+  /** Returns the time that the long slices of a task have taken, with the one that is running. */
+  slicedUsOf(task: Task, nowUs: number): number {
+    return (task.slicedUs ?? 0) + (this.sliced?.task === task ? nowUs - this.sliced.atUs : 0);
+  }
+
   /** Waits for the next slice of long work that cannot be dropped: a digest, a copy, or a read that the store has interrupted. */
   readonly pause = (): Promise<void> => this.enqueue(this.paused, undefined);
 
@@ -190,6 +197,7 @@ export class Scheduler {
 
   private readonly step = (): void => {
     const atUs = this.ports.clock.monotonicUs();
+    this.endSlice(atUs);
     // A slice counts for a minimum, so that cheap slices of one lane cannot take the steps of the next.
     if (this.stepped !== undefined)
       this.stepped.lane.spentUs += Math.max(atUs - this.stepped.atUs, this.stepped.lane.budgetUs / STEPS_MAX);
@@ -197,10 +205,18 @@ export class Scheduler {
     this.stepped = lane && { lane, atUs };
     if (lane === undefined || (lane === this.lanes.long && this.paused.steps >= PAUSED_MAX)) return;
     this.startWaiting(lane, atUs);
-    lane.slices.take((waiter) => this.drops(waiter, atUs))?.starter.start();
+    const next = lane.slices.take((waiter) => this.drops(waiter, atUs));
+    if (lane === this.lanes.long && next?.task !== undefined) this.sliced = { task: next.task, atUs };
+    next?.starter.start();
   };
 
+  private endSlice(nowUs: number): void {
+    if (this.sliced !== undefined) this.sliced.task.slicedUs = this.slicedUsOf(this.sliced.task, nowUs);
+    this.sliced = undefined;
+  }
+
   private readonly endSteps = (): void => {
+    this.endSlice(this.ports.clock.monotonicUs());
     for (const lane of this.inOrder) lane.spentUs = 0;
     this.stepped = undefined;
     this.hasSteps = false;

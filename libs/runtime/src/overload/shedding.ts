@@ -1,7 +1,8 @@
 import type { Cancel, Clock, Timers } from '../clock';
 import type { Log } from '../log';
+import { parseOrigin } from '../origin';
 
-/** Message of the line that a node logs when an overload begins. Its fields are `request` and `client`. */
+/** Message of the line that a node logs when an overload begins. Its fields are `request` and `client`, and `user` and `application` if they are known. */
 export const OVERLOAD_BEGINS = 'overloaded: shedding requests';
 /** Message of the line at the end of an overload. It has the further fields `refused` and `durationMs`. */
 export const OVERLOAD_ENDS = 'the overload has ended';
@@ -16,14 +17,17 @@ const CAUSES_MAX = 1_024;
 interface Cause {
   readonly request: string;
   readonly client: string;
-  count: number;
+  readonly user?: string;
+  readonly application?: string;
 }
 
 interface Episode {
   readonly sinceUs: number;
   lastUs: number;
   refused: number;
-  readonly causes: Map<string, Cause>;
+  readonly causes: Map<string, { readonly cause: Cause; count: number }>;
+  /** Users by the address of their connection. */
+  readonly users: Map<string, string>;
 }
 
 /** Record of the requests that a node has refused as `overloaded`. Logs one line when an overload begins, and one when it ends. */
@@ -36,23 +40,30 @@ export class Shedding {
   constructor(private readonly ports: { readonly clock: Clock; readonly timers: Timers; readonly log: Log }) {}
 
   /** Request and client with the most refusals in the present overload; undefined if there is no overload. */
-  get cause(): Pick<Cause, 'request' | 'client'> | undefined {
+  get cause(): Cause | undefined {
     if (this.episode === undefined) return undefined;
-    const { request, client } = [...this.episode.causes.values()].reduce((a, b) => (b.count > a.count ? b : a));
-    return { request, client };
+    const { cause } = [...this.episode.causes.values()].reduce((a, b) => (b.count > a.count ? b : a));
+    const user = cause.user ?? this.episode.users.get(cause.client);
+    return user === undefined ? cause : { ...cause, user };
   }
 
   /** @param request fixed name such as `Storage/list`, used as a metric label */
-  note(request: string, client: string): void {
+  note(request: string, client: string, origin = ''): void {
     this.totals.set(request, (this.totals.get(request) ?? 0) + 1);
     const nowUs = this.ports.clock.monotonicUs();
     const episode = (this.episode ??= this.begin(nowUs));
     episode.lastUs = nowUs;
     episode.refused++;
-    const name = `${request} ${client}`;
+    const name = `${request} ${client} ${origin.split('\n', 1)[0]}`;
     const known = episode.causes.get(name);
     if (known !== undefined) known.count++;
-    else if (episode.causes.size < CAUSES_MAX) episode.causes.set(name, { request, client, count: 1 });
+    else if (episode.causes.size < CAUSES_MAX)
+      episode.causes.set(name, { cause: causeOf(request, client, origin), count: 1 });
+  }
+
+  /** Notes the user of a call that was served. A refused call of the same connection may never get as far as its credentials. */
+  identify(client: string, user: string): void {
+    if (this.episode !== undefined && this.episode.users.size < CAUSES_MAX) this.episode.users.set(client, user);
   }
 
   stop(): void {
@@ -60,9 +71,9 @@ export class Shedding {
   }
 
   private begin(nowUs: number): Episode {
-    const episode: Episode = { sinceUs: nowUs, lastUs: nowUs, refused: 0, causes: new Map() };
+    const episode: Episode = { sinceUs: nowUs, lastUs: nowUs, refused: 0, causes: new Map(), users: new Map() };
     this.cancelTimer = this.ports.timers.after(SAMPLE_US, () => {
-      this.ports.log.warn(OVERLOAD_BEGINS, this.cause);
+      this.ports.log.warn(OVERLOAD_BEGINS, { ...this.cause });
       this.endWhenQuiet(episode);
     });
     return episode;
@@ -79,4 +90,9 @@ export class Shedding {
     log.info(OVERLOAD_ENDS, { ...this.cause, refused, durationMs: Math.round((lastUs - sinceUs) / 1_000) });
     this.episode = undefined;
   }
+}
+
+function causeOf(request: string, client: string, origin: string): Cause {
+  const { user, application } = parseOrigin(origin);
+  return { request, client, ...(user !== '' && { user }), ...(application !== '' && { application }) };
 }

@@ -17,6 +17,10 @@ export const KEY_COST_BYTES = 1 << 10;
 export interface Work {
   /** Time at which the caller stops waiting, on `Clock.monotonicUs`; absent or Infinity if it is unknown. */
   readonly deadlineUs?: number;
+  /** Verified origin of the request; see origin.ts. */
+  readonly origin?: string;
+  /** Returns the time since the request's arrival, and the processor time of its long slices. */
+  times?(): { readonly timeUs: number; readonly cpuUs: number };
   /** See `Task.isAbandoned`. Absent for urgent work. */
   isAbandoned?(): boolean;
   /** Reports the size of the answer so far. @throws if the node has no room for it */
@@ -40,6 +44,8 @@ export interface Task extends Demand {
   readonly patienceUs: number;
   /** Caller's time limit at the arrival; absent or Infinity if it is unknown. */
   readonly timeoutUs?: number;
+  /** Time that the task's finished long slices have taken. Only the scheduler uses it; see `Scheduler.slicedUsOf`. */
+  slicedUs?: number;
   /** Reports whether no answer would be read: the caller has cancelled or disconnected, or its deadline has passed. */
   isAbandoned(): boolean;
 }

@@ -55,6 +55,8 @@ export interface ConnectOptions extends CallOptions {
    * asks one in this zone.
    */
   readonly zone?: string;
+  /** Name of this application in `synod top` and in the logs of the nodes, such as `checkout`. It has up to 64 characters. */
+  readonly name?: string;
   /**
    * Namespace of the connection's keys, collections, queues, schedules, locks and jobs, such as `staging`. The default comes from
    * SYNOD_NAMESPACE; `null` ignores that variable. A namespace needs no creation.

@@ -94,7 +94,7 @@ export const CONNECT: Signature = {
   ...strict(
     'options',
     timed(
-      'endpoints tunnel credentials tls cacheBytes tracing certsDir user password token zone namespace stop',
+      'endpoints tunnel credentials tls cacheBytes tracing certsDir user password token zone name namespace stop',
       refuse.NOT_FOR_CONNECT,
     ),
   ),

@@ -28,6 +28,8 @@ interface Member {
   readonly write: ConditionalWrite;
   /** Shards of its keys. */
   readonly shards: readonly ShardId[];
+  /** Client for which a node writes. A group is charged as a whole, so it has one origin. */
+  readonly origin: string;
   /** Transaction of its group, unless that has aborted. */
   txn: TxnHandle | undefined;
   /** Number of its groups that have aborted. */
@@ -57,7 +59,8 @@ export class SpreadWrites {
     this.coming = new ComingWrites(ports.timers, router.roundTripUs);
     this.batcher = new ShardBatcher<Member, Result>(ports, router, {
       send: (batch) => this.send(batch),
-      queueOf: ({ shards }) => (this.answering.includes(shards) ? 'common' : shards.join()),
+      queueOf: ({ shards, origin }) =>
+        `${this.answering.includes(shards) ? 'common' : shards.join()}${origin && ` ${origin}`}`,
       waitForMore: () => this.coming.arrival(),
       receiver: 'the transaction coordinator',
       lateAfterUs: () => this.lateAfterUs,
@@ -83,7 +86,7 @@ export class SpreadWrites {
     const { ports, router } = this.parts;
     if (!router.routing.store.supports('live-checks')) return 'refused';
     const shards = [...divide(router.routing.map, { reads: write.checks, ranges: [], writes: write.writes }).keys()];
-    const member: Member = { write, shards, txn: undefined, aborts: 0 };
+    const member: Member = { write, shards, origin: call.origin ?? '', txn: undefined, aborts: 0 };
     try {
       return await this.batcher.run(
         write.key,
@@ -118,7 +121,7 @@ export class SpreadWrites {
     batch.delivery.inDoubt = false;
     for (const member of joined) member.txn = undefined;
     if (ended?.key === undefined || members.length === 1) return members.map(() => 'refused');
-    const causes = (await this.failedChecks(footprint)).add(packed(ended.key));
+    const causes = (await this.failedChecks(footprint, batch.call)).add(packed(ended.key));
     return members.map((member) =>
       member && !touches(member.write, causes) && ++member.aborts < ABORTS_MAX ? 'again' : 'refused',
     );
@@ -151,9 +154,9 @@ export class SpreadWrites {
   }
 
   /** Returns the keys whose checks fail now, or that cannot be read. An abort names only one, and a repeated import has many. */
-  private async failedChecks({ reads }: Footprint): Promise<Set<string>> {
+  private async failedChecks({ reads }: Footprint, { origin }: Call): Promise<Set<string>> {
     const { direct, ports } = this.parts;
-    const call = callWithin(ports.clock, SORT_US);
+    const call = callWithin(ports.clock, SORT_US, undefined, origin);
     const found = await Promise.allSettled(
       reads.map(({ key }) => direct.get(key, call).then(({ value, version }) => (value === undefined ? 0n : version))),
     );

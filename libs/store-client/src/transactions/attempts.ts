@@ -220,7 +220,13 @@ export class Attempts<T> {
     traffic.leave(this.pace);
     if (pauses) await this.backoff.pause(time.limit);
     if (queuesAt !== undefined) {
-      claims.learn({ ...run, scanned: run.transaction.scanned, key: queuesAt, anchor: this.txn?.anchor });
+      claims.learn({
+        ...run,
+        scanned: run.transaction.scanned,
+        key: queuesAt,
+        hasYielded: ended.hasYielded,
+        anchor: this.txn?.anchor,
+      });
       try {
         this.leaveTurnstile ??= await traffic.contended.of(queuesAt.toString('latin1')).enter(time.limit);
       } catch (error) {
@@ -267,7 +273,7 @@ function isOutage(error: unknown): boolean {
 /** Returns the outcome of an attempt that was not sent to any shard. */
 function withdrawn(attempt: number, key: Buffer): AttemptOutcome {
   const reason = `another transaction has claimed ${rowText(key) ?? `key ${JSON.stringify(key.toString())}`}`;
-  return { outcome: { state: 'aborted', attempt }, conflict: true, reason, key };
+  return { outcome: { state: 'aborted', attempt }, conflict: true, reason, key, hasYielded: true };
 }
 
 function outlived(): SynodError {

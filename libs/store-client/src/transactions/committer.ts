@@ -17,6 +17,8 @@ export interface AttemptOutcome {
   readonly reason: string;
   /** Key that caused the conflict, or the start of the range that did; undefined if it is unknown. */
   readonly key?: Buffer | undefined;
+  /** Whether the client has ended the attempt itself, because another transaction had claimed `key`. */
+  readonly hasYielded?: true;
 }
 
 /** Time limit for the answer of one coordinator. Coordinators answer a commit within 5 s, unless the shards are slow. */

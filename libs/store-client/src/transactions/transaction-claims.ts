@@ -19,6 +19,8 @@ export interface Conflicted {
   readonly scanned: readonly ScanRange[];
   /** Key that caused the conflict, or the start of the range that did. */
   readonly key: Buffer;
+  /** Whether the attempt has ended without a commit, because it found the key claimed. */
+  readonly hasYielded?: boolean | undefined;
   readonly anchor: ShardId | undefined;
   /** Time that the attempt's function took, with its waits for claims. */
   readonly workUs: number;
@@ -56,6 +58,8 @@ export class TransactionClaims {
   private readonly asked = new Set<ShardId>();
   private last: Placed | undefined;
   private endTurn: Cancel | undefined;
+  /** Key of a conflict that no shard knows of yet. The next claim of the key reports it, for `synod top`. */
+  private unreported: Buffer | undefined;
 
   constructor(
     private readonly parts: {
@@ -104,7 +108,8 @@ export class TransactionClaims {
   }
 
   /** Notes the keys for which the next attempts must queue. */
-  learn({ footprint: { reads, writes }, scanned, key: cause, anchor, workUs }: Conflicted): void {
+  learn({ footprint: { reads, writes }, scanned, key: cause, hasYielded, anchor, workUs }: Conflicted): void {
+    this.unreported = hasYielded === true ? cause : undefined;
     const wantsAll = ++this.conflicts >= CONFLICTS_BEFORE_ALL;
     const functionMs = Math.ceil((workUs - this.waitedUs) / 1_000);
     this.workMs = Math.max(this.workMs, 2 * functionMs);
@@ -236,6 +241,14 @@ export class TransactionClaims {
     }
   }
 
+  /** Marks the claim of the unreported conflict, once. */
+  private reporting(claims: readonly Claim[]): readonly Claim[] {
+    const cause = claims.find(({ key }) => this.unreported?.equals(key));
+    if (cause === undefined) return claims;
+    this.unreported = undefined;
+    return claims.map((claim) => (claim === cause ? { ...claim, yielded: true } : claim));
+  }
+
   private async ask(
     shard: ShardId,
     claims: readonly Placed[],
@@ -244,8 +257,16 @@ export class TransactionClaims {
     call: Call,
   ): Promise<boolean> {
     const { priority, leaseMs } = this;
-    const request = { kind: 'claim', shard, priority, attempt, claims, leaseMs, wait } as const;
     while (attempt === this.attempt) {
+      const request = {
+        kind: 'claim',
+        shard,
+        priority,
+        attempt,
+        claims: this.reporting(claims),
+        leaseMs,
+        wait,
+      } as const;
       this.asked.add(shard);
       // A refused request may have taken some of its claims.
       for (const claim of claims) if (this.last === undefined || inClaimOrder(this.last, claim) < 0) this.last = claim;

@@ -82,7 +82,9 @@ export class WatchedNode {
     return { wholeMs, ownMs };
   }
 
-  async change(settings: Partial<Omit<StoreSettings, 'leaderZone' | 'splitBytes' | 'splitLoad'>>): Promise<void> {
+  async change(
+    settings: Partial<Omit<StoreSettings, 'leaderZone' | 'splitBytes' | 'splitLoad' | 'slowQueryMs'>>,
+  ): Promise<void> {
     const channels = new GrpcChannels();
     const { ChangeSettings } = serviceDefinition('synod.consensus.v1.StoreAdmin');
     await channels

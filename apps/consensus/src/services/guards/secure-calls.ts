@@ -85,6 +85,7 @@ class SecureCall implements Interception {
     if (audiences === undefined) return;
     try {
       this.authority = await gatekeeper.authorityOf(callerOf(context));
+      if (this.authority.kind === 'user') context.user = this.authority.name;
       // Changes of members are not checked again in the log, so a lagging member must not rely on a role that was just revoked. A snapshot
       // must stay possible without a majority.
       if (audited !== undefined && method !== 'Snapshot') await this.host.readBarrier();

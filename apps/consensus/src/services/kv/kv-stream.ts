@@ -21,6 +21,7 @@ import {
   type Task,
   type Timers,
   type Tracer,
+  originOfCall,
 } from '@synod/runtime';
 import { DirectPuts } from './direct-puts';
 import { bytesOf } from './kv-answer-bytes';
@@ -232,7 +233,8 @@ class KvExchange {
 
   fail(task: StreamTask, error: unknown): void {
     const { request } = task;
-    if (error === asStatus(SHED)) this.ports.scheduler.shedding.note(`KvStream/${request.body}`, this.context.peer);
+    if (error === asStatus(SHED))
+      this.ports.scheduler.shedding.note(`KvStream/${request.body}`, this.context.peer, originOfCall(this.context));
     const failure = failureOf(error, { idempotent: request.body === 'range' });
     if (failure === undefined) {
       this.finish(task);

@@ -1,12 +1,10 @@
 import { type Guard, guardedService } from '@synod/access';
 import type { ServiceHandlers } from '@synod/rpc';
 import { type ShardId, txnName } from '@synod/two-phase-commit';
-import type { StorageRequest, StorageResponse } from '@synod/messages';
-import type { Clock } from '@synod/runtime';
 import type { Vitals } from '@synod/service-kit';
 import type { ShardHost } from '../../leader/shard-host';
 import type { HotKeys } from './hot-keys';
-import type { StorageHandler } from '../../requests/declaration';
+import type { NodeAccounts } from '../../requests/accounts/node-accounts';
 import { declarationOf } from '../../requests/table';
 
 const HOT_KEYS_MAX = 20;
@@ -43,32 +41,23 @@ export function activityService(
   });
 }
 
-/** Returns a wrapper for a storage node's handler. The wrapper records the rate, the latency and the keys of each answered request. */
-export function requestMeter(
-  clock: Clock,
-  vitals: Pick<Vitals, 'record'>,
-  hotKeys: HotKeys,
-): (handle: StorageHandler) => StorageHandler {
-  function note(request: StorageRequest, response: StorageResponse, startUs: number): void {
+/** Returns a function that records the rate, the latency and the keys of an answered request. */
+export function requestMeter(vitals: Pick<Vitals, 'record'>, hotKeys: HotKeys): NodeAccounts['record'] {
+  return (request, response, { arrivedUs, answeredUs }) => {
+    if (response.kind === 'error') return;
+    const elapsedUs = answeredUs - arrivedUs;
+    if (request.kind === 'query' || request.kind === 'list' || request.kind === 'scan')
+      vitals.record('read', elapsedUs);
     const { countsAs, keys } = declarationOf(request);
     if (countsAs === undefined) return;
-    const nowUs = clock.monotonicUs();
     const reads = countsAs === 'read' ? (keys.reads?.(request) ?? []) : [];
     const writes = keys.writes?.(request) ?? [];
-    for (const key of reads) hotKeys.note(key, 'reads', nowUs);
+    for (const key of reads) hotKeys.note(key, 'reads', answeredUs);
     // The writes of a conflict count too, because conflicts are the reason to look for a hot key.
-    for (const { key } of writes) hotKeys.note(key, 'writes', nowUs);
+    for (const { key } of writes) hotKeys.note(key, 'writes', answeredUs);
     // Only the anchor shard answers with the decision, so each transaction counts once.
     const commits = Number(response.kind === 'record' && response.record.state === 'committed');
     const count = countsAs === 'commit' ? commits : reads.length + writes.length;
-    if (count > 0) vitals.record(countsAs, nowUs - startUs, count);
-  }
-
-  return (handle) => (request, caller, work) => {
-    const startUs = clock.monotonicUs();
-    return handle(request, caller, work).then((response) => {
-      note(request, response, startUs);
-      return response;
-    });
+    if (count > 0) vitals.record(countsAs, elapsedUs, count);
   };
 }

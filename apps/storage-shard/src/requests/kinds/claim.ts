@@ -1,4 +1,5 @@
 import { checkClaims } from '@synod/messages';
+import { keyText } from '../../state/rows/key-text';
 import type { ShardRequest } from '../declaration';
 import { checkOverlap, checkOwn } from './checks';
 
@@ -19,8 +20,10 @@ export const claim: ShardRequest<'claim'> = {
         : checkOverlap(host, { start: key, end }, 'claims', index),
     );
   },
-  run: ({ gate }, request, work) =>
-    gate.claims.claim(request, work.deadlineUs).then((granted) => ({ kind: 'claimed', granted })),
+  run({ gate: { claims } }, request, work) {
+    const contended = request.claims.find(({ key, shared }) => !shared && claims.isClaimed(keyText(key)))?.key;
+    return claims.claim(request, work.deadlineUs).then((granted) => ({ kind: 'claimed', granted, contended }));
+  },
 };
 
 export const release: ShardRequest<'release'> = {

@@ -1,4 +1,12 @@
-import { type ListResult, type RequestOf, type Row, type ScanRange, TRANSACTION_BYTES_MAX } from '@synod/messages';
+import { clipped } from '@synod/accounts';
+import {
+  type AnswerTo,
+  type ListResult,
+  type RequestOf,
+  type Row,
+  type ScanRange,
+  TRANSACTION_BYTES_MAX,
+} from '@synod/messages';
 import {
   type ByteRange,
   cursorOverRows,
@@ -7,6 +15,7 @@ import {
   type Layout,
   placeInKey,
   type RowCursor,
+  type StepRecord,
   type StepView,
   type StoredPage,
   type StoredRow,
@@ -19,6 +28,7 @@ import {
   callWithin,
   type Clock,
   isTooLarge,
+  originOfPart,
   successor,
   SynodError,
   tooLarge,
@@ -46,6 +56,7 @@ export interface StepScope {
   readonly host: RequestHost;
   readonly layout: Layout;
   readonly work: Work;
+  readonly record: StepRecord;
   readonly hidesOverdue: boolean;
 }
 
@@ -156,7 +167,7 @@ export class NodeView implements StepView {
     const work = { slice: () => this.reserve(SLICE.rowsPerRange + limit), pauseIfLate: this.pauseIfLate };
     const page = await this.ifLedHere(request, (reads) => reads.scan(request, limit, request.epochs?.[0] ?? 0, work));
     if (page !== undefined) return { rows: page.entries, resume: page.resume, skippedShards: [] };
-    return listedOf(await this.scope.node.router.send(request, this.options));
+    return listedOf(await this.send(request));
   }
 
   /** Lists shards of one node, most of which are empty. */
@@ -171,7 +182,7 @@ export class NodeView implements StepView {
       } catch (error) {
         if (!hasKind(error, 'not-leader')) throw error;
       }
-    return router.send(request, this.options);
+    return this.send(request);
   }
 
   /** Reads the first keys, as many as fit into the answers. */
@@ -191,7 +202,7 @@ export class NodeView implements StepView {
     const request = { kind: 'read', shard, keys, readTs: this.home.readTs } as const;
     const rows = await this.ifLedHere(request, (reads) => this.copyRows(reads, keys));
     if (rows !== undefined) return rows;
-    const { values } = await this.scope.node.router.send(request, this.options);
+    const { values } = await this.send(request);
     return values.map(
       ({ value, version, deadline }, at) => value && { key: keys[at] as Buffer, value, version, deadline },
     );
@@ -231,6 +242,13 @@ export class NodeView implements StepView {
       if (!hasKind(error, 'not-leader')) throw error;
       return undefined;
     });
+  }
+
+  /** Asks another node, which charges its work to this query. */
+  private send<const R extends RequestOf<'read' | 'list'>>(request: R): Promise<AnswerTo<R>> {
+    const { node, work, record } = this.scope;
+    const origin = originOfPart(work.origin ?? '', clipped(record.shape));
+    return node.router.send(request, { call: { ...this.options.call, origin } });
   }
 
   private async open(host: RequestHost): Promise<StepReads> {

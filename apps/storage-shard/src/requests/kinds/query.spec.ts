@@ -51,7 +51,11 @@ async function ask(where: Fields, work: Work = URGENT, own: Partial<RequestOf<'q
   const inOrder = async (_range: unknown, _options: unknown, list: (to: object) => Promise<unknown>) => ({
     answer: await list({ shard: 0, otherShards: [] }),
   });
-  const node = { hostOf: () => host, router: { waits: { clock: bench.time }, divider: { inOrder } } };
+  const node = {
+    hostOf: () => host,
+    accounts: { steps: new WeakMap() },
+    router: { waits: { clock: bench.time }, divider: { inOrder } },
+  };
   const step = encodeStep(things.plan(where), undefined, {
     goal: { output: 'records', reverse: false },
     limits: { wanted: 10, rejectedMax: 10_000 },

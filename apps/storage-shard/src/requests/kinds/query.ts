@@ -1,5 +1,5 @@
 import { type AnswerTo, checkTimestamp, type RequestOf } from '@synod/messages';
-import { decodeStep, Layout, type RemoteStep, runStep } from '@synod/records';
+import { decodeStep, Layout, type RemoteStep, runStep, StepRecord } from '@synod/records';
 import { SynodError, type Work } from '@synod/runtime';
 import { ChosenSnapshot, Outdated, type Overlap } from '../../leader/reads/chosen-snapshot';
 import { type Arrival, arrive, StepReads } from '../../leader/reads/step-reads';
@@ -27,8 +27,10 @@ async function answer(node: RequestNode, request: RequestOf<'query'>, work: Work
   checkTimestamp(request.readTs, 'readTs');
   const layout = new Layout(request.collection);
   const step = decodeStep(layout, request.step);
+  const record = new StepRecord(layout, step.spent, () => work.times?.() ?? { timeUs: 0, cpuUs: 0 });
+  node.accounts.steps.set(work, record);
   const arrival = await arrive(host, request.attested);
-  const scope = { node, host, layout, work, hidesOverdue: request.hidesOverdue };
+  const scope = { node, host, layout, work, record, hidesOverdue: request.hidesOverdue };
   try {
     const { result, readTs } = await (request.newest
       ? runOnNewest(scope, arrival, step)
@@ -44,7 +46,7 @@ async function answer(node: RequestNode, request: RequestOf<'query'>, work: Work
 
 async function runAt(readTs: bigint, scope: StepScope, { term, latches }: Arrival, step: RemoteStep): Promise<Result> {
   const view = new NodeView(scope, new StepReads(scope.host, term, readTs, latches));
-  return { result: await runStep(view, scope.layout, step) };
+  return { result: await runStep(view, scope.layout, step, scope.record) };
 }
 
 /** Runs a step on a snapshot that is chosen when the step has its slice. So the step never falls behind the writers while it waits. */
@@ -64,7 +66,7 @@ async function runOnNewest(scope: StepScope, arrival: Arrival, step: RemoteStep)
     const readTs = snapshot.choose();
     try {
       const view = new NodeView(scope, new StepReads(host, arrival.term, readTs, []), snapshot);
-      const result = await runStep(view, layout, step);
+      const result = await runStep(view, layout, step, scope.record);
       // Further steps would not notice an earlier write.
       return snapshot.misses(inCollection) ? { result } : { result, readTs };
     } catch (error) {

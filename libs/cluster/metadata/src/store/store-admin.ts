@@ -34,6 +34,7 @@ const RANGES = [
   { field: 'retentionMs', min: 1_000, max: 365 * DAY_MS, rule: 'the retention must be from 1 second to 365 days' },
   { field: 'splitBytes', min: 1_000, max: 2 ** 40, rule: 'the split size must be from 1 kB to 1 TB' },
   { field: 'splitLoad', min: 1, max: 1e9, rule: 'the split load must be from 1 to a billion operations a second' },
+  { field: 'slowQueryMs', min: 0, max: DAY_MS, rule: 'the time of a slow query must be at most 1 day' },
 ] as const;
 
 /**

@@ -11,7 +11,7 @@ import {
   STORAGE_REQUESTS,
   VALUE_BYTES_MAX,
 } from '@synod/messages';
-import { type Call, type Delivery, orWithin, SynodError, UNLIMITED } from '@synod/runtime';
+import { type Call, type Delivery, originOfBatch, orWithin, SynodError, UNLIMITED } from '@synod/runtime';
 import type { ShardId, Timestamp } from '@synod/two-phase-commit';
 import type { ClientPorts } from '../ports';
 import { type Batch, type Deferred, ShardBatcher } from '../pipeline/batch/shard-batcher';
@@ -126,7 +126,7 @@ export class DirectClient {
 
   private async sendChains(batch: Batch<Mutation>): Promise<(Mutated | Deferred)[]> {
     const operations = withoutOrphans(batch.operations);
-    const results = operations.length === 0 ? [] : await this.sendMutations({ ...batch, operations });
+    const results = operations.length === 0 ? [] : await this.sendMutations(narrowed(batch, operations));
     let sent = 0;
     return batch.operations.map((mutation) => (mutation === operations[sent] ? (results[sent++] ?? 'again') : ORPHAN));
   }
@@ -185,6 +185,14 @@ export class DirectClient {
     this.idleSessions.set(shard, idle);
     return idle;
   }
+}
+
+/** Returns a batch with only some of its operations, and their origins. */
+function narrowed(batch: Batch<Mutation>, operations: readonly Mutation[]): Batch<Mutation> {
+  const origins = batch.call.origin?.split('\n') ?? [];
+  if (origins.length <= 1) return { ...batch, operations };
+  const origin = originOfBatch(operations.map((operation) => origins[batch.operations.indexOf(operation)]));
+  return { ...batch, operations, call: { ...batch.call, origin } };
 }
 
 function reasonOf({ kind }: Mutation, { outcome }: Mutated): string {

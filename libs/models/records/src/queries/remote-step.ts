@@ -16,6 +16,7 @@ import { type Fields, isPlain, parseStored, stringifyRecord } from '../record-js
 import { placeInKey, readPlaces, type StepView } from '../step-view';
 import { packed, unpacked } from '../tuple';
 import type { Goal, Match, StepLimits, StepResult } from './step';
+import type { Spent, StepRecord } from './step-record';
 import { aggregationOf } from './totals';
 import { Walk } from './walk';
 
@@ -27,6 +28,8 @@ export interface RemoteStep {
   readonly goal: Goal;
   readonly limits: StepLimits;
   readonly mark: Mark | undefined;
+  /** Cost of the call's earlier steps. A client returns it with the mark, without looking at it. */
+  readonly spent: Spent | undefined;
 }
 
 const STEP_LENGTH_MAX = 4 * CONDITION_MAX.bytes;
@@ -75,7 +78,8 @@ export function decodeStep(layout: Layout, text: string): RemoteStep {
     version,
     goal: { output: isPlain(output) ? aggregationOf(output) : output, reverse, after, keep },
     limits: { wanted, rejectedMax },
-    mark,
+    mark: mark && { group: mark.group, run: mark.run, place: mark.place },
+    spent: mark && 'spent' in mark && isSpent(mark.spent) ? mark.spent : undefined,
   };
 }
 
@@ -84,6 +88,7 @@ export async function runStep(
   view: StepView,
   layout: Layout,
   { query, choice, version, goal, limits, mark }: RemoteStep,
+  record?: StepRecord,
 ): Promise<Buffer> {
   const [row] = await readPlaces(view, [placeInKey(layout, layout.prefix)]);
   if (row === undefined || (version !== undefined && version !== String(row.version))) return Buffer.alloc(0);
@@ -91,7 +96,11 @@ export async function runStep(
   check(plan !== undefined);
   if (plan.sources.reduce((sum, { rangeCount }) => sum + rangeCount, 0) > FEW_RANGES) await view.pause?.();
   const walk = new Walk(view, layout, plan, goal, mark);
-  const { matches, subtotals, count, rejected, sorted, isGroupOpen, resume } = await walk.step(limits);
+  record?.began(plan, goal, walk);
+  const result = await walk.step(limits);
+  record?.ended(goal, limits, result);
+  const { matches, subtotals, count, rejected, sorted, isGroupOpen } = result;
+  const resume = record?.goesOn === true ? { ...result.resume, spent: record.spent() } : result.resume;
   const summary = { subtotals, count, rejected, sorted, isGroupOpen, resume };
   // Only totals can hold values that plain JSON lacks.
   const text = subtotals.length === 0 ? JSON.stringify(summary) : stringifyRecord(summary);
@@ -143,6 +152,10 @@ function check(holds: boolean): asserts holds {
 
 function isCount(value: unknown): value is number {
   return Number.isSafeInteger(value) && (value as number) >= 0;
+}
+
+function isSpent(value: unknown): value is Spent {
+  return isPlain(value) && ['timeUs', 'cpuUs', 'examined', 'returned'].every((name) => isCount(value[name]));
 }
 
 function isPacked(value: unknown): value is string {

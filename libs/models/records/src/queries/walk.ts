@@ -33,6 +33,8 @@ const READ = { firstRows: 128, rowsMax: 2_000, bytes: 1 << 20 } as const;
 const WASTE_MARGIN = 1.1;
 /** Number of records after which a step looks at the clock. Each may have waited for the disk. */
 const RECORDS_PER_LOOK = 4;
+/** Number of rejected records of which one joins the sample. */
+const REJECTED_PER_SAMPLE = 1_024;
 
 /** Progress of one step. */
 interface Progress extends StepLimits {
@@ -50,8 +52,10 @@ interface Progress extends StepLimits {
 
 /** Runs the steps of a plan over the rows of a view. Nodes and writing transactions use the same class. */
 export class Walk {
-  /** First records that a transaction has examined. Advice needs some, and a further read would add to the transaction's conflicts. */
+  /** Some examined records, for advice. A further read would add to the conflicts of a transaction, or to the work of a node. */
   readonly sample: Row[] = [];
+  /** Number of entries that all steps have examined. */
+  examined = 0;
   private readonly entries: MergedEntries;
   private readonly needsRecords: boolean;
   private readonly readsRecords: boolean;
@@ -212,14 +216,20 @@ export class Walk {
       this.next++;
       step.last = entry;
       step.examined++;
+      this.examined++;
       step.work +=
         row === undefined || !this.readsRecords ? WORK.entry : WORK.record + (row.end - row.start) * this.workPerByte;
-      if (row !== undefined && this.examine(entry, verdict, row, step.collector) === 'rejected') step.rejected++;
+      if (row !== undefined && this.examine(entry, verdict, row, step.collector) === 'rejected') this.reject(step, row);
       if (this.isDone(step)) break;
       const pause = isLate || step.work - step.pausedAt >= WORK.slice ? this.pause(step) : undefined;
       if (pause !== undefined) return pause;
     }
     return undefined;
+  }
+
+  private reject(step: Progress, row: StoredRow): void {
+    if (++step.rejected % REJECTED_PER_SAMPLE === 1 && this.sample.length < SAMPLE_RECORDS)
+      this.sample.push(row.keep());
   }
 
   private lacksRecord({ record }: Entry, verdict: Verdict): boolean {

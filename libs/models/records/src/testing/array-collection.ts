@@ -7,6 +7,7 @@ import { type Plan, planOf } from '../plans/planner';
 import { queryOf } from '../plans/query';
 import type { QueryScope } from '../queries/execution';
 import { decodeStep, runStep } from '../queries/remote-step';
+import { StepRecord } from '../queries/step-record';
 import { type Fields, stringifyRecord } from '../record-json';
 import type { RowView } from '../row-view';
 import { type StepView, stepViewOf } from '../step-view';
@@ -19,6 +20,8 @@ export class ArrayCollection implements QueryScope {
   readonly layout = new Layout('things');
   readonly definition: Definition;
   readonly view: RowView;
+  /** Record of the latest step. Each step takes 1 ms. */
+  latestStep: StepRecord | undefined;
   readonly warnings: string[] = [];
   /** Work so far: steps, pauses, rows that were read, and the size of all answers. */
   readonly work = { steps: 0, pauses: 0, rows: 0, answerBytes: 0 };
@@ -48,7 +51,9 @@ export class ArrayCollection implements QueryScope {
     };
     const atNode: StepView = { ...stepViewOf(view, layout), pause: () => void work.pauses++ };
     const delegate = async (_key: Buffer, step: string): Promise<Buffer> => {
-      const answer = await runStep(atNode, layout, decodeStep(layout, step));
+      const decoded = decodeStep(layout, step);
+      this.latestStep = new StepRecord(layout, decoded.spent, () => ({ timeUs: 1_000, cpuUs: 100 }));
+      const answer = await runStep(atNode, layout, decoded, this.latestStep);
       work.steps++;
       work.answerBytes += answer.length;
       return answer;

@@ -179,6 +179,7 @@ export const CLIENT_METHODS: {
     Status: row(OPERATORS, 'shared', SMALL),
     Activity: row(OPERATORS, 'refused', read(SMALL)),
   },
+  'synod.storage.v1.Accounts': { GetAccounts: row(USERS, 'shared', read(SMALL)) },
   'synod.storage.v1.Dispatch': { Poll: row([...STORE_USERS, 'txn-coordinator'], 'refused', LARGE) },
   'synod.collections.v1.Collections': {
     List: row(STORE_USERS, 'chosen', read(SMALL)),

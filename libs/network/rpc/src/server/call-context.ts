@@ -6,6 +6,8 @@ import type { IncomingCall } from './incoming-call';
 export class CallContext {
   /** Budget in which a unary handler reserves the data that it collects, while it can still fail without an effect. */
   memory: Pick<CallMemory, 'reserveNow'> | undefined;
+  /** See `Caller.user`. */
+  user: string | undefined;
   private readonly deadlineAtMs: number;
   private aborted_ = false;
   private reason: Error | undefined;

@@ -9,6 +9,7 @@ import {
   type Span,
   SynodError,
   type Tracer,
+  originOfCall,
 } from '@synod/runtime';
 import { CallContext } from './call-context';
 import { type CallPolicy, checkNamespace } from './call-policy';
@@ -121,6 +122,7 @@ export class CallGate {
     const outcome = await (this.tracing === 'ambient'
       ? withTraceId(traceId, () => this.admitted(context, policy, work))
       : this.admitted(context, policy, work));
+    if (context.user !== undefined) this.schedule.scheduler?.shedding.identify(context.peer, context.user);
     const code = outcome.kind === 'failed' ? outcome.status.code : status.OK;
     const seconds = (performance.now() - startedMs) / 1_000;
     const codeName = call.cancelled ? 'CANCELLED' : (status[code] ?? String(code));
@@ -177,8 +179,8 @@ export class CallGate {
     }
   }
 
-  private noteShed(method: string, peer: string): void {
-    this.schedule.scheduler?.shedding.note(method.slice(method.lastIndexOf('.') + 1), peer);
+  private noteShed(method: string, peer: string, origin?: string): void {
+    this.schedule.scheduler?.shedding.note(method.slice(method.lastIndexOf('.') + 1), peer, origin);
   }
 
   private scheduled<T>(context: CallContext, start: () => Promise<T>): Promise<T> {
@@ -255,7 +257,8 @@ export class CallGate {
     const { method, aborted, traceId } = context;
     const failure = failedStatus(error, traceId, method);
     if (error instanceof InvariantViolation) this.fault(error);
-    if (failure.code === status.RESOURCE_EXHAUSTED && isOverload(error)) this.noteShed(method, context.peer);
+    if (failure.code === status.RESOURCE_EXHAUSTED && isOverload(error))
+      this.noteShed(method, context.peer, originOfCall(context));
     if (failure.bug && !aborted) {
       const stack = error instanceof Error ? error.stack : String(error);
       this.log.error('a call failed for a reason that nobody foresaw', { method, traceId, stack });

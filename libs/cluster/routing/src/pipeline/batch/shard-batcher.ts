@@ -4,6 +4,7 @@ import {
   type Call,
   type Cancel,
   type Delivery,
+  originOfBatch,
   pipelineDepth,
   SynodError,
   type Traced,
@@ -246,13 +247,16 @@ export class ShardBatcher<Op, Result> {
     };
     queue.delivery = delivery;
     let [deadlineUs, timeoutUs, bytes] = [0, 0, 0];
+    let isForwarded = false;
     for (const entry of entries) {
       entry.delivery = delivery;
       deadlineUs = Math.max(deadlineUs, entry.call.deadlineUs);
       timeoutUs = Math.max(timeoutUs, entry.call.timeoutUs);
       bytes += entry.bytes;
+      isForwarded ||= entry.call.origin !== undefined;
     }
-    const call = { deadlineUs, timeoutUs: deadlineUs - startUs, signal: undefined };
+    const origin = isForwarded ? originOfBatch(entries.map(({ call }) => call.origin)) : undefined;
+    const call = { deadlineUs, timeoutUs: deadlineUs - startUs, signal: undefined, origin };
     const batch = { shard, operations: entries.map(({ operation }) => operation), wait, call, delivery };
     let failure: unknown;
     try {

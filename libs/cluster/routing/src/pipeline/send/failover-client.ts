@@ -62,7 +62,15 @@ export class FailoverClient<Req extends Message, Res extends Message> {
   ): Promise<AnswerTo<R>> {
     const { effect } = this.declarationOf(request);
     return this.failover.run(target, call, { effect, tryTimeoutUs, delivery }, (address, timeoutUs) =>
-      this.askAt(address, request, timeoutUs, call.signal, isPatient === true ? call.deadlineUs : undefined, delivery),
+      this.askAt(
+        address,
+        request,
+        timeoutUs,
+        call.signal,
+        isPatient === true ? call.deadlineUs : undefined,
+        delivery,
+        call.origin,
+      ),
     );
   }
 
@@ -74,6 +82,7 @@ export class FailoverClient<Req extends Message, Res extends Message> {
     signal?: AbortSignal,
     patientUntilUs?: number,
     delivery?: Delivery,
+    origin = this.ports.application,
   ): Promise<AnswerTo<R>> {
     this.closed.throwIfAborted();
     const stream = this.stream(address);
@@ -83,6 +92,7 @@ export class FailoverClient<Req extends Message, Res extends Message> {
         patientUntilUs,
         signal,
         delivery,
+        origin,
         clusterId: this.clusterId?.(),
       });
       checkAnswer(this.declarationOf(request), request, answer, address);

@@ -1,0 +1,15 @@
+export { Account, clipped, type Labels } from './account';
+export { Ledger, type Window } from './ledger';
+export { REPEATED_CONFLICTS, SLOW_QUERY, SlowLog, type SlowQuery } from './slow-log';
+export { ACCOUNTS_SERVICE, type ClusterReport, type NodeReport, readAccounts, reportToWire } from './report';
+export {
+  type Grouping,
+  GROUPINGS,
+  type Highest,
+  highestOf,
+  type Sort,
+  SORTS,
+  type TopOptions,
+  type TopRow,
+  topRows,
+} from './top';
