@@ -43,6 +43,27 @@ it('long work gets 4 ms of each turn, and connections take turns', async () => {
   expect([await turn(), await turn(), await turn()]).toEqual([['a1'], ['b1', 'a2'], ['a3', 'a4']]);
 });
 
+it('a request is charged its slices, also after a pause and a read of the disk, and none of its waits', async () => {
+  const { scheduler, time, work, turn } = aNode();
+  const scan: Task = { lane: 'long', bytes: 0, flow: 's', patienceUs: 1e6, isAbandoned: () => false };
+  let endRead!: () => void;
+  const charged = (async () => {
+    await scheduler.slice(scan);
+    time.nowUs += 1;
+    await scheduler.pause();
+    time.nowUs += 20;
+    await scheduler.awaitDisk(new Promise((end) => (endRead = end)));
+    time.nowUs += 300;
+    return scheduler.slicedUsOf(scan, time.nowUs);
+  })();
+  for (let count = 0; count < 8; count++) {
+    work('other', 5_000);
+    await turn();
+    if (count === 4) endRead();
+  }
+  expect(await charged).toBe(321);
+});
+
 it('no further long work begins while four range reads wait for the disk', async () => {
   const { scheduler, work, turn } = aNode();
   const ends: (() => void)[] = [];

@@ -15,6 +15,8 @@ export interface Starter {
 interface Waiter {
   /** Absent for the node's own work, which is never dropped. */
   readonly task: Task | undefined;
+  /** Request to which the time of a long slice is charged. */
+  readonly payer?: Task | undefined;
   readonly starter: Starter;
   readonly sinceUs: number;
 }
@@ -140,7 +142,7 @@ export class Scheduler {
     const lane = this.lanes[name];
     // Long work always gets a step of its own. It awaits its rows, so many pieces would pass this check before any had used time.
     const isFree = name !== 'long' && lane.slices.size === 0 && this.hasTime(lane, this.ports.clock.monotonicUs());
-    return isFree && !task.isAbandoned() ? undefined : this.enqueue(lane, task);
+    return isFree && !task.isAbandoned() ? undefined : this.enqueue(lane, task, name === 'long' ? task : undefined);
   }
 
   /** Returns the time that the long slices of a task have taken, with the one that is running. */
@@ -149,23 +151,25 @@ export class Scheduler {
   }
 
   /** Waits for the next slice of long work that cannot be dropped: a digest, a copy, or a read that the store has interrupted. */
-  readonly pause = (): Promise<void> => this.enqueue(this.paused, undefined);
+  readonly pause = (): Promise<void> => this.enqueue(this.paused, undefined, this.sliced?.task);
 
   /**
    * Waits for the disk on behalf of a range read. Its slice has ended early, so without this count all queued pages would begin. They
-   * would then queue for the disk, where none can be dropped.
+   * would then queue for the disk, where none can be dropped. A request goes on in a new slice, so that its time is counted.
    */
   readonly awaitDisk = (read: Promise<void>): Promise<void> => {
     this.lanes.long.diskWaitCount++;
-    return read.finally(() => {
+    const payer = this.sliced?.task;
+    const ended = read.finally(() => {
       this.lanes.long.diskWaitCount--;
       this.stepLater();
     });
+    return payer === undefined ? ended : ended.then(() => this.enqueue(this.paused, undefined, payer));
   };
 
-  private enqueue(lane: LaneState, task: Task | undefined): Promise<void> {
+  private enqueue(lane: LaneState, task: Task | undefined, payer: Task | undefined): Promise<void> {
     return new Promise((start, refuse) => {
-      const waiter = { task, starter: { start, refuse }, sinceUs: this.ports.clock.monotonicUs() };
+      const waiter = { task, payer, starter: { start, refuse }, sinceUs: this.ports.clock.monotonicUs() };
       lane.slices.push(task?.flow ?? waiter, waiter);
       this.stepLater();
     });
@@ -206,7 +210,7 @@ export class Scheduler {
     if (lane === undefined || (lane === this.lanes.long && this.paused.steps >= PAUSED_MAX)) return;
     this.startWaiting(lane, atUs);
     const next = lane.slices.take((waiter) => this.drops(waiter, atUs));
-    if (lane === this.lanes.long && next?.task !== undefined) this.sliced = { task: next.task, atUs };
+    if (next?.payer !== undefined) this.sliced = { task: next.payer, atUs };
     next?.starter.start();
   };
 

@@ -6,12 +6,12 @@ import type { Payer } from './payers';
  * entries and syncs with other callers, so no clock can tell them apart. A write costs its rates at each replica. See decision 0112.
  */
 export const RATES = {
-  request: 20,
-  readRow: 4,
-  readByte: 0.002,
-  writeRequest: 60,
-  writtenRow: 10,
-  writtenByte: 0.01,
+  request: 35,
+  readRow: 2,
+  readByte: 0.003,
+  writeRequest: 100,
+  writtenRow: 5,
+  writtenByte: 0.025,
 } as const;
 
 /** Facts of one answered request that all its operations share. One object serves all requests of a node, one after another. */
