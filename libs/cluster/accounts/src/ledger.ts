@@ -21,6 +21,8 @@ interface Period {
 
 /** Accounts of one node for the last minute and hour, in bounded memory. It has no timer, so an idle node stays asleep. */
 export class Ledger {
+  /** Time from which the open accounts must be closed, because their period ends or because they are too many. */
+  dueUs: number;
   private readonly open = new Map<string, Account>();
   private readonly periods: Record<Window, Period[]> = { minute: [], hour: [] };
   /** Start of the short period to which the open accounts belong. */
@@ -32,20 +34,21 @@ export class Ledger {
     private readonly closed: () => void = () => undefined,
   ) {
     this.openedUs = startUs;
+    this.dueUs = startUs + WINDOWS.minute.periodUs;
   }
 
-  /** Returns the account to which the caller adds. The caller must call `advance` before each request. */
+  /** Returns the account to which the caller adds. The caller must call `advance` first if `dueUs` has come. */
   accountOf(given: Labels): Account {
     const labels = ownCopy(given);
     const key = keyOf(labels);
     const account = this.open.get(key) ?? new Account(labels, key);
-    this.open.set(key, account);
+    if (this.open.set(key, account).size >= ACCOUNTS_MAX) this.dueUs = -Infinity;
     return account;
   }
 
-  /** Closes the open accounts if their period has ended, or if they are too many. */
+  /** Closes the open accounts if they are due. */
   advance(nowUs: number): void {
-    if (nowUs - this.openedUs < WINDOWS.minute.periodUs && this.open.size < ACCOUNTS_MAX) return;
+    if (nowUs < this.dueUs) return;
     const accounts = folded([...this.open.values()], PERIOD_ACCOUNTS_MAX);
     for (const window of ['minute', 'hour'] as const) {
       const startUs = this.periodAt(window, this.openedUs);
@@ -57,6 +60,7 @@ export class Ledger {
     }
     this.open.clear();
     this.openedUs = this.periodAt('minute', nowUs);
+    this.dueUs = this.openedUs + WINDOWS.minute.periodUs;
     this.closed();
   }
 

@@ -166,7 +166,9 @@ export class HostedGroup<R> implements ReconfigurableGroup<R> {
   }
 
   memberOf(replicaId: ReplicaId): GroupMember | undefined {
-    return this.configuration.members.find((member) => member.replicaId === replicaId);
+    // Each message asks this, so it makes no closure.
+    for (const member of this.configuration.members) if (member.replicaId === replicaId) return member;
+    return undefined;
   }
 
   nodeOf(replicaId: ReplicaId): NodeId | undefined {

@@ -61,7 +61,7 @@ export class NodeAccounts {
     this.observer?.(request, answer, served);
     const { bill, payers } = this;
     const { kind } = request;
-    payers.ledger.advance(served.answeredUs);
+    if (served.answeredUs >= payers.ledger.dueUs) payers.ledger.advance(served.answeredUs);
     bill.payers = payers.of(served.origin);
     bill.elapsedUs = served.answeredUs - served.arrivedUs;
     bill.cpuUs = RATES.request + served.slicedUs;

@@ -11,6 +11,8 @@ const SHORTCUTS_MAX = 1_024;
 interface Sheet {
   readonly labels: Omit<Labels, 'shape'>;
   readonly accounts: Map<string, Account>;
+  /** Beginning that only keys of this subject have; undefined if there is none. */
+  readonly prefix: string | undefined;
 }
 
 /** User and application to which work is charged. Finds the account for a key without building its labels. */
@@ -20,7 +22,6 @@ export class Payer {
   /** Sheets for the prefixes beyond `PREFIXES_MAX`, by the beginning of their namespace. */
   private readonly overflow = new Map<string, Sheet>();
   private latest: Sheet | undefined;
-  private latestPrefix = '';
 
   constructor(
     private readonly ledger: Ledger,
@@ -28,14 +29,14 @@ export class Payer {
   ) {}
 
   accountOf(key: Buffer, shape: string): Account {
-    const length = Math.min(subjectLength(key), KEY_BYTES_MAX);
-    const { latestPrefix } = this;
-    let sheet = length === latestPrefix.length ? this.latest : undefined;
-    for (let at = length - 1; at >= 0 && sheet !== undefined; at--)
-      if (key[at] !== latestPrefix.charCodeAt(at)) sheet = undefined;
+    // Most keys have the subject of the key before.
+    const known = this.latest?.prefix ?? '';
+    let sheet = known === '' ? undefined : this.latest;
+    for (let at = known.length - 1; at >= 0 && sheet !== undefined; at--)
+      if (key[at] !== known.charCodeAt(at)) sheet = undefined;
     if (sheet === undefined) {
-      this.latestPrefix = key.toString('latin1', 0, length);
-      sheet = this.latest = this.sheets.get(this.latestPrefix) ?? this.openSheet(key, this.latestPrefix);
+      const prefix = key.toString('latin1', 0, Math.min(subjectLength(key), KEY_BYTES_MAX));
+      sheet = this.latest = this.sheets.get(prefix) ?? this.openSheet(key, prefix);
     }
     let account = sheet.accounts.get(shape);
     if (account === undefined) sheet.accounts.set(shape, (account = this.ledger.accountOf({ ...sheet.labels, shape })));
@@ -50,9 +51,13 @@ export class Payer {
     const known = sheets.get(place);
     if (known !== undefined) return known;
     const { user, application } = this.origin;
-    const { namespace, kind, name } = subjectOf(key);
+    const { namespace, kind, name, prefixLength } = subjectOf(key);
     const labels = { user, application, namespace, kind, name: overflows ? null : name };
-    const sheet = { labels, accounts: new Map<string, Account>() };
+    const sheet = {
+      labels,
+      accounts: new Map<string, Account>(),
+      prefix: prefixLength === prefix.length ? prefix : undefined,
+    };
     if (sheets.size >= SHORTCUTS_MAX) sheets.clear();
     sheets.set(place, sheet);
     return sheet;
