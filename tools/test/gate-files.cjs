@@ -20,6 +20,7 @@ const SUBJECTS = {
   TLS: { 'apps/consensus': ['tls'], 'apps/cli': ['secure-up'] },
   'rights, namespaces and plain gRPC': { 'apps/cli': ['security', 'namespaces', 'tunnel', 'plain-grpc'] },
   'who and what': { 'apps/cli': ['top'] },
+  'the work for one operation': { 'tools/simulator': ['counts'] },
   'kill -9': { 'libs/replication/wal': ['kill'], 'libs/replication/store': ['kill'], 'tools/simulator': ['faults'] },
   'the etcd twin': { 'apps/consensus': ['etcd-twin', 'etcd-http-twin', 'etcd-auth-twin'] },
   'nx serve and grpcurl': { 'apps/cli': ['first-cluster'] },

@@ -113,7 +113,7 @@ export function mutationBytes(mutation: Mutation): number {
 
 /** Returns the changes of single keys of which the mutations consist. */
 export function writesOf(mutations: readonly Mutation[]): readonly (KeyMutation | Write)[] {
-  if (mutations.every((mutation) => mutation.kind !== 'conditional')) return mutations;
+  if (mutations.every(isKeyMutation)) return mutations;
   const writes: (KeyMutation | Write)[] = [];
   for (const mutation of mutations) {
     if (mutation.kind === 'conditional') writes.push(...mutation.writes);
@@ -128,4 +128,8 @@ export function checkedKeysOf(mutations: readonly Mutation[]): Buffer[] {
   for (const mutation of mutations)
     if (mutation.kind === 'conditional') for (const { key } of mutation.checks) keys.push(key);
   return keys;
+}
+
+function isKeyMutation(mutation: Mutation): mutation is KeyMutation {
+  return mutation.kind !== 'conditional';
 }

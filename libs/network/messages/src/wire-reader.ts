@@ -136,7 +136,7 @@ export class WireReader {
   }
 
   private takeTag(field: number, type: number): boolean {
-    if (this.nextTag !== field * 8 + type) return false;
+    if (this.at === this.end || this.bytes[this.at] !== field * 8 + type) return false;
     this.at++;
     return true;
   }

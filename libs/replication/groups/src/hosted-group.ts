@@ -451,11 +451,7 @@ export class HostedGroup<R> implements ReconfigurableGroup<R> {
   private closeBatch(): void {
     const { batch } = this;
     if (batch.commands.length === 0) return;
-    invariant(
-      batch.bytes <= VALUE_BYTES_MAX || batch.commands.length === 1,
-      'values-are-bounded',
-      () => `${batch.bytes}`,
-    );
+    invariant(batch.bytes <= VALUE_BYTES_MAX || batch.commands.length === 1, 'values-are-bounded');
     this.proposals.set(this.nextToken, batch);
     if (this.spans?.isWatching === true) this.spans.batchClosed(this.nextToken, batch.commands.length, batch.bytes);
     // Earlier inputs of this turn may depose the leader and start its next campaign. The commands must not carry over into that term.
