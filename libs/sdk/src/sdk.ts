@@ -114,7 +114,8 @@ export type {
   Sortable,
   UnknownField,
 } from './api/conditions';
-export type { AggregateOptions, FindOptions, GroupTotals, QueryPlan, SelectedRecord } from './api/queries';
+export type { FindOptions, QueryPlan, SelectedRecord } from './api/queries';
+export type { AggregateOptions, GroupTotals } from './api/totals';
 export { recordType } from './collections/record-type';
 export { sortableId } from './collections/sortable-id';
 export { timeOf } from './store/time';

@@ -89,14 +89,18 @@ export {
 } from './step-view';
 export { CollectionReader, type OpenCollection, readDefinitions } from './collection-reader';
 export { type FoundPage, PAGE_RECORDS, type PageRequest, readFirst, readPage } from './queries/page';
-export { countMatches, Execution, explainQuery, type QueryScope, rehearse, totalsOf, WASTE } from './queries/execution';
-export { aggregationOf } from './queries/totals';
+export { countMatches, Execution, explainQuery, type QueryScope, rehearse, WASTE } from './queries/execution';
 export type { Match } from './queries/step';
 export { type Spent, StepRecord } from './queries/step-record';
 export { decodeStep, type RemoteStep, runStep } from './queries/remote-step';
 export { checkCollection } from './check';
 export { readableRecord, recordsPrefix, standInRows } from './job-input';
 export { planJobQuery, type QueryPart, type QuerySpan, readQueryPart } from './job-query';
+
+// Totals.
+export { aggregationOf } from './totals/aggregation';
+export { totalsOf } from './totals/totals-of';
+export { AGGREGATE_OPTIONS } from './totals/aggregation';
 
 // Writes.
 export { type Change, changeOf, type Draft, encodeDraft, withFields } from './draft';

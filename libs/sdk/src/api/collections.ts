@@ -7,9 +7,10 @@ import type {
   QueryPath,
   RecordCondition,
 } from './conditions';
-import type { AggregateOptions, FindOptions, GroupTotals, QueryPlan, SelectedRecord } from './queries';
+import type { FindOptions, QueryPlan, SelectedRecord } from './queries';
 import type { CallOptions } from './options';
 import type { KeyArgument, RecordKey, RecordWrites } from './record-writes';
+import type { AggregateOptions, GroupTotals } from './totals';
 import type { ReadOptions, Snapshot, Transaction } from './transactions';
 import type { KeyWatchOptions } from './watches';
 

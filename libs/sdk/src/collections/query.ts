@@ -1,5 +1,6 @@
 import type { Row } from '@synod/messages';
 import {
+  AGGREGATE_OPTIONS,
   aggregationOf,
   countMatches,
   Execution,
@@ -112,7 +113,7 @@ export class ScopedQuery implements RecordQuery<Fields> {
     admit?: (groupCount: number, bytes: number) => void,
     admitStep?: QueryScope['admitStep'],
   ): Promise<never[]> {
-    return this.read(options, ['by', 'sum', 'min', 'max'], async (view) => {
+    return this.read(options, AGGREGATE_OPTIONS, async (view) => {
       const aggregation = naming(this.context.layout.name, () => aggregationOf({ ...options }));
       return runQuery(this.context, view, this.unsorted, (scope, plan) =>
         totalsOf(admitStep ? { ...scope, admitStep } : scope, plan, aggregation, admit),

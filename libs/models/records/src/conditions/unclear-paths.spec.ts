@@ -1,9 +1,10 @@
 import { amountsOf, incremented } from '../increment';
 import { checkIndexPaths } from '../index-paths';
 import { Layout, recordOf } from '../layout';
-import { countMatches, rehearse, totalsOf } from '../queries/execution';
+import { countMatches, rehearse } from '../queries/execution';
 import { readPage } from '../queries/page';
-import { aggregationOf } from '../queries/totals';
+import { aggregationOf } from '../totals/aggregation';
+import { totalsOf } from '../totals/totals-of';
 import type { Fields } from '../record-json';
 import { ArrayCollection } from '../testing/array-collection';
 import { matches } from './condition';

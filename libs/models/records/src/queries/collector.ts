@@ -4,11 +4,11 @@ import { type Plan, sortsInMemory } from '../plans/planner';
 import { sortedPosition, unsortedPosition } from '../plans/positions';
 import { type Fields, stringifyRecord } from '../record-json';
 import { keyOfPlace, type StoredRow } from '../step-view';
+import { Totals } from '../totals/totals';
 import { FieldPicker } from './field-picker';
 import type { Entry } from './merged-entries';
 import type { PathGuard } from './path-guard';
 import { type Goal, type Match, sizeOf, sortMatches } from './step';
-import { Totals } from './totals';
 
 /** Size of the results at which a step ends. */
 const RESULT_BYTES = 2 << 20;

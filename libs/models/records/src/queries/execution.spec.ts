@@ -4,9 +4,10 @@ import { CollectionReader } from '../collection-reader';
 import { recordOf } from '../layout';
 import type { Fields } from '../record-json';
 import { ArrayCollection } from '../testing/array-collection';
-import { countMatches, totalsOf } from './execution';
+import { countMatches } from './execution';
 import { type PageRequest, readPage } from './page';
-import { aggregationOf } from './totals';
+import { aggregationOf } from '../totals/aggregation';
+import { totalsOf } from '../totals/totals-of';
 
 const records = (count: number, fieldsOf: (id: number) => Fields) =>
   Array.from({ length: count }, (_, id) => ({ id, ...fieldsOf(id) }));

@@ -1,6 +1,5 @@
 import { compoundPathsOf, testsOf } from '../conditions/condition';
 import type { Definition } from '../definition';
-import { naming } from '../field-error';
 import type { Layout } from '../layout';
 import { type Cost, remedyFor } from '../plans/advice';
 import { explain, type Explanation } from '../plans/explain';
@@ -8,11 +7,11 @@ import { partsOf } from '../plans/parts';
 import { chosenPlan, fitsOneStep, hasFilter, type Plan, sortsInMemory } from '../plans/planner';
 import { STEP_RUNS_MAX } from '../plans/source';
 import type { RowView } from '../row-view';
+import { aggregationOf } from '../totals/aggregation';
 import { MergedSteps } from './merged-steps';
 import { PlanSteps, type QueryScope, type Steps } from './plan-steps';
 import { readSample, sampleOf } from './sample';
 import { type Goal, type Match, sizeOf, sortMatches, type StepResult } from './step';
-import { type Aggregation, aggregationOf, type Total, Totals } from './totals';
 
 export type { QueryScope };
 
@@ -34,40 +33,15 @@ export async function countMatches(scope: QueryScope, plan: Plan, limit = Infini
 }
 
 /**
- * Returns the totals of the matches. The plan must have no `sort`.
- * @param admit called with the size of the totals after each step; it may throw
- */
-export async function totalsOf(
-  scope: QueryScope,
-  plan: Plan,
-  aggregation: Aggregation,
-  admit?: (groupCount: number, bytes: number) => void,
-): Promise<Total[]> {
-  const { layout } = scope;
-  const execution = new Execution(scope, plan, { output: aggregation, reverse: false });
-  const totals = new Totals(aggregation, plan.query.scan ? Infinity : SORTED_BYTES_MAX);
-  while (execution.goesOn()) {
-    const { subtotals } = await execution.step(NO_LIMIT);
-    naming(layout.name, () => subtotals.forEach((subtotal) => totals.merge(subtotal)));
-    admit?.(totals.size, totals.bytes);
-    if (totals.size > WASTE.max && !plan.query.scan)
-      throw layout.error(
-        'failed-precondition',
-        `the totals have over ${WASTE.max} groups; pass { scan: true } to find, or run a job`,
-        { reason: 'scan-needed' },
-      );
-  }
-  return totals.result();
-}
-
-/**
  * Runs a query without a result, so that a bulk change fails before its first write: for a missing index, or for a path that can be read in
  * two ways. The plan must have no `sort`.
  */
 export async function rehearse(scope: QueryScope, plan: Plan): Promise<void> {
   // Unlike a count, totals read the records that an index lists.
-  if (compoundPathsOf(plan.query.condition).length > 0) await totalsOf(scope, plan, aggregationOf({}));
-  else if (!plan.query.scan && plan.sources.some(hasFilter)) await countMatches(scope, plan);
+  if (compoundPathsOf(plan.query.condition).length > 0) {
+    const execution = new Execution(scope, plan, { output: aggregationOf({}), reverse: false });
+    while (execution.goesOn()) await execution.step(NO_LIMIT);
+  } else if (!plan.query.scan && plan.sources.some(hasFilter)) await countMatches(scope, plan);
 }
 
 /** Describes a plan. Reads some records if there is advice, to leave out an index that they do not fit. */

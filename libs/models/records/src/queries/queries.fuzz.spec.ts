@@ -8,7 +8,7 @@ import { stringifyRecord } from '../record-json';
 import { ArrayCollection } from '../testing/array-collection';
 import { stepViewOf } from '../step-view';
 import { decodeStep, encodeStep, runStep } from './remote-step';
-import { aggregationOf } from './totals';
+import { aggregationOf } from '../totals/aggregation';
 
 const things = new ArrayCollection({ byA: ['a', 'b'], byB: { fields: ['b'], ignoreCase: ['b'] } }, [
   { id: 1, a: [1, 2], b: 'X' },

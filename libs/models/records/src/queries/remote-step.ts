@@ -14,10 +14,10 @@ import type { Mark } from '../plans/runs';
 import { STEP_RUNS_MAX } from '../plans/source';
 import { type Fields, isPlain, parseStored, stringifyRecord } from '../record-json';
 import { placeInKey, readPlaces, type StepView } from '../step-view';
+import { aggregationOf } from '../totals/aggregation';
 import { packed, unpacked } from '../tuple';
 import type { Goal, Match, StepLimits, StepResult } from './step';
 import type { Spent, StepRecord } from './step-record';
-import { aggregationOf } from './totals';
 import { Walk } from './walk';
 
 export interface RemoteStep {

@@ -1,7 +1,8 @@
 import { planText, shapeOf } from '../plans/shape';
 import { ArrayCollection } from '../testing/array-collection';
-import { countMatches, Execution, totalsOf } from './execution';
-import { aggregationOf } from './totals';
+import { countMatches, Execution } from './execution';
+import { aggregationOf } from '../totals/aggregation';
+import { totalsOf } from '../totals/totals-of';
 
 const INDEXES = { byStatus: ['status', 'at'] };
 const recordsOf = (count: number, text = '') =>

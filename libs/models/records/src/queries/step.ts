@@ -4,7 +4,8 @@ import type { Row } from '@synod/messages';
 import { compareText } from '../conditions/ranges';
 import type { Position } from '../plans/positions';
 import type { Mark } from '../plans/runs';
-import type { Aggregation, Subtotal } from './totals';
+import type { Aggregation } from '../totals/aggregation';
+import type { Subtotal } from '../totals/totals';
 
 /** Purpose of all steps of one call. */
 export interface Goal {

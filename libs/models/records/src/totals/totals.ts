@@ -2,12 +2,9 @@ import { storedElement, valuesAt } from '../conditions/field-values';
 import { compareText } from '../conditions/ranges';
 import { checkPaths, isCompound } from '../conditions/unclear-paths';
 import { describe, FieldError, QueryError } from '../field-error';
-import { fieldsOf } from '../plans/query';
 import { type Fields, isPlain } from '../record-json';
 import { type Packed, UNSORTABLE } from '../tuple';
-
-/** Fields of `aggregate`. */
-export type Aggregation = Readonly<Record<'by' | Measure, readonly string[]>>;
+import { type Aggregation, type Measure, MEASURES } from './aggregation';
 
 /** Totals of one group so far. Each array follows the fields of the aggregation; null stands for no value. */
 export interface Subtotal extends Record<'by' | Measure, unknown[]> {
@@ -16,15 +13,8 @@ export interface Subtotal extends Record<'by' | Measure, unknown[]> {
 
 export type Total = { readonly group: Fields; readonly count: number } & Partial<Record<Measure, Fields>>;
 
-const MEASURES = ['sum', 'min', 'max'] as const;
-type Measure = (typeof MEASURES)[number];
-
 /** Number of groups in which one record may count, through the elements of its arrays. */
 const RECORD_GROUPS_MAX = 1_000;
-
-export function aggregationOf({ by = [], sum = [], min = [], max = [] }: Fields): Aggregation {
-  return { by: fieldsOf(by, 'by'), sum: fieldsOf(sum, 'sum'), min: fieldsOf(min, 'min'), max: fieldsOf(max, 'max') };
-}
 
 /** Adds up records at a node, and the subtotals of the nodes at the client. */
 export class Totals {
