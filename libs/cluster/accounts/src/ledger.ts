@@ -11,7 +11,9 @@ export const WINDOWS = {
 
 /** Number of accounts in a period. The 20 periods of a node thus hold about 10,000, whose labels have a limited length. */
 const PERIOD_ACCOUNTS_MAX = 512;
-/** Number of open accounts at which they are closed early, and the number of accounts in a report. */
+/** Number of open accounts at which they are closed early. Opening one costs as much as a get, and closing them all holds up the node. */
+const OPEN_ACCOUNTS_MAX = 4_096;
+/** Number of accounts in a report. */
 export const ACCOUNTS_MAX = 1_024;
 
 interface Period {
@@ -42,7 +44,7 @@ export class Ledger {
     const labels = ownCopy(given);
     const key = keyOf(labels);
     const account = this.open.get(key) ?? new Account(labels, key);
-    if (this.open.set(key, account).size >= ACCOUNTS_MAX) this.dueUs = -Infinity;
+    if (this.open.set(key, account).size >= OPEN_ACCOUNTS_MAX) this.dueUs = -Infinity;
     return account;
   }
 

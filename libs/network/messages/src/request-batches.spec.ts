@@ -8,7 +8,7 @@ const requests = [
   { id: 2, body, clusterId: 'c' },
 ];
 
-it('both codecs carry the time limit of each request, in the same bytes', () => {
+it('both codecs carry the time limit of each request', () => {
   const general = generalStorageProtocol().up;
   expect(up.encode(requests)).toEqual(general.encode(requests));
   for (const codec of [up, general]) expect(codec.decode(up.encode(requests))).toEqual(requests);
@@ -27,3 +27,17 @@ it('a heartbeat names the oldest request in progress, and the credit for large w
   } as const;
   expect(down.decode(down.encode([heartbeat]))).toEqual([heartbeat]);
 });
+
+it.each([[['a', 'a', 'a']], [['a', undefined, undefined]], [[undefined, '店\t"ann"', '店\t"ann"']], [['a', 'b', 'a']]])(
+  'both codecs give each request its origin: %j',
+  (origins) => {
+    const batch = origins.map((origin, id) => ({ id: id + 1, body, origin }));
+    const { up: general } = generalStorageProtocol();
+    for (const [writer, reader] of [
+      [up, general],
+      [general, up],
+      [up, up],
+    ] as const)
+      expect(reader.decode(writer.encode(batch)).map(({ origin }) => origin)).toEqual(origins);
+  },
+);

@@ -5,7 +5,7 @@ import { type Origin, parseOrigin } from '@synod/runtime';
 /** Number of prefixes that one caller opens accounts for in a period. Keys that begin with an id would open one for each call. */
 const PREFIXES_MAX = 200;
 /** Number of callers, and of subjects for each, at which the shortcuts to their accounts are dropped. */
-const SHORTCUTS_MAX = 1_024;
+const SHORTCUTS_MAX = 4_096;
 
 /** Accounts of one caller for one subject, by shape. */
 interface Sheet {
