@@ -9,6 +9,7 @@ import { bugSwitch } from './build/bug-switch.mjs';
 import { excerptOf, patchOf } from './build/excerpts.mjs';
 import { nodeStandIns } from './build/node-stand-ins.mjs';
 import { smallSchema } from './build/small-schema.mjs';
+import { smallZod } from './build/small-zod.mjs';
 import { unusedParts } from './build/unused-parts.mjs';
 
 const HERE = import.meta.dirname;
@@ -39,7 +40,7 @@ export default async function buildPlayground() {
     format: 'esm',
     splitting: true,
     inject: [path.join(HERE, 'browser/node/globals.ts')],
-    plugins: [nodeStandIns, unusedParts, smallSchema, bugSwitch(mutants)],
+    plugins: [nodeStandIns, unusedParts, smallSchema, smallZod, bugSwitch(mutants)],
   });
   const { version } = JSON.parse(readFileSync(path.join(WORKSPACE, 'package.json'), 'utf8'));
   const constants = {

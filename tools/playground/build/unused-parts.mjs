@@ -6,7 +6,7 @@
 
 const EMPTY = 'module.exports = {};';
 
-/** Of the client, chapters use only keys and transactions. @type {readonly UnusedPart[]} */
+/** Of the client, chapters use only single keys and transactions. @type {readonly UnusedPart[]} */
 const CLIENT = [
   [/libs.sdk.src.collections.index\.ts$/, 'export const openCollections = () => ({});'],
   [
@@ -28,10 +28,13 @@ const CLIENT = [
   [/libs.sdk.src.store.watch\.ts$/, EMPTY],
   [/store-client.src.watches.store-watches\.ts$/, 'export class StoreWatches {}'],
   [/store-client.src.spread.spread-writes\.ts$/, 'export class SpreadWrites {}'],
-  [/store-client.src.write-check\.ts$/, EMPTY],
+  [/store-client.src.(write-check|range-deletion)\.ts$/, EMPTY],
+  [/(sdk.src.store|store-client.src.transactions).one-shot\.ts$/, EMPTY],
+  [/libs.sdk.src.stories\.ts$/, 'module.exports = { openStories: () => ({}) };'],
+  [/routing.src.key-value.scan\.ts$/, EMPTY],
 ];
 
-/** No chapter has users, locks, elections, a tunnel, queues, collections, probes of writes or snapshot files. @type {readonly UnusedPart[]} */
+/** No chapter has users, locks, elections, a tunnel, queues, collections or probes of writes. @type {readonly UnusedPart[]} */
 const NODES = [
   [
     /consensus.src.services.(auth|locks.lock|locks.election|tunnel.tunnel)\.ts$/,
@@ -42,14 +45,34 @@ const NODES = [
     /storage-shard.src.node.dispatch-service\.ts$/,
     'export class DispatchService { tick() {} stop() {} checkWatch() {} }',
   ],
-  [/consensus.src.snapshot.snapshot-file\.ts$/, EMPTY],
   [/storage-shard.src.leader.writes.increment-planner\.ts$/, 'module.exports = { IncrementPlanner: class {} };'],
   [/storage-shard.src.leader.pipeline.write-probe\.ts$/, 'module.exports = { WriteProbe: class {} };'],
   [/storage-shard.src.requests.kinds.query\.ts$/, 'export const query = {};'],
 ];
 
+/** No chapter has a secure cluster, a command line, or a client other than today's SDK. @type {readonly UnusedPart[]} */
+const OTHER_CALLERS = [
+  [/simulator.src.simulated-users\.ts$/, EMPTY],
+  [/consensus.src.services.(access|trace|guards.secure-calls)\.ts$/, EMPTY],
+  [/consensus.src.state.auth.auth-commands\.ts$/, EMPTY],
+  [
+    /consensus.src.services.(maintenance|store-admin|watchers)\.ts$/,
+    `const none = () => ({});
+    export { none as maintenanceService, none as storeAdminService, none as watchersService };`,
+  ],
+  [
+    /txn-coordinator.src.thin-transactions\.ts$/,
+    'module.exports = { ThinTransactions: class { size = 0; stop() {} } };',
+  ],
+];
+
 /** @type {readonly UnusedPart[]} */
 const LIBRARIES = [
+  // No schema is recursive.
+  [
+    /node_modules.zod.v4.core.memoizer\.js$/,
+    'const none = () => {}; export { none as memoizer, none as isBackEdge, none as isRecursiveSchema };',
+  ],
   // The page has one copy of each class.
   [/libs.runtime.src.shared-class\.ts$/, 'export function shareClass() {}'],
   // Each dynamic import of a package for Parquet would become a file.
@@ -65,7 +88,7 @@ const LIBRARIES = [
 export const unusedParts = {
   name: 'unused-parts',
   setup(build) {
-    const parts = [...CLIENT, ...NODES, ...LIBRARIES];
+    const parts = [...CLIENT, ...NODES, ...OTHER_CALLERS, ...LIBRARIES];
     const unmatched = new Set(parts.map(([filter]) => filter));
     for (const [filter, contents] of parts) {
       build.onLoad({ filter }, () => {
