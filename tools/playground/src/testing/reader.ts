@@ -12,6 +12,8 @@ import {
   withCommand,
 } from '../model/script';
 import type { Topic } from '../model/topics';
+// The player loads this stage on demand. Jest would then compile all services within the time limit of the first test that needs them.
+import '../stages/cluster-stage';
 
 /** Plays a chapter without a page, as a reader would. */
 export class Reader {
