@@ -53,6 +53,7 @@ export type {
   IndexFields,
   LiteralHint,
   Query,
+  QueryWrites,
   RecordChange,
   RecordEntry,
   RecordPage,
@@ -116,6 +117,17 @@ export type {
 } from './api/conditions';
 export type { FindOptions, QueryPlan, SelectedRecord } from './api/queries';
 export type { AggregateOptions, GroupTotals } from './api/totals';
+export { countOf, many, one } from './collections/relations/builders';
+export type {
+  IncludeOptions,
+  IncludingRecord,
+  RelatedCollection,
+  Relation,
+  RelationFields,
+  RelationOptions,
+  RelationPlan,
+  Relations,
+} from './api/relations';
 export { recordType } from './collections/record-type';
 export { sortableId } from './collections/sortable-id';
 export { timeOf } from './store/time';

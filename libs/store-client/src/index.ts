@@ -24,7 +24,7 @@ export { type OpenWatch, StoreWatches, type WatchOptions } from './watches/store
 // Reads and writes of collections.
 export { LateView, readNewest } from './collections/present-views';
 export { PresentView, SnapshotView } from './collections/row-view';
-export { allEnded, TransactionRows } from './collections/transaction-rows';
+export { TransactionRows } from './collections/transaction-rows';
 export { definitionsAt } from './collections/span-definitions';
 
 // Reads and writes of queues.

@@ -386,7 +386,13 @@ describe('without its optional native modules', () => {
 it('the types refuse mistakes in queries, and accept the programs of releases 0.3.0 and 0.4.0', async () => {
   cpSync(path.join(WORKSPACE, 'tools/package/types'), path.join(folder, 'types'), { recursive: true });
   expect(
-    await typeCheck('types/derive.ts', 'types/queries.ts', 'types/release-0.3.0.ts', 'types/release-0.4.0.ts'),
+    await typeCheck(
+      'types/derive.ts',
+      'types/queries.ts',
+      'types/relations.ts',
+      'types/release-0.3.0.ts',
+      'types/release-0.4.0.ts',
+    ),
   ).toBe('');
 });
 
@@ -410,7 +416,7 @@ it('every exported name is documented, and the examples in the documentation com
   );
   const file = program(
     'documented.ts',
-    `import { connect, connectLazily, ${operators} } from 'synod';\nimport { startCluster } from 'synod/testing';\nconst synod = await connect();\n${source}await synod.close();\n`,
+    `import { connect, connectLazily, countOf, many, one, ${operators} } from 'synod';\nimport { startCluster } from 'synod/testing';\nconst synod = await connect();\n${source}await synod.close();\n`,
   );
   await typeCheck(file, forRunner);
   expect(await runProgram(file)).toContain('notes/1 buy milk');

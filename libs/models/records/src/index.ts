@@ -102,6 +102,19 @@ export { aggregationOf } from './totals/aggregation';
 export { totalsOf } from './totals/totals-of';
 export { AGGREGATE_OPTIONS } from './totals/aggregation';
 
+// Relations.
+export {
+  allRelations,
+  type Relation,
+  RelationCall,
+  type Selection,
+  selectionOf,
+  withoutRelations,
+} from './relations/relation';
+export { type Link, linkCondition, LinkLookup, reachOf, unionOf } from './relations/links';
+export { explainRelations, Inclusion, joinedRecord, type JoinedRow, type Visit } from './relations/inclusion';
+export { allEnded } from './all-ended';
+
 // Writes.
 export { type Change, changeOf, type Draft, encodeDraft, withFields } from './draft';
 export { type Amounts, amountsOf, checkKeepsKey, incremented } from './increment';

@@ -1,4 +1,5 @@
 import type { ListOrder, Row } from '@synod/messages';
+import type { StoreFeature } from '@synod/runtime';
 
 export interface ViewRange extends ListOrder {
   readonly keysOnly: boolean;
@@ -22,6 +23,7 @@ export interface RowView {
   /**
    * Has the node that holds `key` run a step of a query, and returns the encoded result; undefined if the nodes cannot do that yet. Absent
    * if the view must see each row itself.
+   * @param feature feature that the step needs; by default `queries`
    */
-  delegate?(key: Buffer, step: string): Promise<Buffer | undefined>;
+  delegate?(key: Buffer, step: string, feature?: StoreFeature): Promise<Buffer | undefined>;
 }

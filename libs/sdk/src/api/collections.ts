@@ -11,6 +11,7 @@ import type { FindOptions, QueryPlan, SelectedRecord } from './queries';
 import type { CallOptions } from './options';
 import type { KeyArgument, RecordKey, RecordWrites } from './record-writes';
 import type { AggregateOptions, GroupTotals } from './totals';
+import type { IncludeOptions, IncludingRecord, Relations } from './relations';
 import type { ReadOptions, Snapshot, Transaction } from './transactions';
 import type { KeyWatchOptions } from './watches';
 
@@ -185,6 +186,8 @@ export type UniqueValues<T, K extends readonly string[], I> =
 export interface RecordPageOptions {
   /** Maximum number of records; 100 by default, at most 10,000. */
   readonly limit?: number | undefined;
+  /** Number of records to pass before the page; at most 10,000. They are read too, so a cursor is faster. */
+  readonly skip?: number | undefined;
   readonly reverse?: boolean | undefined;
   /** `cursor` of the previous page of the same query and direction; undefined, null or empty for the first page. */
   readonly after?: string | null | undefined;
@@ -292,8 +295,35 @@ export interface Query<T, Input = T, Whole = T> extends RecordQuery<T, CallOptio
   deleteMany(options?: BulkOptions & { readonly all?: boolean | undefined }): Promise<BulkProgress>;
 }
 
-/** Reads of a collection in a snapshot or transaction. */
-export interface RecordReads<T, K extends readonly string[], I, Options = unknown> {
+/** Changes of all records of a query in a transaction. Each record and each changed index entry is one of its 10,000 keys. */
+export interface QueryWrites<T, Input = T> {
+  /**
+   * Updates all matches, or none if the call fails.
+   * @param change fields to set, or a synchronous function that returns the new record, or undefined to leave it
+   * @example
+   * ```ts
+   * const books = await synod.collection('books', { key: ['id'] });
+   * await synod.transaction((tx) => books.in(tx).find({ writerId: 7 }).updateMany({ writerId: null }));
+   * ```
+   */
+  updateMany(change: Partial<Input> | ((record: T) => Input | undefined)): Promise<BulkProgress>;
+  /**
+   * Deletes all matches, or none if the call fails. A query without a condition needs `all`.
+   * @example
+   * ```ts
+   * const books = await synod.collection('books', { key: ['id'] });
+   * const reviews = await synod.collection('reviews', { key: ['bookId', 'id'] });
+   * await synod.transaction(async (tx) => {
+   *   await reviews.in(tx).find({ bookId: 7 }).deleteMany();
+   *   await books.in(tx).delete({ id: 7 });
+   * });
+   * ```
+   */
+  deleteMany(options?: { readonly all?: boolean | undefined }): Promise<BulkProgress>;
+}
+
+/** Reads of a collection in a snapshot or transaction. `Writes` are the further calls of its queries. */
+export interface RecordReads<T, K extends readonly string[], I, Options = unknown, Writes = unknown> {
   get(key: KeyArgument<T, K>, options?: Options): Promise<T | undefined>;
   /**
    * Returns up to 10,000 records from one snapshot, in the order of the keys, with undefined for each missing one.
@@ -306,6 +336,11 @@ export interface RecordReads<T, K extends readonly string[], I, Options = unknow
    */
   getMany(keys: readonly KeyArgument<T, K>[], options?: Options): Promise<(T | undefined)[]>;
   getEntry(key: KeyArgument<T, K>, options?: Options): Promise<RecordEntry<T> | undefined>;
+  /** Returns the first record that matches, with its related records. The rules for the values are the same as without `include`. */
+  findOne<Included extends Relations<T>>(
+    values: UniqueValues<T, K, I> | RecordCondition<T>,
+    options: Omit<Options, 'lock'> & { readonly include: Included },
+  ): Promise<IncludingRecord<T, Included> | undefined>;
   /**
    * Returns the first record that matches. A condition without an operator must have the values of a unique index or of the key, so it may
    * come straight from a request.
@@ -321,10 +356,15 @@ export interface RecordReads<T, K extends readonly string[], I, Options = unknow
    */
   findOne(values: UniqueValues<T, K, I> | RecordCondition<T>, options?: Omit<Options, 'lock'>): Promise<T | undefined>;
   /** Returns a query of the records that match a condition. Nothing is read yet. */
-  find<Selected extends string = never, Given extends PropertyKey = never, Call = unknown>(
+  find<
+    Selected extends string = never,
+    Given extends PropertyKey = never,
+    Call = unknown,
+    Included extends Relations<T> = never,
+  >(
     condition: CheckedCondition<T, Given, Call>,
-    options?: FindOptions<T, I, Selected>,
-  ): RecordQuery<SelectedRecord<T, Selected>, unknown, T>;
+    options?: FindOptions<T, I, Selected> & IncludeOptions<Included>,
+  ): RecordQuery<IncludingRecord<SelectedRecord<T, Selected>, Included>, unknown, T> & Writes;
 }
 
 // The compiler tries the overload of a second declaration first, and explains the failure of the one that it tried last. So an error names
@@ -399,12 +439,17 @@ export interface Collection<
    * console.log(await query.toArray());
    * ```
    */
-  find<Selected extends string = never, Given extends PropertyKey = never, Call = unknown>(
+  find<
+    Selected extends string = never,
+    Given extends PropertyKey = never,
+    Call = unknown,
+    Included extends Relations<T> = never,
+  >(
     condition: CheckedCondition<T, Given, Call>,
-    options?: FindOptions<T, I, Selected>,
-  ): Query<SelectedRecord<T, Selected>, Input, T>;
+    options?: FindOptions<T, I, Selected> & IncludeOptions<Included>,
+  ): Query<IncludingRecord<SelectedRecord<T, Selected>, Included>, Input, T>;
   /** Returns the collection's calls in a transaction. Await each of them, also the writes. */
-  in(tx: Transaction): RecordReads<T, K, I, ReadOptions> & RecordWrites<T, K, Input>;
+  in(tx: Transaction): RecordReads<T, K, I, ReadOptions, QueryWrites<T, Input>> & RecordWrites<T, K, Input>;
   in(snapshot: Snapshot): RecordReads<T, K, I>;
   /**
    * Reports the committed changes of records, as `kv.watch` does for keys.

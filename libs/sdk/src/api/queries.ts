@@ -1,4 +1,5 @@
 import type { FieldName, QueryPath } from './conditions';
+import type { RelationPlan } from './relations';
 
 /** Second argument of `find(condition)`. */
 export interface FindOptions<T, I = Record<string, unknown>, Selected = never> {
@@ -36,4 +37,6 @@ export interface QueryPlan {
   readonly sortedInMemory: readonly string[];
   /** Index with which the query would filter or sort less, if there is one. */
   readonly advice: string | undefined;
+  /** Plans of the relations, by their names. Absent without `include`. */
+  readonly include?: Readonly<Record<string, RelationPlan>>;
 }

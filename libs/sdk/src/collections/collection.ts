@@ -1,4 +1,4 @@
-import { ALL_RECORDS, asDeclared, checkName, type Definition, EVERYTHING, type Fields } from '@synod/records';
+import { ALL_RECORDS, asDeclared, checkName, type Definition, type Fields } from '@synod/records';
 import { pause, UNLIMITED } from '@synod/runtime';
 import type {
   BuildOptions,
@@ -9,22 +9,25 @@ import type {
   CollectionCheck,
   CollectionInfo,
   Query,
+  QueryWrites,
   RecordPage,
   RecordWatch,
 } from '../api/collections';
 import type { CallOptions } from '../api/options';
 import { checkFunction } from '../arguments';
 import { watchRecords } from './changes';
-import { type Context, hasKind, warnOnce } from './context';
+import { type Context, hasKind } from './context';
 import { liveCounts, livePages } from './live';
-import { begin, beginSteps, flagOf } from './options';
+import { begin, beginSteps } from './options';
 import { ScopedQuery } from './query';
 import { ScopedRecords } from './records';
-import { ownScope, transactionScope } from './scope';
+import { CONTEXT } from './relations/target';
+import { ownScope, type TransactionScope, transactionScope } from './scope';
 import { deleteMany, updateMany } from './upkeep/bulk';
 import { checkRecords } from './upkeep/check';
 import { dropCollection, dropIndex } from './upkeep/definitions';
 import { buildIndexes } from './upkeep/index-build';
+import { deleteMatches, updateMatches } from './writes/edit-matches';
 import { newestRow } from './writes/single-write';
 
 const BUILD_RETRY_US = 1_000_000;
@@ -44,12 +47,16 @@ export class StoredCollection extends ScopedRecords implements Collection {
     return this.context.declared.key;
   }
 
+  [CONTEXT](): Context {
+    return this.context;
+  }
+
   override find(first: unknown, second?: unknown): StoredQuery {
     return new StoredQuery(this.context, this.scope, first, second);
   }
 
-  in(tx: unknown): ScopedRecords {
-    return new ScopedRecords(this.context, transactionScope(this.context, tx));
+  in(tx: unknown): TransactionRecords {
+    return new TransactionRecords(this.context, transactionScope(this.context, tx));
   }
 
   watch(key?: unknown, options?: unknown): RecordWatch<Fields, string[]> {
@@ -113,7 +120,7 @@ export class StoredCollection extends ScopedRecords implements Collection {
 
 export class StoredQuery extends ScopedQuery implements Query<Fields> {
   live(options?: CallOptions): AsyncIterable<RecordPage<Fields>> {
-    return livePages(this.context, this.query, options);
+    return livePages(this.context, this.selection, options);
   }
 
   liveCount(options?: CallOptions): AsyncIterable<number> {
@@ -121,27 +128,39 @@ export class StoredQuery extends ScopedQuery implements Query<Fields> {
   }
 
   async updateMany(change: unknown, options?: BulkOptions): Promise<BulkProgress> {
-    this.refuseEmpty();
-    this.warnIfOpen();
+    this.checkBulk();
     return updateMany(this.context, this.unsorted, change, options);
   }
 
   async deleteMany(options?: BulkOptions): Promise<BulkProgress> {
-    this.refuseEmpty();
-    if (this.query.condition === EVERYTHING && !flagOf(options, 'all'))
-      throw this.context.layout.error(
-        'invalid-argument',
-        'the query selects all records; pass all: true to delete them',
-      );
-    this.warnIfOpen();
+    this.checkBulk();
+    this.refuseAll(options);
     return deleteMany(this.context, this.unsorted, options);
   }
+}
 
-  private warnIfOpen(): void {
-    const openField = this.query.named?.openField;
-    if (openField === undefined) return;
-    const effect = 'so a bulk change has no limit on that side; leave the bound out if you mean that';
-    warnOnce(this.context, `a bound of the field ${JSON.stringify(openField)} is undefined, ${effect}`);
+class TransactionRecords extends ScopedRecords<TransactionScope> {
+  override find(first: unknown, second?: unknown): TransactionQuery {
+    return new TransactionQuery(this.context, this.scope, first, second);
+  }
+}
+
+class TransactionQuery extends ScopedQuery<TransactionScope> implements QueryWrites<Fields> {
+  updateMany(change: unknown, options?: object): Promise<BulkProgress> {
+    const { context, scope } = this;
+    return scope.run(() => {
+      this.checkBulk();
+      return updateMatches(context, scope, this.unsorted, change, begin(context, options));
+    });
+  }
+
+  deleteMany(options?: object): Promise<BulkProgress> {
+    const { context, scope } = this;
+    return scope.run(() => {
+      this.checkBulk();
+      this.refuseAll(options);
+      return deleteMatches(context, scope, this.unsorted, begin(context, options, ['all']));
+    });
   }
 }
 

@@ -9,22 +9,25 @@ import {
   NULL,
   operatorName,
   type Plan,
-  queryOf,
   type QueryScope,
   readFirst,
-  recordOf,
+  selectionOf,
   whereOf,
 } from '@synod/records';
 import type { Context } from './context';
-import { begin } from './options';
+import { begin, type Options } from './options';
+import { Joiner } from './relations/joiner';
+import type { Target } from './relations/target';
 import type { Scope } from './scope';
 
 /** Implements `findOne`. Its values may come straight from a request, so none of them can turn a look-up into a search. */
 export function findOne(context: Context, scope: Scope, given: unknown, options?: object): Promise<Fields | undefined> {
   const { layout, reader } = context;
   return scope.run(async () => {
-    const call = begin(context, options);
-    const query = queryOf(layout, given);
+    const call = begin(context, options, ['include']);
+    const include = (options as Options | undefined)?.['include'];
+    const selection = selectionOf<Target>(layout, given, include === undefined ? undefined : { include });
+    const { query } = selection;
     // Mere values need a unique index, because the whole object may be a request's body.
     const isSearch = query.condition !== EVERYTHING && [given, ...Object.values(given as Fields)].some(searches);
     const read = (queryScope: QueryScope, plan: Plan): Promise<Row | undefined> => {
@@ -34,11 +37,13 @@ export function findOne(context: Context, scope: Scope, given: unknown, options?
       }
       return readFirst(queryScope, plan, { reverse: false });
     };
-    const row = await scope.query(
+    return new Joiner(context, scope, selection).query(
       () => call,
-      (view) => reader.run(view, query, read),
+      async (view, join) => {
+        const row = await reader.run(view, query, read);
+        return row && (await join([row]))[0];
+      },
     );
-    return row && recordOf(row);
   });
 }
 

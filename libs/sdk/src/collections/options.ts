@@ -5,7 +5,7 @@ import type { ClientParts } from './context';
 
 export type Options = Readonly<Record<string, unknown>>;
 
-export const PAGE_OPTIONS = ['limit', 'reverse', 'after', 'before'];
+export const PAGE_OPTIONS = ['limit', 'skip', 'reverse', 'after', 'before'];
 const PAGE_BYTES_MAX = 16 << 20;
 
 /**
@@ -34,12 +34,14 @@ export function flagOf(options: object | undefined, name: string): boolean {
 }
 
 export function pageRequestOf(options: object = {}): PageRequest {
-  const { limit = PAGE_RECORDS.default } = options as Options;
+  const { limit = PAGE_RECORDS.default, skip = 0 } = options as Options;
   checkInteger(limit, 'limit', 1, PAGE_RECORDS.max);
+  checkInteger(skip, 'skip', 0, PAGE_RECORDS.skipMax);
   const [after, before] = [cursorIn(options, 'after'), cursorIn(options, 'before')];
   if (after !== undefined && before !== undefined) throw invalid('a page takes after or before, not both');
   return {
     limit: limit as number,
+    skip: skip as number,
     reverse: flagOf(options, 'reverse'),
     after,
     before,

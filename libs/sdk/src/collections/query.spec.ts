@@ -88,3 +88,40 @@ it(
     await expect(things.put(record, { ttlMs: 1_000 })).rejects.toThrow('things: the record has 11000 index entries');
   }),
 );
+
+it(
+  'skip passes records, and its page has the cursors of both neighbours',
+  inMemory(async (client) => {
+    const things = await client.things({}, numbered(9));
+    for (const query of [things.find({}), things.find({}, { sort: { n: 'asc' } })]) {
+      const ids = async (options: object): Promise<unknown[]> =>
+        (await query.page({ limit: 2, ...options })).records.map(({ n }) => n);
+      const { cursor: after, previous: before } = await query.page({ skip: 4, limit: 2 });
+      const pages = [
+        { skip: 4 },
+        { after },
+        { before },
+        { after, skip: 2 },
+        { before, skip: 1 },
+        { skip: 1, reverse: true },
+        { skip: 10_000 },
+      ];
+      expect(await Promise.all(pages.map(ids))).toEqual([[4, 5], [6, 7], [2, 3], [8], [1, 2], [7, 6], []]);
+      for (const skip of [-1, 0.5, '1', 10_001]) await expect(ids({ skip })).rejects.toThrow(/skip.*10000/);
+    }
+  }),
+);
+
+it(
+  'a live page moves when a skipped record comes or goes',
+  inMemory(async (client) => {
+    const things = await client.things({}, numbered(6));
+    const pages = things.find({}).live({ skip: 3, limit: 1 })[Symbol.asyncIterator]();
+    expect((await pages.next()).value).toMatchObject({ records: [{ id: 3 }] });
+    await things.delete({ id: 0 });
+    expect((await pages.next()).value).toMatchObject({ records: [{ id: 4 }] });
+    await things.insert({ id: -1 });
+    expect((await pages.next()).value).toMatchObject({ records: [{ id: 3 }] });
+    await pages.return?.();
+  }),
+);

@@ -3,6 +3,7 @@ import {
   AGGREGATE_OPTIONS,
   aggregationOf,
   countMatches,
+  EVERYTHING,
   Execution,
   explainQuery,
   type Fields,
@@ -15,14 +16,16 @@ import {
   type Plan,
   planOf,
   type Query,
-  queryOf,
   type QueryScope,
   readFirst,
   readPage,
   recordOf,
   type RowView,
+  type Selection,
+  selectionOf,
   sortsInMemory,
   totalsOf,
+  withoutRelations,
 } from '@synod/records';
 import type { QueryPlan } from '../api/queries';
 import type { RecordEntry, RecordPage, RecordQuery } from '../api/collections';
@@ -31,6 +34,8 @@ import { endable, type Ending } from '../iteration';
 import { expiresAtOf } from '../store/values';
 import { checkedPlan, type Context, warnOnce } from './context';
 import { begin, beginSteps, PAGE_OPTIONS, flagOf, pageRequestOf } from './options';
+import { type Join, Joiner } from './relations/joiner';
+import type { Target } from './relations/target';
 import type { Scope } from './scope';
 
 /** Number of records that a loop in a writing transaction reads ahead. Each is a possible conflict. */
@@ -39,26 +44,32 @@ const TRANSACTION_BATCH = 128;
 const SORTED_TEXTS_MAX = 100;
 
 /** Implements the reads of a query. */
-export class ScopedQuery implements RecordQuery<Fields> {
+export class ScopedQuery<S extends Scope = Scope> implements RecordQuery<Fields> {
   protected readonly query: Query;
+  protected readonly selection: Selection<Target>;
+  private readonly joiner: Joiner;
 
   /** Takes the arguments of `find` in either form. */
   constructor(
     protected readonly context: Context,
-    private readonly scope: Scope,
+    protected readonly scope: S,
     first: unknown,
     second: unknown,
   ) {
     const { layout } = context;
-    this.query = typeof first === 'string' ? namedQueryOf(layout, first, second) : queryOf(layout, first, second);
+    this.selection =
+      typeof first === 'string'
+        ? withoutRelations(namedQueryOf(layout, first, second))
+        : selectionOf(layout, first, second);
+    this.query = this.selection.query;
+    this.joiner = new Joiner(context, scope, this.selection);
   }
 
   page(options?: object): Promise<RecordPage<Fields>> {
-    return this.read(options, PAGE_OPTIONS, async (view) => {
+    return this.readJoined(options, PAGE_OPTIONS, async (view, join) => {
       const request = pageRequestOf(options);
-      return recordPageOf(
-        await runQuery(this.context, view, this.query, (scope, plan) => readPage(scope, plan, request)),
-      );
+      const page = await runQuery(this.context, view, this.query, (scope, plan) => readPage(scope, plan, request));
+      return recordPageOf(page, await join(page.rows));
     });
   }
 
@@ -87,11 +98,11 @@ export class ScopedQuery implements RecordQuery<Fields> {
   }
 
   first(options?: object): Promise<Fields | undefined> {
-    return this.read(options, ['reverse'], async (view) => {
+    return this.readJoined(options, ['reverse'], async (view, join) => {
       this.refuseEmpty();
       const reverse = flagOf(options, 'reverse');
       const row = await runQuery(this.context, view, this.query, (scope, plan) => readFirst(scope, plan, { reverse }));
-      return row && recordOf(row);
+      return row && (await join([row]))[0];
     });
   }
 
@@ -123,9 +134,10 @@ export class ScopedQuery implements RecordQuery<Fields> {
 
   explain(options?: object): Promise<QueryPlan> {
     const { layout, reader } = this.context;
-    return this.read(options, [], async (view) =>
-      explainQuery(view, layout, planOf(layout, await reader.definition(view), this.query)),
-    );
+    return this.readJoined(options, [], async (view) => ({
+      ...(await explainQuery(view, layout, planOf(layout, await reader.definition(view), this.query))),
+      ...(await this.joiner.explain(view)),
+    }));
   }
 
   entries(options?: object): AsyncIterable<RecordEntry<Fields>> {
@@ -133,16 +145,16 @@ export class ScopedQuery implements RecordQuery<Fields> {
   }
 
   [Symbol.asyncIterator](): AsyncIterator<Fields> {
-    return this.iterate(undefined, recordOf);
+    return this.iterate(undefined, (_row, record) => record);
   }
 
   toArray(options?: object): Promise<Fields[]> {
     return this.scope.run(async () => {
       const nextCall = beginSteps(this.context, options, ['reverse']);
-      return this.scope.query(nextCall, async (view) => {
+      return this.joiner.query(nextCall, async (view, join) => {
         const records: Fields[] = [];
         for await (const rows of this.batches(view, options, (step) => this.scope.run(step)))
-          for (const row of rows) records.push(recordOf(row));
+          for (const record of await join(rows)) records.push(record);
         return records;
       });
     });
@@ -159,6 +171,41 @@ export class ScopedQuery implements RecordQuery<Fields> {
     if (emptyField !== undefined) throw this.context.layout.error('invalid-argument', emptyText(emptyField));
   }
 
+  /** Refuses a deletion of all records, unless the caller has said so. */
+  protected refuseAll(options: object | undefined): void {
+    if (this.query.condition === EVERYTHING && !flagOf(options, 'all'))
+      throw this.context.layout.error(
+        'invalid-argument',
+        'the query selects all records; pass all: true to delete them',
+      );
+  }
+
+  /** Checks the query of a bulk change. */
+  protected checkBulk(): void {
+    this.refuseEmpty();
+    // The caller may expect that the change reaches the related records.
+    if (this.selection.include.length > 0)
+      throw this.context.layout.error(
+        'invalid-argument',
+        'a bulk change takes no include; change each collection by itself, in one transaction',
+      );
+    const openField = this.query.named?.openField;
+    if (openField === undefined) return;
+    const effect = 'so a bulk change has no limit on that side; leave the bound out if you mean that';
+    warnOnce(this.context, `a bound of the field ${JSON.stringify(openField)} is undefined, ${effect}`);
+  }
+
+  private readJoined<T>(
+    options: unknown,
+    names: readonly string[],
+    read: (view: RowView, join: Join) => Promise<T>,
+  ): Promise<T> {
+    return this.scope.run(async () => {
+      const call = begin(this.context, options, names);
+      return this.joiner.query(() => call, read);
+    });
+  }
+
   private read<T>(options: unknown, names: readonly string[], read: (view: RowView) => Promise<T>): Promise<T> {
     return this.scope.run(async () => {
       const call = begin(this.context, options, names);
@@ -166,21 +213,31 @@ export class ScopedQuery implements RecordQuery<Fields> {
     });
   }
 
-  private iterate<T>(options: object | undefined, convert: (row: Row) => T): AsyncGenerator<T, void> {
+  private iterate<T>(options: object | undefined, convert: (row: Row, record: Fields) => T): AsyncGenerator<T, void> {
     return endable((ending) => this.rows(options, convert, ending));
   }
 
   private async *rows<T>(
     options: object | undefined,
-    convert: (row: Row) => T,
+    convert: (row: Row, record: Fields) => T,
     ending: Ending,
   ): AsyncGenerator<T, void> {
-    const { context, scope } = this;
+    const { context, scope, joiner } = this;
     const nextCall = beginSteps(context, options, ['reverse']);
-    const { view, close } = await scope.run(() => scope.open(() => ending.join(nextCall())));
+    const { view, close } = await scope.run(() => joiner.open(() => ending.join(nextCall())));
+    const run: Scope['run'] = (step) => scope.run(() => ending.race(step()));
     try {
-      for await (const rows of this.batches(view, options, (step) => scope.run(() => ending.race(step()))))
-        for (const row of rows) yield convert(row);
+      for await (const rows of this.batches(view, options, run)) {
+        if (this.selection.include.length === 0) {
+          for (const row of rows) yield convert(row, recordOf(row));
+          continue;
+        }
+        for (let at = 0, width = rows.length; at < rows.length;) {
+          const records = await run(() => joiner.joinLeading(view, rows.slice(at, at + width)));
+          width = records.length;
+          for (const record of records) yield convert(rows[at++] as Row, record);
+        }
+      }
     } finally {
       close?.();
     }
@@ -223,8 +280,7 @@ export function runQuery<T>(
   return context.reader.run(view, query, (scope, plan) => work(scope, checkedPlan(context, plan)));
 }
 
-export function recordPageOf({ rows, cursor, previous }: FoundPage): RecordPage<Fields> {
-  const records = rows.map(recordOf);
+export function recordPageOf({ cursor, previous }: FoundPage, records: Fields[]): RecordPage<Fields> {
   return previous === undefined ? { records, cursor } : { records, cursor, previous };
 }
 
@@ -232,6 +288,6 @@ function emptyText(field: string): string {
   return `the field ${JSON.stringify(field)} is {}, which matches every value; leave it out, or look up a value with findOne`;
 }
 
-export function recordEntryOf(row: Row): RecordEntry<Fields> {
-  return { record: recordOf(row), version: row.version, expiresAt: expiresAtOf(row.deadline) };
+export function recordEntryOf(row: Row, record: Fields = recordOf(row)): RecordEntry<Fields> {
+  return { record, version: row.version, expiresAt: expiresAtOf(row.deadline) };
 }

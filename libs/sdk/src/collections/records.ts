@@ -40,12 +40,12 @@ const WRITE_OPTIONS = [...INSERT_OPTIONS, 'ifVersion'];
 const UPDATE_OPTIONS = [...WRITE_OPTIONS, 'if'];
 
 /** Implements the calls that a collection has both inside and outside a transaction. */
-export class ScopedRecords
+export class ScopedRecords<S extends Scope = Scope>
   implements RecordReads<Fields, string[], IndexDeclarations>, RecordWrites<Fields, string[], Fields>
 {
   constructor(
     protected readonly context: Context,
-    protected readonly scope: Scope,
+    protected readonly scope: S,
   ) {}
 
   get(key: unknown, options?: object): Promise<Fields | undefined> {

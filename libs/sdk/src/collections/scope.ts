@@ -1,6 +1,6 @@
 import type { Row } from '@synod/messages';
 import type { Edit, Fields, Replacement, RowView } from '@synod/records';
-import { type Call, SynodError } from '@synod/runtime';
+import { type Call, SynodError, UNLIMITED } from '@synod/runtime';
 import { LateView, readNewest, SnapshotView, TransactionRows } from '@synod/store-client';
 import type { ReadOptions } from '../api/transactions';
 import { OpenTransaction } from '../store/transactions';
@@ -22,6 +22,13 @@ export interface Scope {
   query<T>(nextCall: () => Call, read: (view: RowView) => Promise<T>): Promise<T>;
   /** Returns the rows for a loop. */
   open(nextCall: () => Call): Promise<{ readonly view: RowView; readonly close?: () => void }>;
+  /** Reads another collection from the snapshot of a view that `open` has returned. */
+  beside<T>(other: Context, view: RowView, read: (view: RowView) => Promise<T>): Promise<T>;
+}
+
+export interface TransactionScope extends Scope {
+  /** Edits different records, all or none. */
+  editAll(edits: readonly Edit[]): Promise<(Replacement | undefined)[]>;
 }
 
 export function ownScope(context: Context): Scope {
@@ -55,10 +62,11 @@ export function ownScope(context: Context): Scope {
       const view = new LateView(store, nextCall);
       return Promise.resolve({ view, close: view.close });
     },
+    beside: (_other, view, read) => read(view),
   };
 }
 
-export function transactionScope(context: Context, tx: unknown): Scope {
+export function transactionScope(context: Context, tx: unknown): TransactionScope {
   const { layout, store, calls, reader } = context;
   if (!(tx instanceof OpenTransaction) || tx.calls !== calls)
     throw layout.error(
@@ -119,5 +127,10 @@ export function transactionScope(context: Context, tx: unknown): Scope {
         view: buffered.isReadOnly ? new SnapshotView(store.reader, buffered.readTs, () => buffered.call) : rows.view(),
       });
     },
+    beside(other, _view, read) {
+      const scope = transactionScope(other, tx);
+      return scope.run(() => scope.query(() => UNLIMITED, read));
+    },
+    editAll: (edits) => rows.editAll(edits),
   };
 }

@@ -3,6 +3,7 @@ import type { Collection, CollectionOptions } from '../api/collections';
 import type { LazySynod } from '../api/lazy';
 import type { Synod } from '../api/synod';
 import { Calls } from '../calls';
+import { CONTEXT, contextOf, type Target } from '../collections/relations/target';
 import { COLLECTION, COORDINATION, JOBS, KV, LOCKS, QUEUES, type Surface, SYNOD } from '../signatures/signatures';
 import { Lazy } from './lazy';
 import { standIn, whenOpen } from './stand-ins';
@@ -46,7 +47,12 @@ export function lazyClient(
       return synod.collection(name, declaration, options);
     });
     unused.add(collection);
-    return Object.assign(standIn(parts, COLLECTION, collection), { name });
+    const opened = collection as Lazy<Collection & Target>;
+    const target: Target = {
+      name,
+      [CONTEXT]: () => (opened.value ? contextOf(opened.value) : opened.get().then(contextOf)),
+    };
+    return Object.assign(standIn(parts, COLLECTION, collection), target);
   };
 
   let closing: Promise<void> | undefined;

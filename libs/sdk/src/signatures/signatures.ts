@@ -1,4 +1,12 @@
-import type { AnyRecord, Collection, IndexDeclarations, Query, RecordQuery, RecordReads } from '../api/collections';
+import type {
+  AnyRecord,
+  Collection,
+  IndexDeclarations,
+  Query,
+  QueryWrites,
+  RecordQuery,
+  RecordReads,
+} from '../api/collections';
 import type { Coordination, Leadership, Lease } from '../api/coordination';
 import type { Job, Jobs, ResultFile } from '../api/jobs';
 import type { Entries, KeyValues } from '../api/key-values';
@@ -239,12 +247,12 @@ const queryReads = {
   entries: sync(lenient('options')),
   toArray: lenient('options'),
 };
+const queryWrites = { updateMany: strict('change options'), deleteMany: strict('options') };
 const QUERY = surface<Query<unknown>>('query', {
   ...queryReads,
   live: sync(lenient('options')),
   liveCount: sync(strict('options')),
-  updateMany: strict('change options'),
-  deleteMany: strict('options'),
+  ...queryWrites,
 });
 const find = {
   ...strict('condition options'),
@@ -254,7 +262,7 @@ const recordCalls = {
   get: lenient('key options'),
   getEntry: lenient('key options'),
   findOne: strict('values options'),
-  find: sync(find, surface<RecordQuery<unknown>>('query', queryReads)),
+  find: sync(find, surface<RecordQuery<unknown> & QueryWrites<unknown>>('query', { ...queryReads, ...queryWrites })),
   insert: strict('record options'),
   put: strict('record options'),
   update: strict('key change options'),

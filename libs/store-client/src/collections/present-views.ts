@@ -3,7 +3,7 @@
 import type { Row } from '@synod/messages';
 import type { RowView, ViewPage, ViewRange } from '@synod/records';
 import type { SnapshotHold, SnapshotHolds, TimestampClient } from '@synod/routing';
-import { type Call, type Cancel, onAbort, SynodError } from '@synod/runtime';
+import { type Call, type Cancel, onAbort, type StoreFeature, SynodError } from '@synod/runtime';
 import type { SnapshotReader } from '../transactions/snapshot-reader';
 import { PresentView, TIMEOUT_US } from './row-view';
 
@@ -25,10 +25,10 @@ export class LateView implements RowView {
     private readonly nextCall: () => Call,
   ) {}
 
-  async delegate(key: Buffer, step: string): Promise<Buffer | undefined> {
+  async delegate(key: Buffer, step: string, feature?: StoreFeature): Promise<Buffer | undefined> {
     const at = async (): Promise<bigint> => (await this.open()).readTs;
     const options = { call: this.nextCall(), timeoutUs: TIMEOUT_US };
-    return (await this.store.reader.queryAt(key, { step, hidesOverdue: true, at }, options))?.result;
+    return (await this.store.reader.queryAt(key, { step, feature, hidesOverdue: true, at }, options))?.result;
   }
 
   async read(keys: readonly Buffer[]): Promise<(Row | undefined)[]> {
@@ -98,11 +98,11 @@ class NewestView implements RowView {
     private readonly nextCall: () => Call,
   ) {}
 
-  async delegate(key: Buffer, step: string): Promise<Buffer | undefined> {
-    if (this.first === undefined) return (this.first = this.firstStep(key, step));
+  async delegate(key: Buffer, step: string, feature?: StoreFeature): Promise<Buffer | undefined> {
+    if (this.first === undefined) return (this.first = this.firstStep(key, step, feature));
     // The parts of a wide plan begin together.
     await this.first;
-    return this.chosen().delegate(key, step);
+    return this.chosen().delegate(key, step, feature);
   }
 
   async read(keys: readonly Buffer[]): Promise<(Row | undefined)[]> {
@@ -118,10 +118,10 @@ class NewestView implements RowView {
     this.readTs = undefined;
   }
 
-  private async firstStep(key: Buffer, step: string): Promise<Buffer | undefined> {
+  private async firstStep(key: Buffer, step: string, feature?: StoreFeature): Promise<Buffer | undefined> {
     const answer = await this.reader.queryAt(
       key,
-      { step, hidesOverdue: true, at: 'newest' },
+      { step, feature, hidesOverdue: true, at: 'newest' },
       { call: this.nextCall(), timeoutUs: TIMEOUT_US },
     );
     this.readTs = answer?.readTs;

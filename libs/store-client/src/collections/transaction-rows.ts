@@ -1,5 +1,6 @@
 import type { Row, Write } from '@synod/messages';
 import {
+  allEnded,
   decodeEntry,
   type Edit,
   type Fields,
@@ -155,10 +156,4 @@ function violatedIndex(
     }
   }
   return undefined;
-}
-
-/** Acts as `Promise.all`, but rejects only when nothing runs any more. */
-export async function allEnded<T>(work: readonly Promise<T>[]): Promise<T[]> {
-  await Promise.allSettled(work);
-  return Promise.all(work);
 }

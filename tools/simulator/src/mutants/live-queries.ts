@@ -16,8 +16,8 @@ export const LIVE_QUERY_MUTANTS: readonly Mutant[] = [
     area: 'collections',
     breaks: 'The changes during a read apply to its result.',
     file: `${LIVE}/shared-query.ts`,
-    find: 'this.receive(this.router.endBacklog(this));',
-    replace: 'this.router.endBacklog(this);',
+    find: 'recipient.receive(router.endBacklog(recipient));',
+    replace: 'router.endBacklog(recipient);',
   },
   {
     name: 'live-count-repeats-change',
@@ -56,8 +56,8 @@ export const LIVE_QUERY_MUTANTS: readonly Mutant[] = [
     area: 'collections',
     breaks: 'A page follows the match that gives it a cursor.',
     file: `${LIVE}/results.ts`,
-    find: 'beyond ? [...rows, beyond.row] : rows',
-    replace: 'rows',
+    find: 'beyond ? [beyond.row] : []',
+    replace: '[]',
     test: { file: `${LIVE}/live.spec.ts`, title: 'a page loses its cursor when the only match beyond it is deleted' },
   },
   {

@@ -45,7 +45,7 @@ export const ALL_RECORDS: Query = {
 };
 
 export const SORT_FIELDS_MAX = 16;
-const LISTED_FIELDS_MAX = 256;
+export const LISTED_FIELDS_MAX = 256;
 const FIND_OPTIONS = ['sort', 'select', 'scan', 'index'];
 
 /** Checks and encodes the arguments of `find(condition, options)`. */

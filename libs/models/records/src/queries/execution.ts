@@ -5,13 +5,14 @@ import { type Cost, remedyFor } from '../plans/advice';
 import { explain, type Explanation } from '../plans/explain';
 import { partsOf } from '../plans/parts';
 import { chosenPlan, fitsOneStep, hasFilter, type Plan, sortsInMemory } from '../plans/planner';
+import type { Query } from '../plans/query';
 import { STEP_RUNS_MAX } from '../plans/source';
 import type { RowView } from '../row-view';
 import { aggregationOf } from '../totals/aggregation';
 import { MergedSteps } from './merged-steps';
 import { PlanSteps, type QueryScope, type Steps } from './plan-steps';
 import { readSample, sampleOf } from './sample';
-import { type Goal, type Match, sizeOf, sortMatches, type StepResult } from './step';
+import { type Goal, type Match, sizeOf, sortMatches, type StepLimits, type StepResult } from './step';
 
 export type { QueryScope };
 
@@ -49,6 +50,11 @@ export async function explainQuery(view: RowView, layout: Layout, plan: Plan): P
   const explanation = explain(layout, plan);
   if (explanation.advice === undefined) return explanation;
   return explain(layout, plan, sampleOf(layout, await readSample(view, layout)));
+}
+
+/** Returns the limits of a step, after earlier steps have rejected some records. */
+export function stepLimits({ scan }: Query, wanted: number, rejected = 0): StepLimits {
+  return { wanted, rejectedMax: scan ? NO_LIMIT : Math.max(0, WASTE.max - rejected) };
 }
 
 /** One call of a query at its client. It asks for step after step, and enforces the limits on wasted work. */
@@ -98,13 +104,17 @@ export class Execution {
 
   async step(wanted: number): Promise<StepResult> {
     const { scan } = this.plan.query;
-    const limits = { wanted, rejectedMax: scan ? NO_LIMIT : WASTE.max - this.rejected };
-    const result = await this.steps.step(limits);
+    const result = await this.steps.step(stepLimits(this.plan.query, wanted, this.rejected));
     this.hasEnded = result.resume === undefined;
     if (!scan) this.rejected += result.rejected;
     if (this.hasRejectedTooMany) this.refusal = await this.tooMuch('filter');
     else if (this.rejected >= WASTE.warning) await this.warn('filter');
     return result;
+  }
+
+  /** Counts a match that the caller has no use for as wasted work. */
+  rejectMatch(): void {
+    if (!this.plan.query.scan) this.rejected++;
   }
 
   private keepBest(matches: Match[]): void {

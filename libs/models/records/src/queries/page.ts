@@ -3,7 +3,7 @@ import type { Plan } from '../plans/planner';
 import type { Position } from '../plans/positions';
 import { cursorAt, readCursor } from './cursor';
 import { Execution, type QueryScope } from './execution';
-import type { Match } from './step';
+import type { Goal, Match } from './step';
 
 export interface PageRequest {
   readonly limit: number;
@@ -11,6 +11,8 @@ export interface PageRequest {
   /** Cursor after which the page begins, or before which it ends. At most one is given. */
   readonly after?: string | undefined;
   readonly before?: string | undefined;
+  /** Number of matches to pass before the page, counted from its cursor. */
+  readonly skip?: number | undefined;
   /** Size of records at which the page ends early. */
   readonly bytesMax: number;
 }
@@ -23,20 +25,24 @@ export interface FoundPage {
   readonly plan: Plan;
   /** Match that was read beyond the page, to learn that the page is not the last. */
   readonly beyond: Match | undefined;
+  /** Rows that `skip` has passed, without their fields. */
+  readonly skipped: readonly Row[];
   /** Positions between which a new match would change the page. Undefined stands for no limit. */
   readonly window: readonly [low: Position | undefined, high: Position | undefined];
 }
 
-export const PAGE_RECORDS = { default: 100, max: 10_000 } as const;
+export const PAGE_RECORDS = { default: 100, max: 10_000, skipMax: 10_000 } as const;
 
 export async function readPage(scope: QueryScope, best: Plan, request: PageRequest): Promise<FoundPage> {
   const { layout } = scope;
-  const { limit, bytesMax } = request;
+  const { limit, bytesMax, skip = 0 } = request;
   const side = request.before === undefined ? 'after' : 'before';
   const given = request[side];
-  const { plan, position: after } =
+  const { plan, position: start } =
     given === undefined ? { plan: best, position: undefined } : readCursor(layout, best, request, given, side);
   const reverse = request.reverse !== (side === 'before');
+  const passed = skip === 0 ? [] : await firstPositions(scope, plan, { reverse, after: start }, skip);
+  const after = passed.at(-1)?.position ?? start;
   const execution = new Execution(scope, plan, { output: 'records', reverse, after, keep: limit + 1 }, bytesMax);
   const matches: Match[] = [];
   let beyond: Match | undefined;
@@ -55,9 +61,25 @@ export async function readPage(scope: QueryScope, best: Plan, request: PageReque
   const onward = beyond !== undefined || givesUp() ? cursorOf(matches.at(-1)) : undefined;
   const back = after === undefined ? undefined : cursorOf(matches[0]);
   const rows = matches.map(({ row }) => row);
-  const window = reverse ? ([beyond?.position, after] as const) : ([after, beyond?.position] as const);
-  if (side === 'after') return { rows, cursor: onward, previous: back, plan, beyond, window };
-  return { rows: rows.reverse(), cursor: back, previous: onward, plan, beyond, window };
+  const window = reverse ? ([beyond?.position, start] as const) : ([start, beyond?.position] as const);
+  const skipped = passed.map(({ row }) => row);
+  if (side === 'after') return { rows, cursor: onward, previous: back, plan, beyond, skipped, window };
+  return { rows: rows.reverse(), cursor: back, previous: onward, plan, beyond, skipped, window };
+}
+
+/** Returns the first matches without their fields, so that skipped records neither travel nor fill the page. */
+async function firstPositions(
+  scope: QueryScope,
+  plan: Plan,
+  course: Pick<Goal, 'reverse' | 'after'>,
+  count: number,
+): Promise<Match[]> {
+  const bare = { ...plan, query: { ...plan.query, select: [] } };
+  const execution = new Execution(scope, bare, { ...course, output: 'records', keep: count });
+  let matches: Match[] = [];
+  while (matches.length < count && execution.goesOn())
+    matches = matches.concat(await execution.next(count - matches.length));
+  return matches.slice(0, count);
 }
 
 export async function readFirst(

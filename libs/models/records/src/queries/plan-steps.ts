@@ -2,7 +2,7 @@ import type { Row } from '@synod/messages';
 import type { Timestamp } from '@synod/two-phase-commit';
 import type { Layout } from '../layout';
 import { fitsOneStep, type Plan } from '../plans/planner';
-import { type Mark, markAt, runsOf } from '../plans/runs';
+import { type Course, type Mark, markAt, runsOf } from '../plans/runs';
 import type { RowView } from '../row-view';
 import { stepViewOf } from '../step-view';
 import { decodeResult, encodeStep } from './remote-step';
@@ -21,6 +21,8 @@ export interface QueryScope {
    * run in this process. It may throw, which ends the query.
    */
   readonly admitStep?: ((bytes?: number) => void) | undefined;
+  /** Result of the first step, if a node has run it along with those of other queries. */
+  readonly firstStep?: StepResult | undefined;
 }
 
 /** Signal that the snapshot has another definition than the guessed one. */
@@ -41,6 +43,7 @@ export class PlanSteps implements Steps {
   private mark: Mark | undefined;
   /** Present if the steps run in this process. */
   private walk: Walk | undefined;
+  private received: StepResult | undefined;
 
   constructor(
     private readonly scope: QueryScope,
@@ -48,6 +51,7 @@ export class PlanSteps implements Steps {
     private readonly goal: Goal,
   ) {
     this.mark = goal.after === undefined ? undefined : markAt(plan, goal.after, goal);
+    this.received = scope.firstStep;
   }
 
   get sample(): readonly Row[] {
@@ -55,7 +59,8 @@ export class PlanSteps implements Steps {
   }
 
   async step(limits: StepLimits): Promise<StepResult> {
-    const result = await (this.walk?.step(limits) ?? this.delegate(limits));
+    const result = this.received ?? (await (this.walk?.step(limits) ?? this.delegate(limits)));
+    this.received = undefined;
     this.mark = result.resume;
     return result;
   }
@@ -65,7 +70,10 @@ export class PlanSteps implements Steps {
     const { plan, goal, mark } = this;
     const { view, layout, guess, admitStep } = this.scope;
     const answer = fitsOneStep(plan)
-      ? await view.delegate?.(this.firstKey(), encodeStep(plan, guess, { goal, limits, mark }))
+      ? await view.delegate?.(
+          firstKeyOf(layout, plan, { reverse: goal.reverse, after: mark }),
+          encodeStep(plan, guess, { goal, limits, mark }),
+        )
       : undefined;
     if (answer !== undefined && answer.length > 0) {
       admitStep?.(answer.length);
@@ -76,10 +84,10 @@ export class PlanSteps implements Steps {
     this.walk = new Walk(stepViewOf(view, layout), layout, plan, goal, mark);
     return this.walk.step(limits);
   }
+}
 
-  private firstKey(): Buffer {
-    const { layout } = this.scope;
-    const [run] = runsOf(layout, this.plan, { reverse: this.goal.reverse, after: this.mark });
-    return layout.keyAt(run?.ranges[0]?.[run.reverse ? 'end' : 'start'] ?? '');
-  }
+/** Returns the key at which a step begins. */
+export function firstKeyOf(layout: Layout, plan: Plan, course: Course): Buffer {
+  const [run] = runsOf(layout, plan, course);
+  return layout.keyAt(run?.ranges[0]?.[run.reverse ? 'end' : 'start'] ?? '');
 }

@@ -13,6 +13,8 @@ import { type Query, queryOf } from '../plans/query';
 import type { Mark } from '../plans/runs';
 import { STEP_RUNS_MAX } from '../plans/source';
 import { type Fields, isPlain, parseStored, stringifyRecord } from '../record-json';
+import { decodeLinks, type StepLinks, stepLinks } from '../relations/link-steps';
+import { withValues } from '../relations/links';
 import { placeInKey, readPlaces, type StepView } from '../step-view';
 import { aggregationOf } from '../totals/aggregation';
 import { packed, unpacked } from '../tuple';
@@ -30,6 +32,8 @@ export interface RemoteStep {
   readonly mark: Mark | undefined;
   /** Cost of the call's earlier steps. A client returns it with the mark, without looking at it. */
   readonly spent: Spent | undefined;
+  /** Present if the step runs once for each parent of a relation. */
+  readonly links?: StepLinks | undefined;
 }
 
 const STEP_LENGTH_MAX = 4 * CONDITION_MAX.bytes;
@@ -44,7 +48,7 @@ const KEPT_DEFINITIONS = { count: 128, bytesMax: 8 << 10 } as const;
 export function encodeStep(
   { query, choice }: Plan,
   guess: Timestamp | undefined,
-  { goal, limits, mark }: Pick<RemoteStep, 'goal' | 'limits' | 'mark'>,
+  { goal, limits, mark, links }: Pick<RemoteStep, 'goal' | 'limits' | 'mark' | 'links'>,
 ): string {
   const sort = Object.fromEntries(query.sort.map(({ field, isDescending }) => [field, isDescending ? 'desc' : 'asc']));
   return JSON.stringify({
@@ -56,12 +60,13 @@ export function encodeStep(
     goal,
     limits,
     mark,
+    links: links && stringifyRecord({ ...links }),
   });
 }
 
 /** @throws {SynodError} `invalid-argument` for a malformed step, or a condition beyond the limits */
 export function decodeStep(layout: Layout, text: string): RemoteStep {
-  const { where, sort, select, choice, version, goal, limits, mark } = objectIn(text);
+  const { where, sort, select, choice, version, goal, limits, mark, links } = objectIn(text);
   check(typeof where === 'string' && isPlain(goal) && isPlain(limits));
   check(Array.isArray(choice) && choice.every(isCount) && (version === undefined || typeof version === 'string'));
   const [{ output, reverse, after, keep }, { wanted, rejectedMax }] = [goal, limits];
@@ -72,6 +77,7 @@ export function decodeStep(layout: Layout, text: string): RemoteStep {
   check(output === 'records' || output === 'keys' || output === 'count' || isPlain(output));
   const query = queryOf(layout, parseOperators(where), { sort, select });
   check(output === 'records' || query.sort.length === 0);
+  check(links === undefined || (mark === undefined && (output === 'records' || output === 'count')));
   return {
     query,
     choice,
@@ -80,27 +86,67 @@ export function decodeStep(layout: Layout, text: string): RemoteStep {
     limits: { wanted, rejectedMax },
     mark: mark && { group: mark.group, run: mark.run, place: mark.place },
     spent: mark && 'spent' in mark && isSpent(mark.spent) ? mark.spent : undefined,
+    links: links === undefined ? undefined : decodeLinks(links),
   };
 }
 
 /** Runs a step, and returns its encoded result. That is empty if the snapshot has another definition than the client has guessed. */
-export async function runStep(
-  view: StepView,
-  layout: Layout,
-  { query, choice, version, goal, limits, mark }: RemoteStep,
-  record?: StepRecord,
-): Promise<Buffer> {
+export async function runStep(view: StepView, layout: Layout, step: RemoteStep, record?: StepRecord): Promise<Buffer> {
+  const { query, choice, version, goal, limits, mark, links } = step;
   const [row] = await readPlaces(view, [placeInKey(layout, layout.prefix)]);
   if (row === undefined || (version !== undefined && version !== String(row.version))) return Buffer.alloc(0);
-  const plan = chosenPlan(definitionIn(layout, row.value), query, choice, STEP_RUNS_MAX);
+  const definition = definitionIn(layout, row.value);
+  if (links !== undefined) return runLinks(view, layout, definition, { ...step, links }, record);
+  const plan = chosenPlan(definition, query, choice, STEP_RUNS_MAX);
   check(plan !== undefined);
-  if (plan.sources.reduce((sum, { rangeCount }) => sum + rangeCount, 0) > FEW_RANGES) await view.pause?.();
+  if (hasManyRanges(plan)) await view.pause?.();
   const walk = new Walk(view, layout, plan, goal, mark);
   record?.began(plan, goal, walk);
   const result = await walk.step(limits);
   record?.ended(goal, limits, result);
-  const { matches, subtotals, count, rejected, sorted, isGroupOpen } = result;
   const resume = record?.goesOn === true ? { ...result.resume, spent: record.spent() } : result.resume;
+  return encodeResult(result, resume);
+}
+
+/** Runs a step for each of the first parents of a relation. The node's accounts take them as one call. */
+async function runLinks(
+  view: StepView,
+  layout: Layout,
+  definition: Definition,
+  { query, choice, goal, limits, links }: RemoteStep & { readonly links: StepLinks },
+  record: StepRecord | undefined,
+): Promise<Buffer> {
+  const all = { examined: 0, sample: [] as Walk['sample'] };
+  const results = await stepLinks(links, async (values) => {
+    const condition = withValues(query.condition, links.fields, values);
+    const plan = chosenPlan(definition, { ...query, condition }, choice, STEP_RUNS_MAX);
+    check(plan !== undefined);
+    if (record !== undefined && values === links.values[0]) {
+      record.began(plan, goal, all);
+      record.shape = `include ${record.shape}`;
+    }
+    if (hasManyRanges(plan)) await view.pause?.();
+    const walk = new Walk(view, layout, plan, goal, undefined);
+    const result = await walk.step(limits);
+    all.examined += walk.examined;
+    if (walk.sample.length > all.sample.length) all.sample = walk.sample;
+    return [result, walk];
+  });
+  if (record !== undefined) {
+    // The limits on wasted work hold for each parent, so the worst one decides about advice.
+    const worst = results.reduce((a, b) => (b.rejected + b.sorted > a.rejected + a.sorted ? b : a));
+    record.ended(goal, limits, { ...worst, resume: undefined });
+    record.returned = results.reduce((sum, { matches }) => sum + (goal.output === 'count' ? 1 : matches.length), 0);
+  }
+  return results.reduce((to, result) => to.blob(encodeResult(result, result.resume)), new ByteWriter()).finish();
+}
+
+function hasManyRanges({ sources }: Plan): boolean {
+  return sources.reduce((sum, { rangeCount }) => sum + rangeCount, 0) > FEW_RANGES;
+}
+
+function encodeResult(result: StepResult, resume: object | undefined): Buffer {
+  const { matches, subtotals, count, rejected, sorted, isGroupOpen } = result;
   const summary = { subtotals, count, rejected, sorted, isGroupOpen, resume };
   // Only totals can hold values that plain JSON lacks.
   const text = subtotals.length === 0 ? JSON.stringify(summary) : stringifyRecord(summary);
@@ -125,6 +171,14 @@ export function decodeResult(bytes: Buffer): StepResult {
     });
   }
   return Object.assign(summary, { matches });
+}
+
+/** Decodes the answer to a step with links. */
+export function decodeResults(bytes: Buffer): StepResult[] {
+  const from = new ByteReader(bytes, 'results of a relation');
+  const results: StepResult[] = [];
+  while (!from.isAtEnd) results.push(decodeResult(from.blob()));
+  return results;
 }
 
 function definitionIn(layout: Layout, stored: Buffer): Definition {

@@ -27,7 +27,7 @@ export class StepRecord {
   wasted = 0;
   /** Whether the call needs a further step. */
   goesOn = false;
-  private walk: Walk | undefined;
+  private walk: Pick<Walk, 'examined' | 'sample'> | undefined;
   private matches: readonly { readonly row: Row }[] = [];
 
   /**
@@ -44,7 +44,7 @@ export class StepRecord {
     return this.walk?.examined ?? 0;
   }
 
-  began(plan: Plan, goal: Goal, walk: Walk): void {
+  began(plan: Plan, goal: Goal, walk: Pick<Walk, 'examined' | 'sample'>): void {
     this.plan = plan;
     this.walk = walk;
     this.shape = shapeOf(verbOf(goal), plan);

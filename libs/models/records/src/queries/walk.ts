@@ -56,6 +56,8 @@ export class Walk {
   readonly sample: Row[] = [];
   /** Number of entries that all steps have examined. */
   examined = 0;
+  /** Units of work of all finished steps. */
+  work = 0;
   private readonly entries: MergedEntries;
   private readonly needsRecords: boolean;
   private readonly readsRecords: boolean;
@@ -133,6 +135,7 @@ export class Walk {
     const { last, rejected } = step;
     const isGroupOpen = this.isGroupOpen(step);
     collector.trim();
+    this.work += step.work;
     if (last !== undefined)
       this.mark = { group: last.group, run: last.run.number, place: layout.placeOf(last.row.key) };
     return {

@@ -1,10 +1,22 @@
 // Live queries, from the application down:
 //   subscriber      one loop, with its own signal, time limit and pace
 //   shared-query    the result of all equal loops of a connection; `results` says what a change does to a page and to a count
+//   feed            the query's entry at the router of each collection that it reads; `related` says what a change does to a relation
 //   change-router   one watch for all queries below a key prefix; it parses a change once, and finds its queries in `lookup`
 // Invariant `live-results-are-snapshots`: each value is the query's result at one timestamp. The timestamps of a loop increase, and the
 // first is not before the loop's start.
-import { conditionText, type DeclaredIndex, type Fields, packed, type Query } from '@synod/records';
+import {
+  type Condition,
+  conditionText,
+  type DeclaredIndex,
+  type Fields,
+  joinedRecord,
+  packed,
+  type Query,
+  reachOf,
+  type Selection,
+  withoutRelations,
+} from '@synod/records';
 import { onAbort } from '@synod/runtime';
 import type { RecordPage } from '../../api/collections';
 import type { CallOptions } from '../../api/options';
@@ -14,14 +26,15 @@ import { prefixOf } from '../changes';
 import type { Context } from '../context';
 import { begin, PAGE_OPTIONS, pageRequestOf } from '../options';
 import { recordPageOf } from '../query';
+import { contextOf, openTargets, type Target } from '../relations/target';
 import { ChangeRouter } from './change-router';
 import { countQuestion, pageQuestion, type Question } from './results';
-import { SharedQuery } from './shared-query';
+import { type ChangeSource, SharedQuery } from './shared-query';
 import { Subscriber } from './subscriber';
 
 /** Arguments of one loop. */
 interface Loop<V, T> {
-  readonly query: Query;
+  readonly selection: Selection<Target>;
   readonly options: CallOptions;
   readonly optionNames: readonly string[];
   /** Checks the options. */
@@ -33,16 +46,20 @@ interface Loop<V, T> {
 /** Implements `Query.live`. */
 export function livePages(
   context: Context,
-  query: Query,
+  selection: Selection<Target>,
   options: CallOptions = {},
 ): AsyncIterable<RecordPage<Fields>> {
   return endable((ending) =>
     follow(context, ending, {
-      query,
+      selection,
       options,
       optionNames: PAGE_OPTIONS,
-      ask: () => pageQuestion(pageRequestOf(options)),
-      copy: recordPageOf,
+      ask: () => pageQuestion(selection, pageRequestOf(options)),
+      copy: (page) =>
+        recordPageOf(
+          page,
+          page.joined.map((row) => joinedRecord(selection, row)),
+        ),
     }),
   );
 }
@@ -53,24 +70,33 @@ export function liveCounts(
   found: Query,
   options: CallOptions & { readonly limit?: number | undefined } = {},
 ): AsyncIterable<number> {
-  const query = { ...found, sort: [], unusedSort: found.sort, select: undefined };
+  const selection = withoutRelations({ ...found, sort: [], unusedSort: found.sort, select: undefined });
   const ask = (): Question<number> => {
     const limit = options.limit ?? Infinity;
     if (limit !== Infinity) checkInteger(limit, 'limit', 1);
     return countQuestion(limit);
   };
-  return endable((ending) => follow(context, ending, { query, options, optionNames: ['limit'], ask, copy: Number }));
+  return endable((ending) =>
+    follow(context, ending, { selection, options, optionNames: ['limit'], ask, copy: Number }),
+  );
 }
 
 async function* follow<V, T>(context: Context, ending: Ending, loop: Loop<V, T>): AsyncGenerator<T, void> {
   const { calls } = context;
   calls.checkOpen();
   if (ending.isLeft || (loop.options as CallOptions | null)?.signal?.aborted === true) return;
-  const { signal, timeoutUs } = ending.join(begin(context, loop.options, loop.optionNames));
+  const call = ending.join(begin(context, loop.options, loop.optionNames));
+  const { signal, timeoutUs } = call;
+  try {
+    if (loop.selection.include.length > 0) await openTargets(context, loop.selection, call);
+  } catch (error) {
+    if (signal.aborted || calls.closed.aborted) return;
+    throw error;
+  }
   const question = loop.ask();
   for (let attempt = 1; ; attempt++) {
     const user = new AbortController();
-    const subscriber = new Subscriber(context, share(context, loop.query, question, user), user.signal, timeoutUs);
+    const subscriber = new Subscriber(context, share(context, loop.selection, question, user), user.signal, timeoutUs);
     // An abort releases everything, even if the application never asks for another value.
     for (const end of [signal, calls.closed]) {
       const cancel = onAbort(end, () => user.abort(end.reason));
@@ -89,8 +115,14 @@ async function* follow<V, T>(context: Context, ending: Ending, loop: Loop<V, T>)
   }
 }
 
-function share<V>(context: Context, query: Query, question: Question<V>, user: AbortController): SharedQuery<V> {
+function share<V>(
+  context: Context,
+  selection: Selection<Target>,
+  question: Question<V>,
+  user: AbortController,
+): SharedQuery<V> {
   const { shares, declared } = context;
+  const { query } = selection;
   const index = query.named && declared.indexes.find(({ name }) => name === query.index);
   const prefix = prefixOf(context, query.condition, exactKeyFields(context, query, index));
   const { condition, sort, select, scan, named } = query;
@@ -98,9 +130,40 @@ function share<V>(context: Context, query: Query, question: Question<V>, user: A
   // Each read checks these parts of its handle's declaration.
   const expected = [declared.key, index?.fields, index?.unique, index?.where, index?.ignoreCase];
   return shares.use(`${question.name} ${JSON.stringify([packed(prefix), asked, expected])}`, user, (life) => {
-    const router = shares.use(`records ${packed(prefix)}`, life, (own) => new ChangeRouter(context, prefix, own));
-    return new SharedQuery(context, query, question, router, life);
+    const own = { router: routerOf(context, prefix, life), needsOldRecords: question.needsOldRecords };
+    return new SharedQuery(
+      context,
+      query,
+      question,
+      [own, ...relatedSources(context, selection, condition, life)],
+      life,
+    );
   });
+}
+
+/**
+ * Returns a source for each relation, in the order of `allRelations`.
+ * @param parents condition that all parents match
+ */
+function relatedSources(
+  { declared }: Context,
+  { include }: Selection<Target>,
+  parents: Condition,
+  life: AbortController,
+): ChangeSource[] {
+  return include.flatMap((relation) => {
+    const context = contextOf(relation.target);
+    const reach = reachOf(relation, parents, declared.key);
+    const router = routerOf(context, prefixOf(context, reach, context.declared.key), life);
+    return [
+      { router, needsOldRecords: relation.kind === 'countOf' },
+      ...relatedSources(context, relation, reach, life),
+    ];
+  });
+}
+
+function routerOf(context: Context, prefix: Buffer, user: AbortController): ChangeRouter {
+  return context.shares.use(`records ${packed(prefix)}`, user, (life) => new ChangeRouter(context, prefix, life));
 }
 
 /** Returns the leading key fields that can narrow the watch. The index of a query by name may match a value in any letter case. */

@@ -1,11 +1,16 @@
 import type { Row } from '@synod/messages';
 import {
+  allRelations,
   type Condition,
+  conditionText,
   countMatches,
   doubtAbout,
   type Fields,
   type FoundPage,
+  Inclusion,
   isUnclear,
+  joinedRecord,
+  type JoinedRow,
   jsonOf,
   matches,
   type PageRequest,
@@ -14,7 +19,12 @@ import {
   positionIn,
   type QueryScope,
   readPage,
+  type Relation,
+  type Selection,
 } from '@synod/records';
+import { isSame } from '../../schema/paths';
+import { contextOf, type Target } from '../relations/target';
+import { relatedDependencies } from './related';
 import type { Transition } from './transitions';
 
 /** Kind of result that a live query follows, with its options. */
@@ -26,9 +36,19 @@ export interface Question<V> {
   isSame(a: V, b: V): boolean;
 }
 
-/** Result of one read. Only a record that matches the condition, or lies at one of the places, can change it. */
-export interface Result<V> {
+/** Result of one read. */
+export interface Result<V> extends Dependency {
   readonly value: V;
+  /** Dependencies on the collection of each relation, in the order of `allRelations`. */
+  readonly related?: readonly Dependency[];
+}
+
+export interface JoinedPage extends FoundPage {
+  readonly joined: readonly JoinedRow[];
+}
+
+/** Share of one collection in a result. Only a record that matches the condition, or lies at one of the places, can change it. */
+export interface Dependency {
   /** Condition of the plan. For a query by name, it includes the `where` and the `ignoreCase` of the index. */
   readonly condition: Condition;
   readonly places: Iterable<Place>;
@@ -36,17 +56,39 @@ export interface Result<V> {
   absorb(transitions: readonly Transition[]): boolean;
 }
 
-export function pageQuestion(request: PageRequest): Question<FoundPage> {
+export function pageQuestion(selection: Selection<Target>, request: PageRequest): Question<JoinedPage> {
+  // With relations, rows may differ in a joining field that the application has not selected.
+  const isSameRow = (a: JoinedRow, b: JoinedRow): boolean =>
+    selection.include.length === 0
+      ? isSameRecord(a.row, b.row)
+      : a === b || isSame(joinedRecord(selection, a), joinedRecord(selection, b));
   return {
-    name: `page ${JSON.stringify(request)}`,
+    name: `page ${JSON.stringify([request, selection.select, allRelations(selection).map(identityOf)])}`,
     needsOldRecords: false,
-    read: async (scope, plan) => pageResult(scope, await readPage(scope, plan, request)),
+    async read(scope, plan) {
+      const page = await readPage(scope, plan, request);
+      const inclusion = new Inclusion<Target>(scope.layout, (target, read) =>
+        read(contextOf(target).reader, scope.view),
+      );
+      const joined = await inclusion.join(selection, page.rows);
+      return {
+        ...pageDependency(scope, page),
+        value: { ...page, joined },
+        related: relatedDependencies(selection, joined),
+      };
+    },
     isSame: (a, b) =>
       a.cursor === b.cursor &&
       a.previous === b.previous &&
-      a.rows.length === b.rows.length &&
-      a.rows.every((row, at) => isSameRecord(row, b.rows[at] as Row)),
+      a.joined.length === b.joined.length &&
+      a.joined.every((row, at) => isSameRow(row, b.joined[at] as JoinedRow)),
   };
+}
+
+/** Returns a value whose JSON is the same for equal relations. */
+function identityOf({ target, query, include, ...rest }: Relation<Target>): unknown {
+  const { layout, declared } = contextOf(target);
+  return [layout.name, declared.key, { ...query, condition: conditionText(query.condition) }, include.length, rest];
 }
 
 export function countQuestion(limit: number): Question<number> {
@@ -58,11 +100,11 @@ export function countQuestion(limit: number): Question<number> {
   };
 }
 
-function pageResult({ layout }: QueryScope, page: FoundPage): Result<FoundPage> {
-  const { plan, rows, beyond } = page;
+function pageDependency({ layout }: QueryScope, page: FoundPage): Dependency {
+  const { plan, rows, beyond, skipped } = page;
   const [low, high] = page.window;
   // The match beyond the page decides whether the page has a cursor.
-  const places = new Set((beyond ? [...rows, beyond.row] : rows).map(({ key }) => layout.placeOf(key)));
+  const places = new Set([...skipped, ...rows, ...(beyond ? [beyond.row] : [])].map(({ key }) => layout.placeOf(key)));
   const affects = ({ place, after }: Transition): boolean => {
     if (places.has(place)) return true;
     if (after === undefined) return false;
@@ -73,7 +115,7 @@ function pageResult({ layout }: QueryScope, page: FoundPage): Result<FoundPage> 
     if (plan.order.some(({ field }) => doubtAbout(after, field) !== undefined)) return true;
     return (low === undefined || position > low) && (high === undefined || position < high);
   };
-  return { value: page, condition: plan.query.condition, places, absorb: (transitions) => !transitions.some(affects) };
+  return { condition: plan.query.condition, places, absorb: (transitions) => !transitions.some(affects) };
 }
 
 function countResult({ query: { condition } }: Plan, counted: number, limit: number): Result<number> {

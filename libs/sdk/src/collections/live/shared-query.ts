@@ -1,16 +1,23 @@
-import { conditionText, type Query } from '@synod/records';
-import { type Call, type Cancel, onAbort, UNLIMITED } from '@synod/runtime';
+import type { Query } from '@synod/records';
+import { type Call, type Cancel, UNLIMITED } from '@synod/runtime';
 import { type Context, inSnapshot } from '../context';
 import { runQuery } from '../query';
 import type { ChangeRouter, Recipient } from './change-router';
-import { pauseOrFail } from './lasting-watch';
-import type { Question, Result } from './results';
+import { Feed } from './feed';
+import { type LastingWatch, pauseOrFail } from './lasting-watch';
+import type { Dependency, Question, Result } from './results';
 import type { Transition } from './transitions';
 
+/** Changes of one collection that a live query needs. */
+export interface ChangeSource extends Pick<Recipient, 'needsOldRecords'> {
+  readonly router: ChangeRouter;
+}
+
 /** Result of all equal live queries of a connection. At most one read runs, and only a waiting subscriber starts one. */
-export class SharedQuery<V> implements Recipient {
+export class SharedQuery<V> {
+  readonly watches: readonly LastingWatch[];
   latest: { readonly result: Result<V>; readonly readTs: bigint } | undefined;
-  /** Whether the latest result includes all changes up to the positions of the router's watches. */
+  /** Whether the latest result includes all changes up to the positions of the watches. */
   isCurrent = false;
   /** Whether a read has begun. Its snapshot may be too old for a subscriber that joins now. */
   hasBegun = false;
@@ -19,26 +26,26 @@ export class SharedQuery<V> implements Recipient {
   private isReading = false;
   /** Timestamp before which a result cannot be brought up to date. */
   private outdatedTs = 0n;
-  private filedCondition: { readonly text: string; readonly remove: Cancel } | undefined;
-  private removePlaces: Cancel | undefined;
+  private readonly feeds: readonly Feed[];
   private readonly wakes = new Set<() => void>();
 
+  /** @param sources the query's own collection, and then that of each relation */
   constructor(
     private readonly context: Context,
     private readonly query: Query,
     readonly question: Question<V>,
-    readonly router: ChangeRouter,
+    sources: readonly ChangeSource[],
     private readonly life: AbortController,
   ) {
-    router.add(this, life.signal);
-    onAbort(life.signal, () => {
-      this.filedCondition?.remove();
-      this.removePlaces?.();
+    this.watches = [...new Set(sources.flatMap(({ router }) => router.watches))];
+    this.feeds = sources.map(({ router, needsOldRecords }, at) => {
+      const recipient: Recipient = {
+        needsOldRecords,
+        receive: (transitions) => this.receive(at, transitions),
+        outdate: (ts) => this.outdate(ts),
+      };
+      return new Feed(router, recipient, life.signal);
     });
-  }
-
-  get needsOldRecords(): boolean {
-    return this.question.needsOldRecords;
   }
 
   /** Calls `wake` whenever the result changes or needs a read. */
@@ -47,15 +54,16 @@ export class SharedQuery<V> implements Recipient {
     return () => this.wakes.delete(wake);
   }
 
-  receive(transitions: readonly Transition[]): void {
+  /** Handles changes from one of the sources. */
+  receive(source: number, transitions: readonly Transition[]): void {
     if (!this.isCurrent || this.latest === undefined) return;
     const { result, readTs } = this.latest;
     const { value } = result;
-    this.isCurrent = result.absorb(transitions.filter(({ version }) => version > readTs));
+    this.isCurrent = dependencyOf(result, source).absorb(transitions.filter(({ version }) => version > readTs));
     if (!this.isCurrent || result.value !== value) this.wakeAll();
   }
 
-  outdate(ts: bigint): void {
+  private outdate(ts: bigint): void {
     if (ts > this.outdatedTs) this.outdatedTs = ts;
     if (this.latest === undefined || this.latest.readTs >= ts) return;
     this.isCurrent = false;
@@ -67,17 +75,17 @@ export class SharedQuery<V> implements Recipient {
     if (this.isCurrent || this.isReading) return;
     this.isReading = true;
     this.hasBegun = true;
-    this.router.beginBacklog(this);
+    for (const { router, recipient } of this.feeds) router.beginBacklog(recipient);
     try {
       const latest = await this.read();
       this.life.signal.throwIfAborted();
-      this.file(latest.result);
+      for (const [at, feed] of this.feeds.entries()) feed.file(dependencyOf(latest.result, at));
       this.latest = latest;
       this.waitingSinceUs = Infinity;
       this.isCurrent = latest.readTs >= this.outdatedTs;
-      this.receive(this.router.endBacklog(this));
+      for (const { router, recipient } of this.feeds) recipient.receive(router.endBacklog(recipient));
     } catch (error) {
-      this.router.endBacklog(this);
+      for (const { router, recipient } of this.feeds) router.endBacklog(recipient);
       await pauseOrFail(this.context, this.life, error);
     }
     this.isReading = false;
@@ -97,17 +105,11 @@ export class SharedQuery<V> implements Recipient {
     }));
   }
 
-  private file({ condition, places }: Result<V>): void {
-    const { byPlace, byCondition } = this.router;
-    this.removePlaces?.();
-    this.removePlaces = byPlace.add(places, this);
-    const text = conditionText(condition);
-    if (text === this.filedCondition?.text) return;
-    this.filedCondition?.remove();
-    this.filedCondition = { text, remove: byCondition.add(condition, this) };
-  }
-
   private wakeAll(): void {
     for (const wake of this.wakes) wake();
   }
+}
+
+function dependencyOf(result: Result<unknown>, source: number): Dependency {
+  return source === 0 ? result : (result.related?.[source - 1] as Dependency);
 }

@@ -30,8 +30,14 @@ export class Shares {
   private add(name: string, open: (life: AbortController) => unknown): Share {
     const life = new AbortController();
     onAbort(life.signal, () => this.shares.delete(name));
-    const share = { value: open(life), life, userCount: 0 };
-    this.shares.set(name, share);
-    return share;
+    try {
+      const share = { value: open(life), life, userCount: 0 };
+      this.shares.set(name, share);
+      return share;
+    } catch (error) {
+      // Releases the objects that `open` has begun to use.
+      life.abort(error);
+      throw error;
+    }
   }
 }

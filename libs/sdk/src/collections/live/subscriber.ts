@@ -42,15 +42,15 @@ export class Subscriber<V> {
     const skipped = shared.isCurrent ? undefined : shared.latest;
     for (;;) {
       signal.throwIfAborted();
-      const { latest, isCurrent, router, question } = shared;
-      const behind = router.watches.filter(({ position }) => position < this.joinTs);
+      const { latest, isCurrent, watches, question } = shared;
+      const behind = watches.filter(({ position }) => position < this.joinTs);
       if (latest && latest !== skipped && (latest.readTs >= this.joinTs || (isCurrent && behind.length === 0))) {
         const { shown } = this;
         this.shown = latest.result.value;
         this.joinTs = 1n;
         if (shown === undefined || !question.isSame(shown, this.shown)) return this.shown;
       }
-      if (router.watches.every(({ position }) => position > 0n)) void shared.refresh();
+      if (watches.every(({ position }) => position > 0n)) void shared.refresh();
       await this.wait(askedUs, behind);
     }
   }
@@ -64,7 +64,7 @@ export class Subscriber<V> {
     const { shared, limitUs } = this;
     const { waits, layout } = this.context;
     const nowUs = waits.clock.monotonicUs();
-    const sharedSinceUs = Math.min(nowUs, ...[shared, ...shared.router.watches].map((each) => each.waitingSinceUs));
+    const sharedSinceUs = Math.min(nowUs, ...[shared, ...shared.watches].map((each) => each.waitingSinceUs));
     const leftUs = (behind.length > 0 ? askedUs : Math.max(askedUs, sharedSinceUs)) + limitUs - nowUs;
     if (leftUs <= 0)
       throw layout.error(

@@ -1,6 +1,8 @@
 import type { Row } from '@synod/messages';
 import {
+  allEnded,
   atRecord,
+  type Change,
   changeOf,
   type Edit,
   type Fields,
@@ -10,7 +12,6 @@ import {
   recordOf,
 } from '@synod/records';
 import { type Call, SynodError } from '@synod/runtime';
-import { allEnded } from '@synod/store-client';
 import type { BulkOptions, BulkProgress, UpdateManyOptions } from '../../api/collections';
 import { bytesOf, checkInteger, checkText } from '../../arguments';
 import { type Context, warnOnce } from '../context';
@@ -30,22 +31,24 @@ const ID_BYTES_MAX = 200;
 /** Time after which a batch commits the records that are ready. It is shorter than the time after which another process takes over. */
 const BATCH_US = 500_000;
 
-export async function updateMany(
-  context: Context,
-  query: Query,
-  given: unknown,
-  options: UpdateManyOptions = {},
-): Promise<BulkProgress> {
-  const change = changeOf(context, given);
-  const nextCall = beginSteps(context, options, [...OPTIONS, 'concurrency']);
-  const { concurrency = Infinity } = options;
-  if (concurrency !== Infinity) checkInteger(concurrency, 'concurrency', 1);
-  let mistake = change.assigned?.length === 0 ? 'all fields of the change are undefined' : undefined;
-  const decide: Decide = async (row) => {
+/** Change of `updateMany`. It leaves out the records that would stay the same. */
+export class BulkChange {
+  /** Probable reason why the change has had no effect on a record. */
+  mistake: string | undefined;
+
+  constructor(
+    private readonly context: Context,
+    private readonly change: Change,
+  ) {
+    if (change.assigned?.length === 0) this.mistake = 'all fields of the change are undefined';
+  }
+
+  readonly decide: Decide = async (row) => {
+    const { context, change } = this;
     const argument = recordOf(row);
     const record = await change.apply(argument);
     if (record === undefined) {
-      if (!isSame(argument, recordOf(row))) mistake ??= 'the function changed its argument, but did not return it';
+      if (!isSame(argument, recordOf(row))) this.mistake ??= 'the function changed its argument, but did not return it';
       return undefined;
     }
     const draft = await updatedDraft(context, row, record, change);
@@ -54,10 +57,24 @@ export async function updateMany(
     // A field such as `updatedAt` changes at every write, and must not hide that the function has had no effect.
     const isInVain = context.derive !== undefined && areChangesLost(recordOf(row), record, draft.record);
     if (!isUnchanged && !isInVain) return { draft, expiry: { deadline: row.deadline } };
-    mistake ??= context.derive ? undoneField(recordOf(row), record, draft.record) : strippedField(record, draft.record);
+    this.mistake ??= context.derive
+      ? undoneField(recordOf(row), record, draft.record)
+      : strippedField(record, draft.record);
     return undefined;
   };
-  const decisions = new Decisions(context, decide, concurrency);
+}
+
+export async function updateMany(
+  context: Context,
+  query: Query,
+  given: unknown,
+  options: UpdateManyOptions = {},
+): Promise<BulkProgress> {
+  const change = new BulkChange(context, changeOf(context, given));
+  const nextCall = beginSteps(context, options, [...OPTIONS, 'concurrency']);
+  const { concurrency = Infinity } = options;
+  if (concurrency !== Infinity) checkInteger(concurrency, 'concurrency', 1);
+  const decisions = new Decisions(context, change.decide, concurrency);
   const task: BulkTask = {
     query,
     visitsOnce: true,
@@ -65,12 +82,12 @@ export async function updateMany(
       return rows[await decisions.prepare(rows, Math.min(BATCH_US, Math.ceil(nextCall().timeoutUs / 4)))];
     },
     decide: (row) => decisions.resultOf(row),
-    isMistaken: () => mistake !== undefined,
+    isMistaken: () => change.mistake !== undefined,
   };
   const progress = await editMany(context, task, nextCall, options).finally(() => decisions.stop());
   const id = options.id === undefined ? '' : `; the id ${JSON.stringify(options.id)} is not used up`;
-  if (mistake !== undefined && progress.changed === 0)
-    warnOnce(context, `a bulk change has changed no record, because ${mistake}${id}`);
+  if (change.mistake !== undefined && progress.changed === 0)
+    warnOnce(context, `a bulk change has changed no record, because ${change.mistake}${id}`);
   return progress;
 }
 

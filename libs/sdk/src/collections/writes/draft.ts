@@ -1,7 +1,6 @@
 import type { Row } from '@synod/messages';
-import { type Change, type Draft, encodeDraft, FieldError, recordOf } from '@synod/records';
+import { allEnded, type Change, type Draft, encodeDraft, FieldError, recordOf } from '@synod/records';
 import { SynodError } from '@synod/runtime';
-import { allEnded } from '@synod/store-client';
 import type { RecordSchema } from '../../api/collections';
 import { searchIfNeeded } from '../../deprecated/schema-search';
 import { fieldText, isSame, type Path } from '../../schema/paths';

@@ -1,0 +1,189 @@
+// Reads one relation for many parents. The plan of one parent's query decides between two ways:
+//   apart      An index leads to each parent's records. Each parent gets a walk of its own, which stops at the relation's limit.
+//   together   One query has the values of all parents, and this process distributes its records. That suits look-ups of unique values, and a
+//              relation without an index, for which each parent would read the same records again.
+import type { Row } from '@synod/messages';
+import { allEnded } from '../all-ended';
+import { conditionText } from '../conditions/condition';
+import { checkLimit } from '../conditions/operators';
+import { naming } from '../field-error';
+import { recordOf } from '../layout';
+import { chosenPlan, fitsOneStep, type Plan, planOf } from '../plans/planner';
+import { Execution, stepLimits } from '../queries/execution';
+import { firstKeyOf, type QueryScope, WrongGuess } from '../queries/plan-steps';
+import { decodeResults, encodeStep } from '../queries/remote-step';
+import type { Goal, StepResult } from '../queries/step';
+import type { Fields } from '../record-json';
+import { type Link, linkCondition, LinkLookup, linkText, unionOf, valuesOf } from './links';
+import { alsoSelecting, INCLUDE_MAX, type Relation } from './relation';
+
+/** Receiver of the matches of one link. */
+export interface LinkReader {
+  readonly link: Link;
+  /** Number of matches so far. */
+  count: number;
+  /**
+   * Takes the next related record. It may throw, which ends the reading.
+   * @param parsed the record, if it was parsed and no other reader has it
+   */
+  add(row: Row, parsed?: Fields): void;
+}
+
+interface PlannedReader {
+  readonly reader: LinkReader;
+  readonly plan: Plan;
+}
+
+/** Largest share of the links that one request carries. */
+const SHARE = { values: 1_000, bytes: 64 << 10 } as const;
+/** Number of parents whose queries this process runs at once, if no node has begun them. */
+const CONCURRENT_MAX = 32;
+
+/** @param first plan for the link of the first reader */
+export async function readLinks(
+  scope: QueryScope,
+  first: Plan,
+  relation: Relation,
+  readers: readonly LinkReader[],
+): Promise<void> {
+  for (const share of naming(scope.layout.name, () => sharesOf(relation, readers))) {
+    const links = share.map(({ link }) => link);
+    await (readsTogether(first, relation, links) ? readTogether : readApart)(scope, first, relation, share);
+  }
+}
+
+function sharesOf(relation: Relation, readers: readonly LinkReader[]): LinkReader[][] {
+  const shares: LinkReader[][] = [];
+  let [values, bytes] = [Infinity, Infinity];
+  for (const reader of readers) {
+    const { link } = reader;
+    const [ownValues, ownBytes] = [link.reduce((sum, { length }) => sum + length, 0), linkText(link).length];
+    checkLimit('values', ownValues);
+    if (ownBytes > SHARE.bytes) checkLimit('bytes', Buffer.byteLength(conditionText(linkCondition(relation, link))));
+    [values, bytes] = [values + ownValues, bytes + ownBytes];
+    if (values > SHARE.values || bytes > SHARE.bytes) {
+      shares.push([]);
+      [values, bytes] = [ownValues, ownBytes];
+    }
+    shares.at(-1)?.push(reader);
+  }
+  return shares;
+}
+
+function readsTogether({ sources }: Plan, relation: Relation, links: readonly Link[]): boolean {
+  const { fields, query } = relation;
+  // An array sorts by its lowest element within the condition, so the values of other parents could move a record.
+  if (query.sort.some(({ field }) => fields.includes(field))) return false;
+  if (query.sort.length === 0 && sources.every(({ isUnique }) => isUnique))
+    return unionOf(relation, links).filter(({ length }) => length > 1).length <= 1;
+  const narrows = fields.map((name) =>
+    sources.every(({ columns, depth }) => columns.some(({ field }, at) => at < depth && field === name)),
+  );
+  if (!narrows.includes(false)) return false;
+  return new Set(links.map((link) => linkText(link.filter((_, at) => narrows[at])))).size < links.length;
+}
+
+async function readTogether(
+  scope: QueryScope,
+  { definition }: Plan,
+  relation: Relation,
+  readers: readonly LinkReader[],
+): Promise<void> {
+  const { kind, fields, limit } = relation;
+  const links = readers.map(({ link }) => link);
+  const query = { ...relation.query, condition: linkCondition(relation, unionOf(relation, links)) };
+  const selecting = alsoSelecting(kind === 'countOf' ? { ...query, select: [] } : query, fields);
+  const plan = planOf(scope.layout, definition, selecting);
+  const isLookUp = plan.sources.every(({ isUnique }) => isUnique);
+  // No index could spare a look-up the records that `where` rejects.
+  const allowed = isLookUp ? { ...plan, query: { ...plan.query, scan: true } } : plan;
+  const execution = new Execution(scope, allowed, { output: 'records', reverse: false });
+  const lookup = new LinkLookup(fields, links);
+  while (readers.some(({ count }) => count < limit) && execution.goesOn()) {
+    for (const { row } of await execution.next(SHARE.values + 1)) {
+      const record = recordOf(row);
+      const takers = lookup
+        .find(record)
+        .flatMap((at) => readers[at] ?? [])
+        .filter(({ count }) => count < limit);
+      if (takers.length === 0) execution.rejectMatch();
+      for (const reader of takers) {
+        reader.count++;
+        if (kind !== 'countOf') reader.add(row, reader === takers[0] ? record : undefined);
+      }
+    }
+  }
+}
+
+async function readApart(
+  scope: QueryScope,
+  first: Plan,
+  relation: Relation,
+  readers: readonly LinkReader[],
+): Promise<void> {
+  const { definition } = first;
+  const planned = readers.map((reader) => {
+    const query = { ...relation.query, condition: linkCondition(relation, reader.link) };
+    // A partial index may hold the records of only some parents.
+    return { reader, plan: chosenPlan(definition, query, first.choice) ?? planOf(scope.layout, definition, query) };
+  });
+  const alone = planned.filter(({ plan }) => !fitsOneStep(plan));
+  for (const choice of new Set(planned.map(({ plan }) => plan.choice.join()))) {
+    const waiting = planned.filter(({ plan }) => plan.choice.join() === choice && fitsOneStep(plan));
+    while (waiting.length > 0) {
+      const results = await firstSteps(scope, relation, waiting);
+      if (results === undefined) break;
+      for (const [at, each] of waiting.splice(0, results.length).entries())
+        await finish({ ...scope, firstStep: results[at] }, relation, each);
+    }
+    alone.push(...waiting);
+  }
+  while (alone.length > 0) await allEnded(alone.splice(0, CONCURRENT_MAX).map((each) => finish(scope, relation, each)));
+}
+
+/** Has a node begin the queries of the first readers, whose plans have one choice. Returns undefined if the view or the node cannot do that. */
+async function firstSteps(
+  { view, layout, guess }: QueryScope,
+  relation: Relation,
+  planned: readonly PlannedReader[],
+): Promise<StepResult[] | undefined> {
+  if (view.delegate === undefined) return undefined;
+  const { query, fields } = relation;
+  const { plan } = planned[0] as PlannedReader;
+  const step = encodeStep({ ...plan, query }, guess, {
+    goal: goalOf(relation),
+    limits: stepLimits(query, wantedBy(relation)),
+    mark: undefined,
+    links: { fields, values: planned.map(({ reader }) => valuesOf(reader.link)) },
+  });
+  const answer = await view.delegate(firstKeyOf(layout, plan, { reverse: false, after: undefined }), step, 'relations');
+  if (answer?.length === 0 && guess !== undefined) throw new WrongGuess();
+  return answer?.length ? decodeResults(answer) : undefined;
+}
+
+/** Runs the query of one parent to its end. */
+async function finish(scope: QueryScope, relation: Relation, { reader, plan }: PlannedReader): Promise<void> {
+  const execution = new Execution(scope, plan, goalOf(relation));
+  const wanted = wantedBy(relation);
+  while (reader.count < wanted && execution.goesOn()) {
+    const missing = wanted - reader.count;
+    if (relation.kind === 'countOf') {
+      reader.count += (await execution.step(missing)).count;
+      continue;
+    }
+    for (const { row } of (await execution.next(missing)).slice(0, missing)) {
+      reader.count++;
+      reader.add(row);
+    }
+  }
+}
+
+function goalOf(relation: Relation): Goal {
+  if (relation.kind === 'countOf') return { output: 'count', reverse: false };
+  return { output: 'records', reverse: false, keep: wantedBy(relation) };
+}
+
+/** One record beyond the limit of a result is enough to refuse it. */
+function wantedBy({ kind, limit }: Relation): number {
+  return Math.min(limit, kind === 'countOf' ? Number.MAX_SAFE_INTEGER : INCLUDE_MAX.records + 1);
+}

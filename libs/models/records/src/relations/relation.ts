@@ -1,0 +1,129 @@
+// A relation is an ordinary query of another collection, to whose condition each parent adds its own values. The way of `include`:
+//   relation     checks the arguments
+//   links        groups the parents by their values
+//   inclusion    goes through the relations level by level, and enforces the limits of a result
+//   read-links   reads one relation for all parents
+//   link-steps   runs the first steps of many parents in one request
+import { checkFieldName } from '../conditions/operators';
+import { describe, naming, QueryError } from '../field-error';
+import type { Layout } from '../layout';
+import { LISTED_FIELDS_MAX, type Query, queryOf } from '../plans/query';
+import { isPlain } from '../record-json';
+
+/** Largest `include`. Relations count on all levels. A record that several parents include counts for each. */
+export const INCLUDE_MAX = { relations: 16, levels: 4, fields: 8, records: 100_000, bytes: 64 << 20 } as const;
+
+/** Query with its relations. `Target` is the caller's handle of a collection. */
+export interface Selection<Target = unknown> {
+  /** Query to run. Its `select` also has the fields that the relations need. */
+  readonly query: Query;
+  /** Fields that the caller has selected; undefined for all. */
+  readonly select: readonly string[] | undefined;
+  readonly include: readonly Relation<Target>[];
+}
+
+/** Checked arguments of `one`, `many` or `countOf`. */
+export interface Relation<Target = unknown> extends Selection<Target> {
+  /** Field of the parent that gets the result. */
+  readonly name: string;
+  readonly kind: 'one' | 'many' | 'countOf';
+  readonly target: Target;
+  /** Fields of a related record, and the fields of the parent that they must equal. */
+  readonly fields: readonly string[];
+  readonly parentFields: readonly string[];
+  /** Number of matches for each parent at which the reading stops. */
+  readonly limit: number;
+}
+
+const OPTIONS: Readonly<Record<Relation['kind'], readonly string[]>> = {
+  one: ['where', 'sort', 'select', 'include', 'scan', 'index'],
+  many: ['where', 'sort', 'limit', 'select', 'include', 'scan', 'index'],
+  countOf: ['where', 'limit', 'scan', 'index'],
+};
+const CALL = 'synod.relation';
+
+/** Result of `one`, `many` or `countOf`. It holds a function, so no parser of a request's body can make one. */
+export class RelationCall<Target> {
+  readonly [CALL]: () => Omit<Relation<Target>, 'name'>;
+
+  /** @throws {SynodError} `invalid-argument` */
+  constructor(kind: Relation['kind'], layout: Layout, target: Target, on: unknown, options: unknown = {}) {
+    const relation = naming(layout.name, () => {
+      if (!isPlain(options)) throw new QueryError(`the options of ${kind} are ${describe(options)}: pass an object`);
+      const other = Object.keys(options).find((name) => !OPTIONS[kind].includes(name));
+      if (other !== undefined)
+        throw new QueryError(`${kind} has no option ${JSON.stringify(other)}: it takes ${OPTIONS[kind].join(', ')}`);
+      const { where, limit = kind === 'one' ? 1 : Infinity, ...rest } = options;
+      if (typeof limit !== 'number' || limit < 1 || !(limit === Infinity || Number.isSafeInteger(limit)))
+        throw new QueryError(`the limit of ${kind} is ${describe(limit)}: pass an integer from 1`);
+      // A `where` that is undefined is refused, because it would widen the relation.
+      const selection = selectionOf<Target>(layout, 'where' in options ? where : {}, rest);
+      return { ...selection, ...joinedFields(kind, on), kind, target, limit };
+    });
+    this[CALL] = () => relation;
+  }
+
+  toJSON(): never {
+    throw new QueryError('JSON cannot express a relation');
+  }
+}
+
+/** Checks and encodes the arguments of `find(condition, options)`, with `include`. */
+export function selectionOf<Target>(layout: Layout, where: unknown, options: unknown): Selection<Target> {
+  if (!isPlain(options) || !('include' in options)) return withoutRelations(queryOf(layout, where, options));
+  const { include: given = {}, ...rest } = options;
+  const query = queryOf(layout, where, rest);
+  const include = naming(layout.name, () => relationsOf<Target>(given));
+  const needed = include.flatMap(({ parentFields }) => parentFields);
+  return { query: alsoSelecting(query, needed), select: query.select, include };
+}
+
+export function withoutRelations(query: Query): Selection<never> {
+  return { query, select: query.select, include: [] };
+}
+
+/** Returns the relations of all levels, each before its own. */
+export function allRelations<Target>({ include }: Pick<Selection<Target>, 'include'>): Relation<Target>[] {
+  return include.flatMap((relation) => [relation, ...allRelations(relation)]);
+}
+
+/** Returns a query whose records also have some further paths. */
+export function alsoSelecting(query: Query, paths: readonly string[]): Query {
+  if (query.select === undefined) return query;
+  const select = [...new Set([...query.select, ...paths])];
+  // A path with a dot may be the name of a field, which `select` cannot express.
+  const fits = select.length <= LISTED_FIELDS_MAX && !paths.some((path) => path.includes('.'));
+  return { ...query, select: fits ? select : undefined };
+}
+
+function relationsOf<Target>(given: unknown): Relation<Target>[] {
+  const example = "as in { author: one(users, { id: 'authorId' }) }";
+  if (!isPlain(given)) throw new QueryError(`include is ${describe(given)}: pass an object, ${example}`);
+  const include = Object.entries(given).map(([name, call]) => {
+    checkFieldName(name, 'include');
+    if (name === '__proto__' || name.includes('.'))
+      throw new QueryError(`include names ${JSON.stringify(name)}: it takes only fields at the top of a record`);
+    if (isPlain(call) || typeof (call as Partial<RelationCall<Target>> | undefined)?.[CALL] !== 'function')
+      throw new QueryError(`include needs one, many or countOf for ${JSON.stringify(name)}, ${example}`);
+    return { ...(call as RelationCall<Target>)[CALL](), name };
+  });
+  if (allRelations({ include }).length > INCLUDE_MAX.relations)
+    throw new QueryError(`include has over ${INCLUDE_MAX.relations} relations, counted on all levels`);
+  if (levelsOf(include) > INCLUDE_MAX.levels) throw new QueryError(`include has over ${INCLUDE_MAX.levels} levels`);
+  return include;
+}
+
+function levelsOf(include: readonly Relation[]): number {
+  return Math.max(0, ...include.map((relation) => 1 + levelsOf(relation.include)));
+}
+
+function joinedFields(kind: Relation['kind'], on: unknown): Pick<Relation, 'fields' | 'parentFields'> {
+  const pairs = isPlain(on) ? Object.entries(on) : [];
+  if (pairs.length === 0 || pairs.length > INCLUDE_MAX.fields || pairs.some(([, name]) => typeof name !== 'string'))
+    throw new QueryError(
+      `${kind} needs 1 to ${INCLUDE_MAX.fields} fields, each with the name of the parent's field, as in { postId: 'id' }; ` +
+        'pass other conditions as where',
+    );
+  for (const name of pairs.flat()) checkFieldName(name, kind);
+  return { fields: pairs.map(([field]) => field), parentFields: pairs.map(([, name]) => name as string) };
+}

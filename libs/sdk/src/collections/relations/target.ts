@@ -1,0 +1,36 @@
+import { allRelations, type Selection } from '@synod/records';
+import { type Call, waitFor } from '@synod/runtime';
+import type { Context } from '../context';
+
+export const CONTEXT = Symbol.for('synod.collection');
+
+/** Handle of a collection, as a relation names it: plain, traced or lazy. */
+export interface Target {
+  readonly name: string;
+  /** Returns a promise until a lazy collection is declared. */
+  [CONTEXT](): Context | Promise<Context>;
+}
+
+export function isTarget(value: unknown): value is Target {
+  return typeof (value as Partial<Target> | undefined)?.[CONTEXT] === 'function';
+}
+
+/** Declares the lazy collections of all relations. It must precede the query's snapshot, which could not read them otherwise. */
+export async function openTargets(parent: Context, selection: Selection<Target>, call: Call): Promise<void> {
+  for (const { name, target } of allRelations(selection)) {
+    const opening = target[CONTEXT]();
+    const { calls } =
+      'then' in opening ? await waitFor(parent.waits, call, opening, 'the declaration of a collection') : opening;
+    // Another connection may have another user, namespace or cluster.
+    if (calls !== parent.calls)
+      throw parent.layout.error(
+        'invalid-argument',
+        `the relation ${JSON.stringify(name)} names a collection of another connection`,
+      );
+  }
+}
+
+/** Returns the collection of a relation, after `openTargets`. */
+export function contextOf(target: Target): Context {
+  return target[CONTEXT]() as Context;
+}

@@ -1,0 +1,89 @@
+// `updateMany` and `deleteMany` in a transaction. They list the keys of the matches, and then edit all records at once. So the round trips do
+// not grow with the records, and a call that fails has written nothing.
+import { type Row, TRANSACTION_KEYS_MAX } from '@synod/messages';
+import {
+  atRecord,
+  changeOf,
+  type Edit,
+  Execution,
+  type Fields,
+  matches,
+  naming,
+  type Query,
+  recordOf,
+} from '@synod/records';
+import type { Call } from '@synod/runtime';
+import type { BulkProgress } from '../../api/collections';
+import { checkedPlan, type Context, warnOnce } from '../context';
+import type { TransactionScope } from '../scope';
+import { BulkChange } from '../upkeep/bulk';
+
+export async function updateMatches(
+  context: Context,
+  scope: TransactionScope,
+  query: Query,
+  given: unknown,
+  call: Call,
+): Promise<BulkProgress> {
+  const { apply, assigned } = changeOf(context, given);
+  // A function that awaits could write one of the matches, and the call would then start again without end.
+  const applyAtOnce = (record: Fields): unknown => {
+    const changed = apply(record);
+    if (typeof (changed as Fields | undefined)?.['then'] !== 'function') return changed;
+    throw context.layout.error(
+      'invalid-argument',
+      'in a transaction, the function of updateMany must not return a promise',
+    );
+  };
+  const change = new BulkChange(context, { apply: applyAtOnce, assigned });
+  const progress = await editMatches(context, scope, query, change.decide, call);
+  if (change.mistake !== undefined && progress.changed === 0)
+    warnOnce(context, `a bulk change has changed no record, because ${change.mistake}`);
+  return progress;
+}
+
+export function deleteMatches(
+  context: Context,
+  scope: TransactionScope,
+  query: Query,
+  call: Call,
+): Promise<BulkProgress> {
+  return editMatches(context, scope, query, () => ({ draft: undefined }), call);
+}
+
+async function editMatches(
+  context: Context,
+  scope: TransactionScope,
+  query: Query,
+  decide: (row: Row) => ReturnType<Edit['decide']>,
+  call: Call,
+): Promise<BulkProgress> {
+  const { layout, reader } = context;
+  const { view } = await scope.open(() => call);
+  if (view.isWritable !== true) throw layout.error('invalid-argument', 'a snapshot cannot write; use a transaction');
+  return reader.run(view, { ...query, select: undefined }, async (queryScope, plan) => {
+    const execution = new Execution(queryScope, checkedPlan(context, plan), { output: 'keys', reverse: false });
+    const places = new Set<Edit['place']>();
+    while (execution.goesOn()) {
+      for (const { row } of await execution.next(TRANSACTION_KEYS_MAX + 1 - places.size))
+        places.add(layout.placeOf(row.key));
+      if (places.size > TRANSACTION_KEYS_MAX)
+        throw layout.error(
+          'invalid-argument',
+          `over ${TRANSACTION_KEYS_MAX} records match, and a transaction uses at most that many keys; change them outside it, in batches`,
+          { reason: 'too-large' },
+        );
+    }
+    const decideIfMatching: Edit['decide'] = async (row) => {
+      if (row === undefined) return undefined;
+      try {
+        // A concurrent call of the same transaction may have changed the record.
+        return naming(layout.name, () => matches(plan.query.condition, recordOf(row))) ? await decide(row) : undefined;
+      } catch (error) {
+        throw atRecord(context, row, error);
+      }
+    };
+    const replacements = await scope.editAll([...places].map((place) => ({ place, decide: decideIfMatching })));
+    return { visited: places.size, changed: replacements.filter((each) => each !== undefined).length };
+  });
+}
