@@ -93,6 +93,19 @@ describe('traces', () => {
     );
   });
 
+  it('the calls of a collection carry its name, also in a transaction and in a loop', async () => {
+    const orders = await synod.collection('orders', { key: ['id'] });
+    const use = async (): Promise<void> => {
+      await synod.transaction((tx) => orders.in(tx).insert({ id: 'secret-key' }));
+      for await (const { id } of orders.find({})) expect(id).toBe('secret-key');
+    };
+    await application.trace(
+      use,
+      `transaction > collection.insert orders > ${call('storage-shard', 'Storage/read')}`,
+      'collection.find orders',
+    );
+  });
+
   it('a transaction leads through the coordinator to the sync of each phase', async () => {
     const commit = `transaction > ${call('txn-coordinator', 'TransactionCoordinator/commit')} > 2pc.commit`;
     await application.trace(

@@ -1,26 +1,17 @@
 import { failureName, type Span } from '@synod/runtime';
 import { type Collector, hasApplicationProvider, openCollector, type SpanTracer } from '@synod/tracing';
-import type { Collection } from './api/collections';
 import type { Entries, Entry } from './api/key-values';
 import type { Synod } from './api/synod';
 import { relay } from './iteration';
+import { COLLECTION, type Surface } from './signatures/signatures';
 
 type Method = (...args: unknown[]) => Promise<unknown>;
 
-const RECORD_CALLS = [
-  'get',
-  'getMany',
-  'getEntry',
-  'findOne',
-  'insert',
-  'insertMany',
-  'put',
-  'update',
-  'upsert',
-  'increment',
-  'delete',
-];
-const QUERY_CALLS = ['page', 'first', 'count', 'aggregate', 'explain', 'toArray'];
+/** Starts the span of an operation. Returns undefined if it is not sampled. */
+type Begin = (operation: string, args?: readonly unknown[]) => Span | undefined;
+
+/** Operations whose first argument is a batch. */
+const BATCHES = ['collection.getMany', 'collection.insertMany'];
 
 /**
  * Returns the collector for a connection: the application's tracer provider, or an exporter configured by `OTEL_*` environment variables.
@@ -33,25 +24,45 @@ export function clientCollector(): Collector | undefined {
   });
 }
 
-/** Returns a connection that records a span for each call. Without a collector, the application gets the plain connection instead. */
-export function traced(synod: Synod, tracing: Pick<SpanTracer, 'begin' | 'within'>): Synod {
-  const begin = (name: string): Span | undefined =>
-    tracing.begin(name, { 'db.system.name': 'synod', 'db.operation.name': name });
+/**
+ * Returns a connection that records a span for each call, by OpenTelemetry's "Semantic conventions for database client spans". Without a
+ * collector, the application gets the plain connection instead.
+ */
+export function traced(synod: Synod, tracing: Pick<SpanTracer, 'begin' | 'within'>, namespace?: string): Synod {
+  const spansOf =
+    (collection?: string): Begin =>
+    (operation, [batch] = []) =>
+      tracing.begin(collection === undefined ? operation : `${operation} ${collection}`, {
+        'db.system.name': 'synod',
+        'db.operation.name': operation,
+        ...(namespace !== undefined && { 'db.namespace': namespace }),
+        ...(collection !== undefined && { 'db.collection.name': collection }),
+        ...(Array.isArray(batch) &&
+          batch.length > 1 &&
+          BATCHES.includes(operation) && { 'db.operation.batch.size': batch.length }),
+      });
+
+  function during<T>(span: Span | undefined, call: () => Promise<T>): Promise<T> {
+    return span?.during(call) ?? tracing.within(undefined, call);
+  }
 
   function methods<T extends object>(prefix: string, owner: T, names = methodsOf(owner)): T {
-    const wrap = (name: string): Method => {
-      const spanName = prefix + name;
-      return (...args) => {
-        const call = (): Promise<unknown> => (owner[name as keyof T] as Method)(...args);
-        return begin(spanName)?.during(call) ?? tracing.within(undefined, call);
-      };
-    };
+    const begin = spansOf();
+    const wrap =
+      (name: string): Method =>
+      (...args) =>
+        during(begin(prefix + name), () => (owner[name as keyof T] as Method)(...args));
     return Object.fromEntries(names.map((name) => [name, wrap(name)])) as T;
   }
 
-  /** Records one span for the whole iteration. The request for each page becomes a child span. */
-  async function* entries(rows: AsyncIterator<Entry>): AsyncGenerator<Entry, void> {
-    const span = begin('kv.entries');
+  /** Records one span for a whole iteration. The request for each page becomes a child span. */
+  function loop<T>(begin: Begin, operation: string, plain: AsyncIterable<T>): AsyncGenerator<T, void> {
+    const rows = plain[Symbol.asyncIterator]();
+    return relay(rows, () => steps(begin, operation, rows));
+  }
+
+  async function* steps<T>(begin: Begin, operation: string, rows: AsyncIterator<T>): AsyncGenerator<T, void> {
+    const span = begin(operation);
     try {
       for (;;) {
         const next = await tracing.within(span, () => rows.next());
@@ -67,18 +78,30 @@ export function traced(synod: Synod, tracing: Pick<SpanTracer, 'begin' | 'within
     }
   }
 
-  /** Traces the short calls of a collection. Those in a transaction belong to the transaction's span. */
-  async function collection(...args: Parameters<Synod['collection']>): Promise<Collection> {
-    const withSpans = <T extends object>(owner: T, names: string[]): T =>
-      Object.assign(Object.create(owner) as T, methods('collection.', owner, names));
-    const plain = (await synod.collection(...args)) as Collection;
-    const find = (...query: Parameters<Collection['find']>): object => withSpans(plain.find(...query), QUERY_CALLS);
-    return Object.assign(withSpans(plain, RECORD_CALLS), { find });
+  /** Traces a collection, its view in a transaction, or a query. Watches and live queries have no end, and so no span. */
+  function records<T extends object>(begin: Begin, surface: Surface, owner: T): T {
+    const wrapped = Object.create(owner) as Record<string | symbol, (...args: unknown[]) => unknown>;
+    for (const { method, name, isSync, returns } of surface) {
+      const call = <Result>(args: unknown[]): Result => (owner[method as keyof T] as Method)(...args) as Result;
+      const operation = `collection.${method}`;
+      if (!isSync) wrapped[method] = (...args) => during(begin(operation, args), () => call<Promise<unknown>>(args));
+      else if (returns !== undefined) wrapped[method] = (...args) => records(begin, returns, call<object>(args));
+      else if (name === 'query.entries')
+        wrapped[method] = (...args) => loop(begin, operation, call<AsyncIterable<unknown>>(args));
+    }
+    if (Symbol.asyncIterator in owner)
+      wrapped[Symbol.asyncIterator] = () => loop(begin, 'collection.find', owner as AsyncIterable<unknown>);
+    return wrapped as T;
+  }
+
+  async function collection(...args: Parameters<Synod['collection']>): Promise<object> {
+    const begin = spansOf(typeof args[0] === 'string' ? args[0] : undefined);
+    return records(begin, COLLECTION, await during(begin('collection'), () => synod.collection(...args)));
   }
 
   return {
     ...synod,
-    ...methods('', synod, ['transaction', 'snapshot', 'execute', 'status']),
+    ...methods('', synod, ['transaction', 'snapshot', 'execute', 'status', 'collections']),
     collection: collection as Synod['collection'],
     kv: {
       ...methods('kv.', synod.kv),
@@ -86,9 +109,8 @@ export function traced(synod: Synod, tracing: Pick<SpanTracer, 'begin' | 'within
       watch: (...args) => synod.kv.watch(...args),
       entries: (...args: unknown[]) => {
         const plain = synod.kv.entries(...(args as [])) as Entries<Entry>;
-        const rows = plain[Symbol.asyncIterator]();
         const { entries: toArray } = methods('kv.', { entries: plain.toArray.bind(plain) }, ['entries']);
-        const iteration: AsyncIterable<Entry> = relay(rows, () => entries(rows));
+        const iteration: AsyncIterable<Entry> = loop(spansOf(), 'kv.entries', plain);
         return Object.defineProperties(iteration, {
           cursor: { get: () => plain.cursor },
           toArray: { value: toArray },
