@@ -10,6 +10,7 @@ import { Queues } from './pages/queues';
 import { Shards } from './pages/shards';
 import { SignIn } from './pages/sign-in';
 import { Store } from './pages/store';
+import { Top } from './pages/top';
 import { Traces } from './pages/traces';
 import { Namespaces } from './parts/namespaces';
 import { Notice } from './parts/panel';
@@ -30,6 +31,7 @@ const VIEWS: Readonly<Record<PageName, FunctionComponent<PageProps>>> = {
   shards: Shards,
   nodes: Nodes,
   traces: Traces,
+  top: Top,
 };
 
 export function App() {
@@ -82,7 +84,12 @@ function Frame({ children }: { children: preact.ComponentChildren }) {
         </span>
         <nav hidden={needsUser}>
           {PAGES.map((name, index) => (
-            <a key={name} href={linkTo(name)} aria-current={name === page && 'page'} aria-keyshortcuts={`${index + 1}`}>
+            <a
+              key={name}
+              href={linkTo(name)}
+              aria-current={name === page && 'page'}
+              aria-keyshortcuts={index < 9 ? `${index + 1}` : undefined}
+            >
               {words.pages[name]}
             </a>
           ))}

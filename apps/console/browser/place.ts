@@ -10,6 +10,7 @@ export const PAGES = [
   'shards',
   'nodes',
   'traces',
+  'top',
 ] as const;
 export type PageName = (typeof PAGES)[number];
 

@@ -11,6 +11,7 @@ import {
   synod,
   whereInstalled,
 } from '@synod/harness';
+import { connect } from '@synod/sdk';
 import { datedTxnId } from '@synod/two-phase-commit';
 import { type Browser, chromium } from 'playwright-core';
 import { ODD_KEY, ShownCluster } from './shown-cluster';
@@ -57,6 +58,7 @@ whereInstalled('chromium', 'the console', () => {
           job: `jobs?job=${job}`,
           shards: `shards?name=${encodeURIComponent(ODD_KEY.text)}`,
           traces: 'traces?id=shown',
+          top: 'top?last=hour',
           nodes: 'nodes',
         };
         const flaws: unknown[] = [];
@@ -93,6 +95,30 @@ whereInstalled('chromium', 'the console', () => {
       },
       HALF_AN_HOUR_MS,
     );
+
+    it('is not green while scans overload a node, counts them as reads, and names their application', async () => {
+      await using reports = await connect({ endpoints: cluster.ready.consensus, name: 'reports' });
+      const logs = await reports.collection('logs', { key: ['id'] });
+      for (let from = 0; from < 30_000; from += 5_000)
+        await logs.insertMany(Array.from({ length: 5_000 }, (_, at) => ({ id: from + at, n: at })));
+      const visitor = await Visitor.arrive(browser, cluster.ready.console);
+      const stop = new AbortController();
+      const { signal } = stop;
+      const scans = Array.from({ length: 2_000 }, async (_, n) => {
+        while (!signal.aborted) await succeeds(logs.find({ n }, { scan: true }).count({ signal }));
+      });
+      try {
+        await visitor.sees('.verdict:not(.up)', 'overloaded node');
+        await visitor.sees('[data-rule=overloaded]', 'application "reports"');
+        await visitor.sees('[data-rule=costly-query]', /application "reports".*collection "logs".*byN/);
+        await visitor.sees('.chart.read .reading b', /[1-9]/);
+      } finally {
+        stop.abort();
+        await Promise.all(scans);
+      }
+      await visitor.sees('.verdict.up', 'nodes answer');
+      await visitor.page.close();
+    });
 
     it('loads three files from its own host, and reports the time', async () => {
       const timesMs: number[] = [];

@@ -107,6 +107,7 @@ whereInstalled('chromium', 'the console of a secure cluster', () => {
       await visitor.sees('.verdict', 'All 7 nodes answer');
     }
     await visitor.sees('.verdict', '1 of 7 nodes does not answer.');
+    await visitor.sees('.findings [data-rule=node-down]', `${killed} does not answer`);
     // The writes happened before anybody looked.
     await visitor.sees('.chart.write .peak', /peak \d/);
     await visitor.sees('.chart.write .latency .ticks', /1(0*|\.\d+)\sm?s/);
@@ -287,6 +288,21 @@ whereInstalled('chromium', 'the console of a secure cluster', () => {
     await visitor.sees('.found', /^1 record/);
   });
 
+  it('names the caller of a scan in Top and among the slow queries', async () => {
+    const { consensus: endpoints, certsDir = '' } = cluster.ready;
+    await using reports = await persistently(() => connect({ endpoints, certsDir, name: '<b>reports' }));
+    const scan = (await reports.collection('logs')).find({ n: 'hunter2' }, { scan: true });
+    await persistently(() => cluster.client.etcd.write(ADMIN.ChangeSettings, { slowQueryMs: 0 }));
+    for (let at = 0; at < 20; at++) await scan.count();
+    await visitor.open('top?last=hour&sort=examined');
+    await visitor.sees('.callers tbody tr:first-child', /root.*<b>reports.*logs.*count where n = \?.*byN/);
+    await visitor.sees('.slow', /<b>reports.*11,000 examined/);
+    expect(await visitor.text('main')).not.toContain('hunter2');
+    expect([await visitor.inaccessible(), await visitor.overflow()]).toEqual([[], 0]);
+    await visitor.page.getByRole('link', { name: 'Application' }).click();
+    await visitor.sees('.callers tbody tr:first-child', /^application <b>reports \d/);
+  });
+
   it('edits a record of a collection without losing its types, its deadline or a concurrent change', async () => {
     const indexes = { byMail: { fields: ['mail'], unique: true } };
     const people = await cluster.client.collection('people', { key: ['id'], indexes });
@@ -363,13 +379,23 @@ whereInstalled('chromium', 'the console of a secure cluster', () => {
     await visitor.sees('.schedules tr', /nightly.*0 3 1 1 \*.*Asia\/Shanghai/);
     await visitor.page.locator('.queue-list .dead', { hasText: '3' }).click();
     await visitor.sees('.messages .subject', 'mail\\x0a<b>&');
-    await visitor.sees('.messages .record', /1 attempt.*"to": "ada".*no mailbox <img src=x>/s);
+    await visitor.sees('.letters', /^3 messages with this error.*no mailbox <img src=x>.*1 attempt.*"to": "ada"/s);
+    expect(await visitor.page.locator('.letters .record:visible').count()).toBe(1);
+    await visitor.page.getByText('Show 2 more').click();
     expect([await visitor.inaccessible(), await visitor.overflow()]).toEqual([[], 0]);
     await visitor.page.locator('.record', { hasText: 'ada' }).getByRole('button', { name: 'Retry' }).click();
     await visitor.sees('.queue-list .dead', '2');
     for (const label of ['Delete all', 'Yes, delete all dead letters']) await visitor.button(label).click();
     await visitor.sees('.messages', 'No message is in this state.');
     expect(await queues.peek(name)).toMatchObject([{ state: 'waiting', data: { to: 'ada' } }, { state: 'delayed' }]);
+  });
+
+  it("keeps the rows of queues apart from the user's keys", async () => {
+    await visitor.open('store?prefix=s');
+    await visitor.sees('.rows', 'slow/1');
+    for (const panel of ['.rows', '.prefixes']) expect(await visitor.text(panel)).not.toContain('synod/');
+    await visitor.page.locator('.own-rows').getByRole('link', { name: 'Messages' }).click();
+    await visitor.sees('.rows', 'synod/queues/mail');
   });
 
   it('pauses and limits a queue, adds, finds and deletes messages, and runs and removes a schedule', async () => {
@@ -440,7 +466,7 @@ whereInstalled('chromium', 'the console of a secure cluster', () => {
     const id = await cluster.submit('orders/');
     await visitor.open('jobs');
     await visitor.page.getByRole('link', { name: id }).click();
-    await visitor.sees('.records', /orders\.ts:6:\d+.*this order is rotten.*orders\/107/);
+    await visitor.sees('.records', /1 × .*orders\.ts:6:\d+.*this order is rotten.*orders\/107/);
     await visitor.sees('.job-logs', 'reading fruit 1');
     await visitor.sees('.timeline .lane:has(.map.finished):has(.reduce.finished)', 'mapreduce-worker-1');
     expect(await visitor.inaccessible()).toEqual([]);
@@ -533,6 +559,7 @@ whereInstalled('chromium', 'the console of a secure cluster', () => {
     await visitor.sees('.verdict', 'All 7 nodes answer');
     await persistently(() => cluster.client.kv.get('vault/gold'));
     expect(await answerTo('activity', {})).toMatchObject({ result: { hotKeys: [], missing: [] } });
+    expect(await answerTo('findings', {})).toMatchObject({ result: { examination: { isRoot: false } } });
     expect(await answerTo('row', { key: 'vault/gold' })).toMatchObject({ failure: { kind: 'permission-denied' } });
   });
 
@@ -546,6 +573,8 @@ whereInstalled('chromium', 'the console of a secure cluster', () => {
       nodeLog: { node },
       rates: { rangeMs: 60_000 },
       watches: {},
+      findings: {},
+      deadGroups: { queue: 'mail' },
       locate: { kind: 'key', name: 'vault/gold', scope: '' },
       records: { collection: 'issues', index: 'key', where: [], reverse: false, from: '' },
       recordPlan: { collection: 'issues', index: '', condition: '', sort: '', scan: false },
@@ -563,6 +592,9 @@ whereInstalled('chromium', 'the console of a secure cluster', () => {
     await visitor.sees('.way', 'murmur3("orders/100")');
     await visitor.open('store?prefix=orders/');
     await visitor.sees('.rows', 'orders/100');
+    await visitor.open('top?by=user&last=hour');
+    await visitor.sees('.callers', /only your own calls.*user ann/);
+    expect(await visitor.text('main')).not.toMatch(/root|admin|reports/);
     const read = { key: 'orders/100', version: String((await cluster.client.kv.getEntry('orders/100'))?.version) };
     for (const name of ['saveRow', 'deleteRow'])
       expect(await answerTo(name, { ...read, text: '', escaped: false })).toMatchObject({

@@ -10,6 +10,9 @@ export interface Calls {
   cluster: [object, ClusterView];
   namespaces: [object, string[]];
   rates: [{ rangeMs: number }, Record<WorkKind, { perSecond: Series; p50Ms: Series; p99Ms: Series }>];
+  /** `examination` is absent if this console has no doctor. */
+  findings: [object, { examination?: Examination | undefined }];
+  top: [{ by: TopGrouping; sort: TopSort; last: (typeof TOP_WINDOWS)[number] }, Top];
   nodeHistory: [{ node: string; rangeMs: number }, { memoryBytes: Series; loopDelayMs: Series }];
   nodeLog: [{ node: string }, LogLine[]];
   nodeAction: [{ node: string; action: NodeAction }, object];
@@ -41,6 +44,8 @@ export interface Calls {
   queues: [object, QueueCounts[]];
   schedules: [object, Schedule[]];
   messages: [{ queue: string; state: MessageState }, Message[]];
+  /** Groups the oldest `count` dead letters by the first line of their error. `more` says that there are further ones. */
+  deadGroups: [{ queue: string }, { groups: Group<Message>[]; count: number; more: boolean }];
   /** Enqueues the dead letters of a queue again, or deletes them; with `id`, only that one. */
   deadLetters: [{ queue: string; action: 'retry' | 'purge'; id?: string | undefined }, { count: number }];
   /** Latest message with an id, or its result if it is done. */
@@ -99,6 +104,10 @@ export interface ClusterView {
   /** Whether the store is replicated and has data, but no backup. */
   lacksBackup: boolean;
   brokenLinks: LinkGroupView[];
+  /** Ids of the nodes that refuse new data. */
+  fullNodes: string[];
+  /** Number of problems in a recent answer to `findings`. */
+  problemCount: number;
   /** Events of the last hour, newest first. */
   events: ClusterEvent[];
 }
@@ -136,6 +145,8 @@ export interface NodeVitals {
   release: string;
   startedMs: number;
   obstacle: string;
+  /** Whether the node has refused requests in the last seconds. */
+  overloaded: boolean;
   leads: boolean;
   memoryBytes: number;
   diskFreeBytes: number;
@@ -255,6 +266,18 @@ export interface Page<Row> {
   rows: Row[];
   next?: string | undefined;
 }
+
+/** Items with an equal error. */
+export interface Group<Item> {
+  /** Text that the items share. */
+  name: string;
+  count: number;
+  /** First items; at least one. */
+  examples: [Item, ...Item[]];
+}
+
+/** Prefixes of the rows that the store keeps for itself. A list shows them only if its prefix begins with one of these. */
+export const OWN_PREFIXES = { queues: 'synod/queues/', schedules: 'synod/schedules/', other: '\\x00synod/' } as const;
 
 /** Fields of a response that merges results from several nodes and may be incomplete. */
 export interface Partly {
@@ -491,8 +514,8 @@ export interface JobDetails extends Job {
   maps: { total: number; completed: number };
   reduces: { total: number; completed: number };
   counters: Record<string, number>;
-  /** The record that made the job fail, if any, and then the first skipped records. */
-  badRecords: BadRecord[];
+  /** The record that made the job fail, if any, and then the skipped records by their error. */
+  badRecords: Group<BadRecord>[];
   skippedCount: number;
   timeline: Attempt[];
 }
@@ -516,4 +539,86 @@ export interface StoryStep {
   running: boolean;
   /** Kind of the failure; empty after a success. */
   failure: string;
+}
+
+/** Result of `synod doctor`. Its sentences are in English. */
+export interface Diagnosis {
+  findings: readonly { severity: 'problem' | 'warning'; rule: string; what: string; advice: string }[];
+  notChecked: readonly string[];
+}
+
+export interface Examination extends Diagnosis {
+  atMs: number;
+  /** Whether the visitor may read the nodes' logs and settings. */
+  isRoot: boolean;
+}
+
+/** Groupings of `synod top`. `all` stands for user, application and shape together. */
+export const TOP_GROUPINGS = [
+  'all',
+  'user',
+  'application',
+  'namespace',
+  'data',
+  'collection',
+  'queue',
+  'prefix',
+  'shape',
+] as const;
+export type TopGrouping = (typeof TOP_GROUPINGS)[number];
+export const TOP_SORTS = [
+  'cpu',
+  'time',
+  'calls',
+  'latency',
+  'examined',
+  'returned',
+  'written',
+  'conflicts',
+  'refusals',
+] as const;
+export type TopSort = (typeof TOP_SORTS)[number];
+export const TOP_WINDOWS = ['minute', 'hour'] as const;
+
+export type DataKind = 'collection' | 'queue' | 'keys' | 'internal';
+
+/** Names of a row. Null stands for "others", and a name outside the grouping is absent. */
+export interface Labels {
+  user?: string | null;
+  application?: string | null;
+  namespace?: string | null;
+  kind?: DataKind | null;
+  name?: string | null;
+  shape?: string | null;
+}
+
+export interface TopRow {
+  labels: Labels;
+  /** Times are in milliseconds, and `latency` is the mean. */
+  figures: Record<TopSort, number>;
+  cpuShare: number;
+  latencyMsMax: number;
+  advice: string;
+}
+
+export interface SlowQuery {
+  labels: Labels;
+  atMs: number;
+  durationMs: number;
+  rowsExamined: number;
+  rowsReturned: number;
+  plan: string;
+  advice: string;
+  client: string;
+  node: string;
+  outcome: string;
+}
+
+export interface Top extends Partly {
+  coveredMs: number;
+  /** Whether the visitor may see only their own calls. */
+  ownOnly: boolean;
+  highest: { figure: 'cpu' | 'conflicts' | 'written' | 'refusals'; row: TopRow }[];
+  rows: TopRow[];
+  slowQueries: SlowQuery[];
 }

@@ -11,6 +11,10 @@ export function bytesOf(text: string): Buffer {
   return Buffer.concat(parts.map((part, index) => Buffer.from(part, index % 2 === 1 ? 'hex' : 'utf8')));
 }
 
+export function shownName(name: string): string {
+  return readableText(Buffer.from(name));
+}
+
 export function shownKey(key: Buffer): Shown {
   return shown(key, KEY_SHOWN_BYTES, '');
 }

@@ -12,7 +12,11 @@ import {
   type ResultOf,
   SHARD_ORDERS,
   SOUGHT_KINDS,
+  TOP_GROUPINGS,
+  TOP_SORTS,
+  TOP_WINDOWS,
 } from './api';
+import type { Doctor } from './cluster/examinations';
 import { HOUR_MS, SLOT_MS } from './cluster/history';
 import { Observer } from './cluster/observer';
 import type { Target } from './connection';
@@ -22,12 +26,14 @@ import { Sessions } from './sessions';
 import { countRecords, explainRecords, listRecords, readRecord, saveRecord } from './views/collections';
 import { keyHistory, listKeys, listLeases, listLocks, listWatches } from './views/coordination';
 import { listJobs, readJob, readJobLogs } from './views/jobs';
+import { withoutOwnRows } from './views/own-rows';
 import { listPrefixes } from './views/prefixes';
 import {
   actOnSchedule,
   cancelMessage,
   configureQueue,
   enqueue,
+  groupDeadLetters,
   handleDeadLetters,
   listMessages,
   listQueues,
@@ -39,6 +45,7 @@ import {
 import { listShards, locateSought } from './views/shards';
 import { addRow, deleteRow, keysOf, listRows, readActivity, readRow, saveRow } from './views/store';
 import { readStory } from './views/story';
+import { readTop } from './views/top';
 
 const SWEEP_MS = 10_000;
 const LOG_LINES = 200;
@@ -62,6 +69,8 @@ const REQUESTS: { readonly [Name in CallName]: z.ZodType<RequestOf<Name>> } = {
   cluster: nothing,
   namespaces: nothing,
   rates: z.object({ rangeMs }),
+  findings: nothing,
+  top: z.object({ by: z.enum(TOP_GROUPINGS), sort: z.enum(TOP_SORTS), last: z.enum(TOP_WINDOWS) }),
   nodeHistory: z.object({ node: text, rangeMs }),
   nodeLog: z.object({ node: text }),
   nodeAction: z.object({ node: text, action: z.enum(NODE_ACTIONS) }),
@@ -89,6 +98,7 @@ const REQUESTS: { readonly [Name in CallName]: z.ZodType<RequestOf<Name>> } = {
   queues: nothing,
   schedules: nothing,
   messages: z.object({ queue: text, state: z.enum(MESSAGE_STATES) }),
+  deadGroups: z.object({ queue: text }),
   deadLetters: z.object({ queue: text, action: z.enum(['retry', 'purge']), id: text.min(1).optional() }),
   message: z.object({ queue: text, id: text }),
   enqueue: z.object({
@@ -137,6 +147,7 @@ export class Calls {
   constructor(
     private readonly target: Target,
     private readonly local: LocalCluster | undefined,
+    private readonly doctor: Doctor | undefined,
   ) {
     this.material = target.tls && new TlsMaterial(target.tls, silentLog);
     this.channels = new GrpcChannels({}, channelTls(this.material));
@@ -201,6 +212,10 @@ export class Calls {
       namespaces: async (_, visitor) => listNamespaces(await client({ ...visitor, namespace: undefined })),
       rates: async (request, { token }) =>
         (await this.observer(token).measurements()).rates(request.rangeMs, Date.now()),
+      findings: async (_, { token }) => ({
+        examination: this.doctor && (await this.observer(token).examination(this.doctor)),
+      }),
+      top: (request, { token }) => readTop(this.observer(token), request),
       nodeHistory: async (request, { token }) =>
         (await this.observer(token).measurements()).ofNode(request.node, request.rangeMs, Date.now()),
       nodeLog: async ({ node }, { token }) => {
@@ -217,7 +232,8 @@ export class Calls {
       locate: async (request, visitor) =>
         locateSought(await client(visitor), this.observer(visitor.token).connection.nodes, request),
       rows: async (request, visitor) => listRows(await client(visitor), request),
-      prefixes: async (request, visitor) => listPrefixes(keysOf(await client(visitor)), request),
+      prefixes: async (request, visitor) =>
+        listPrefixes(withoutOwnRows(keysOf(await client(visitor)), request.prefix), request),
       addRow: async (request, visitor) => addRow(await client(visitor), request),
       row: async ({ key }, visitor) => readRow(await client(visitor), key),
       saveRow: async (request, visitor) => saveRow(await client(visitor), request),
@@ -233,6 +249,7 @@ export class Calls {
       queues: async (_, visitor) => listQueues(await queues(visitor)),
       schedules: async (_, visitor) => listSchedules(await queues(visitor)),
       messages: async (request, visitor) => listMessages(await queues(visitor), request),
+      deadGroups: async (request, visitor) => groupDeadLetters(await client(visitor), request),
       deadLetters: async (request, visitor) => handleDeadLetters(await queues(visitor), request),
       message: async (request, visitor) => readMessage(await client(visitor), request),
       enqueue: async (request, visitor) => enqueue(await queues(visitor), request),

@@ -81,13 +81,15 @@ export class Connection {
   }
 
   private async connect(namespace: string | undefined): Promise<Client> {
-    const synod = await openClient({ ...this.target, credentials: this.credentials, cacheBytes: 0, namespace }).catch(
-      (error: unknown) => {
-        throw statusOf(error)?.details === NO_USER
-          ? new SynodError('unauthenticated', 'this cluster has users')
-          : error;
-      },
-    );
+    const synod = await openClient({
+      ...this.target,
+      credentials: this.credentials,
+      application: 'synod console',
+      cacheBytes: 0,
+      namespace,
+    }).catch((error: unknown) => {
+      throw statusOf(error)?.details === NO_USER ? new SynodError('unauthenticated', 'this cluster has users') : error;
+    });
     if (namespace === undefined) this.coordination = synod.etcd;
     return synod;
   }

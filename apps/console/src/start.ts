@@ -17,10 +17,13 @@ import {
 import { type Log, silentLog, SynodError } from '@synod/runtime';
 import { HTTP_IDLE_MS, readStaticFiles, type StaticFiles } from '@synod/service-kit';
 import { Calls } from './calls';
+import type { Doctor } from './cluster/examinations';
 import type { Target } from './connection';
 import { isKind } from './failure';
 import { consoleListener } from './http/listener';
 import { LocalCluster, type LocalClusterOptions } from './local-cluster';
+
+export type { Doctor };
 
 /** Maximum number of connections from browsers. */
 const CONNECTIONS_MAX = 1_024;
@@ -34,6 +37,8 @@ export interface ConsoleOptions extends Target {
   /** Folder with the bundled programs. The files of the page are in its subfolder `console`. */
   readonly programs: string;
   readonly local?: LocalClusterOptions;
+  /** Without a doctor, the Overview has no findings. */
+  readonly doctor?: Doctor | undefined;
   /** Log for problems with the certificate. */
   readonly log?: Log;
 }
@@ -61,7 +66,7 @@ export async function startConsole(options: ConsoleOptions): Promise<RunningCons
   let calls: Calls | undefined;
   const listener = consoleListener({
     fileAt: (url) => (files ??= readStaticFiles(path.join(programs, 'console')))(url),
-    answer: (...call) => (calls ??= new Calls({ endpoints, tls, tunnel }, local)).answer(...call),
+    answer: (...call) => (calls ??= new Calls({ endpoints, tls, tunnel }, local, options.doctor)).answer(...call),
   });
   const material = identity && new TlsMaterial({ identity }, log);
   const { address, servers } = await listenAt(formatAddress(listen), () => httpServer(listener, material)).catch(
@@ -96,7 +101,11 @@ function httpServer(listener: RequestListener, material: TlsMaterial | undefined
 }
 
 /** Starts the console of a development cluster. If the default port is in use, falls back to a free port instead of failing. */
-export async function startLocalConsole(programs: string, local: LocalClusterOptions): Promise<RunningConsole> {
+export async function startLocalConsole(
+  programs: string,
+  local: LocalClusterOptions,
+  doctor?: Doctor,
+): Promise<RunningConsole> {
   const plan = local.plan();
   const certsDir = plan.security?.certsDir;
   if (certsDir !== undefined) await new CertsFolder(certsDir).ensure([{ ...CONSOLE, hosts: LOCAL_HOSTS }]);
@@ -106,6 +115,7 @@ export async function startLocalConsole(programs: string, local: LocalClusterOpt
       ...secure,
       programs,
       local,
+      doctor,
       endpoints: addressesOf(plan, 'consensus'),
       listen: { host: loopbackHost(), port },
     });

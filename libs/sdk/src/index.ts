@@ -5,6 +5,7 @@ export { NodeClient, type LogLine, type NodeAddress } from './node-client';
 export { clientTracer } from './stories';
 export { disputedRows, readDispute, settleDispute } from './disputes';
 export { checkName, groupKeyOf as storedGroupKey, ID_BYTES_MAX, keysOf as queueKeys } from './queues/names';
+export { type Found as FoundMessage, messageOf, scan as scanMessages } from './queues/found';
 export { locate, type LocatedNode, type Location } from './locate';
 export { checkDroppable, dropNamespaceKeys, listNamespaces } from './namespaces';
 export { resultsOf } from './jobs/job-results';

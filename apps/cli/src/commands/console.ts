@@ -6,6 +6,7 @@ import { DEFAULT_CONSOLE_PORT } from '@synod/launcher';
 import { type Address, clientTlsFiles, loopbackHost, parseAddress, TlsMaterial } from '@synod/rpc';
 import { tunnelWanted } from '@synod/routing';
 import { silentLog } from '@synod/runtime';
+import { consoleDoctor } from '../doctor/console-doctor';
 import { DEFAULT_FOLDER, PROGRAMS, stopRequested } from '../foreground';
 import { CONNECTION_OPTIONS, namedEndpoints, TUNNEL_HELP } from '../session';
 import { localPlan } from '../local-nodes';
@@ -56,6 +57,7 @@ async function serveConsole(options: ConsoleOptions): Promise<void> {
     endpoints,
     tunnel: tunnelWanted(options.tunnel, process.env),
     programs: PROGRAMS,
+    doctor: consoleDoctor,
     log,
     ...(certsDir !== undefined && secureFiles(certsDir)),
   });

@@ -23,6 +23,7 @@ import {
 } from '@synod/launcher';
 import { checkPlatform, UsageError } from '@synod/service-kit';
 import { lineOf } from '../failure';
+import { consoleDoctor } from '../doctor/console-doctor';
 import {
   checkPorts,
   DEFAULT_FOLDER,
@@ -117,12 +118,16 @@ async function up(options: UpOptions, command: Command): Promise<void> {
     const cluster = await clusterOf(plan, folder, options);
     const supervisor = cluster instanceof Supervisor ? cluster : undefined;
     let isStarting = true;
-    const page = await startLocalConsole(PROGRAMS, {
-      folder,
-      plan: () => supervisor?.plan ?? plan,
-      control: supervisor ?? 'none',
-      isStarting: () => isStarting,
-    });
+    const page = await startLocalConsole(
+      PROGRAMS,
+      {
+        folder,
+        plan: () => supervisor?.plan ?? plan,
+        control: supervisor ?? 'none',
+        isStarting: () => isStarting,
+      },
+      consoleDoctor,
+    );
     // The console stops first, because it resumes the nodes that a visitor has paused.
     const stop = stopRequested().then(() => page.stop());
     await runInForeground(cluster, stop, {

@@ -1,3 +1,4 @@
+import { readAccounts } from '@synod/accounts';
 import { CertsFolder } from '@synod/certificates';
 import { type Client, NodeClient, openClient, tlsMismatch } from '@synod/client';
 import { ORDERED_SPAN, serviceDefinition, slotsOf } from '@synod/messages';
@@ -25,9 +26,10 @@ import { type Channels, SynodError } from '@synod/runtime';
 import { type Target, withChannels } from '../session';
 import { readAlarms } from '../store/alarms';
 import { splitsOf } from '../store/splits/split-progress';
-import { DEADLINE_MS, Examiner } from './examiner';
+import { callerFactsOf } from './caller-facts';
+import { DEADLINE_MS, Examiner, type Scope, WHOLE } from './examiner';
 import { rightFactsOf } from './excess-rights';
-import type { Coordination, Facts, KnownNode } from './facts';
+import type { Coordination, Facts, KnownNode, NodeFacts } from './facts';
 import { type LocalCluster, logFileOf, plannedNodes } from './local-cluster';
 import { withOutOfReach } from './out-of-reach';
 import { queueFactsOf } from './queue-facts';
@@ -37,9 +39,10 @@ const CLUSTER = serviceDefinition('etcdserverpb.Cluster');
 const ORACLE = serviceDefinition('synod.consensus.v1.TimestampOracle');
 
 /** Collects the facts of a cluster, as far as the cluster still answers. Changes no data. */
-export function collect(target: Target, local: LocalCluster | undefined): Promise<Facts> {
+export function collect(target: Target, local: LocalCluster | undefined, scope: Scope = WHOLE): Promise<Facts> {
   return withChannels(target, async (channels) => {
-    const examiner = new Examiner(channels, target);
+    const examiner = new Examiner(channels, target, scope);
+    const secure = target.tls?.cluster !== undefined;
     const { client, failure, running } = await reach(target, examiner);
     try {
       const token = client?.etcd.token;
@@ -60,7 +63,7 @@ export function collect(target: Target, local: LocalCluster | undefined): Promis
               (await readBackups(client.etcd)).map((backup) => withAge(backup, Date.now())),
             );
       const rights =
-        client === undefined || coordination.state !== 'available' || target.certsDir === undefined
+        client === undefined || coordination.state !== 'available' || !secure || !scope.asRoot
           ? undefined
           : await examiner.attempt({ nodeId: 'the cluster' }, 'roles', () => rightFactsOf(client.etcd));
       const known = distinct([
@@ -70,13 +73,13 @@ export function collect(target: Target, local: LocalCluster | undefined): Promis
       ]);
       const inside = new NodeClient({
         channels,
-        secure: target.certsDir !== undefined,
+        secure,
         token: () => token,
         nodes: () => known.flatMap(({ address, ...node }) => (address === undefined ? [] : { ...node, address })),
         deadlineMs: DEADLINE_MS,
       });
       const probing =
-        client === undefined || coordination.state !== 'available'
+        !scope.probes || client === undefined || coordination.state !== 'available'
           ? undefined
           : examiner.attempt({ nodeId: 'the cluster' }, 'writes', () =>
               client.store.unwritable(shardsToProbe(coordination.store)),
@@ -102,7 +105,8 @@ export function collect(target: Target, local: LocalCluster | undefined): Promis
         nodes,
         brokenLinks: view?.links,
         unwritable: await probing,
-        queues: client && (await queueFactsOf(client, coordination, nodes, examiner)),
+        ...(await workOf(coordination, nodes, inside, examiner)),
+        queues: client && scope.probes ? await queueFactsOf(client, coordination, nodes, examiner) : undefined,
         certificates: certificates ?? [],
         gaps: examiner.gaps,
       };
@@ -110,6 +114,29 @@ export function collect(target: Target, local: LocalCluster | undefined): Promis
       await client?.close();
     }
   });
+}
+
+/** Asks the storage nodes that have answered so far for their callers. */
+async function workOf(
+  coordination: Coordination,
+  nodes: readonly NodeFacts[],
+  inside: NodeClient,
+  examiner: Examiner,
+): Promise<Pick<Facts, 'callers'>> {
+  if (coordination.state !== 'available') return {};
+  const answering = coordination.store.running.filter(({ service, nodeId }) =>
+    nodes.some(
+      (node) => node.service === service && node.nodeId === nodeId && (node.down ?? node.outOfReach) === undefined,
+    ),
+  );
+  const callers = await examiner.attempt({ nodeId: 'the store' }, 'callers', async () => {
+    const { accounts, ownOnly, missing } = await readAccounts(inside, answering, 'minute');
+    // Among their own calls, any user has all of the time.
+    if (ownOnly) throw new Error('the calls of other users need the right --operate');
+    for (const { node, reason } of missing) examiner.gaps.push({ nodeId: node, what: 'callers', reason });
+    return callerFactsOf(accounts);
+  });
+  return { callers };
 }
 
 /** Connects to the members that work, or finds out why none does. `running` lists the members that answer, working ones first. */

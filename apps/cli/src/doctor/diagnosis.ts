@@ -2,6 +2,7 @@ import type { AgedBackup } from '@synod/metadata';
 import { backupHints, backupText } from '../store/backups';
 import { colorsOf, type TextStream } from '../terminal';
 import { countText } from '../units';
+import { CALLER_RULES } from './caller-rules';
 import { CLUSTER_RULES } from './cluster-rules';
 import { excessRights } from './excess-rights';
 import type { Facts, Finding } from './facts';
@@ -12,6 +13,7 @@ import { NODE_RULES } from './node-rules';
 export function diagnose(facts: Facts): Finding[] {
   const findings = [
     ...CLUSTER_RULES.flatMap((rule) => rule(facts)),
+    ...CALLER_RULES.flatMap((rule) => rule(facts)),
     ...NODE_RULES.flatMap((rule) => facts.nodes.flatMap((node) => rule(node, facts) ?? [])),
     ...GROWTH_RULES.flatMap((rule) => rule(facts) ?? []),
     ...excessRights(facts),

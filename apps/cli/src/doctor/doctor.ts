@@ -10,6 +10,7 @@ import { localPlan } from '../local-nodes';
 import { countText } from '../units';
 import { collect } from './collect';
 import { diagnosisOf, diagnosisText } from './diagnosis';
+import type { Facts } from './facts';
 import type { LocalCluster } from './local-cluster';
 import { redacted, secretsIn } from './redaction';
 
@@ -42,7 +43,9 @@ async function doctor(options: DoctorOptions): Promise<void> {
   if (report !== '-') show(options, diagnosis, diagnosisText(diagnosis, process.stdout));
   if (report !== undefined) {
     const doctor = { release: RELEASE, node: process.version, platform: `${process.platform}-${process.arch}` };
-    await save(report, { ...diagnosis, doctor, endpoints: target.endpoints, facts: redacted(facts, secrets) });
+    // A report names only the callers and the data that a finding is about.
+    const saved: Facts = { ...facts, callers: undefined };
+    await save(report, { ...diagnosis, doctor, endpoints: target.endpoints, facts: redacted(saved, secrets) });
   }
   const problems = found.findings.filter(({ severity }) => severity === 'problem').length;
   if (problems === 0) return;

@@ -22,6 +22,18 @@ export type Health = { readonly down: string } | { readonly down?: undefined; re
 /** Facts that a node shows on its pages `/readyz` and `/metrics`. */
 type Shown = Pick<NodeFacts, 'notReady' | 'clockAheadMs' | 'metrics'>;
 
+/** Extent of an examination. */
+export interface Scope {
+  /** Whether to probe the writes of each shard and to count the messages of each queue. Both wake a resting cluster. */
+  readonly probes: boolean;
+  /** Whether to ask for logs, settings and roles. They need the role root, and nodes log each refusal. */
+  readonly asRoot: boolean;
+  /** Whether to read the nodes' HTTP pages. In a secure cluster, they need a user's certificate. */
+  readonly pages: boolean;
+}
+
+export const WHOLE: Scope = { probes: true, asRoot: true, pages: true };
+
 /** Collects facts from individual nodes. A failed request is recorded in `gaps` and never aborts the examination. */
 export class Examiner {
   readonly gaps: Facts['gaps'][number][] = [];
@@ -30,6 +42,7 @@ export class Examiner {
   constructor(
     private readonly channels: Channels,
     private readonly target: Pick<Target, 'tls' | 'tunnel'>,
+    private readonly scope: Scope = WHOLE,
   ) {}
 
   /**
@@ -61,10 +74,11 @@ export class Examiner {
     if (address === undefined) return { ...node, down: 'its registration has expired' };
     const health = await this.health(address, node.service);
     if (health.down !== undefined) return { ...node, down: health.down };
+    const { asRoot, pages } = this.scope;
     const [shown, settings, log] = await Promise.all([
-      this.target.tunnel === true ? this.vitals({ ...node, address }, inside) : this.pages(node),
-      this.attempt(node, 'settings', () => inside.settings({ ...node, address })),
-      this.attempt(node, 'log', () => inside.log({ ...node, address })),
+      this.target.tunnel === true || !pages ? this.vitals({ ...node, address }, inside) : this.pages(node),
+      asRoot ? this.attempt(node, 'settings', () => inside.settings({ ...node, address })) : undefined,
+      asRoot ? this.attempt(node, 'log', () => inside.log({ ...node, address })) : undefined,
     ]);
     return { ...node, notReady: health.serving ? undefined : 'its health check fails', ...shown, ...settings, log };
   }

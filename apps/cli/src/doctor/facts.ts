@@ -1,3 +1,4 @@
+import type { TopRow } from '@synod/accounts';
 import type { ListedCertificate } from '@synod/certificates';
 import type { LogLine } from '@synod/client';
 import type { AgedBackup, BrokenLink, Service, SpannedState } from '@synod/metadata';
@@ -73,6 +74,16 @@ export interface RightFacts {
   readonly strayKeyCount: number;
 }
 
+/** Callers that stand out in the last minute. No row names a part of a key, because keys must stay out of a report. */
+export interface CallerFacts {
+  /** User and application with the most processor time. */
+  readonly busiest: TopRow | undefined;
+  /** Shapes with the most processor time, each with its caller. */
+  readonly shapes: readonly TopRow[];
+  /** Data with the most conflicts of all callers together, and the caller with the most. */
+  readonly conflicts: readonly { readonly data: TopRow; readonly caller: TopRow }[];
+}
+
 /** Everything that the rules judge. */
 export interface Facts {
   /** Time on this machine's clock, in milliseconds since 1970. */
@@ -87,6 +98,7 @@ export interface Facts {
   /** Shards that have a running majority, but have failed a probe of their writes. */
   readonly unwritable?: readonly { readonly shard: number; readonly reason: string }[] | undefined;
   readonly queues?: QueueFacts | undefined;
+  readonly callers?: CallerFacts | undefined;
   /** Facts about the roles of a secure cluster. */
   readonly rights?: RightFacts | undefined;
   /** Certificates in this machine's certificate folder. */

@@ -1,6 +1,8 @@
+import type { LogLine } from '@synod/client';
 import { OVERLOAD_BEGINS, OVERLOAD_ENDS } from '@synod/runtime';
 import { SYNOD } from '../terminal';
 import { countText, sizeText } from '../units';
+import { callerText, dominantCallerText } from './caller-rules';
 import { type Facts, type Finding, type NodeFacts, problem, warning } from './facts';
 import { totalOf } from './samples';
 
@@ -103,36 +105,53 @@ function quota({ nodeId, metrics }: NodeFacts): Finding | undefined {
   );
 }
 
-function slowSyncs({ nodeId, metrics }: NodeFacts): Finding | undefined {
+function slowSyncs({ nodeId, metrics }: NodeFacts, facts: Facts): Finding | undefined {
   const all = totalOf(metrics, `${SYNCS.name}_count`) ?? 0;
   const slow = all - (totalOf(metrics, `${SYNCS.name}_bucket`, `le="${SYNCS.slowSeconds}"`) ?? all);
   if (slow < SLOW_SYNCS.countMin || slow <= SLOW_SYNCS.partMax * all) return undefined;
+  // A busy process notices the end of a sync late, so the disk may be innocent.
+  const caller = dominantCallerText(facts);
   return warning(
     'slow-syncs',
     `Since ${nodeId} started, ${slow} of ${all} syncs of its log took more than ${SYNCS.slowSeconds * 1_000} ms.`,
-    'Writes wait for these syncs. Give the node a faster disk, or move other load off the machine.',
+    caller === undefined
+      ? 'Writes wait for these syncs. Give the node a faster disk, or move other load off the machine.'
+      : `Load also delays syncs, so look at it before the disk. ${caller}`,
   );
 }
 
-function overload({ nodeId, metrics, log = [], clockAheadMs = 0 }: NodeFacts, { nowMs }: Facts): Finding | undefined {
+function overload(
+  { service, nodeId, metrics, log = [], clockAheadMs = 0 }: NodeFacts,
+  facts: Facts,
+): Finding | undefined {
   const advice = 'Make that client start fewer calls at once, or add nodes. See docs/operate/overload.md.';
-  const causeIn = (line: (typeof log)[number] | undefined): string =>
-    line === undefined ? '' : ` It refused mostly ${line.fields['request']} from ${line.fields['client']}.`;
   if (totalOf(metrics, 'synod_overloaded') === 1) {
     const began = log.findLast(({ message }) => message === OVERLOAD_BEGINS);
-    return problem('overloaded', `${nodeId} is overloaded.${causeIn(began)}`, advice);
+    const caller = service === 'storage-shard' ? dominantCallerText(facts) : undefined;
+    return problem(
+      'overloaded',
+      `${nodeId} is overloaded.${causeIn(began)}`,
+      caller === undefined ? advice : `${caller} ${advice}`,
+    );
   }
   const ended = log.findLast(
     ({ message, fields }) =>
       message === OVERLOAD_ENDS &&
       (Number(fields['refused']) >= OVERLOAD_MIN.refused || Number(fields['durationMs']) >= OVERLOAD_MIN.durationMs),
   );
-  if (ended === undefined || ended.timeMs <= nowMs + clockAheadMs - RECENT_MINUTES * 60_000) return undefined;
+  if (ended === undefined || ended.timeMs <= facts.nowMs + clockAheadMs - RECENT_MINUTES * 60_000) return undefined;
   return warning(
     'overloaded',
     `${nodeId} was overloaded in the last ${RECENT_MINUTES} minutes.${causeIn(ended)}`,
     advice,
   );
+}
+
+function causeIn(line: LogLine | undefined): string {
+  if (line === undefined) return '';
+  const { request, client, user = '', application = '' } = line.fields;
+  const caller = user === '' && application === '' ? '' : `${callerText({ user, application })} at `;
+  return ` It refused mostly ${request} from ${caller}${client}.`;
 }
 
 function connections({ nodeId, log = [], clockAheadMs = 0 }: NodeFacts, { nowMs }: Facts): Finding | undefined {

@@ -15,6 +15,7 @@ import {
 import { SERVICES } from '@synod/metadata';
 import { lockFolder, systemTimers } from '@synod/runtime';
 import { followPlan } from '../local-nodes';
+import { consoleDoctor } from '../doctor/console-doctor';
 import {
   checkPorts,
   DEFAULT_FOLDER,
@@ -90,7 +91,7 @@ async function serve(name: string, options: ServeOptions): Promise<void> {
 async function serveConsole(folder: string): Promise<void> {
   const stop = taskStopped();
   const plan = await sharedPlan(folder);
-  const running = await startLocalConsole(PROGRAMS, { folder, plan: () => plan, control: 'signals' });
+  const running = await startLocalConsole(PROGRAMS, { folder, plan: () => plan, control: 'signals' }, consoleDoctor);
   const { green } = colorsOf(process.stdout);
   process.stdout.write(
     `${green(`console: ${running.url} ready`)}\n  open this address in a browser to watch the cluster\n`,

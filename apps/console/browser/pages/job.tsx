@@ -2,6 +2,7 @@ import { useState } from 'preact/hooks';
 import type { Failure, Job, JobDetails } from '../../src/api';
 import { useWords } from '../context';
 import { bytesText, durationText, numberText, timeText } from '../format';
+import { Examples } from '../parts/examples';
 import { Loaded, Notice, Panel } from '../parts/panel';
 import { Progress, Table } from '../parts/table';
 import { Timeline } from '../parts/timeline';
@@ -140,14 +141,23 @@ function BadRecords({ job: { badRecords, skippedCount } }: { job: JobDetails }) 
   return (
     <Panel name="records" title={words.badRecords} aside={aside}>
       {badRecords.length === 0 && <p class="empty">{words.noBadRecords}</p>}
-      {badRecords.map(({ message, source, document, offset, preview }) => (
-        <div class="record">
-          {source && <code class="source">{source}</code>}
-          <p lang="en">{message}</p>
-          {document && <p class="hint">{words.position(document, numberText(offset))}</p>}
-          {preview && <pre tabIndex={0}>{preview}</pre>}
-        </div>
-      ))}
+      {badRecords.map((group) => {
+        const [{ source, message }] = group.examples;
+        return (
+          <div class="record">
+            <b class="tag silent">{numberText(group.count)} ×</b> {source && <code class="source">{source}</code>}
+            <p lang="en">{message}</p>
+            <Examples of={group}>
+              {({ document, offset, preview }) => (
+                <>
+                  {document && <p class="hint">{words.position(document, numberText(offset))}</p>}
+                  {preview && <pre tabIndex={0}>{preview}</pre>}
+                </>
+              )}
+            </Examples>
+          </div>
+        );
+      })}
     </Panel>
   );
 }

@@ -5,6 +5,7 @@ import { durationText, numberText, timeText } from '../format';
 import { Backups } from '../parts/backups';
 import { BrokenLinks } from '../parts/broken-links';
 import { Axis, Plot, RangeChoice, rangeMsOf, usePointer } from '../parts/chart';
+import { Findings } from '../parts/findings';
 import { LocateField } from '../parts/locator';
 import { NodeName, useNodeActions } from '../parts/node';
 import { Loaded, Notice, Panel } from '../parts/panel';
@@ -25,6 +26,7 @@ export function Overview({ cluster, query, refresh }: PageProps) {
   return (
     <div class="grid overview">
       <BrokenLinks cluster={cluster} />
+      {!cluster.restricted && <Findings />}
       <Panel name="rates" title={words.rates} aside={<RangeChoice page="overview" query={query} />}>
         <Loaded live={rates}>
           {(all) => (

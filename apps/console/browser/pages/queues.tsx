@@ -13,6 +13,7 @@ import { type PageProps, useWords } from '../context';
 import { durationText, numberText, timeText } from '../format';
 import { Choices } from '../parts/browse';
 import { Confirmed } from '../parts/confirmed';
+import { Examples } from '../parts/examples';
 import { Loaded, Notice, Panel } from '../parts/panel';
 import { type Column, Table, Value } from '../parts/table';
 import { linkTo, type Place } from '../place';
@@ -146,13 +147,7 @@ function Messages({ queue, query, writes, written }: QueueProps & { readonly que
   const all = useWords();
   const words = all.queues;
   const state = MESSAGE_STATES.find((each) => each === query['state']) ?? 'waiting';
-  const [failure, setFailure] = useState<Failure>();
   const [id, setId] = useState<string>();
-  const act = async (action: RequestOf<'deadLetters'>['action'], id?: string): Promise<void> => {
-    const answer = await call('deadLetters', { queue, action, id });
-    setFailure('failure' in answer ? answer.failure : undefined);
-    written();
-  };
   return (
     <Panel name="messages" title={words.messages} chosen={queue} aside={<a href={linkTo('queues')}>{all.close}</a>}>
       <code class="subject">{queue}</code>
@@ -164,39 +159,84 @@ function Messages({ queue, query, writes, written }: QueueProps & { readonly que
       </Form>
       {id !== undefined && <ById key={id} {...{ queue, id, writes, written }} />}
       <Choices page="queues" query={query} name="state" choices={words.states} />
+      {state === 'dead' ? (
+        <DeadLetters {...{ queue, writes, written }} />
+      ) : (
+        <InState {...{ queue, state, writes, written }} />
+      )}
+    </Panel>
+  );
+}
+
+function InState({ queue, state, writes, written }: QueueProps & { readonly state: MessageState }) {
+  const words = useWords().queues;
+  return (
+    <Loaded live={useLive('messages', { queue, state }, { everyMs: EVERY_MS, version: writes })}>
+      {(messages) => (
+        <>
+          {messages.length === 0 && <p class="empty">{words.noMessages}</p>}
+          {messages.length === PAGE_ROWS && <p class="hint">{words.firstOnly(PAGE_ROWS)}</p>}
+          {messages.map((message) => (
+            <div key={`${message.id} ${message.enqueuedAtMs}`} class="record">
+              <Details {...{ queue, message, written }} />
+            </div>
+          ))}
+        </>
+      )}
+    </Loaded>
+  );
+}
+
+function DeadLetters({ queue, writes, written }: QueueProps) {
+  const words = useWords().queues;
+  const [failure, setFailure] = useState<Failure>();
+  const act = async (action: RequestOf<'deadLetters'>['action'], id?: string): Promise<void> => {
+    const answer = await call('deadLetters', { queue, action, id });
+    setFailure('failure' in answer ? answer.failure : undefined);
+    written();
+  };
+  const letter = (message: Message, sharedError: string | undefined) => (
+    <div key={`${message.id} ${message.enqueuedAtMs}`} class="record">
+      <Details
+        {...{ queue, written }}
+        message={message.error === sharedError ? { ...message, error: undefined } : message}
+      />
+      <p class="buttons">
+        <button onClick={() => void act('retry', message.id)}>{words.retry}</button>
+        <Confirmed label={words.delete} confirmation={words.reallyDelete} action={() => act('purge', message.id)} />
+      </p>
+    </div>
+  );
+  return (
+    <>
       {failure && (
         <Notice failure={failure} sentence={failure.kind === 'unavailable' ? words.interrupted : undefined} />
       )}
-      <Loaded live={useLive('messages', { queue, state }, { everyMs: EVERY_MS, version: writes })}>
-        {(messages) => (
+      <Loaded live={useLive('deadGroups', { queue }, { everyMs: 5_000, version: writes })}>
+        {({ groups, count, more }) => (
           <>
-            {messages.length === 0 && <p class="empty">{words.noMessages}</p>}
-            {messages.length === PAGE_ROWS && <p class="hint">{words.firstOnly(PAGE_ROWS)}</p>}
-            {state === 'dead' && messages.length > 1 && (
+            {count === 0 && <p class="empty">{words.noMessages}</p>}
+            {more && <p class="hint">{words.firstOnly(count)}</p>}
+            {groups.length === PAGE_ROWS && <p class="hint">{words.commonestOnly(PAGE_ROWS)}</p>}
+            {count > 1 && (
               <p class="buttons">
                 <Confirmed label={words.retryAll} confirmation={words.reallyRetryAll} action={() => act('retry')} />
                 <Confirmed label={words.deleteAll} confirmation={words.reallyDeleteAll} action={() => act('purge')} />
               </p>
             )}
-            {messages.map((message) => (
-              <div key={`${message.id} ${message.enqueuedAtMs}`} class="record">
-                <Details {...{ queue, message, written }} />
-                {state === 'dead' && (
-                  <p class="buttons">
-                    <button onClick={() => void act('retry', message.id)}>{words.retry}</button>
-                    <Confirmed
-                      label={words.delete}
-                      confirmation={words.reallyDelete}
-                      action={() => act('purge', message.id)}
-                    />
-                  </p>
-                )}
+            {groups.map((group) => (
+              <div key={group.name} class="letters">
+                <b class="tag silent">{words.withError(group.count)}</b>
+                <pre class="error" tabIndex={0}>
+                  {group.examples[0].error}
+                </pre>
+                <Examples of={group}>{(message) => letter(message, group.examples[0].error)}</Examples>
               </div>
             ))}
           </>
         )}
       </Loaded>
-    </Panel>
+    </>
   );
 }
 

@@ -7,19 +7,17 @@ import { call } from '../server';
 /** Shows a node's id and a health indicator. A node that is paused or unhealthy also gets a text label. */
 export function NodeName({ node }: { node: NodeView }) {
   const words = useWords();
-  const state = node.actions.includes('resume')
-    ? words.paused
-    : node.health === 'up'
-      ? undefined
-      : words.health[node.health];
+  const isOverloaded = node.health === 'up' && node.vitals?.overloaded === true;
+  const [tone, health] = isOverloaded ? ['not-ready', words.overloaded] : [node.health, words.health[node.health]];
+  const state = node.actions.includes('resume') ? words.paused : tone === 'up' ? undefined : health;
   return (
     <span class="node" data-node={node.id} data-health={node.health}>
-      <i class={`dot ${node.health}`} role="img" aria-label={words.health[node.health]} />
+      <i class={`dot ${tone}`} role="img" aria-label={health} />
       <a href={linkTo('nodes', { node: node.name })}>{node.id}</a>
       {state === undefined ? (
         node.vitals?.leads && <b class="tag leads">{words.leader}</b>
       ) : (
-        <b class={`tag ${node.health}`}>{state}</b>
+        <b class={`tag ${tone}`}>{state}</b>
       )}
     </span>
   );

@@ -31,16 +31,20 @@ function judge(
   const weakened = shards.filter(({ voters }) => voters.some((id) => silent.has(id))).length;
   const links = cluster.brokenLinks.flatMap((group) => group.links);
   const [first] = links;
+  const overloaded = nodes.filter(({ vitals }) => vitals?.overloaded).length;
   const problems = [
     first !== undefined && (links.length === 1 ? words.brokenLink(...first.nodes) : words.brokenLinks(links.length)),
     count('silent') > 0 && words.silent(count('silent'), nodes.length),
     count('not-ready') > 0 && words.notReady(count('not-ready')),
     unanswered > 0 && words.unanswered(unanswered),
     unanswered === 0 && weakened > 0 && words.weakened(weakened),
+    overloaded > 0 && words.overloaded(overloaded),
+    cluster.fullNodes.length > 0 && words.full(cluster.fullNodes.length),
     cluster.backups.some(({ behind }) => behind) && words.backupBehind,
   ].filter((problem) => problem !== false);
   if (problems.length > 0) return [unanswered > 0 || failure ? 'silent' : 'not-ready', problems.join(' ')];
   if (failure !== undefined) return ['silent', words.gone];
   if (shards.length === 0 || count('unknown') > 0) return ['unknown', words.asking];
-  return ['up', words.well(nodes.length, shards.length)];
+  const well = words.well(nodes.length, shards.length);
+  return cluster.problemCount > 0 ? ['not-ready', `${well} ${words.problems(cluster.problemCount)}`] : ['up', well];
 }

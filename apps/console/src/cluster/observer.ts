@@ -10,15 +10,17 @@ import {
   withAge,
 } from '@synod/metadata';
 import type { GrpcChannels } from '@synod/rpc';
-import { SynodError } from '@synod/runtime';
-import type { ClusterView, Health, LinkGroupView } from '../api';
+import { SynodError, systemClock } from '@synod/runtime';
+import type { ClusterView, Examination, Health, LinkGroupView } from '../api';
 import { Connection, type Target } from '../connection';
 import { failureOf, isKind } from '../failure';
 import { Events } from './events';
+import { type Doctor, Examinations } from './examinations';
 import { History } from './history';
 import { type Layout, readLayout } from './layout';
 import { type KnownNode, nameOf, Roster } from './roster';
 
+const AUTH = serviceDefinition('etcdserverpb.Auth');
 const HEALTH = serviceDefinition('grpc.health.v1.Health');
 const NODE = serviceDefinition('synod.node.v1.Node');
 
@@ -39,6 +41,7 @@ export class Observer {
   private roster = new Roster();
   private history = new History();
   private events = new Events();
+  private readonly examinations = new Examinations(systemClock);
   private layout: Layout | undefined;
   /** Members that ran without a registration at the latest search. */
   private cutOff: readonly CutOffMember[] = [];
@@ -86,6 +89,8 @@ export class Observer {
       backups: (this.layout?.backups ?? []).map((backup) => withAge(backup, Date.now())),
       lacksBackup: this.layout?.lacksBackup ?? false,
       brokenLinks: this.brokenLinks(),
+      fullNodes: this.fullNodes(),
+      problemCount: this.isOperator ? this.examinations.problemCount(this.state()) : 0,
       failure: this.failure === undefined ? undefined : failureOf(this.failure),
       restricted: typeof this.verdict === 'object',
       nodes: this.roster.list().map(({ name, service: role, nodeId: id, address, health, vitals }) => {
@@ -102,6 +107,15 @@ export class Observer {
     return this.history;
   }
 
+  /** Returns the doctor's findings. @throws {SynodError} `permission-denied` if the visitor may not see measurements */
+  async examination(doctor: Doctor): Promise<Examination> {
+    await this.measurements();
+    return this.examinations.current(this.state(), async () => {
+      const visitor = await this.visitor();
+      return { ...(await doctor(this.target, visitor)), isRoot: visitor.isRoot, atMs: Date.now() };
+    });
+  }
+
   /** Returns the nodes that have the given role. Reads the cluster's layout first if it is not known yet. */
   async nodesOf(role: NodeAddress['service']): Promise<KnownNode[]> {
     if (this.layout === undefined) await this.ask('layout', () => this.readLayout());
@@ -116,6 +130,25 @@ export class Observer {
     if (node === undefined) throw new SynodError('not-found', 'the cluster has no such node');
     if (node.address === '') throw new SynodError('unavailable', `${node.nodeId} does not run`);
     return node;
+  }
+
+  private async visitor(): Promise<Parameters<Doctor>[1]> {
+    if (this.credentials === undefined) return { token: undefined, isRoot: true };
+    const { etcd } = await this.connection.client();
+    // Without a majority the roles cannot be read, and the doctor is needed most.
+    const user =
+      this.failure === undefined ? await etcd.read(AUTH.UserGet, { name: this.credentials.user }) : undefined;
+    return { token: etcd.token, isRoot: user?.roles.includes('root') === true };
+  }
+
+  /** Returns a text that changes whenever the doctor's findings probably do. */
+  private state(): string {
+    const nodes = this.roster.list().map(({ health, vitals }) => [health, vitals?.overloaded === true]);
+    return JSON.stringify([nodes, this.layout?.registered.length, this.fullNodes(), this.brokenLinks()]);
+  }
+
+  private fullNodes(): string[] {
+    return (this.layout?.registered ?? []).filter(({ full }) => full === true).map(({ nodeId }) => nodeId);
   }
 
   private brokenLinks(): LinkGroupView[] {
@@ -231,6 +264,7 @@ export class Observer {
         release: vitals.release,
         startedMs: Number(vitals.startedMs),
         obstacle: vitals.obstacle,
+        overloaded: vitals.overloaded,
         leads: vitals.leadership !== null,
         memoryBytes: Number(vitals.memoryBytes),
         diskFreeBytes: Number(vitals.diskFreeBytes),

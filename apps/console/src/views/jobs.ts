@@ -1,9 +1,12 @@
 import type { JobProgress, Masters } from '@synod/client';
 import { parseAttemptId } from '@synod/mapreduce';
-import { type Job, type JobDetails, PAGE_ROWS, type RequestOf, type ResultOf } from '../api';
+import { type BadRecord, type Job, type JobDetails, PAGE_ROWS, type RequestOf, type ResultOf } from '../api';
+import { groupsOf } from './groups';
 
 /** Limits on the job logs in one response: the number of task attempts, and the total number of characters. */
 const LOGS = { attemptsMax: 100, lengthMax: 200_000 };
+/** Number of records that are shown for one error. */
+const EXAMPLES_MAX = 10;
 const ENDED: readonly Job['state'][] = ['succeeded', 'failed', 'cancelled'];
 
 /**
@@ -27,7 +30,9 @@ export async function readJob(client: Masters, id: string): Promise<JobDetails> 
   return {
     ...summaryOf(job),
     ...{ output, reason, inputBytes, maps, reduces, counters },
-    badRecords: [...(badRecord === undefined ? [] : [badRecord]), ...skipped.slice(0, PAGE_ROWS)],
+    badRecords: [badRecord === undefined ? [] : [badRecord], skipped].flatMap((records) =>
+      groupsOf(records, errorOf, EXAMPLES_MAX),
+    ),
     skippedCount: job.skipped,
     timeline: timeline.map(({ nodeId: node, ...span }) => {
       return { ...span, node, kind: parseAttemptId(span.attempt)?.kind ?? 'map' };
@@ -45,6 +50,10 @@ export async function readJobLogs(client: Masters, id: string): Promise<ResultOf
     if (room < 0) return { logs, cut: true };
   }
   return { logs, cut: false };
+}
+
+function errorOf({ source, message }: BadRecord): string {
+  return `${source} ${message}`;
 }
 
 function summaryOf({ jobId: id, state, program, owner, progress, submittedAtMs, elapsedMs }: JobProgress): Job {

@@ -1,14 +1,24 @@
-import { type Client, queueKeys } from '@synod/client';
+import { type Client, type FoundMessage, messageOf, queueKeys, scanMessages } from '@synod/client';
 import { SynodError } from '@synod/runtime';
 import type { LimitChanges, StoredMessage } from '@synod/sdk';
-import { readableText } from '@synod/service-kit';
-import { type Message, PAGE_ROWS, type QueueLimits, type RequestOf, type ResultOf, type Shown } from '../api';
-import { bytesOf, shownValue } from '../byte-text';
+import {
+  type Group,
+  type Message,
+  PAGE_ROWS,
+  type QueueLimits,
+  type RequestOf,
+  type ResultOf,
+  type Shown,
+} from '../api';
+import { bytesOf, shownName, shownValue } from '../byte-text';
 import { indentedJson } from '../json-text';
+import { groupsOf } from './groups';
 
 type Queues = Client['queues'];
 
 const DATA_SHOWN_BYTES = 2_048;
+/** Number of dead letters that are grouped. Each row has a few KiB at most, because large data lies apart. */
+const GROUPED_MAX = 1_000;
 
 export async function listQueues(queues: Queues): Promise<ResultOf<'queues'>> {
   return (await queues.list()).map((counts) => ({ ...counts, name: shownName(counts.name) }));
@@ -29,6 +39,30 @@ export async function listMessages(
   { queue, state }: RequestOf<'messages'>,
 ): Promise<ResultOf<'messages'>> {
   return (await queues.peek(nameOf(queue), { state, limit: PAGE_ROWS })).map(shownMessage);
+}
+
+export function groupDeadLetters(synod: Client, { queue }: RequestOf<'deadGroups'>): Promise<ResultOf<'deadGroups'>> {
+  const keys = queueKeys(nameOf(queue));
+  return synod.snapshot(async (now) => {
+    const letters: FoundMessage[] = [];
+    for await (const letter of scanMessages(now, keys, ['dead'])) {
+      letters.push(letter);
+      if (letters.length > GROUPED_MAX) break;
+    }
+    const found = groupsOf(letters.slice(0, GROUPED_MAX), ({ row }) => row?.error?.split('\n', 1)[0] ?? '', PAGE_ROWS);
+    // The groups share one page of examples, because the data of each may take a read.
+    const othersMax = Math.floor(PAGE_ROWS / found.length) - 1;
+    const shown = async (letter: FoundMessage): Promise<Message> => shownMessage(await messageOf(now, keys, letter));
+    const groups = found.map(async ({ examples: [first, ...others], ...group }): Promise<Group<Message>> => ({
+      ...group,
+      examples: await Promise.all([shown(first), ...others.slice(0, othersMax).map(shown)]),
+    }));
+    return {
+      groups: await Promise.all(groups),
+      count: Math.min(letters.length, GROUPED_MAX),
+      more: letters.length > GROUPED_MAX,
+    };
+  });
 }
 
 export async function readMessage({ queues, kv }: Client, request: RequestOf<'message'>): Promise<ResultOf<'message'>> {
@@ -112,10 +146,6 @@ function parsed(json: string): unknown {
   } catch {
     throw new SynodError('invalid-argument', 'the data is no JSON; text needs double quotes');
   }
-}
-
-function shownName(name: string): string {
-  return readableText(Buffer.from(name));
 }
 
 function nameOf(shown: string): string {

@@ -10,6 +10,7 @@ import { bytesOf, draftOf, shownKey, shownValue, valueOfDraft } from '../byte-te
 import type { Observer } from '../cluster/observer';
 import { indentedJson } from '../json-text';
 import { askEachNode } from './each-node';
+import { withoutOwnRows } from './own-rows';
 
 const STORAGE = serviceDefinition('synod.storage.v1.Storage');
 
@@ -29,7 +30,9 @@ export function keysOf({ store, namespace: { keys } }: Client): Pick<StoreClient
 
 export async function listRows(synod: Client, { prefix, from }: Listing): Promise<ResultOf<'rows'>> {
   const range = { prefix: bytesOf(prefix), ...(from !== '' && { after: bytesOf(from) }) };
-  const { rows, more, readTs } = await keysOf(synod).firstPage(rangeOf(range), { limit: PAGE_ROWS });
+  const { rows, more, readTs } = await withoutOwnRows(keysOf(synod), prefix).firstPage(rangeOf(range), {
+    limit: PAGE_ROWS,
+  });
   const last = rows.at(-1);
   return {
     rows: rows.map((row) => shownRow(synod, row, readTs, SHOWN_BYTES.listed)),

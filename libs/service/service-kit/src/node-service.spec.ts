@@ -8,6 +8,7 @@ const context = {} as CallContext;
 function aNode(config: object = {}) {
   const log = new ServiceLog({ service: 'consensus', node: 'a' }, 'info', new PassThrough().resume());
   const service = nodeService({
+    isOverloaded: () => false,
     log,
     config,
     vitals: { report: () => Promise.resolve({}) },

@@ -15,6 +15,7 @@ export interface NodeParts {
   readonly vitals: Pick<Vitals, 'report'>;
   /** Returns the reason why the node is not ready; undefined if the node is ready. */
   readonly obstacle: () => string | undefined;
+  readonly isOverloaded: () => boolean;
   /** Returns the text of the page `/metrics`. */
   readonly metrics: () => Promise<string>;
   /** Returns the node's leadership details; undefined if the node is not the leader of its service. */
@@ -23,7 +24,7 @@ export interface NodeParts {
 
 /** Returns the handlers of the gRPC service `Node`. The handlers check no rights: each service puts its own guard in front of them. */
 export function nodeService(parts: NodeParts): Required<ServiceHandlers<'synod.node.v1.Node'>> {
-  const { log, config, vitals, obstacle, metrics, leadership } = parts;
+  const { log, config, vitals, obstacle, isOverloaded, metrics, leadership } = parts;
   return {
     GetVitals: async ({ afterMs, withMetrics }) => ({
       metrics: withMetrics ? await metrics() : '',
@@ -31,6 +32,7 @@ export function nodeService(parts: NodeParts): Required<ServiceHandlers<'synod.n
       release: RELEASE,
       commit: COMMIT,
       obstacle: obstacle() ?? '',
+      overloaded: isOverloaded(),
       leadership: leadership?.() ?? null,
     }),
     Echo: ({ padding }) => ({ padding }),

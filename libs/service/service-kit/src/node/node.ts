@@ -215,7 +215,16 @@ export class OpenNode {
     const { log, vitals, options } = this;
     const obstacle = (): string | undefined => this.readiness.check();
     const metrics = (): Promise<string> => this.metrics.text();
-    return nodeService({ log, vitals, config: options.config, obstacle, metrics, ...(leadership && { leadership }) });
+    const isOverloaded = (): boolean => this.ports.scheduler.shedding.cause !== undefined;
+    return nodeService({
+      log,
+      vitals,
+      config: options.config,
+      obstacle,
+      isOverloaded,
+      metrics,
+      ...(leadership && { leadership }),
+    });
   }
 
   /** Serves the steps of traced calls. @param callers `members` in a secure cluster */
