@@ -15,6 +15,7 @@ import { EMBEDDABLE } from './embeddable.mjs';
  */
 
 const OPERATORS = 'allOf anyOf between contains endsWith equals gt gte lt lte not oneOf startsWith'.split(' ');
+const PERIODS = ['dayOf', 'weekOf', 'monthOf'];
 const ERRORS = ['SynodError', 'LockBusyError', 'PermanentError', 'RetryLaterError'];
 
 /** @type {Readonly<Record<'index' | 'jobs' | 'testing', Entry>>} */
@@ -29,6 +30,7 @@ export const ENTRIES = {
       'timeOf',
       'recordType',
       ...OPERATORS,
+      ...PERIODS,
       'sortableId',
       'one',
       'many',
@@ -38,6 +40,7 @@ export const ENTRIES = {
       'libs/runtime/src/errors.ts',
       'libs/sdk/src/api',
       'libs/sdk/src/collections/operators.ts',
+      'libs/sdk/src/collections/periods.ts',
       'libs/sdk/src/collections/record-type.ts',
       'libs/sdk/src/collections/relations/builders.ts',
       'libs/sdk/src/collections/sortable-id.ts',

@@ -101,6 +101,10 @@ describe('a condition on any field', () => {
     expect(await find(SOME, '--by', 'at', '--sum', 'id')).toMatch(
       /^at +COUNT +SUM\(id\)\n.*2030\S+ +2 +6\n.*2031\S+ +3 +9\n$/,
     );
+    const top = ['--each', 'id', '--avg', 'id', '--sort', 'count:desc', '--limit', '1'];
+    expect(await find(SOME, '--by', 'monthOf(at,Asia/Shanghai)', ...top)).toMatch(
+      /^at +COUNT +AVG\(id\)\n"2031-\d\d" +3 +3\n$/,
+    );
     expect(JSON.parse(await find(SOME, '--sum', 'cents', '--min', 'id', '--max', 'id', '--json'))).toEqual([
       { group: {}, count: 5, sum: { cents: { $bigint: '15' } }, min: { id: 1 }, max: { id: 5 } },
     ]);

@@ -303,6 +303,28 @@ whereInstalled('chromium', 'the console of a secure cluster', () => {
     await visitor.sees('.callers tbody tr:first-child', /^application <b>reports \d/);
   });
 
+  it('adds up the elements of records by day, and keeps the report when the condition changes', async () => {
+    const { page } = visitor;
+    const sales = await cluster.client.collection('sales', { key: ['id'] });
+    const lines = [0.1, 0.2].map((price) => ({ product: '<img src=x>', price }));
+    await sales.insertMany([1, 2].map((id) => ({ id, at: new Date('2030-01-31T20:00:00Z'), lines })));
+    await visitor.open('collections?name=sales');
+    await visitor.sees('.collection h2', 'sales');
+    await page.locator('.totals summary').click();
+    await page.getByLabel('Group by').fill('dayOf(at,Asia/Shanghai), lines.product');
+    await page.getByLabel('Sum').fill('lines.price');
+    await page.getByLabel('For each element of').fill('lines');
+    await visitor.button('Add up').click();
+    await visitor.sees('.totals tbody', /2030-02-01.*<img src=x>.*4\s*0\.6$/);
+    await page.getByLabel('Condition').fill('{"id":1}');
+    await visitor.button('Show').click();
+    await visitor.sees('.totals tbody', /2\s*0\.3$/);
+    expect([await visitor.inaccessible(), await visitor.overflow()]).toEqual([[], 0]);
+    await page.getByLabel('Group by').fill('dayOf(at,Mars)');
+    await visitor.button('Add up').click();
+    await visitor.sees('.totals .invalid-argument', '"Mars" is unknown');
+  });
+
   it('edits a record of a collection without losing its types, its deadline or a concurrent change', async () => {
     const indexes = { byMail: { fields: ['mail'], unique: true } };
     const people = await cluster.client.collection('people', { key: ['id'], indexes });

@@ -35,6 +35,7 @@ export interface Calls {
   records: [RecordQuery & { reverse: boolean; from: string }, RecordTable];
   recordPlan: [RecordQuery, RecordPlan];
   recordCount: [RecordQuery, { count: number }];
+  recordTotals: [RecordQuery & { totals: TypedTotals }, { columns: string[]; rows: Cell[][]; hasMore: boolean }];
   record: [{ collection: string; key: string }, { record?: ChosenRecord }];
   /** Replaces a record and keeps its deadline. `done` is false if the record no longer has this version. */
   saveRecord: [{ collection: string; key: string; version: string; text: string }, { done: boolean }];
@@ -375,6 +376,12 @@ export interface IndexQuery {
 
 /** Number of records at which a count stops. */
 export const COUNTED_RECORDS_MAX = 10_000;
+
+export const TOTALS_INPUTS = ['by', 'sum', 'avg', 'min', 'max', 'each', 'sort', 'limit'] as const;
+/** Options of `aggregate`, as the visitor has typed them. */
+export type TypedTotals = Record<(typeof TOTALS_INPUTS)[number], string>;
+/** Number of groups that a table of totals shows. The days of a year fit. */
+export const SHOWN_GROUPS_MAX = 400;
 
 export interface RecordTable extends Page<RecordRow> {
   /** Fields of the key, and then the other fields of this page's records. */

@@ -15,6 +15,7 @@ import {
   TOP_GROUPINGS,
   TOP_SORTS,
   TOP_WINDOWS,
+  TOTALS_INPUTS,
 } from './api';
 import type { Doctor } from './cluster/examinations';
 import { HOUR_MS, SLOT_MS } from './cluster/history';
@@ -46,6 +47,7 @@ import { listShards, locateSought } from './views/shards';
 import { addRow, deleteRow, keysOf, listRows, readActivity, readRow, saveRow } from './views/store';
 import { readStory } from './views/story';
 import { readTop } from './views/top';
+import { totalRecords } from './views/totals';
 
 const SWEEP_MS = 10_000;
 const LOG_LINES = 200;
@@ -90,6 +92,7 @@ const REQUESTS: { readonly [Name in CallName]: z.ZodType<RequestOf<Name>> } = {
   records: recordQuery.and(z.object({ reverse: z.boolean(), from: text })),
   recordPlan: recordQuery,
   recordCount: recordQuery,
+  recordTotals: recordQuery.and(z.object({ totals: z.record(z.enum(TOTALS_INPUTS), text) })),
   record: z.object({ collection: text, key: text }),
   saveRecord: versioned.extend({ collection: text, text }),
   shards: z.object({ order: z.enum(SHARD_ORDERS), skip: z.number().int().min(0) }),
@@ -243,6 +246,7 @@ export class Calls {
       records: async (request, visitor) => listRecords(await client(visitor), request),
       recordPlan: async (request, visitor) => explainRecords(await client(visitor), request),
       recordCount: async (request, visitor) => countRecords(await client(visitor), request),
+      recordTotals: async (request, visitor) => totalRecords(await client(visitor), request),
       record: async (request, visitor) => readRecord(await client(visitor), request),
       saveRecord: async (request, visitor) => saveRecord(await client(visitor), request),
       activity: (_, { token }) => readActivity(this.observer(token)),

@@ -125,7 +125,7 @@ export const STORE_VERSIONS = [
       'namespaces',
     ],
   },
-  { version: 7, peerProtocol: 9, features: ['compressed-tables', 'newest-queries', 'relations'] },
+  { version: 7, peerProtocol: 9, features: ['compressed-tables', 'newest-queries', 'relations', 'reports'] },
 ] as const;
 
 export type StoreFeature = (typeof STORE_VERSIONS)[number]['features'][number];

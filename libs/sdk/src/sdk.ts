@@ -116,7 +116,8 @@ export type {
   UnknownField,
 } from './api/conditions';
 export type { FindOptions, QueryPlan, SelectedRecord } from './api/queries';
-export type { AggregateOptions, GroupTotals } from './api/totals';
+export type { AggregateOptions, EachPath, GroupTotals, Period, PeriodField } from './api/totals';
+export { dayOf, monthOf, weekOf } from './collections/periods';
 export { countOf, many, one } from './collections/relations/builders';
 export type {
   IncludeOptions,

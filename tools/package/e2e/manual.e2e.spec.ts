@@ -34,6 +34,7 @@ it('no page with TypeScript lacks a test', () => {
     'develop/modelling',
     'develop/queries',
     'develop/queues',
+    'develop/reports',
     'develop/schemas',
     'develop/sdk',
     'develop/transactions',
@@ -153,6 +154,13 @@ it('the example in "Queries" compiles strictly, and prints a page, totals and a 
   const file = program('queries.ts', codeIn(page('develop/queries')).join(''));
   await typeCheck(file);
   expect(await runProgram(file)).toMatch(/status: 'open'.*count: 1, sum: \{ hours: 3 \}.*index: 'byStatus'/s);
+});
+
+it('the example in "Reports" compiles strictly, and prints what its comments say', async () => {
+  const text = page('develop/reports');
+  const file = program('reports.ts', codeIn(text).join(''));
+  await typeCheck(file);
+  expect((await runProgram(file)).trim().split('\n')).toEqual(text.match(/(?<=^console\.log.*; \/\/ ).*/gm));
 });
 
 it('the example in "Watches of the store" compiles strictly, and renders each state', async () => {

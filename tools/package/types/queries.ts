@@ -5,6 +5,7 @@ import {
   between,
   type Collection,
   contains,
+  dayOf,
   equals,
   type FindOptions,
   gt,
@@ -157,6 +158,26 @@ export async function results(options: FindOptions<Issue, object>): Promise<void
   await titles.aggregate({ sum: ['title'] });
   // @ts-expect-error a misspelt field
   await titles.aggregate({ by: ['ownr'] });
+  for (const totals of await titles.aggregate({
+    each: 'comments',
+    by: [dayOf('createdAt', 'Asia/Shanghai'), 'status'],
+    avg: ['comments.likes'],
+    sort: { 'avg.comments.likes': 'desc', 'group.createdAt': 'asc', count: 'asc' },
+    limit: 3,
+  })) {
+    typeOf(totals.group).is<{ createdAt: string; status: Issue['status'] }>() satisfies true;
+    typeOf(totals.avg).is<{ 'comments.likes': number | null }>() satisfies true;
+  }
+  for (const { group } of await titles.aggregate({ by: [dayOf('createdAt')] }))
+    typeOf(group).is<{ createdAt: string }>() satisfies true;
+  // @ts-expect-error no date
+  await titles.aggregate({ by: [dayOf('title')] });
+  // @ts-expect-error no array
+  await titles.aggregate({ each: 'title' });
+  // @ts-expect-error no number
+  await titles.aggregate({ avg: ['title'] });
+  // @ts-expect-error not asked for
+  await titles.aggregate({ sum: ['hours'], sort: { 'avg.hours': 'desc' } });
 }
 
 export async function unions(trees: Collection<Tree, ['id']>): Promise<void> {
@@ -227,6 +248,7 @@ export async function untyped(): Promise<void> {
   typeOf(await query.toArray()).is<{ e: unknown }[]>() satisfies true;
   plain.find(Object.fromEntries([['a', gt(1)]]));
   await query.aggregate({ by: ['a'], sum: ['b'] });
+  await query.aggregate({ each: 'c', by: [dayOf('a'), 'd'], avg: ['b'], sort: { 'avg.b': 'asc' } });
   // @ts-expect-error a plain object
   plain.find({ a: { $gt: 1 } });
 }

@@ -395,6 +395,7 @@ function plainProbes() {
         QueryRecords: root({ query }),
         CountRecords: root({ query }),
         AggregateRecords: root({ query }),
+        ReportRecords: root({ query }),
         Enqueue: root({ message }),
         Take: root({ queue }),
         Extend: root({ queue }),

@@ -7,7 +7,6 @@ import {
   parseSort,
   rewordAdvice,
   stringifyRecord,
-  stringifyValue,
   withAdviceIn,
 } from '@synod/records';
 import { SynodError } from '@synod/runtime';
@@ -17,23 +16,19 @@ import { type Command, Option } from 'commander';
 import { table } from '../format';
 import { type EndpointOptions, withClient } from '../session';
 import { print, SYNOD, warn } from '../terminal';
+import { defineTotals, parseTotals, type TotalsFlags, totalsText } from './find-totals';
 import { parseNames } from './import/options';
 
-interface FindOptions extends EndpointOptions, Partial<Record<'select' | 'by' | Measure, string[]>> {
-  readonly sort?: string;
+interface FindOptions extends EndpointOptions, TotalsFlags {
+  readonly select?: string[];
   readonly scan?: boolean;
   readonly index?: string;
-  readonly limit?: string;
   readonly reverse?: boolean;
   readonly after?: string;
   readonly before?: string;
   readonly count?: boolean;
   readonly explain?: boolean;
-  readonly json?: boolean;
 }
-
-const MEASURES = ['sum', 'min', 'max'] as const;
-type Measure = (typeof MEASURES)[number];
 
 const FLAGS: OptionWords = { scan: 'pass --scan', index: (name) => `pass --index ${name}` };
 
@@ -42,33 +37,32 @@ Operators:
   $equals $oneOf $gt $gte $lt $lte $between $startsWith $endsWith $contains, with $ignoreCase
   $not $anyOf $allOf
 
+Periods for --by:
+  dayOf(FIELD,ZONE) weekOf(FIELD,ZONE) monthOf(FIELD,ZONE)
+
 Examples:
   ${SYNOD} collection find issues '{"status":{"$oneOf":["new","open"]}}' --sort createdAt:desc
   ${SYNOD} collection find issues '{"owner":{"$not":null}}' --by owner --sum hours
+  ${SYNOD} collection find issues --by 'weekOf(createdAt,Asia/Shanghai)' --sort count:desc --limit 3
   ${SYNOD} collection find issues key '{"project":"web","number":{"gte":7}}'`;
 
 /** Gives `collection find` its arguments and its action. */
 export function defineFind(command: Command): void {
   const ofPages = ['sort', 'select', 'after', 'before'];
-  const total = (flag: string, description: string): Option =>
-    new Option(`${flag} <fields>`, description).argParser(parseNames).conflicts([...ofPages, 'limit', 'reverse']);
   command
     .argument('<name>')
     .argument('[condition]', 'JSON such as {"hours":{"$gte":7}}, or the name of an index (default: all records)')
     .argument('[values]', "after the name of an index: JSON with the values of the index's leading fields")
-    .option('--sort <fields>', 'order, such as status,createdAt:desc')
+    .option('--sort <fields>', 'order, such as status,createdAt:desc; of totals, such as sum.hours:desc')
     .option('--select <fields>', 'print only these fields, separated by commas', parseNames)
     .option('--scan', 'examine or sort any number of records')
     .option('--index <name>', "read this index, or key, in place of the planner's choice")
-    .option('--limit <count>', 'number of records (default: 100)')
+    .option('--limit <count>', 'number of records (default: 100), or of groups (default: all)')
     .option('--reverse', 'begin with the last record')
     .option('--after <cursor>', 'continue after an earlier page')
     .addOption(new Option('--before <cursor>', 'go back from a later page').conflicts('after'))
-    .addOption(new Option('--count', 'print only the number of records').conflicts(ofPages))
-    .addOption(total('--by', 'print totals for each value of these fields'))
-    .addOption(total('--sum', 'print the sums of these fields'))
-    .addOption(total('--min', 'print the lowest values of these fields'))
-    .addOption(total('--max', 'print the highest values of these fields'))
+    .addOption(new Option('--count', 'print only the number of records').conflicts(ofPages));
+  defineTotals(command)
     .option('--explain', 'print the plan in place of the records')
     .option('--json', 'print one JSON value: the page with its cursors, the totals, or the plan')
     .addHelpText('after', HELP)
@@ -82,11 +76,12 @@ async function find(
   options: FindOptions,
 ): Promise<void> {
   if (!/^[1-9]\d*$/.test(options.limit ?? '1')) throw new UsageError('--limit takes a positive integer');
-  const queryIn = parseQuery(first, values, options);
+  const report = parseTotals(options);
+  const queryIn = parseQuery(first, values, report === undefined ? options : { ...options, sort: undefined });
   if (options.count === true && options.reverse === true) warn('--reverse has no effect on --count');
   await withClient(
     options,
-    async (synod) => withAdviceIn(FLAGS, printResult(queryIn(await synod.collection(name)), options)),
+    async (synod) => withAdviceIn(FLAGS, printResult(queryIn(await synod.collection(name)), report, options)),
     { warn: (text) => warn(rewordAdvice(text, FLAGS)) },
   );
 }
@@ -124,31 +119,21 @@ function exactly<T>(json: string, parse: (json: string) => T): T {
   }
 }
 
-async function printResult(query: RecordQuery<Fields>, options: FindOptions): Promise<void> {
-  const { reverse, after, before, by, sum, min, max } = options;
+async function printResult(
+  query: RecordQuery<Fields>,
+  report: Fields | undefined,
+  options: FindOptions,
+): Promise<void> {
+  const { reverse, after, before } = options;
   const limit = options.limit === undefined ? undefined : Number(options.limit);
   if (options.explain === true) return print(planText(await query.explain(), options));
-  if ((by ?? sum ?? min ?? max) !== undefined) return print(await totalsText(query, options));
+  if (report !== undefined) return print(await totalsText(query, report, options));
   if (options.count === true) return print(`${await query.count({ limit })}\n`);
   const { records, cursor, previous } = await query.page({ limit, reverse, after, before });
   if (options.json === true) return print(`${stringifyRecord({ records, cursor, previous })}\n`);
   for (const record of records) await print(`${stringifyRecord(record)}\n`);
   if (previous !== undefined) process.stderr.write(`earlier records: --before ${previous}\n`);
   if (cursor !== undefined) process.stderr.write(`more records follow: --after ${cursor}\n`);
-}
-
-async function totalsText(query: RecordQuery<Fields>, options: FindOptions): Promise<string> {
-  const { by = [], sum, min, max } = options;
-  const totals = await query.aggregate({ by, sum, min, max });
-  if (options.json === true) return `${stringifyValue(totals)}\n`;
-  const measured = MEASURES.flatMap((measure) => (options[measure] ?? []).map((field) => ({ measure, field })));
-  const heading = [...by, 'COUNT', ...measured.map(({ measure, field }) => `${measure.toUpperCase()}(${field})`)];
-  const rows = totals.map((total) => [
-    ...by.map((field) => total.group[field]),
-    total.count,
-    ...measured.map(({ measure, field }) => total[measure][field]),
-  ]);
-  return table([heading, ...rows.map((row) => row.map(stringifyValue))]);
 }
 
 function planText(plan: QueryPlan, { json }: FindOptions): string {

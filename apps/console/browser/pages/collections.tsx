@@ -18,6 +18,7 @@ import { type Column, Table } from '../parts/table';
 import { linkTo, type Place } from '../place';
 import { useLive } from '../server';
 import { ChosenRecord } from './chosen-record';
+import { RecordTotals, totalsIn } from './record-totals';
 
 /**
  * Parameters of the page: `name`, `order`, `from` and `record`. A query on any fields has `condition`, `sort`, `scan`, and `read` for its
@@ -87,7 +88,13 @@ function Collection({ name, query, version, refresh }: QueryProps & { name: stri
     const isSame = Object.entries({ scan: '', ...typed }).every(([field, text]) => text === (query[field] ?? ''));
     if (isSame) refresh();
     // A sort has its own directions.
-    location.hash = linkTo('collections', { name, index, order: typed['sort'] ? '' : order, ...typed });
+    location.hash = linkTo('collections', {
+      name,
+      index,
+      order: typed['sort'] ? '' : order,
+      ...totalsIn(query),
+      ...typed,
+    });
   };
   const contentOf = ({ key, indexes }: CollectionShape) => {
     const fields = indexes.find((each) => each.name === index)?.fields ?? key;
@@ -114,6 +121,7 @@ function Collection({ name, query, version, refresh }: QueryProps & { name: stri
         <form key={JSON.stringify(asked)} class="conditions" onSubmit={show}>
           {'where' in asked ? <IndexFields where={where} /> : <ConditionFields asked={asked} labels={labels} />}
         </form>
+        <RecordTotals asked={asked} query={query} version={version} />
         <Records asked={asked} keyLength={key.length} query={query} version={version} />
       </>
     );

@@ -335,6 +335,24 @@ export const EN = {
     tooLarge: 'This record is too large for the editor. Replace it with: synod collection import',
     noSuchRecord: 'This record does not exist.',
   },
+  totals: {
+    title: 'Totals',
+    inputs: {
+      by: 'Group by',
+      sum: 'Sum',
+      avg: 'Average',
+      min: 'Minimum',
+      max: 'Maximum',
+      each: 'For each element of',
+      sort: 'Sort groups',
+      limit: 'Number of groups',
+    },
+    show: 'Add up',
+    examples:
+      'Separate fields by commas. Group dates with dayOf, weekOf or monthOf: dayOf(at,Asia/Shanghai). Sort by a heading of the table: count:desc.',
+    none: 'There is nothing to add up.',
+    more: (count: number) => `Only the first ${count} groups are shown. Sort them, or narrow the condition.`,
+  },
   store: {
     rows: 'Keys',
     noRows: 'There are no keys yet. Try: synod kv put greeting hello',

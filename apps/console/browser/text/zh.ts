@@ -317,6 +317,24 @@ export const ZH: Words = {
     tooLarge: '此记录过大，无法在此编辑。替换它：synod collection import',
     noSuchRecord: '此记录不存在。',
   },
+  totals: {
+    title: '汇总',
+    inputs: {
+      by: '分组依据',
+      sum: '求和',
+      avg: '平均值',
+      min: '最小值',
+      max: '最大值',
+      each: '展开的数组',
+      sort: '分组排序',
+      limit: '分组数量',
+    },
+    show: '计算',
+    examples:
+      '多个字段用英文逗号分隔。日期可用 dayOf、weekOf 或 monthOf 分组：dayOf(at,Asia/Shanghai)。排序使用表头名称：count:desc。',
+    none: '没有可汇总的数据。',
+    more: (count) => `仅显示前 ${count} 个分组。请排序，或缩小条件范围。`,
+  },
   store: {
     rows: '键',
     noRows: '还没有任何键。试试：synod kv put greeting hello',

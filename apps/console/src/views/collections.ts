@@ -26,8 +26,8 @@ const RECORD_SHOWN_BYTES = 65_536;
 /** Size of the editor's text. Quoting at most doubles the text, which then still fits the body of a call. */
 const DRAFT_BYTES_MAX = 48 << 10;
 /** Time limit of a query, so that a scan ends before the page stops waiting for it. */
-const QUERY_MS = 30_000;
-const FORM_FIELDS: OptionWords = { scan: 'tick "Allow a scan"', index: (name) => `choose the index ${name}` };
+export const QUERY_MS = 30_000;
+export const FORM_FIELDS: OptionWords = { scan: 'tick "Allow a scan"', index: (name) => `choose the index ${name}` };
 
 export async function listRecords(synod: Client, request: RequestOf<'records'>): Promise<ResultOf<'records'>> {
   const collection = await synod.collection(request.collection);
@@ -109,7 +109,7 @@ export async function saveRecord(synod: Client, request: RequestOf<'saveRecord'>
   }
 }
 
-function queryOf(collection: Collection, request: RecordQuery): Query<Fields> {
+export function queryOf(collection: Collection, request: RecordQuery): Query<Fields> {
   if ('where' in request) {
     const where: Fields = Object.fromEntries(request.where.map(([field, typed]) => [field, conditionOf(typed)]));
     return collection.find(request.index, where);
@@ -122,7 +122,7 @@ function queryOf(collection: Collection, request: RecordQuery): Query<Fields> {
   });
 }
 
-function cellOf(value: unknown): Cell {
+export function cellOf(value: unknown): Cell {
   if (value === undefined) return { kind: 'other', text: '' };
   if (typeof value === 'string') return { kind: 'text', text: shortened(quotedIfUnclear(value)) };
   const isNumber = typeof value === 'number' || typeof value === 'bigint';
@@ -133,7 +133,7 @@ function oneLine(value: unknown): string {
   return inspect(value, { breakLength: Infinity, compact: true, maxArrayLength: 20, maxStringLength: CELL_CHARACTERS });
 }
 
-function shortened(text: string): string {
+export function shortened(text: string): string {
   const start = text.length > CELL_CHARACTERS ? `${text.slice(0, CELL_CHARACTERS).replace(/\p{Cs}$/u, '')}…` : text;
   return readable(start);
 }

@@ -110,6 +110,27 @@ it(
 );
 
 it(
+  'a report has periods, elements, averages and top groups',
+  onBench(async (bench) => {
+    await declare(bench, { id: 1, at: { $date: '2030-01-31T20:00:00Z' }, prices: [0.1, 0.2] }, { id: 2, prices: [9] });
+    const report = (by: object) =>
+      bench.call('ReportRecords', {
+        query: { collection },
+        each: 'prices',
+        by: [{ field: 'at', ...by }],
+        avg: ['prices'],
+        sort: [{ field: 'count', descending: true }],
+        limit: 1,
+      });
+    expect(await report({ period: 'month', timeZone: 'Asia/Shanghai' })).toEqual({
+      groups: ['{"group":{"at":"2030-02"},"count":2,"avg":{"prices":0.15}}'],
+    });
+    for (const by of [{ period: 'year' }, { timeZone: 'UTC' }])
+      expect(await refusal(report(by))).toBe('invalid-argument: by[0].period must be day, week or month');
+  }),
+);
+
+it(
   'a collection that is dropped and declared with another key works at once',
   onBench(async (bench) => {
     await declare(bench, { id: 1 }, { id: 2 });

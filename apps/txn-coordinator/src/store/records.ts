@@ -15,7 +15,6 @@ import {
   withFields,
 } from '@synod/records';
 import {
-  ANSWER_BYTES_MAX,
   expiryToWire,
   invalid,
   PAGE_BYTES_MAX,
@@ -26,17 +25,7 @@ import {
   type StoreCall,
   ttlOf,
 } from './plan';
-import { answerTooLarge } from './request-ids';
 import type { CallRights } from './rights';
-
-/** Least size of a group of totals in an answer, and the memory for its objects. */
-const GROUP_BYTES = { text: 28, memory: 512 };
-/** Most that one call counts in the port's budget. That budget cannot bound larger totals, so they run one at a time. */
-const LARGE_TOTALS_BYTES = 12 << 20;
-/** Size of a step's answer that decodes to such totals. */
-const LARGE_STEP_BYTES = 1 << 20;
-/** Estimated size of totals above which their answer is too large in any case. */
-const TOTALS_BYTES_MAX = 6 * ANSWER_BYTES_MAX;
 
 type WriteKind = NonNullable<storeV1.RecordWrite__Output['kind']>;
 
@@ -196,35 +185,13 @@ export function countRecords(
   }));
 }
 
-export function aggregateRecords(
-  { query, by, sum, min, max }: storeV1.AggregateRecordsRequest__Output,
-  rights: CallRights,
-): Plan<storeV1.AggregateRecordsResponse> {
-  const totals = Object.fromEntries(Object.entries({ by, sum, min, max }).filter(([, fields]) => fields.length > 0));
-  return querying(query, rights, {}, async (found, limits, call) => {
-    const admit = (groupCount: number, bytes: number): void => {
-      if (groupCount * GROUP_BYTES.text > ANSWER_BYTES_MAX || bytes > TOTALS_BYTES_MAX) throw answerTooLarge();
-      const memoryBytes = groupCount * GROUP_BYTES.memory + bytes;
-      call.reserve(memoryBytes);
-      if (memoryBytes > LARGE_TOTALS_BYTES) call.claimLargeTotals();
-    };
-    const reserveStep = stepReserver(call);
-    const admitStep = (bytes?: number): void => {
-      reserveStep(bytes);
-      if ((bytes ?? 0) > LARGE_STEP_BYTES) call.claimLargeTotals();
-    };
-    const groups = await found.boundedAggregate({ ...totals, ...limits }, admit, admitStep);
-    return { groups: groups.map(stringifyRecord) };
-  });
-}
-
 /** Returns a function that reserves the answers of a query's steps as they arrive. They add up, because a kept row keeps its whole answer in memory. */
-function stepReserver(call: StoreCall): (stepBytes?: number) => void {
+export function stepReserver(call: StoreCall): (stepBytes?: number) => void {
   let bytes = 0;
   return (stepBytes = PAGE_BYTES_MAX) => call.reserve((bytes += stepBytes));
 }
 
-function querying<Response>(
+export function querying<Response>(
   query: storeV1.Query__Output | null,
   rights: CallRights,
   shape: object,

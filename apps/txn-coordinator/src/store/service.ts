@@ -10,9 +10,10 @@ import { locate } from './locate';
 import { acknowledgeStep, configureQueue, enqueueStep, extend, failStep, getQueue, getResult, take } from './messages';
 import { parsedBytesOf } from './parsed-size';
 import { type Plan, required, type Step } from './plan';
-import { aggregateRecords, countRecords, declareCollection, getRecord, queryRecords, writeRecordStep } from './records';
+import { countRecords, declareCollection, getRecord, queryRecords, writeRecordStep } from './records';
 import { encodeAnswer, type Method, Once } from './request-ids';
 import { CallRights } from './rights';
+import { aggregateRecords, reportRecords } from './totals';
 
 export const STORE_SERVICE = 'synod.store.v1.Store';
 
@@ -31,6 +32,7 @@ const PLANNERS: {
   QueryRecords: queryRecords,
   CountRecords: countRecords,
   AggregateRecords: aggregateRecords,
+  ReportRecords: reportRecords,
   Enqueue: ({ message }, rights, once) =>
     single(enqueueStep(required(message, 'message'), rights), once, (enqueued) => ({ enqueued })),
   Take: take,

@@ -98,9 +98,9 @@ export { readableRecord, recordsPrefix, standInRows } from './job-input';
 export { planJobQuery, type QueryPart, type QuerySpan, readQueryPart } from './job-query';
 
 // Totals.
-export { aggregationOf } from './totals/aggregation';
+export { AGGREGATE_OPTIONS, periodCall, reportOf } from './totals/report';
 export { totalsOf } from './totals/totals-of';
-export { AGGREGATE_OPTIONS } from './totals/aggregation';
+export { parseGroups, totalsTable } from './totals/report-text';
 
 // Relations.
 export {

@@ -10,7 +10,7 @@ import type {
 import type { FindOptions, QueryPlan, SelectedRecord } from './queries';
 import type { CallOptions } from './options';
 import type { KeyArgument, RecordKey, RecordWrites } from './record-writes';
-import type { AggregateOptions, GroupTotals } from './totals';
+import type { AggregateOptions, EachPath, GroupTotals, Period, PeriodField } from './totals';
 import type { IncludeOptions, IncludingRecord, Relations } from './relations';
 import type { ReadOptions, Snapshot, Transaction } from './transactions';
 import type { KeyWatchOptions } from './watches';
@@ -222,12 +222,13 @@ export interface RecordQuery<T, Options = unknown, Whole = T> extends AsyncItera
   /** Counts at the storage nodes. The time grows with the result. Stops at `limit`. */
   count(options?: { readonly limit?: number | undefined } & Options): Promise<number>;
   /**
-   * Returns the count, sums, minima and maxima of each group, in the order of the groups' values.
+   * Returns the count, sums, averages, minima and maxima of each group. Without `sort`, the groups come in the order of their values.
    * @example
    * ```ts
    * const books = await synod.collection('books', { key: ['id'] });
    * const totals = await books.find({ year: gte(1800) }).aggregate({ by: ['author'], sum: ['pages'], max: ['year'] });
    * for (const { group, count, sum, max } of totals) console.log(group.author, count, sum.pages, max.year);
+   * console.log(await books.find({}).aggregate({ each: 'loans', by: ['loans.reader'], sort: { count: 'desc' }, limit: 3 }));
    * ```
    */
   aggregate<
@@ -235,9 +236,22 @@ export interface RecordQuery<T, Options = unknown, Whole = T> extends AsyncItera
     Sum extends QueryPath<Whole, number | bigint> = never,
     Min extends QueryPath<Whole> = never,
     Max extends QueryPath<Whole> = never,
+    Avg extends QueryPath<Whole, number | bigint> = never,
+    Each extends EachPath<Whole> = never,
   >(
-    options?: AggregateOptions<By, Sum, Min, Max> & Options,
-  ): Promise<GroupTotals<Whole, By, Sum, Min, Max>[]>;
+    options?: AggregateOptions<By, Sum, Min, Max, Avg, Each> & Options,
+  ): Promise<GroupTotals<Whole, By, Sum, Min, Max, Avg>[]>;
+  /** Returns totals whose groups include `dayOf`, `weekOf` or `monthOf`. */
+  aggregate<
+    By extends QueryPath<Whole> | Period<QueryPath<Whole, Date>> = never,
+    Sum extends QueryPath<Whole, number | bigint> = never,
+    Min extends QueryPath<Whole> = never,
+    Max extends QueryPath<Whole> = never,
+    Avg extends QueryPath<Whole, number | bigint> = never,
+    Each extends EachPath<Whole> = never,
+  >(
+    options?: AggregateOptions<By, Sum, Min, Max, Avg, Each> & Options,
+  ): Promise<GroupTotals<Whole, Extract<By, string>, Sum, Min, Max, Avg, PeriodField<By>>[]>;
   /**
    * Returns the plan of the query, and reads no record.
    * @example

@@ -1,20 +1,75 @@
-import type { QueryValue } from './conditions';
+import type { FieldElement, QueryValue, Sortable } from './conditions';
 
-/** Fields of `aggregate`. */
-export interface AggregateOptions<By, Sum, Min, Max> {
-  /** Fields whose values form the groups. A record with an array counts once for each different element. */
-  readonly by?: readonly By[] | undefined;
-  readonly sum?: readonly Sum[] | undefined;
-  readonly min?: readonly Min[] | undefined;
-  readonly max?: readonly Max[] | undefined;
+/** Result of `dayOf`, `weekOf` or `monthOf`. JSON cannot express it, so no request can contain one. */
+export interface Period<Field> {
+  readonly 'synod.period': () => {
+    readonly unit: 'day' | 'week' | 'month';
+    readonly field: Field;
+    readonly zone: string;
+  };
 }
 
-/** Totals of one group. Missing values and null are left out; without any value, a sum is 0, and a minimum or maximum is null. */
-export type GroupTotals<T, By extends string, Sum extends string, Min extends string, Max extends string> = {
-  readonly group: { [F in By]: QueryValue<T, F> };
+/** Name of a field that can hold an array, such as `lines` or `parcels.items`. */
+export type EachPath<T, Depth extends unknown[] = []> = Depth['length'] extends 4
+  ? never
+  : T extends Sortable | readonly unknown[] | null | undefined
+    ? never
+    : {
+        [F in keyof T & string]: unknown extends FieldElement<T[F]>
+          ? F | `${F}.${string}`
+          : | ([Extract<T[F], readonly unknown[]>] extends [never] ? never : F)
+            | `${F}.${EachPath<FieldElement<T[F]>, [...Depth, F]>}`;
+      }[keyof T & string];
+
+/** Names of the fields in the periods among `By`. */
+export type PeriodField<By> = By extends Period<infer Field extends string> ? Field : never;
+
+/** Options of `aggregate`. */
+export interface AggregateOptions<By, Sum, Min, Max, Avg = never, Each = never> {
+  /** Array whose elements count in place of their record. A path into the array then means the value of one element. */
+  readonly each?: Each | undefined;
+  /** Fields or periods whose values form the groups. A record with an array counts once for each different element. */
+  readonly by?: readonly By[] | undefined;
+  /** Fields to add up. Numbers are added as exact decimals, and the sum is rounded once. */
+  readonly sum?: readonly Sum[] | undefined;
+  readonly avg?: readonly Avg[] | undefined;
+  readonly min?: readonly Min[] | undefined;
+  readonly max?: readonly Max[] | undefined;
+  /** Order of the groups, such as `{ 'sum.hours': 'desc' }`. The groups' values break ties. */
+  readonly sort?:
+    | {
+        readonly [
+          Column in
+            | 'count'
+            | `group.${Extract<By, string> | PeriodField<By>}`
+            | `sum.${Sum & string}`
+            | `avg.${Avg & string}`
+            | `min.${Min & string}`
+            | `max.${Max & string}`
+        ]?: 'asc' | 'desc';
+      }
+    | undefined;
+  /** Number of groups to return; by default all. */
+  readonly limit?: number | undefined;
+}
+
+/** Totals of one group. Missing values and null are left out; without any value, a sum is 0, and the others are null. */
+export type GroupTotals<
+  T,
+  By extends string,
+  Sum extends string,
+  Min extends string,
+  Max extends string,
+  Avg extends string = never,
+  Dated extends string = never,
+> = {
+  readonly group: [Dated] extends [never]
+    ? { [F in By]: QueryValue<T, F> }
+    : { [F in By | Dated]: F extends Dated ? string | Extract<QueryValue<T, F>, null> : QueryValue<T, F> };
   readonly count: number;
 } & ([Sum] extends [never]
   ? unknown
   : { readonly sum: { [F in Sum]: bigint extends QueryValue<T, F> ? bigint | number : number } }) &
+  ([Avg] extends [never] ? unknown : { readonly avg: { [F in Avg]: number | null } }) &
   ([Min] extends [never] ? unknown : { readonly min: { [F in Min]: QueryValue<T, F> | null } }) &
   ([Max] extends [never] ? unknown : { readonly max: { [F in Max]: QueryValue<T, F> | null } });

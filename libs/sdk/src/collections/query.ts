@@ -1,7 +1,6 @@
 import type { Row } from '@synod/messages';
 import {
   AGGREGATE_OPTIONS,
-  aggregationOf,
   countMatches,
   EVERYTHING,
   Execution,
@@ -20,6 +19,7 @@ import {
   readFirst,
   readPage,
   recordOf,
+  reportOf,
   type RowView,
   type Selection,
   selectionOf,
@@ -125,7 +125,7 @@ export class ScopedQuery<S extends Scope = Scope> implements RecordQuery<Fields>
     admitStep?: QueryScope['admitStep'],
   ): Promise<never[]> {
     return this.read(options, AGGREGATE_OPTIONS, async (view) => {
-      const aggregation = naming(this.context.layout.name, () => aggregationOf({ ...options }));
+      const aggregation = naming(this.context.layout.name, () => reportOf({ ...options }));
       return runQuery(this.context, view, this.unsorted, (scope, plan) =>
         totalsOf(admitStep ? { ...scope, admitStep } : scope, plan, aggregation, admit),
       ) as Promise<never[]>;

@@ -27,6 +27,27 @@ export const QUERY_MUTANTS: readonly Mutant[] = [
     },
   },
   {
+    name: 'step-rounds-its-sums',
+    area: 'collections',
+    breaks: 'A sum is rounded only once.',
+    file: `${RECORDS}/totals/measures.ts`,
+    find: 'this.numbers().addText(sum)',
+    replace: 'this.numbers().add(Number(sum))',
+    test: { file: `${RECORDS}/totals/totals.spec.ts`, title: 'a sum is not rounded between steps' },
+  },
+  {
+    name: 'client-trusts-the-zone-of-a-node',
+    area: 'collections',
+    breaks: "A report follows the client's rules of a time zone.",
+    file: `${RECORDS}/totals/calendar.ts`,
+    find: 'this.zone.offsetsOn(day).join() === text',
+    replace: "this.zone.offsetsOn(day).length > 0 && text !== ''",
+    test: {
+      file: `${RECORDS}/totals/totals.spec.ts`,
+      title: 'days follow the rules of the client, whichever rules a node has',
+    },
+  },
+  {
     name: 'query-not-attested',
     area: 'zones',
     breaks: 'The result of a step counts only if its leader is confirmed.',

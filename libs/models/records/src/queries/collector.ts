@@ -4,6 +4,7 @@ import { type Plan, sortsInMemory } from '../plans/planner';
 import { sortedPosition, unsortedPosition } from '../plans/positions';
 import { type Fields, stringifyRecord } from '../record-json';
 import { keyOfPlace, type StoredRow } from '../step-view';
+import { pathsOf } from '../totals/aggregation';
 import { Totals } from '../totals/totals';
 import { FieldPicker } from './field-picker';
 import type { Entry } from './merged-entries';
@@ -34,7 +35,7 @@ export class Collector {
   ) {
     this.totals = typeof goal.output === 'object' ? new Totals(goal.output, 3 * RESULT_BYTES) : undefined;
     this.picker = new FieldPicker([
-      ...(typeof goal.output === 'object' ? Object.values(goal.output).flat() : (plan.query.select ?? [])),
+      ...(typeof goal.output === 'object' ? pathsOf(goal.output) : (plan.query.select ?? [])),
       ...(sortsInMemory(plan) ? plan.order.map(({ field }) => field) : []),
       ...(guard?.unfiltered ?? []),
     ]);

@@ -2,7 +2,8 @@ import type { Row } from '@synod/messages';
 import type { Layout } from '../layout';
 import { explain } from '../plans/explain';
 import type { Plan } from '../plans/planner';
-import { nameText, planText, shapeOf } from '../plans/shape';
+import { planText, shapeOf } from '../plans/shape';
+import { aggregationShape } from '../totals/aggregation';
 import { sampleOf } from './sample';
 import type { Goal, StepLimits, StepResult } from './step';
 import type { Walk } from './walk';
@@ -81,6 +82,5 @@ export class StepRecord {
 
 function verbOf({ output }: Goal): string {
   if (typeof output === 'string') return { records: 'find', keys: 'find keys', count: 'count' }[output];
-  const parts = Object.entries<readonly string[]>(output).filter(([, fields]) => fields.length > 0);
-  return ['aggregate', ...parts.map(([name, fields]) => `${name}(${fields.map(nameText).join(', ')})`)].join(' ');
+  return aggregationShape(output);
 }

@@ -1,96 +1,205 @@
 import { storedElement, valuesAt } from '../conditions/field-values';
 import { compareText } from '../conditions/ranges';
 import { checkPaths, isCompound } from '../conditions/unclear-paths';
-import { describe, FieldError, QueryError } from '../field-error';
-import { type Fields, isPlain } from '../record-json';
-import { type Packed, UNSORTABLE } from '../tuple';
-import { type Aggregation, type Measure, MEASURES } from './aggregation';
+import { QueryError } from '../field-error';
+import type { Fields } from '../record-json';
+import type { Packed } from '../tuple';
+import { type Aggregation, type Measure, MEASURES, pathsOf } from './aggregation';
+import { Calendar, type UsedOffsets } from './calendar';
+import { checkApart, Elements } from './elements';
+import { type Accumulator, accumulatorOf, comparable } from './measures';
+import { topGroups } from './top-groups';
 
-/** Totals of one group so far. Each array follows the fields of the aggregation; null stands for no value. */
-export interface Subtotal extends Record<'by' | Measure, unknown[]> {
+/** Totals of one group in the answer to a step. Each array follows the fields of the aggregation; null stands for no value. */
+export interface Subtotal extends Record<'by' | Exclude<Measure, 'avg'>, unknown[]> {
   count: number;
+  avg?: unknown[];
+  /** Offsets that the whole step has used for each field of `by`. Only its first subtotal has them. */
+  offsets?: UsedOffsets[];
 }
 
 export type Total = { readonly group: Fields; readonly count: number } & Partial<Record<Measure, Fields>>;
 
-/** Number of groups in which one record may count, through the elements of its arrays. */
+interface Column {
+  readonly measure: Measure;
+  readonly field: string;
+  /** Positions among the fields of the measure, and among all columns. */
+  readonly at: number;
+  readonly index: number;
+}
+
+interface Group {
+  readonly by: unknown[];
+  count: number;
+  /** State of each column that has had a value. */
+  readonly cells: (Accumulator | undefined)[];
+}
+
+/** Number of groups in which one record, or one element of `each`, may count through the elements of its arrays. */
 const RECORD_GROUPS_MAX = 1_000;
+/** The same for all such elements of one record together. */
+const ELEMENT_GROUPS_MAX = 100_000;
 
 /** Adds up records at a node, and the subtotals of the nodes at the client. */
 export class Totals {
-  /** Approximate size of the subtotals. */
-  bytes = 0;
-  private readonly groups = new Map<Packed, Subtotal>();
-  private readonly columns: readonly { measure: Measure; at: number; field: string }[];
+  private groupBytes = 0;
+  private readonly groups = new Map<Packed, Group>();
+  private readonly columns: readonly Column[];
   private readonly compoundPaths: readonly string[];
+  /** Calendar of each field of `by` that has a period. */
+  private readonly calendars: readonly (Calendar | undefined)[];
+  private readonly elements: Elements | undefined;
+  /** Number of groups into which arrays have spread the latest record. */
+  private spreadCount = 0;
 
   constructor(
     private readonly fields: Aggregation,
     private readonly bytesMax = Infinity,
   ) {
-    this.columns = MEASURES.flatMap((measure) => fields[measure].map((field, at) => ({ measure, at, field })));
-    this.compoundPaths = [...new Set(Object.values(fields).flat())].filter(isCompound);
+    const paths = pathsOf(fields);
+    const measured = MEASURES.flatMap((measure) => fields[measure].map((field, at) => ({ measure, at, field })));
+    this.columns = measured.map(({ measure, at, field }, index) => ({ measure, at, field, index }));
+    this.compoundPaths = paths.filter(isCompound);
+    this.calendars = fields.by.map((name) => {
+      const period = fields.periods.find(({ field }) => field === name);
+      return period && new Calendar(period);
+    });
+    this.elements = fields.each === undefined ? undefined : new Elements(fields.each, paths);
   }
 
   get size(): number {
     return this.groups.size;
   }
 
+  /** Approximate size of the subtotals. */
+  get bytes(): number {
+    let bytes = this.groupBytes;
+    for (const calendar of this.calendars) bytes += calendar?.bytes ?? 0;
+    return bytes;
+  }
+
   /** @throws {FieldError} for a value that cannot be added or compared, and for paths that can be read in two ways */
   add(record: Fields): void {
-    const { fields } = this;
     checkPaths(record, this.compoundPaths);
-    if (fields.by.length === 0) return this.addTo(this.subtotalOf([]), record);
-    const groups = this.groupsOf(record);
-    if (groups.length === 1) return this.addTo(this.subtotalOf(groups[0] as unknown[]), record);
-    // Each group would otherwise pass through all elements of a measured array.
-    const own = new Totals({ ...fields, by: [] });
-    own.addTo(own.subtotalOf([]), record);
-    for (const by of groups) this.merge({ ...own.subtotalOf([]), by });
+    this.spreadCount = 0;
+    if (this.elements === undefined) this.addRow(record);
+    else this.elements.visit(record, (row) => this.addRow(row));
+  }
+
+  /** Describes how a node's answer would break the invariant `sums-round-once` or `one-calendar`; undefined if it keeps both. */
+  flawIn(subtotals: readonly Subtotal[]): string | undefined {
+    const isRounded = subtotals.some(({ sum }) => sum.some((partial) => partial !== null && !Array.isArray(partial)));
+    if (isRounded) return 'of an earlier release cannot add exactly';
+    const differs = subtotals[0]?.offsets?.some((used, at) => this.calendars[at]?.agreesWith(used) === false);
+    return differs === true ? 'has a version of Node with other rules for the time zone' : undefined;
   }
 
   merge(other: Subtotal): void {
-    const subtotal = this.subtotalOf(other.by);
-    subtotal.count += other.count;
-    for (const measure of MEASURES)
-      for (const [at, value] of other[measure].entries()) this.include(subtotal, measure, at, value);
+    const group = this.groupOf(other.by);
+    group.count += other.count;
+    for (const column of this.columns) {
+      const partial = other[column.measure]?.[column.at] ?? null;
+      if (partial === null) continue;
+      const cell = cellOf(group, column);
+      const before = cell.bytes;
+      cell.merge(partial);
+      this.grow(cell.bytes - before);
+    }
   }
 
   subtotals(): Subtotal[] {
-    return [...this.groups.values()];
+    const { isExact, periods } = this.fields;
+    const subtotals = [...this.groups.values()].map((group) => this.subtotalOf(group, isExact ? 'partial' : 'result'));
+    if (subtotals[0] !== undefined && periods.length > 0)
+      subtotals[0].offsets = this.calendars.map((calendar) => calendar?.usedOffsets() ?? {});
+    return subtotals;
   }
 
-  /** Returns the groups in the order of their values. Without `by`, there is one even if no record matches. */
+  /** Returns the groups in the order of `sort`, and then of their values. Without `by`, there is one even if no record matches. */
   result(): Total[] {
     const { fields } = this;
-    if (fields.by.length === 0) this.subtotalOf([]);
-    const asked = MEASURES.filter((measure) => fields[measure].length > 0);
-    const named = (subtotal: Subtotal, part: keyof Aggregation): Fields =>
-      Object.fromEntries(fields[part].map((field, at) => [field, subtotal[part][at] ?? (part === 'sum' ? 0 : null)]));
-    return [...this.groups]
+    if (fields.by.length === 0) this.groupOf([]);
+    const groups = [...this.groups]
       .sort(([a], [b]) => compareText(a, b))
-      .map(([, subtotal]) => ({
-        group: named(subtotal, 'by'),
-        count: subtotal.count,
-        ...Object.fromEntries(asked.map((measure) => [measure, named(subtotal, measure)])),
-      }));
+      .map(([, group]) => ({ by: group.by, total: this.totalOf(group) }));
+    return topGroups(groups, fields);
   }
 
-  private addTo(subtotal: Subtotal, record: Fields): void {
-    subtotal.count++;
-    for (const { measure, at, field } of this.columns)
-      for (const value of valuesAt(record, field)) this.include(subtotal, measure, at, value);
+  private totalOf(group: Group): Total {
+    const { fields, calendars } = this;
+    const results = this.subtotalOf(group, 'result');
+    results.by = group.by.map((value, at) =>
+      value === null ? null : (calendars[at]?.nameOf(value as number) ?? value),
+    );
+    const named = (part: 'by' | Measure): Fields =>
+      Object.fromEntries(fields[part].map((field, at) => [field, results[part]?.[at] ?? (part === 'sum' ? 0 : null)]));
+    const total: Total = { group: named('by'), count: group.count };
+    for (const measure of MEASURES) if (fields[measure].length > 0) total[measure] = named(measure);
+    return total;
   }
 
-  private groupsOf(record: Fields): unknown[][] {
+  private subtotalOf({ by, count, cells }: Group, form: 'partial' | 'result'): Subtotal {
+    const subtotal: Subtotal = { by, count, sum: [], min: [], max: [] };
+    for (const { measure, index } of this.columns) (subtotal[measure] ??= []).push(cells[index]?.[form]() ?? null);
+    return subtotal;
+  }
+
+  private addRow(row: Fields): void {
+    const by: unknown[] = [];
+    let name = '';
+    for (const field of this.fields.by) {
+      const values = this.groupValuesOf(row, by.length);
+      if (values.length > 1) return this.addToSeveral(row);
+      by.push(values[0]);
+      name += comparable(field, values[0]);
+    }
+    this.grow(this.addTo(this.groupOf(by, name), row));
+  }
+
+  private addToSeveral(row: Fields): void {
+    const groups = this.groupsOf(row);
+    if ((this.spreadCount += groups.length) > ELEMENT_GROUPS_MAX)
+      throw new QueryError(`the elements of a record would count in over ${ELEMENT_GROUPS_MAX} groups`);
+    // Each group would otherwise pass through all elements of a measured array.
+    const own: Group = { by: [], count: 0, cells: [] };
+    this.addTo(own, row);
+    const subtotal = this.subtotalOf(own, 'partial');
+    for (const by of groups) this.merge({ ...subtotal, by });
+  }
+
+  /** Returns the number of bytes by which the group has grown. */
+  private addTo(group: Group, row: Fields): number {
+    let bytes = 0;
+    group.count++;
+    for (const column of this.columns) {
+      for (const value of valuesAt(row, column.field)) {
+        if (value === null) continue;
+        const cell = cellOf(group, column);
+        bytes -= cell.bytes;
+        cell.add(value);
+        bytes += cell.bytes;
+      }
+    }
+    return bytes;
+  }
+
+  private groupValuesOf(row: Fields, at: number): readonly unknown[] {
+    const values = valuesAt(row, this.fields.by[at] as string);
+    const calendar = this.calendars[at];
+    return calendar === undefined ? values : values.map((value) => calendar.startOf(value));
+  }
+
+  private groupsOf(row: Fields): unknown[][] {
     let groups: unknown[][] = [[]];
     /** Fields of `by` so far that put the record into several groups. */
     const spreading: string[] = [];
-    for (const field of this.fields.by) {
-      const values = [...new Map(valuesAt(record, field).map((value) => [comparable(field, value), value])).values()];
+    for (const [at, field] of this.fields.by.entries()) {
+      const values = [
+        ...new Map(this.groupValuesOf(row, at).map((value) => [comparable(field, value), value])).values(),
+      ];
       if (values.length > 1) {
         const others = [...spreading, ...this.columns.map((column) => column.field)];
-        for (const other of others) checkApart(record, field, other);
+        for (const other of others) checkApart(row, field, other);
         spreading.push(field);
       }
       if (groups.length * values.length > RECORD_GROUPS_MAX)
@@ -100,80 +209,21 @@ export class Totals {
     return groups;
   }
 
-  private subtotalOf(by: unknown[]): Subtotal {
-    const name = by.length === 0 ? '' : by.map(storedElement).join('');
+  private groupOf(by: unknown[], name: Packed = by.map(storedElement).join('')): Group {
     const known = this.groups.get(name);
     if (known !== undefined) return known;
-    const none = (measure: Measure): unknown[] => this.fields[measure].map(() => null);
-    const subtotal = { by, count: 0, sum: none('sum'), min: none('min'), max: none('max') };
-    this.groups.set(name, subtotal);
-    this.grow(name.length + 64 + 32 * (subtotal.sum.length + subtotal.min.length + subtotal.max.length));
-    return subtotal;
-  }
-
-  private include(subtotal: Subtotal, measure: Measure, at: number, value: unknown): void {
-    if (value === null) return;
-    const field = this.fields[measure][at] as string;
-    const known = subtotal[measure][at];
-    if (measure === 'sum') {
-      subtotal.sum[at] = sumOf(field, known, value);
-      return;
-    }
-    const [element, best] = [comparable(field, value), storedElement(known)];
-    if (known !== null && (measure === 'min' ? element >= best : element <= best)) return;
-    subtotal[measure][at] = value;
-    this.grow(element.length - best.length);
+    const group = { by, count: 0, cells: this.columns.map(() => undefined) };
+    this.groups.set(name, group);
+    this.grow(name.length + 64 + 32 * this.columns.length);
+    return group;
   }
 
   private grow(bytes: number): void {
-    if ((this.bytes += bytes) > this.bytesMax)
+    if ((this.groupBytes += bytes) > this.bytesMax)
       throw new QueryError('the values of the groups are too large; aggregate shorter fields');
   }
 }
 
-/**
- * Refuses a second field from the elements of an array whose elements fall into several groups. Totals count whole records, so each group
- * would get the values of all elements, and not those of its own.
- */
-function checkApart(record: Fields, grouped: string, other: string): void {
-  const array = sharedArray(record, grouped, other);
-  if (array === undefined) return;
-  const [name, otherName, arrayName] = [grouped, other, array].map((path) => JSON.stringify(path));
-  throw new QueryError(
-    `the fields ${name} and ${otherName} both come from the array ${arrayName}, so each group would get the values of all its ` +
-      'elements: keep the elements as records of their own, or add them up in a loop or a job',
-  );
-}
-
-/** Returns the path of an array with several elements that two paths both lead to or through; undefined if there is none. */
-function sharedArray(record: Fields, a: string, b: string): string | undefined {
-  const stepsOf = (path: string): string[] => (Object.hasOwn(record, path) ? [path] : path.split('.'));
-  const [steps, others] = [stepsOf(a), stepsOf(b)];
-  let value: unknown = record;
-  for (const [at, step] of steps.entries()) {
-    if (step !== others[at] || !isPlain(value) || !Object.hasOwn(value, step)) return undefined;
-    value = value[step];
-    if (!Array.isArray(value)) continue;
-    if (value.length > 1) return steps.slice(0, at + 1).join('.');
-    [value] = value as unknown[];
-  }
-  return undefined;
-}
-
-function comparable(field: string, value: unknown): Packed {
-  const element = storedElement(value);
-  if (element === UNSORTABLE) throw new FieldError(field, `is ${describe(value)}, which aggregate cannot compare`);
-  return element;
-}
-
-function sumOf(field: string, sum: unknown, value: unknown): unknown {
-  if (typeof value !== 'number' && typeof value !== 'bigint')
-    throw new FieldError(field, `is ${describe(value)}: sum takes numbers, or bigints`);
-  if (sum === null) return value;
-  if (typeof sum !== typeof value)
-    throw new FieldError(field, 'has both numbers and bigints, which sum cannot add exactly');
-  const total = (sum as number) + (value as number);
-  if (total === Infinity || total === -Infinity)
-    throw new FieldError(field, 'has a sum that is too large for a number');
-  return total;
+function cellOf({ cells }: Group, { index, measure, field }: Column): Accumulator {
+  return (cells[index] ??= accumulatorOf(measure, field));
 }

@@ -211,6 +211,7 @@ export const CLIENT_METHODS: {
     QueryRecords: row(STORE_USERS, 'chosen', read(STORE)),
     CountRecords: row(STORE_USERS, 'chosen', read(STORE)),
     AggregateRecords: row(STORE_USERS, 'chosen', read(STORE)),
+    ReportRecords: row(STORE_USERS, 'chosen', read(STORE)),
     Enqueue: row(STORE_USERS, 'chosen', STORE),
     // Idle workers must not keep out an acknowledgement.
     Take: row(STORE_USERS, 'chosen', apart(STORE)),

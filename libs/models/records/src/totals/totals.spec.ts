@@ -1,0 +1,132 @@
+import { Execution } from '../queries/execution';
+import type { Fields } from '../record-json';
+import type { RowView } from '../row-view';
+import { ArrayCollection } from '../testing/array-collection';
+import { aggregationOf } from './aggregation';
+import { periodCall, reportOf } from './report';
+import { parseGroups, totalsTable } from './report-text';
+import { totalsOf } from './totals-of';
+
+const at = new Date('2024-01-31T20:00:00Z');
+const DAY = periodCall('day', 'at', 'Asia/Shanghai');
+
+const collectionOf = (records: Fields[]) =>
+  new ArrayCollection(
+    {},
+    records.map((record, id) => ({ id, ...record })),
+  );
+
+/** @param misread changes each step, as a different node would read it */
+async function rowsOf(things: ArrayCollection, options: Fields, misread = (step: string) => step) {
+  const view: RowView = { ...things.view, delegate: async (key, step) => things.view.delegate?.(key, misread(step)) };
+  const scope = { layout: things.layout, warn: things.warn, view };
+  return totalsTable(options, await totalsOf(scope, things.plan({}), reportOf(options))).rows;
+}
+
+it('a sum is not rounded between steps', async () => {
+  const things = collectionOf([{ n: 1e30 }, ...Array<Fields>(40_000).fill({ n: 0.01 }), { n: -1e30 }]);
+  expect(await rowsOf(things, { sum: ['n'], avg: ['n'] })).toEqual([[40_002, 400, 400 / 40_002]]);
+  expect(things.work.steps).toBeGreaterThan(1);
+  expect(things.warnings).toEqual([]);
+});
+
+it('a client of release 0.4.0 gets its sums as numbers', async () => {
+  const things = collectionOf([{ n: 0.1, big: 1n }, { n: 0.2 }]);
+  const execution = new Execution(things, things.plan({}), {
+    output: aggregationOf({ sum: ['n', 'big', 'none'] }),
+    reverse: false,
+  });
+  expect((await execution.step(10)).subtotals).toEqual([{ by: [], count: 2, sum: [0.3, 1n, null], min: [], max: [] }]);
+});
+
+it('the client adds up the records itself if a node rounds', async () => {
+  const things = collectionOf([{ n: 0.1 }, { n: 0.2 }]);
+  expect(await rowsOf(things, { sum: ['n'] }, (step) => step.replace('isExact', 'unknown'))).toEqual([[2, 0.3]]);
+  expect(things.warnings).toEqual([expect.stringContaining('earlier release')]);
+});
+
+it('days follow the rules of the client, whichever rules a node has', async () => {
+  for (const [zone, warningCount] of [
+    ['Asia/Taipei', 0],
+    ['Europe/Paris', 1],
+    ['Not/Known', 1],
+  ] as const) {
+    const things = collectionOf([{ at }, {}]);
+    expect(await rowsOf(things, { by: [DAY] }, (step) => step.replace('Asia/Shanghai', zone))).toEqual([
+      [null, 1],
+      ['2024-02-01', 1],
+    ]);
+    expect(things.warnings).toHaveLength(warningCount);
+  }
+});
+
+it.each<[string, Fields, Fields[], unknown[][]]>([
+  [
+    'each counts a single value, and no empty array',
+    { each: 'a', sum: ['a'] },
+    [{ a: [1, 1, null] }, { a: 5 }, { a: [] }, { a: null }, {}],
+    [[4, 7]],
+  ],
+  ['each reads a name with a dot', { each: 'a.b', by: ['a.b'] }, [{ 'a.b': [1, 1] }], [[1, 2]]],
+  ['each finds no inherited field', { each: 'constructor' }, [{}], [[0]]],
+  ['two dates of one day count once', { by: [DAY] }, [{ at: [at, new Date(+at + 1)] }], [['2024-02-01', 1]]],
+  ['an average of bigints is a number', { avg: ['n', 'none'] }, [{ n: 1n }, { n: 2n }, {}], [[3, 1.5, null]]],
+  ['an average outlasts a sum that is too large', { avg: ['n'] }, [{ n: 1e308 }, { n: 1e308 }], [[2, 1e308]]],
+  [
+    'an empty sum sorts among bigints',
+    { by: ['id'], sum: ['n'], sort: { 'sum.n': 'asc' }, limit: 2 },
+    [{ n: 1n }, {}, { n: -1n }],
+    [
+      [2, 1, -1n],
+      [1, 1, 0],
+    ],
+  ],
+])('%s', async (_, options, records, rows) => {
+  expect(await rowsOf(collectionOf(records), options)).toEqual(rows);
+});
+
+const many = Array.from({ length: 1_000 }, (_, n) => n);
+
+it.each<[string, Fields, Fields]>([
+  ['"at" is a string: dayOf takes Dates (at the record', { by: [DAY] }, { at: '2024-01-31' }],
+  ['"at" is 7: dayOf takes Dates', { by: [DAY] }, { at: 7 }],
+  ['avg takes numbers', { avg: ['n'] }, { n: '7' }],
+  ['too large for a number', { sum: ['n'] }, { n: [1e308, 1e308] }],
+  ['"Mars/Base" is unknown', { by: parseGroups('dayOf(at,Mars/Base)') }, {}],
+  ['"BST" is unknown', { by: parseGroups('dayOf(at,BST)') }, {}],
+  ['the time zone of dayOf is null', { by: [periodCall('day', 'at', null as never)] }, {}],
+  ['"at" twice', { by: [DAY, 'at'] }, {}],
+  ['by takes up to 4', { by: Array(5).fill(DAY) }, {}],
+  ['a field of by needs a name', { by: [{ 'synod.period': DAY['synod.period']() }] }, {}],
+  ['a field of each needs a name', { each: ['a'] }, {}],
+  ['can sort only by count, sum.n', { sum: ['n'], sort: { n: 'desc' } }, {}],
+  ['the sort of totals takes', { sort: { count: -1 } }, {}],
+  ['limit is 0', { limit: 0 }, {}],
+  ['can mean a position', { each: 'a.0' }, { a: [[1]] }],
+  ['a dot in its name', { each: 'a', sum: ['a.n'] }, { a: [{ n: 1 }, { n: 2 }], 'a.n': [1, 2] }],
+  ['repeat over 4 MiB', { each: 'a', by: ['text'] }, { a: many, text: 'x'.repeat(10_000) }],
+  ['over 100000 groups', { each: 'a', by: ['b'] }, { a: many, b: many }],
+])('totals are refused with: %s', async (message, options, record) => {
+  await expect(rowsOf(collectionOf([record]), options)).rejects.toThrow(message);
+});
+
+it.each(['yearOf(at)', 'dayof(at)', 'dayOf(at', "dayOf('at')", 'dayOf(at)x', 'a,,b', ''])(
+  'the text "%s" names no groups',
+  (text) => {
+    expect(() => parseGroups(text)).toThrow('cannot group by');
+  },
+);
+
+it('the shape of totals has each option, but no value', async () => {
+  const things = collectionOf([]);
+  await rowsOf(things, {
+    each: 'a',
+    by: parseGroups('b, weekOf(at, Asia/Tokyo),c'),
+    avg: ['a.n'],
+    sort: { count: 'desc' },
+    limit: 7,
+  });
+  expect(things.latestStep?.shape).toBe(
+    'aggregate each(a) by(b, weekOf(at), c) avg(a.n) sort(count desc) limit(?) using key',
+  );
+});

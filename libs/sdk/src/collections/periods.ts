@@ -1,0 +1,41 @@
+import { periodCall } from '@synod/records';
+import type { Period } from '../api/totals';
+
+/**
+ * Groups the Dates of a field by their day in a time zone. The group has a text such as `2030-01-31`.
+ * @param zone name such as `Asia/Shanghai`, or an offset such as `+08:00`; `UTC` by default
+ * @example
+ * ```ts
+ * const books = await synod.collection('books', { key: ['id'] });
+ * console.log(await books.find({}).aggregate({ by: [dayOf('addedAt', 'Asia/Shanghai')] }));
+ * ```
+ */
+export function dayOf<const Field extends string>(field: Field, zone: string = 'UTC'): Period<Field> {
+  return periodCall('day', field, zone);
+}
+
+/**
+ * Groups the Dates of a field by their ISO week in a time zone, which begins on Monday. The group has a text such as `2030-W05`.
+ * @param zone name such as `Asia/Shanghai`, or an offset such as `+08:00`; `UTC` by default
+ * @example
+ * ```ts
+ * const books = await synod.collection('books', { key: ['id'] });
+ * console.log(await books.find({}).aggregate({ by: [weekOf('addedAt', 'Europe/Berlin')] }));
+ * ```
+ */
+export function weekOf<const Field extends string>(field: Field, zone: string = 'UTC'): Period<Field> {
+  return periodCall('week', field, zone);
+}
+
+/**
+ * Groups the Dates of a field by their month in a time zone. The group has a text such as `2030-01`.
+ * @param zone name such as `Asia/Shanghai`, or an offset such as `+08:00`; `UTC` by default
+ * @example
+ * ```ts
+ * const books = await synod.collection('books', { key: ['id'] });
+ * console.log(await books.find({}).aggregate({ by: [monthOf('addedAt', 'UTC')] }));
+ * ```
+ */
+export function monthOf<const Field extends string>(field: Field, zone: string = 'UTC'): Period<Field> {
+  return periodCall('month', field, zone);
+}

@@ -1,0 +1,68 @@
+// Compares random reports with the totals of an array. SYNOD_QUERY_SEEDS=100 runs more seeds.
+import { type Collection, gte, oneOf } from '@synod/sdk';
+import { type Draws, World } from '@synod/simulation';
+import { onCluster } from '../collections/quiet-cluster';
+import { expectedGroups, flattened, optionsOf, type Order, PERIODS, randomOrder, randomReport } from './random-reports';
+import { splitAtRandom } from './random-split';
+
+const SEEDS = Array.from({ length: Number(process.env['SYNOD_QUERY_SEEDS'] ?? 2) }, (_, at) => at + 1);
+const REPORTS = 25;
+
+async function compare(orders: Pick<ReturnType<Collection['in']>, 'find'>, records: Order[], draws: Draws) {
+  for (let at = 0; at < REPORTS; at++) {
+    const [report, first] = [randomReport(draws), draws.below(80)];
+    const [condition, matching] = draws.pick([
+      [{}, records],
+      [{ id: gte(first) }, records.filter(({ id }) => id >= first)],
+      [{ tags: oneOf(['x', 'y']) }, records.filter(({ tags }) => tags.some((tag) => tag !== 'z'))],
+    ] as const);
+    const groups = await orders.find(condition).aggregate(optionsOf(report));
+    expect({ report, groups: groups.map(flattened) }).toEqual({ report, groups: expectedGroups(matching, report) });
+  }
+}
+
+describe.each(SEEDS)('seed %i', (seed) => {
+  it(
+    'reports agree with an array: whole, split, in a snapshot and in a transaction',
+    onCluster(async (process) => {
+      const { other, warnings } = process;
+      const draws = new World({ seed }).draws('test', 'reports');
+      const orders: Collection = await other.collection('orders', { key: ['id'], indexes: { byTag: ['tags'] } });
+      const records = Array.from({ length: 60 }, (_, id) => randomOrder(draws, id));
+      await orders.insertMany(records);
+      await compare(orders, records, draws);
+      await splitAtRandom(process, 'orders', draws);
+      await compare(orders, records, draws);
+      await other.snapshot(async (before) => {
+        await other.transaction(async (tx) => {
+          const written = Array.from({ length: 20 }, (_, at) => randomOrder(draws, 50 + at));
+          await Promise.all(written.map((record) => orders.in(tx).put(record)));
+          await compare(orders.in(tx), [...records.slice(0, 50), ...written], draws);
+        });
+        await compare(orders.in(before), records, draws);
+      });
+      expect(warnings).toEqual([]);
+    }),
+  );
+});
+
+describe.each([6, 7])('at store version %i', (initialStoreVersion) => {
+  it(
+    'nodes get only the totals that all of them understand',
+    onCluster(
+      async ({ synod, requests }) => {
+        const orders = await synod.collection('orders', { key: ['id'] });
+        await orders.insert({ id: 1, at: new Date(0), tags: ['x'] });
+        const reachesNode = async (options: object): Promise<boolean> => {
+          requests.length = 0;
+          expect(await orders.find({}).aggregate(options)).toMatchObject([{ count: 1 }]);
+          return requests.includes('query');
+        };
+        expect(await reachesNode({ sum: ['id'], sort: { count: 'desc' }, limit: 1 })).toBe(true);
+        for (const options of [{ each: 'tags' }, { avg: ['id'] }, { by: [PERIODS.day('at')] }])
+          expect(await reachesNode(options)).toBe(initialStoreVersion === 7);
+      },
+      { initialStoreVersion },
+    ),
+  );
+});
