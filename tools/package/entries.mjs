@@ -14,8 +14,10 @@ import { EMBEDDABLE } from './embeddable.mjs';
  * @property {string[]} types files and folders with the declarations
  */
 
-const OPERATORS = 'allOf anyOf between contains endsWith equals gt gte lt lte not oneOf startsWith'.split(' ');
 const PERIODS = ['dayOf', 'weekOf', 'monthOf'];
+const OPERATORS = 'allOf anyOf between contains endsWith equals gt gte hasWords lt lte not oneOf some startsWith'.split(
+  ' ',
+);
 const ERRORS = ['SynodError', 'LockBusyError', 'PermanentError', 'RetryLaterError'];
 
 /** @type {Readonly<Record<'index' | 'jobs' | 'testing', Entry>>} */
@@ -31,6 +33,8 @@ export const ENTRIES = {
       'recordType',
       ...OPERATORS,
       ...PERIODS,
+      'asc',
+      'desc',
       'sortableId',
       'one',
       'many',
@@ -41,6 +45,7 @@ export const ENTRIES = {
       'libs/sdk/src/api',
       'libs/sdk/src/collections/operators.ts',
       'libs/sdk/src/collections/periods.ts',
+      'libs/sdk/src/collections/orders.ts',
       'libs/sdk/src/collections/record-type.ts',
       'libs/sdk/src/collections/relations/builders.ts',
       'libs/sdk/src/collections/sortable-id.ts',

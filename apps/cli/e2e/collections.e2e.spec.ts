@@ -53,7 +53,19 @@ it('gRPC lists, gets and finds, and continues at a cursor of the SDK', async () 
       {
         name: 'orders',
         key: ['id'],
-        indexes: [{ name: 'byTime', fields: ['at'], unique: false, ready: true, where: '', ignoreCase: [] }],
+        indexes: [
+          {
+            name: 'byTime',
+            fields: ['at'],
+            unique: false,
+            ready: true,
+            where: '',
+            ignoreCase: [],
+            descending: [],
+            nullsHigh: [],
+            words: [],
+          },
+        ],
       },
     ],
   });

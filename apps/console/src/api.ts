@@ -346,7 +346,13 @@ export interface ChosenRow extends StoreRow {
 
 export interface CollectionShape {
   key: readonly string[];
-  indexes: readonly { name: string; fields: readonly string[]; unique: boolean; state: string }[];
+  indexes: readonly {
+    name: string;
+    fields: readonly string[];
+    unique: boolean;
+    words?: readonly string[];
+    state: string;
+  }[];
 }
 
 export type RecordQuery = ConditionQuery | IndexQuery;

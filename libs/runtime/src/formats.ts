@@ -34,9 +34,12 @@ export const FORMATS = {
   requestRows: 1,
   /**
    * Keys and values of a collection, which clients write. Its definition carries the number for all its rows.
-   * 2: its restore is unfinished. 3: an index has `where` or `ignoreCase`. Every other collection keeps format 1.
+   * 2: its restore is unfinished. 3: an index has `where` or `ignoreCase`. 4: an index has words, directions, `hasWords` or `some`,
+   * or is being built over arrays of objects. Every other collection keeps format 1.
    */
-  collectionRows: 3,
+  collectionRows: 4,
+  /** Rule that divides a text into words. The word indexes of `collectionRows` 4 follow rule 1. */
+  wordRule: 1,
   /** Prefixes of the keys and collections of a namespace, which clients write. Another layout would get other prefixes. */
   namespaceKeys: 1,
   /** Cursor of a list or a query, which applications keep. 2: stays valid when a bound moves. A list without bounds keeps format 1. */
@@ -45,9 +48,9 @@ export const FORMATS = {
   queryCursor: 1,
   /**
    * Export of a collection that begins with its declaration. An export without that line carries no number.
-   * 2: an index has `where` or `ignoreCase`. Every other export keeps format 1.
+   * 2: an index has `where` or `ignoreCase`. 3: an index needs `collectionRows` 4. Every other export keeps format 1.
    */
-  collectionExport: 2,
+  collectionExport: 3,
   /** Table file of a store. 2: compressed blocks. */
   table: 2,
   /** Segment of a write-ahead log. */
@@ -125,7 +128,11 @@ export const STORE_VERSIONS = [
       'namespaces',
     ],
   },
-  { version: 7, peerProtocol: 9, features: ['compressed-tables', 'newest-queries', 'relations', 'reports'] },
+  {
+    version: 7,
+    peerProtocol: 9,
+    features: ['compressed-tables', 'newest-queries', 'relations', 'reports', 'words-and-orders'],
+  },
 ] as const;
 
 export type StoreFeature = (typeof STORE_VERSIONS)[number]['features'][number];

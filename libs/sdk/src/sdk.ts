@@ -88,17 +88,22 @@ export {
   equals,
   gt,
   gte,
+  hasWords,
   lt,
   lte,
   not,
   oneOf,
+  some,
   startsWith,
 } from './collections/operators';
+export { asc, desc } from './collections/orders';
+export type { FieldOrder, OrderBuilder, OrderOptions } from './api/orders';
 export type {
   BoundType,
   CaseOptions,
   CheckedCondition,
   Comparison,
+  ElementMatch,
   FieldCondition,
   FieldConditions,
   FieldElement,
@@ -107,6 +112,7 @@ export type {
   FieldValue,
   KnownFields,
   NoSuchField,
+  ObjectElement,
   OperandField,
   Operator,
   QueryPath,
@@ -114,6 +120,7 @@ export type {
   RecordCondition,
   Sortable,
   UnknownField,
+  WordOptions,
 } from './api/conditions';
 export type { FindOptions, QueryPlan, SelectedRecord } from './api/queries';
 export type { AggregateOptions, EachPath, GroupTotals, Period, PeriodField } from './api/totals';

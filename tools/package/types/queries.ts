@@ -2,19 +2,23 @@
 import {
   allOf,
   anyOf,
+  asc,
   between,
   type Collection,
   contains,
   dayOf,
+  desc,
   equals,
   type FindOptions,
   gt,
   gte,
+  hasWords,
   lt,
   not,
   oneOf,
   type RecordCondition,
   recordType,
+  some,
   startsWith,
   type Synod,
   type Transaction,
@@ -215,8 +219,8 @@ export async function declarations(): Promise<void> {
   await synod.collection('a', { ...base, indexes: { a: { fields: ['id'], where: { status: 'opne' } } } });
   // @ts-expect-error a misspelt field
   await synod.collection('a', { ...base, indexes: { a: { fields: ['id'], where: { id: 1, ownr: null } } } });
-  // @ts-expect-error an index cannot lead through an array
-  await synod.collection('a', { ...base, indexes: { a: ['comments.by'] } });
+  // @ts-expect-error the elements have no such field
+  await synod.collection('a', { ...base, indexes: { a: ['comments.bye'] } });
 }
 
 export async function typeArgument(): Promise<void> {
@@ -255,4 +259,43 @@ export async function untyped(): Promise<void> {
 
 export function generic<T>(from: Collection<T>, a: RecordCondition<T>, b: RecordCondition<T>): Promise<T[]>[] {
   return [from.find({}).toArray(), from.find(a).toArray(), from.find(allOf(a, not(b))).toArray()];
+}
+
+export async function wordsElementsAndOrders(loose: Collection): Promise<void> {
+  const base = { schema: recordType<Issue>(), key: ['id'] } as const;
+  const typed = await synod.collection('a', {
+    ...base,
+    indexes: {
+      a: ['comments.by', desc('createdAt')],
+      b: { words: ['title'] },
+      c: { fields: ['owner'], words: ['labels'] },
+      d: { fields: [asc('owner', { nulls: 'last' })], unique: true },
+    },
+  });
+  typed.find({ title: hasWords('a', { prefix: true }) }, { index: 'b', sort: { owner: desc({ ignoreCase: true }) } });
+  issues.find(allOf({ done: true }, hasWords('a', { fields: ['title', 'comments.by'] })));
+  issues.find({ comments: some({ by: 'ada', likes: gt(1) }) });
+  issues.find({ comments: not(some(anyOf({ by: hasWords('ada') }, { likes: 0 }))) });
+  loose.find({ a: some({ b: some({ c: 1 }) }), d: hasWords('a') }, { sort: { e: asc() } });
+  loose.find(hasWords('a', { fields: ['b', 'c'] }));
+  // @ts-expect-error a number has no words
+  issues.find({ hours: hasWords('a') });
+  // @ts-expect-error a misspelt field
+  issues.find(hasWords('a', { fields: ['title', 'titel'] }));
+  // @ts-expect-error a search needs a field
+  issues.find(hasWords('a'));
+  // @ts-expect-error a misspelt field of the element
+  issues.find({ comments: some({ by: 'ada', like: 1 }) });
+  // @ts-expect-error a wrong type in the element
+  issues.find({ comments: some({ by: 1 }) });
+  // @ts-expect-error the elements are no objects
+  issues.find({ labels: some({ by: 'ada' }) });
+  // @ts-expect-error the sort names the field itself
+  issues.find({}, { sort: { owner: desc('owner') } });
+  // @ts-expect-error a misspelt field
+  await synod.collection('a', { ...base, indexes: { a: [desc('ownr')] } });
+  // @ts-expect-error an index needs the field
+  await synod.collection('a', { ...base, indexes: { a: [desc()] } });
+  // @ts-expect-error a misspelt field
+  await synod.collection('a', { ...base, indexes: { a: { words: ['titel'] } } });
 }

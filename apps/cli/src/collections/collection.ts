@@ -1,4 +1,4 @@
-import type { DeclaredIndex } from '@synod/records';
+import { type DeclaredIndex, fieldTextsOf } from '@synod/records';
 import type { Collection, CollectionInfo } from '@synod/sdk';
 import { Command } from 'commander';
 import { table } from '../format';
@@ -90,7 +90,6 @@ function withCollection(
   return withClient(options, async (synod) => work(await synod.collection(name)));
 }
 
-function fieldsText({ fields, ignoreCase, where }: DeclaredIndex): string {
-  const names = fields.map((field) => (ignoreCase?.includes(field) === true ? `${field} in any case` : field));
-  return names.join(', ') + (where === undefined ? '' : ` where ${where}`);
+function fieldsText(index: DeclaredIndex): string {
+  return fieldTextsOf(index).join(', ') + (index.where === undefined ? '' : ` where ${index.where}`);
 }

@@ -10,6 +10,8 @@ import {
   type Declaration,
   type DeclaredIndex,
   type Fields,
+  INDEX_LISTS,
+  isNewerIndex,
   isPlain,
   isPlainIndex,
   parseRecord,
@@ -24,7 +26,8 @@ export interface RecordLine {
 }
 
 const RESERVED = /^\$+expiresAt$/;
-const INDEX_PARTS: readonly string[] = ['name', 'fields', 'unique', 'where', 'ignoreCase'];
+const INDEX_PARTS: readonly string[] = ['name', 'fields', 'unique', 'where', ...INDEX_LISTS];
+const PARTIAL_FORMAT = 2;
 
 export function formatRecordLine({ record, expiresAt }: RecordLine): string {
   return `${stringifyRecord({ ...renamed(record, (name) => `$${name}`), $expiresAt: expiresAt })}\n`;
@@ -38,7 +41,8 @@ export function recordLineOf({ $expiresAt: expiresAt, ...fields }: Fields): Reco
 
 export function formatDeclaration({ key, indexes: stored }: Declaration): string {
   const indexes = stored.map(asDeclared);
-  const format = (indexes.every(isPlainIndex) ? OLDEST_FORMATS : FORMATS).collectionExport;
+  const older = indexes.every(isPlainIndex) ? OLDEST_FORMATS.collectionExport : PARTIAL_FORMAT;
+  const format = indexes.some(isNewerIndex) ? FORMATS.collectionExport : older;
   return `${JSON.stringify({ $collection: { format, key, indexes } })}\n`;
 }
 
@@ -51,7 +55,9 @@ export function declarationIn(line: string): Declaration | undefined {
   const known = FORMATS.collectionExport;
   if (typeof format === 'number' && format > known)
     throw invalid(`the export has format ${format}, and this release reads ${known}; upgrade the package synod`);
-  const isKnown = (format === known || format === OLDEST_FORMATS.collectionExport) && Object.keys(unknown).length === 0;
+  const isKnown =
+    (format === known || format === PARTIAL_FORMAT || format === OLDEST_FORMATS.collectionExport) &&
+    Object.keys(unknown).length === 0;
   if (isKnown && isNames(key) && Array.isArray(indexes) && indexes.every(isIndex))
     return { key, indexes: indexes.map((index) => withIndexOptions(index, index)) };
   const example = { key: ['id'], indexes: [{ name: 'byMail', fields: ['mail'], unique: true }] };
@@ -60,7 +66,9 @@ export function declarationIn(line: string): Declaration | undefined {
 
 function isIndex(given: unknown): given is DeclaredIndex {
   if (!isPlain(given) || !Object.keys(given).every((part) => INDEX_PARTS.includes(part))) return false;
-  return typeof given['name'] === 'string' && isNames(given['fields']) && typeof given['unique'] === 'boolean';
+  const { name, fields, unique, words } = given;
+  const hasOnlyWords = Array.isArray(fields) && fields.length === 0 && words !== undefined;
+  return typeof name === 'string' && (hasOnlyWords || isNames(fields)) && typeof unique === 'boolean';
 }
 
 function isNames(given: unknown): given is string[] {

@@ -35,7 +35,11 @@ const FLAGS: OptionWords = { scan: 'pass --scan', index: (name) => `pass --index
 const HELP = `
 Operators:
   $equals $oneOf $gt $gte $lt $lte $between $startsWith $endsWith $contains, with $ignoreCase
-  $not $anyOf $allOf
+  $hasWords, with $prefix and $fields
+  $some $not $anyOf $allOf
+
+Options of a field in --sort, after its direction:
+  :ignore-case :nulls-first :nulls-last
 
 Periods for --by:
   dayOf(FIELD,ZONE) weekOf(FIELD,ZONE) monthOf(FIELD,ZONE)

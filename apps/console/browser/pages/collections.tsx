@@ -115,7 +115,11 @@ function Collection({ name, query, version, refresh }: QueryProps & { name: stri
             page="collections"
             query={{ name, index, order }}
             name="index"
-            choices={{ '': words.anyField, key: 'key', ...Object.fromEntries(labels) }}
+            choices={{
+              '': words.anyField,
+              key: 'key',
+              ...Object.fromEntries(labels.filter((_, at) => !indexes[at]?.words)),
+            }}
           />
         </div>
         <form key={JSON.stringify(asked)} class="conditions" onSubmit={show}>

@@ -72,14 +72,29 @@ export function collectionsService(
         ([name, { key, indexes, restoring }]) => ({
           name,
           key: [...key],
-          indexes: indexes.map(({ name, fields, unique, state, where = '', ignoreCase = [] }) => ({
-            name,
-            fields: [...fields],
-            unique,
-            where,
-            ignoreCase: [...ignoreCase],
-            ready: state === 'ready' && !restoring,
-          })),
+          indexes: indexes.map(
+            ({
+              name,
+              fields,
+              unique,
+              state,
+              where = '',
+              ignoreCase = [],
+              descending = [],
+              nullsHigh = [],
+              words = [],
+            }) => ({
+              name,
+              fields: [...fields],
+              unique,
+              where,
+              ignoreCase: [...ignoreCase],
+              descending: [...descending],
+              nullsHigh: [...nullsHigh],
+              words: [...words],
+              ready: state === 'ready' && !restoring,
+            }),
+          ),
         }),
       );
       return { collections };
@@ -108,7 +123,7 @@ export function collectionsService(
       if (after !== '' && before !== '') throw new SynodError('invalid-argument', 'set after or before, not both');
       const limit = limitOf(request.limit);
       const query = queryOf(layout, parseOperators(condition || '{}'), {
-        sort: sortOptionOf(sort.map(({ field, descending }) => ({ field, isDescending: descending }))),
+        sort: sortOptionOf(sort.map(({ descending, ...order }) => ({ ...order, isDescending: descending }))),
         select: select.length > 0 ? select : undefined,
         scan,
         index: index || undefined,

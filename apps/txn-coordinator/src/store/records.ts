@@ -49,16 +49,18 @@ export function declareCollection(
   rights: CallRights,
 ): Plan<storeV1.DeclareCollectionResponse> {
   rights.checkCollection('write', collection);
-  for (const [at, { fields, ignoreCase }] of indexes.entries()) {
+  for (const [at, { fields, ignoreCase, descending, nullsHigh }] of indexes.entries()) {
     const known = new Set(fields);
-    const other = ignoreCase.find((field) => !known.has(field));
-    if (other !== undefined)
-      throw invalid(`indexes[${at}].ignore_case names ${JSON.stringify(other)}, which is not among its fields`);
+    for (const [option, list] of Object.entries({ ignore_case: ignoreCase, descending, nulls_high: nullsHigh })) {
+      const other = list.find((field) => !known.has(field));
+      if (other !== undefined)
+        throw invalid(`indexes[${at}].${option} names ${JSON.stringify(other)}, which is not among its fields`);
+    }
   }
   const byName = Object.fromEntries(
-    indexes.map(({ name, fields, unique, where, ignoreCase }) => [
+    indexes.map(({ name, fields, unique, where, ignoreCase, descending, nullsHigh, words }) => [
       name,
-      { fields, unique, where, ignoreCase: ignoreCase.length > 0 ? ignoreCase : undefined },
+      { fields, unique, where, ignoreCase, descending, nullsHigh, ...(words.length > 0 && { words }) },
     ]),
   );
   if (Object.keys(byName).length < indexes.length) throw invalid('two indexes have the same name');
@@ -154,7 +156,7 @@ export function queryRecords(
   rights: CallRights,
 ): Plan<storeV1.QueryRecordsResponse> {
   const shape = {
-    sort: sortOptionOf(sort.map(({ field, descending }) => ({ field, isDescending: descending }))),
+    sort: sortOptionOf(sort.map(({ descending, ...order }) => ({ ...order, isDescending: descending }))),
     select: select.length > 0 ? select : undefined,
   };
   const paging = { limit: pageLimitOf(limit), reverse, after, before };

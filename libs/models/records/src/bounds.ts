@@ -1,8 +1,9 @@
 import { collectionOf, definitionKeyOf, slotsOf, type Span } from '@synod/messages';
 import type { Definition } from './definition';
+import { undirected } from './direction';
 import { ENTRIES, indexPlace, RECORDS } from './layout';
 import { stringifyRecord } from './record-json';
-import { decodeTuple, type Packed, packed, unpacked } from './tuple';
+import { decodeTuple, type Packed, packed, splitTuple, unpacked } from './tuple';
 
 /** Place at which an ordered shard begins or ends. */
 export interface Bound {
@@ -59,7 +60,9 @@ function boundText(bound: Bound | null): string {
 function tupleText(tuple: Packed): string {
   if (tuple === '') return '';
   try {
-    const values = decodeTuple(tuple).map((value) => (value instanceof Date ? value.toISOString() : value));
+    const values = decodeTuple(splitTuple(tuple).map(undirected).join('')).map((value) =>
+      value instanceof Date ? value.toISOString() : value,
+    );
     return stringifyRecord({ values }).slice('{"values":'.length, -1);
   } catch {
     // A cut for load may be the bound of a query, which can be any bytes.

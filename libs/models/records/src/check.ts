@@ -26,16 +26,20 @@ export async function checkCollection(
   const found = { records: 0, entries: 0, problems: [] as string[] };
   const note = (problems: string[]): number =>
     found.problems.push(...problems.slice(0, PROBLEMS_MAX - found.problems.length));
+  const confirmed = new Map<Index, number>();
   for await (const rows of rowsUnder(view, layout, RECORDS, limit)) {
     found.records += rows.length;
-    note(await missingEntries(collection, view, definition, rows));
+    note(await missingEntries(collection, view, definition, rows, confirmed));
     if (examine !== undefined) for (const row of rows) await examine(row);
   }
   for (const index of definition.indexes) {
-    for await (const rows of rowsUnder(view, layout, indexPlace(index.id), limit)) {
-      found.entries += rows.length;
+    let count = 0;
+    for await (const rows of rowsUnder(view, layout, indexPlace(index.id), limit)) count += rows.length;
+    found.entries += count;
+    // If the records account for all entries, none is stray. The search would split a text once for each of its words.
+    if (count === confirmed.get(index)) continue;
+    for await (const rows of rowsUnder(view, layout, indexPlace(index.id), limit))
       note(await strayEntries(collection, view, index, rows));
-    }
   }
   return found;
 }
@@ -54,11 +58,13 @@ async function* rowsUnder(
   }
 }
 
+/** @param confirmed receives the number of each index's entries that are as their records need them */
 async function missingEntries(
   { layout }: OpenCollection,
   view: RowView,
   { key, indexes }: Definition,
   records: readonly Row[],
+  confirmed: Map<Index, number>,
 ): Promise<string[]> {
   const ready = indexes.filter(({ state }) => state === 'ready');
   const expected = records.flatMap((row) => {
@@ -66,9 +72,13 @@ async function missingEntries(
     return ready.flatMap((index) => layout.entriesOf(index, owner, record)).map((entry) => ({ ...entry, owner }));
   });
   const stored = await view.read(expected.map(({ place }) => layout.keyAt(place)));
-  return expected
-    .filter(({ value }, at) => stored[at] === undefined || packed(stored[at].value) !== value)
-    .map(({ index, owner }) => `the index ${index.name} lacks an entry of the record ${layout.keyText(key, owner)}`);
+  const problems = new Set<string>();
+  for (const [at, { index, owner, value }] of expected.entries()) {
+    if (stored[at] !== undefined && packed(stored[at].value) === value)
+      confirmed.set(index, (confirmed.get(index) ?? 0) + 1);
+    else problems.add(`the index ${index.name} lacks an entry of the record ${layout.keyText(key, owner)}`);
+  }
+  return [...problems];
 }
 
 async function strayEntries(

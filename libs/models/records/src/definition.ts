@@ -1,9 +1,10 @@
 import type { Need } from '@synod/messages';
 import { FORMATS, OLDEST_FORMATS, SynodError } from '@synod/runtime';
-import { type Condition, EVERYTHING } from './conditions/condition';
+import { type Condition, EVERYTHING, hasNewerTests } from './conditions/condition';
 import { parseCondition } from './conditions/condition-json';
 import { implies } from './conditions/implication';
 import { collectionError } from './field-error';
+import { orderText, type SortField } from './ordering';
 
 /** Index as an application declares it. */
 export interface DeclaredIndex {
@@ -14,6 +15,12 @@ export interface DeclaredIndex {
   readonly where?: string;
   /** Fields whose texts the index holds in lower case, in the order of `fields`. */
   readonly ignoreCase?: readonly string[];
+  /** Fields that sort from the highest value down, in the order of `fields`. */
+  readonly descending?: readonly string[];
+  /** Fields in which null is the highest value, in the order of `fields`. */
+  readonly nullsHigh?: readonly string[];
+  /** Fields whose words the index holds after `fields`. */
+  readonly words?: readonly string[];
 }
 
 export interface Declaration {
@@ -26,6 +33,11 @@ export interface Index extends DeclaredIndex {
   readonly id: number;
   /** Writers keep an index in both states. Only a ready one has the entries of all older records, and may be read. */
   readonly state: 'building' | 'ready';
+  /**
+   * Whether the build has met an array of objects. Release 0.4.0 refuses to change such a record under a ready index, but during a build it
+   * would leave the record's entries behind. So they are written only after this mark has shut that release out, until the build ends.
+   */
+  readonly entersArrays?: true;
 }
 
 /**
@@ -43,7 +55,10 @@ export interface Definition extends Declaration {
 
 export const INDEXES_MAX = 64;
 export const INDEX_FIELDS_MAX = 16;
+/** Options of an index that list fields. */
+export const INDEX_LISTS = ['ignoreCase', 'descending', 'nullsHigh', 'words'] as const;
 const RESTORING_FORMAT = 2;
+const PARTIAL_FORMAT = 3;
 const NAME = /^[\p{L}\p{N}_][\p{L}\p{N}_.-]{0,63}$/u;
 
 const conditions = new WeakMap<DeclaredIndex, Condition>();
@@ -56,23 +71,55 @@ export function whereOf(index: DeclaredIndex | undefined): Condition {
 }
 
 /** Returns a copy of the declared parts of an index. */
-export function asDeclared({ name, fields, unique, where, ignoreCase }: DeclaredIndex): DeclaredIndex {
+export function asDeclared(index: DeclaredIndex): DeclaredIndex {
+  const { name, fields, unique, where } = index;
+  const lists: Partial<Record<(typeof INDEX_LISTS)[number], string[]>> = {};
+  for (const list of INDEX_LISTS) if (index[list]?.length) lists[list] = [...index[list]];
+  return { name, fields: [...fields], unique, ...(where !== undefined && { where }), ...lists };
+}
+
+/** Returns the way in which an index sorts one of its fields. */
+export function orderIn(
+  { ignoreCase, descending, nullsHigh }: DeclaredIndex,
+  field: string,
+): SortField & { readonly ignoreCase: boolean } {
   return {
-    name,
-    fields: [...fields],
-    unique,
-    ...(where !== undefined && { where }),
-    ...(ignoreCase !== undefined && { ignoreCase: [...ignoreCase] }),
+    field,
+    isDescending: descending?.includes(field) === true,
+    ignoreCase: ignoreCase?.includes(field) === true,
+    nullsHigh: nullsHigh?.includes(field) === true,
   };
 }
 
+export function hasDirections(index: DeclaredIndex | undefined): boolean {
+  return index?.descending !== undefined || index?.nullsHigh !== undefined;
+}
+
+/** Reports whether the keys in an index descend. As in a sort, they follow the last field. */
+export function hasDescendingKeys(index: DeclaredIndex | undefined): boolean {
+  return index?.descending?.includes(index.fields.at(-1) as string) === true;
+}
+
+/** Describes each field of an index for people, such as `at desc` or `words of title`. */
+export function fieldTextsOf(index: DeclaredIndex): string[] {
+  const texts = index.fields.map((field) => field + orderText(orderIn(index, field)));
+  return index.words === undefined ? texts : [...texts, `words of ${index.words.join(' and ')}`];
+}
+
 /** Reports whether an index holds every record, with its values unchanged. Release 0.3.0 knows only such indexes. */
-export function isPlainIndex({ where, ignoreCase }: DeclaredIndex): boolean {
-  return where === undefined && ignoreCase === undefined;
+export function isPlainIndex(index: DeclaredIndex): boolean {
+  return index.where === undefined && INDEX_LISTS.every((list) => index[list] === undefined);
+}
+
+/** Reports whether release 0.4.0 cannot keep an index. */
+export function isNewerIndex(index: DeclaredIndex): boolean {
+  return index.words !== undefined || hasDirections(index) || 'entersArrays' in index || hasNewerTests(whereOf(index));
 }
 
 /** Returns the feature that a cluster needs to store these indexes. Nodes read definitions too. */
-export function needOfIndexes({ indexes }: Declaration): Need | undefined {
+export function needOfIndexes({ indexes }: Pick<Declaration, 'indexes'>): Need | undefined {
+  if (indexes.some(isNewerIndex))
+    return { feature: 'words-and-orders', name: 'an index with words, directions or an array of objects' };
   if (indexes.every(isPlainIndex)) return undefined;
   return { feature: 'partial-indexes', name: 'an index with where or ignoreCase' };
 }
@@ -98,7 +145,8 @@ export function encodeDefinition(definition: Definition): Buffer {
  * half-restored collection for whole.
  */
 function formatOf({ indexes, restoring }: Definition): number {
-  if (!indexes.every(isPlainIndex)) return FORMATS.collectionRows;
+  if (indexes.some(isNewerIndex)) return FORMATS.collectionRows;
+  if (!indexes.every(isPlainIndex)) return PARTIAL_FORMAT;
   return restoring ? RESTORING_FORMAT : OLDEST_FORMATS.collectionRows;
 }
 
@@ -147,7 +195,9 @@ export function withDeclaration(collection: string, stored: Definition | undefin
 /** Returns the definition with which the build of an index ends; `stored` itself if another process has ended it. */
 export function withReadyIndex(stored: Definition, index: Index): Definition {
   const at = stored.indexes.findIndex(({ id, state }) => id === index.id && state === 'building');
-  return at < 0 ? stored : { ...stored, indexes: stored.indexes.with(at, { ...index, state: 'ready' }) };
+  return at < 0
+    ? stored
+    : { ...stored, indexes: stored.indexes.with(at, { ...asDeclared(index), id: index.id, state: 'ready' }) };
 }
 
 export function checkSameKey(collection: string, stored: Declaration, declared: Declaration): void {
@@ -169,7 +219,9 @@ export function checkSameIndex(collection: string, stored: DeclaredIndex, declar
   });
 }
 
-function shapeText({ fields, unique, ignoreCase }: DeclaredIndex): string {
+function shapeText(index: DeclaredIndex): string {
+  const { unique, ignoreCase } = index;
+  const fields = fieldTextsOf({ ...index, ignoreCase: [] });
   const folded = ignoreCase ? ` ignoring the case of ${JSON.stringify(ignoreCase)}` : '';
   return (unique ? 'unique ' : '') + JSON.stringify(fields) + folded;
 }

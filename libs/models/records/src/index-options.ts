@@ -1,23 +1,44 @@
 import { SynodError } from '@synod/runtime';
 import { conditionText, EVERYTHING, NOTHING } from './conditions/condition';
 import { parseCondition } from './conditions/condition-json';
-import { conditionOf } from './conditions/operators';
-import type { DeclaredIndex } from './definition';
+import { checkFieldName, conditionOf } from './conditions/operators';
+import { asDeclared, type DeclaredIndex, hasDirections, INDEX_FIELDS_MAX, type INDEX_LISTS } from './definition';
 
 /** Largest JSON of a `where`. The conditions of all indexes must fit into the definition's row, which every transaction reads. */
 export const WHERE_BYTES_MAX = 4 << 10;
 
 /**
- * Checks the options `where` and `ignoreCase`, and returns the index with their stored form. An option without an effect is left out.
+ * Checks the options of an index, and returns the index with their stored form. An option without an effect is left out.
  * @throws {SynodError} `invalid-argument`
  */
 export function withIndexOptions(
   { name, fields, unique }: Pick<DeclaredIndex, 'name' | 'fields' | 'unique'>,
-  given: { readonly where?: unknown; readonly ignoreCase?: unknown },
+  given: { readonly [Option in 'where' | (typeof INDEX_LISTS)[number]]?: unknown },
 ): DeclaredIndex {
   const where = given.where === undefined ? undefined : whereText(given.where, `indexes.${name}.where`);
-  const ignoreCase = foldedFields(fields, `indexes.${name}.ignoreCase`, given.ignoreCase);
-  return { name, fields, unique, ...(where !== undefined && { where }), ...(ignoreCase.length > 0 && { ignoreCase }) };
+  const listed = (option: keyof typeof given): readonly string[] =>
+    listedFields(fields, `indexes.${name}.${option}`, given[option]);
+  const index = asDeclared({
+    name,
+    fields,
+    unique,
+    ...(where !== undefined && { where }),
+    ignoreCase: listed('ignoreCase'),
+    descending: listed('descending'),
+    nullsHigh: listed('nullsHigh'),
+    words: given.words === undefined ? [] : wordFields(given.words, `indexes.${name}.words`),
+  });
+  if (index.words !== undefined && (unique || hasDirections(index)))
+    throw invalid(`indexes.${name} has words, so it can neither be unique nor have a direction`);
+  return index;
+}
+
+/** Sorts the fields, because their order has no meaning to the program. */
+function wordFields(given: unknown, option: string): string[] {
+  if (!Array.isArray(given) || given.length === 0 || given.length > INDEX_FIELDS_MAX)
+    throw invalid(`${option} must be an array of 1 to ${INDEX_FIELDS_MAX} field names`);
+  for (const field of given) checkFieldName(field, option);
+  return [...new Set(given as string[])].sort();
 }
 
 /** @param given a condition, or its JSON as `describe` returns it */
@@ -37,7 +58,7 @@ function whereText(given: unknown, option: string): string | undefined {
   }
 }
 
-function foldedFields(fields: readonly string[], option: string, given: unknown = false): readonly string[] {
+function listedFields(fields: readonly string[], option: string, given: unknown = false): readonly string[] {
   if (typeof given === 'boolean') return given ? fields : [];
   if (Array.isArray(given) && given.every((field) => fields.includes(field as string)))
     return fields.filter((field) => given.includes(field));

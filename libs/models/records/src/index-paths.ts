@@ -28,7 +28,7 @@ export function checkIndexPaths(layout: Layout, index: DeclaredIndex, record: Fi
 
 function refusalOf(index: DeclaredIndex, record: Fields): FieldError | undefined {
   try {
-    if (isListed(index, record)) checkPaths(record, index.fields);
+    if (isListed(index, record)) checkPaths(record, index.words?.concat(index.fields) ?? index.fields);
     return undefined;
   } catch (error) {
     if (error instanceof FieldError) return error;

@@ -26,6 +26,9 @@ export {
   encodeDefinition,
   type Index,
   isPlainIndex,
+  isNewerIndex,
+  INDEX_LISTS,
+  fieldTextsOf,
   needOfIndexes,
   whereOf,
   withDeclaration,
@@ -33,6 +36,7 @@ export {
   INDEX_FIELDS_MAX,
   namesDirection,
 } from './definition';
+export { isOrdering, orderedField, Ordering } from './ordering';
 export { withIndexOptions } from './index-options';
 export { checkIndexPaths } from './index-paths';
 export {
@@ -50,7 +54,15 @@ export {
 } from './layout';
 
 // Conditions.
-export { type Condition, conditionText, EVERYTHING, isUnclear, matches, testsOf } from './conditions/condition';
+export {
+  type Condition,
+  conditionText,
+  EVERYTHING,
+  hasNewerTests,
+  isUnclear,
+  matches,
+  testsOf,
+} from './conditions/condition';
 export {
   CONDITION_MAX,
   conditionOf,
@@ -61,12 +73,13 @@ export {
   type OperatorName,
 } from './conditions/operators';
 export { parseCondition, parseOperators } from './conditions/condition-json';
-export { type ComparedField, elementsAt } from './conditions/field-values';
+export { type ComparedField, elementsAt, valuesAt } from './conditions/field-values';
 export { doubtAbout } from './conditions/unclear-paths';
 export { restrictionOf } from './conditions/implication';
 
 // Plans.
 export { ALL_RECORDS, type Query, queryOf } from './plans/query';
+export { type Search, searchOf } from './plans/search';
 export { namedQueryOf } from './plans/named-query';
 export { type Choice, chosenPlan, hasFilter, keepsPositions, type Plan, planOf, sortsInMemory } from './plans/planner';
 export { type Position, positionIn } from './plans/positions';

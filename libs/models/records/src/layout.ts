@@ -5,8 +5,11 @@
 //   i ID                    progress of the index's build
 //   i ID FIELDS KEY         entry: the place of its record, and of the record's previous entry in this index
 //   i ID FIELDS             the same in a unique index, unless a field is null
+//   i ID FIELDS TERM KEY    entry of a word index: the place of its record, and a byte for each field (words/terms.ts)
 //   p NAME                  progress of a migration
 //   r KEY                   record: the entries that expire with it, and its JSON
+//
+// A key holds each field in its direction (direction.ts). The previous entry is chosen and named as if the index had no directions.
 import {
   collectionPrefix,
   decodeDependents,
@@ -19,11 +22,14 @@ import {
 } from '@synod/messages';
 import { type ErrorKind, SynodError } from '@synod/runtime';
 import { matchesAsIndexed } from './conditions/condition';
-import { foldElement } from './conditions/letter-case';
-import { checkName, type Index, whereOf } from './definition';
+import { textsAt } from './conditions/field-values';
+import { checkName, hasDescendingKeys, hasDirections, type Index, orderIn, whereOf } from './definition';
+import { directed } from './direction';
 import { collectionError, describe, FieldError, naming } from './field-error';
-import { type Fields, isPlain, parseStored, stringifyRecord } from './record-json';
-import { decodeTuple, encodeElement, NULL, type Packed, packed, unpacked } from './tuple';
+import { tuplesOf } from './index-tuples';
+import { type Fields, parseStored, stringifyRecord } from './record-json';
+import { decodeTuple, encodeElement, inverted, NULL, type Packed, packed, unpacked } from './tuple';
+import { markedTerms } from './words/terms';
 
 /** Key of a row without the collection's prefix. */
 export type Place = Packed;
@@ -47,12 +53,33 @@ export interface IndexEntry {
 export const DEFINITION: Place = '';
 export const RECORDS: Place = 'r';
 export const ENTRIES: Place = 'i';
-/** Maximum number of entries of one record in one index. */
-const ELEMENTS_MAX = 1_000;
+/** Maximum number of words of one record in one index. A write that replaces them all must fit into a transaction. */
+const WORDS_MAX = 4_000;
 
 /** Returns the place with which all rows of an index begin. */
 export function indexPlace(id: number): Place {
   return ENTRIES + String.fromCharCode(id >>> 24, (id >>> 16) & 0xff, (id >>> 8) & 0xff, id & 0xff);
+}
+
+/** Returns the place of the entry with the values `tuple` for the record at `place`. */
+export function entryPlace(index: Index, tuple: readonly Packed[], place: Place): Place {
+  if (!hasDirections(index)) return undirectedPlace(index, tuple, place);
+  const fields = index.fields.map((field, at) => directed(tuple[at] as Packed, orderIn(index, field)));
+  const key = keyInEntry(index, tuple, place);
+  return indexPlace(index.id) + fields.join('') + (hasDescendingKeys(index) ? inverted(key) : key);
+}
+
+function undirectedPlace(index: Index, tuple: readonly Packed[], place: Place): Place {
+  return indexPlace(index.id) + tuple.join('') + keyInEntry(index, tuple, place);
+}
+
+function keyInEntry({ unique }: Index, tuple: readonly Packed[], place: Place): Packed {
+  return unique && !tuple.includes(NULL) ? '' : place.slice(RECORDS.length);
+}
+
+/** Returns the bytes with which the value of an entry names its record. */
+export function pointerTo(place: Place): Packed {
+  return String.fromCharCode(place.length >> 8, place.length & 0xff) + place;
 }
 
 export function progressPlace(id: string): Place {
@@ -159,18 +186,34 @@ export class Layout {
     return stringifyRecord(this.keyFields(key, place));
   }
 
-  /** Returns the entries of the record at `place` in one index, in their order. Only a partial index may have none. */
+  /** Returns the entries of the record at `place` in one index. Only a partial index or a word index may have none. */
   entriesOf(index: Index, place: Place, record: Fields): IndexEntry[] {
     if (index.where !== undefined && !matchesAsIndexed(whereOf(index), record)) return [];
-    const pointer = String.fromCharCode(place.length >> 8, place.length & 0xff) + place;
-    const entries: IndexEntry[] = [];
-    for (const tuple of naming(this.name, () => tuplesOf(index, record))) {
-      const isUnique = index.unique && !tuple.includes(NULL);
-      const own = indexPlace(index.id) + tuple.join('') + (isUnique ? '' : place.slice(RECORDS.length));
+    const tuples = naming(this.name, () => tuplesOf(index, record));
+    if (index.words !== undefined) return this.wordEntries(index, tuples[0] as Packed[], place, record);
+    return tuples.map((tuple, at) => {
+      const own = entryPlace(index, tuple, place);
       this.checkSize(own, `an entry of the index ${index.name}`, index.fields, index.name);
-      entries.push({ index, place: own, value: pointer + (entries.at(-1)?.place ?? ''), isUnique });
+      const previous = at === 0 ? '' : undirectedPlace(index, tuples[at - 1] as Packed[], place);
+      return { index, place: own, value: pointerTo(place) + previous, isUnique: index.unique && !tuple.includes(NULL) };
+    });
+  }
+
+  private wordEntries(index: Index, tuple: readonly Packed[], place: Place, record: Fields): IndexEntry[] {
+    const { name, fields, words = [] } = index;
+    const terms = markedTerms(words.map((field) => textsAt(record, { field, ignoreCase: false })));
+    if (terms.length > WORDS_MAX) {
+      const problem = `the record has ${terms.length} different words in ${words.join(', ')}: the index ${name} allows ${WORDS_MAX}`;
+      throw this.error('invalid-argument', problem, { reason: 'value-too-large', index: name });
     }
-    return entries;
+    const [base, key, pointer] = [indexPlace(index.id) + tuple.join(''), place.slice(RECORDS.length), pointerTo(place)];
+    const [what, named] = [`an entry of the index ${name}`, [...fields, ...words]];
+    return terms.map(([term, marks]) => ({
+      index,
+      place: this.checkSize(base + term + key, what, named, name),
+      value: pointer + marks,
+      isUnique: false,
+    }));
   }
 
   /** @param dependents entries that the shard deletes when the record expires */
@@ -204,36 +247,4 @@ export class Layout {
   error(kind: ErrorKind, problem: string, details?: SynodError['details']): SynodError {
     return collectionError(this.name, kind, problem, details);
   }
-}
-
-/** Returns the encoded fields of each entry, sorted and without duplicates. */
-function tuplesOf({ name, fields, ignoreCase }: Index, record: Fields): Packed[][] {
-  const encode = ignoreCase === undefined ? encodeElement : foldingEncoder(ignoreCase);
-  const values = fields.map((field) => valueAt(record, field));
-  const tuple = fields.map((field, at) => (Array.isArray(values[at]) ? NULL : encode(values[at], field)));
-  const at = values.findIndex(Array.isArray);
-  if (at < 0) return [tuple];
-  const [field, array] = [fields[at] as string, values[at] as unknown[]];
-  if (values.findLastIndex(Array.isArray) !== at)
-    throw new FieldError(field, `is one of several arrays in the index ${name}, which allows one`);
-  if (array.length > ELEMENTS_MAX)
-    throw new FieldError(field, `has ${array.length} elements: the index ${name} allows ${ELEMENTS_MAX}`);
-  if (array.length === 0) return [tuple];
-  return [...new Set(array.map((item) => encode(item, field)))].sort().map((element) => tuple.with(at, element));
-}
-
-function foldingEncoder(folded: readonly string[]): typeof encodeElement {
-  return (value, field) =>
-    folded.includes(field) ? foldElement(encodeElement(value, field)) : encodeElement(value, field);
-}
-
-function valueAt(record: Fields, path: string): unknown {
-  if (Object.hasOwn(record, path)) return record[path];
-  let value: unknown = record;
-  for (const step of path.split('.')) {
-    if (Array.isArray(value))
-      throw new FieldError(path, 'leads through an array: index an array of plain values instead');
-    value = isPlain(value) && Object.hasOwn(value, step) ? value[step] : undefined;
-  }
-  return value;
 }

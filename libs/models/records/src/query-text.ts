@@ -1,8 +1,9 @@
 // Parts of a query that the command line, the console and gRPC share. Their conditions are in conditions/condition-json.ts.
 import { SynodError } from '@synod/runtime';
-import { SORT_FIELDS_MAX, type SortField } from './plans/query';
+import { decodeSort, encodeSort, type SortField } from './ordering';
+import { SORT_FIELDS_MAX } from './plans/query';
 
-export type SortOption = Record<string, 'asc' | 'desc'>;
+export type SortOption = Record<string, 'asc' | 'desc' | { readonly 'synod.order': () => never }>;
 
 /** Words that tell a person how to set an option of `find` outside the SDK. */
 export interface OptionWords {
@@ -20,17 +21,26 @@ export const REQUEST_FIELDS: OptionWords = {
 };
 
 /**
- * Converts a text such as `status,createdAt:desc` into the option `sort`.
+ * Converts a text such as `status,createdAt:desc` or `title:ignore-case:nulls-last` into the option `sort`.
  * @throws {SynodError} `invalid-argument`
  */
 export function parseSort(text: string): SortOption {
   const fields = text.split(',').map((part): SortField => {
-    const [, name = '', direction] = /^(.*?)(?::(asc|desc))?$/s.exec(part.trim()) ?? [];
+    const [, name = '', direction, options = ''] =
+      /^(.*?)(?::(asc|desc))?((?::ignore-case|:nulls-first|:nulls-last){0,2})$/s.exec(part.trim()) ?? [];
     // No record has a field such as "-at" or "at desc", so another tool's notation would silently sort by the key.
-    const isUnclear = name === '' || (direction === undefined && /^[-+{["']|[\s:=]/.test(name));
+    const isUnclear =
+      name === '' ||
+      /:(ignore-case|nulls-)/.test(name) ||
+      /nulls.*nulls/.test(options) ||
+      (direction === undefined && /^[-+{["']|[\s:=]/.test(name));
     if (isUnclear)
-      throw invalid(`cannot sort by ${JSON.stringify(part)}: write the fields as in status,createdAt:desc`);
-    return { field: name.trim(), isDescending: direction === 'desc' };
+      throw invalid(
+        `cannot sort by ${JSON.stringify(part)}: write the fields as in status,createdAt:desc,title:asc:ignore-case:nulls-last`,
+      );
+    const isDescending = direction === 'desc';
+    const nullsHigh = options.includes(isDescending ? 'nulls-first' : 'nulls-last');
+    return { field: name.trim(), isDescending, ignoreCase: options.includes('ignore-case'), nullsHigh };
   });
   return sortOptionOf(fields);
 }
@@ -41,7 +51,7 @@ export function parseSort(text: string): SortOption {
  */
 export function sortOptionOf(fields: readonly SortField[]): SortOption {
   if (fields.length > SORT_FIELDS_MAX) throw invalid(`sort has ${fields.length} fields: at most ${SORT_FIELDS_MAX}`);
-  const sort: SortOption = Object.fromEntries(fields.map((each) => [each.field, each.isDescending ? 'desc' : 'asc']));
+  const sort = decodeSort(encodeSort(fields)) as SortOption;
   const names = Object.keys(sort);
   if (names.length < fields.length) throw invalid('the sort names a field twice');
   if (names.some((name, at) => name !== fields[at]?.field))

@@ -51,7 +51,11 @@ export function isText(element: Packed): boolean {
   return element.startsWith(TYPE.string);
 }
 
-/** Returns the end of the element that begins at `at`. Accepts any bytes. */
+export function isInverted(tuple: Packed, at: number): boolean {
+  return tuple.charCodeAt(at) >= 0x80;
+}
+
+/** Returns the end of the element that begins at `at`, which may be inverted. Accepts any bytes. */
 export function elementEnd(tuple: Packed, at: number): number {
   switch (tuple.charAt(at)) {
     case TYPE.boolean:
@@ -65,14 +69,15 @@ export function elementEnd(tuple: Packed, at: number): number {
     case TYPE.bigint:
       return at + 2 + (Math.abs(tuple.charCodeAt(at + 1) - 0x80) || 0);
     default:
-      return at + 1;
+      return at + (isInverted(tuple, at) ? elementEnd(inverted(tuple.slice(at)), 0) : 1);
   }
 }
 
 /** Returns the encoded elements of a tuple that begins at `start`. */
-export function splitTuple(tuple: Packed, start = 0): Packed[] {
+export function splitTuple(tuple: Packed, start = 0, countMax = Infinity): Packed[] {
   const elements: Packed[] = [];
-  for (let at = start; at < tuple.length;) elements.push(tuple.slice(at, (at = elementEnd(tuple, at))));
+  for (let at = start; at < tuple.length && elements.length < countMax;)
+    elements.push(tuple.slice(at, (at = elementEnd(tuple, at))));
   return elements;
 }
 

@@ -1,12 +1,14 @@
 import { checkConditional, type ConditionalWrite, expires, type Expiry, type Row, type Write } from '@synod/messages';
 import { SynodError } from '@synod/runtime';
 import type { OpenCollection } from './collection-reader';
+import { matchesAsIndexed } from './conditions/condition';
+import { topNamesOf } from './conditions/unclear-paths';
 import type { RowView } from './row-view';
-import type { Definition, Index } from './definition';
+import { type Definition, type Index, whereOf } from './definition';
 import type { Draft } from './draft';
 import { checkIndexPaths } from './index-paths';
 import { decodeEntry, type IndexEntry, jsonOf, type Layout, type Place, recordOf } from './layout';
-import type { Fields } from './record-json';
+import { type Fields, stringifyValue } from './record-json';
 import { unpacked } from './tuple';
 
 const DUPLICATES_NAMED = 10;
@@ -40,17 +42,22 @@ export interface WritePlan {
 /** Returns the writes that replace a record, and keep all indexes of a definition (invariant `index-equals-records`). */
 export function planWrite(
   layout: Layout,
-  { indexes }: Definition,
+  definition: Definition,
   place: Place,
   row: Row | undefined,
   { draft, expiry = {} }: Replacement,
 ): WritePlan {
   const before = row && recordOf(row);
+  // An expiring record lists all its entries.
+  const indexes =
+    before && draft && !expires(expiry)
+      ? definition.indexes.filter((index) => !keepsWords(index, before, draft.record))
+      : definition.indexes;
   const stale = new Map<Place, IndexEntry>();
   for (const index of indexes)
     for (const entry of before ? storedEntries(layout, index, place, before) : []) stale.set(entry.place, entry);
   const entries = draft ? indexes.flatMap((index) => layout.entriesOf(index, place, draft.record)) : [];
-  if (draft) for (const index of indexes) checkIndexPaths(layout, index, draft.record, before);
+  if (draft) for (const index of definition.indexes) checkIndexPaths(layout, index, draft.record, before);
   const dependents = expires(expiry) ? entries.map((entry) => entry.place) : [];
   const writes: Write[] = [
     { key: layout.keyAt(place), value: draft && layout.recordValue(draft.json, dependents), ...expiry },
@@ -73,6 +80,20 @@ export function planWrite(
     else writes.push({ key: layout.keyAt(entry.place), value: undefined });
   }
   return { writes, taken, doubtful };
+}
+
+/** Reports whether a write leaves the entries of a word index as they are. A counter beside a long text then splits no words. */
+function keepsWords(index: Index, before: Fields, after: Fields): boolean {
+  if (index.words === undefined) return false;
+  const isSame = (name: string): boolean =>
+    before[name] === after[name] ||
+    (typeof before[name] === 'object' &&
+      typeof after[name] === 'object' &&
+      stringifyValue(before[name]) === stringifyValue(after[name]));
+  return (
+    matchesAsIndexed(whereOf(index), before) === matchesAsIndexed(whereOf(index), after) &&
+    [...index.fields, ...index.words].flatMap(topNamesOf).every(isSame)
+  );
 }
 
 /** Returns the entries that a stored record can have. A record that does not fit a new index has none, and can still be mended. */

@@ -7,6 +7,7 @@ import type {
   QueryPath,
   RecordCondition,
 } from './conditions';
+import type { FieldOrder } from './orders';
 import type { FindOptions, QueryPlan, SelectedRecord } from './queries';
 import type { CallOptions } from './options';
 import type { KeyArgument, RecordKey, RecordWrites } from './record-writes';
@@ -42,13 +43,25 @@ export type UncheckedCondition = any; // oxlint-disable-line typescript/no-expli
 
 /** Fields of an index, in the order in which they sort. */
 export type IndexDeclaration<Field = string, Filter = UncheckedCondition> =
-  | readonly Field[]
+  | readonly (Field | FieldOrder<Field>)[]
   | {
-      readonly fields: readonly Field[];
+      readonly fields: readonly (Field | FieldOrder<Field>)[];
       readonly unique?: boolean;
       /** Condition that a record must match to be in the index, or its JSON from `describe`. `unique` then holds among those records. */
       readonly where?: Filter | string | undefined;
       /** Fields in which upper and lower case count as equal; true for all fields. */
+      readonly ignoreCase?: boolean | readonly Field[] | undefined;
+      /** Directions as `describe` returns them, in place of `asc` and `desc`. */
+      readonly descending?: readonly Field[] | undefined;
+      readonly nullsHigh?: readonly Field[] | undefined;
+    }
+  | {
+      /** Fields whose words the index holds, for `hasWords`. */
+      readonly words: readonly Field[];
+      /** Fields before the words, such as a tenant. A search must have values for them. */
+      readonly fields?: readonly Field[] | undefined;
+      readonly unique?: false;
+      readonly where?: Filter | string | undefined;
       readonly ignoreCase?: boolean | readonly Field[] | undefined;
     };
 
@@ -131,6 +144,12 @@ export interface CollectionInfo {
     readonly where?: string;
     /** Fields whose letter case the index ignores, if there are any. */
     readonly ignoreCase?: readonly string[];
+    /** Fields that sort from the highest value down, if there are any. */
+    readonly descending?: readonly string[];
+    /** Fields in which null is the highest value, if there are any. */
+    readonly nullsHigh?: readonly string[];
+    /** Fields whose words a word index holds. */
+    readonly words?: readonly string[];
     readonly state: 'building' | 'ready';
   }[];
   /** Present until `synod backup restore --collection` has finished. The collection cannot be opened until then. */

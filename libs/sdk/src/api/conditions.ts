@@ -4,7 +4,7 @@ export type Sortable = string | number | bigint | boolean | Date | Uint8Array;
 /** Name of a field at the top of a record. In a union of records, one member must have the field. */
 export type FieldName<T> = T extends unknown ? keyof T & string : never;
 
-/** Name of a field that an index can sort. Dots lead into nested objects, as in `address.city`. */
+/** Name of a field that an index can sort. Dots lead into nested objects and arrays of objects, as in `address.city`. */
 export type FieldPath<T, Depth extends unknown[] = []> = Depth['length'] extends 4
   ? never
   : T extends Sortable
@@ -14,12 +14,12 @@ export type FieldPath<T, Depth extends unknown[] = []> = Depth['length'] extends
           ? F | `${F}.${string}`
           : NonNullable<T[F]> extends Sortable | readonly (Sortable | null)[]
             ? F
-            : NonNullable<T[F]> extends readonly unknown[]
-              ? never
+            : NonNullable<T[F]> extends readonly (infer Element)[]
+              ? `${F}.${FieldPath<Exclude<NonNullable<Element>, readonly unknown[]>, [...Depth, F]>}`
               : `${F}.${FieldPath<NonNullable<T[F]>, [...Depth, F]>}`;
       }[keyof T & string];
 
-/** Name of a field that can hold a `V`, also as an element. Unlike the path of an index, it may lead through arrays, as in `lines.price`. */
+/** Name of a field that can hold a `V`, also as an element. It may lead through arrays, as in `lines.price`. */
 export type QueryPath<T, V = Sortable, Depth extends unknown[] = []> = Depth['length'] extends 4
   ? never
   : T extends Sortable | readonly unknown[] | null | undefined
@@ -79,6 +79,15 @@ export interface Comparison<V> {
   ];
 }
 
+/** Result of `some`. `V` is its condition, and `Field` repeats the names in it. */
+export interface ElementMatch<V, Field = never> {
+  readonly 'synod.operator': () => readonly [name: 'some', operands: readonly V[], field?: Field];
+}
+
+/** Objects in a field, which `some` can test. A field of an unknown type may have any. */
+export type ObjectElement<T, Path> =
+  Sortable extends QueryValue<T, Path> ? Record<string, unknown> : Exclude<FieldValue<T, Path>, Sortable | null>;
+
 /** Names of the fields in an operand of `not`, `anyOf` or `allOf`. */
 export type OperandField<V> = V extends Sortable | null | { readonly 'synod.operator': unknown }
   ? never
@@ -88,11 +97,15 @@ export type OperandField<V> = V extends Sortable | null | { readonly 'synod.oper
 export type BoundType<V, Type = Sortable> = Type extends unknown ? (V extends Type ? Type : never) : never;
 
 /** Value that a field must have, or an operator. */
-export type FieldCondition<V> = V | Comparison<BoundType<V>> | Operator<FieldCondition<V>>;
+export type FieldCondition<V, Element = never> =
+  | V
+  | Comparison<BoundType<V>>
+  | Operator<FieldCondition<V, Element>>
+  | ([Element] extends [never] ? never : ElementMatch<RecordCondition<Element>, QueryPath<Element, Sortable | null>>);
 
-/** Fields that must all match. A field with objects can only be compared with null. */
+/** Fields that must all match. A field with objects takes `some` or null. */
 export type FieldConditions<T> = {
-  readonly [F in QueryPath<T, Sortable | null>]?: FieldCondition<QueryValue<T, F>>;
+  readonly [F in QueryPath<T, Sortable | null>]?: FieldCondition<QueryValue<T, F>, ObjectElement<T, F>>;
 };
 
 /**
@@ -132,4 +145,10 @@ export interface NoSuchField<Name> {
 export interface CaseOptions {
   /** Whether upper and lower case count as equal. */
   readonly ignoreCase?: boolean | undefined;
+}
+
+/** Options of `hasWords`. */
+export interface WordOptions {
+  /** Whether the last word may be unfinished, as while a person types. */
+  readonly prefix?: boolean | undefined;
 }

@@ -1,5 +1,20 @@
 import { inMemory, numbered } from '../testing/memory-collections';
-import { allOf, anyOf, between, contains, endsWith, equals, gt, gte, lt, not, oneOf, startsWith } from './operators';
+import {
+  allOf,
+  anyOf,
+  between,
+  contains,
+  endsWith,
+  equals,
+  gt,
+  gte,
+  hasWords,
+  lt,
+  not,
+  oneOf,
+  some,
+  startsWith,
+} from './operators';
 
 const nested = (depth: number, wrap: (part: unknown) => unknown) =>
   Array.from({ length: depth }).reduce(wrap, { n: 1 });
@@ -23,6 +38,15 @@ describe.each<[string, unknown, string]>([
   ['a spread operator', { ...anyOf({ n: 1 }), id: 1 }, 'combine conditions with allOf'],
   ['a symbol', { [Symbol('or')]: [] }, 'has a symbol'],
   ['a comparison without a field', gt(1), 'gt needs a field'],
+  ['a missing search text', { n: hasWords(undefined as never) }, 'hasWords needs a text'],
+  ['a search without a field', hasWords('a'), 'either at one field'],
+  ['a search with fields at a field', { n: hasWords('a', { fields: ['m'] }) }, 'either at one field'],
+  ['a misspelt option of a search', { n: hasWords('a', { prefx: true } as never) }, 'wrong option'],
+  ['an empty search under not', not({ id: 1, n: hasWords(' ?! ') }), 'every record would match'],
+  ['too many words', { n: hasWords([...Array(65).keys()].join(' ')) }, 'over 64 words to search for'],
+  ['the JSON form in some', { n: some({ m: { $gt: 0 } }) }, 'is a plain object'],
+  ['an undefined value in some', { n: some({ m: undefined }) }, 'is undefined'],
+  ['endless elements', nested(17, (part) => ({ n: some(part as object) })), 'over 16 levels'],
   ['endless depth', nested(100_000, (part) => not(part)), 'over 16 levels'],
   ['a tree that doubles', nested(60, (part) => anyOf(part, part)), 'over 256 comparisons'],
 ])('%s', (_, condition, text) => {

@@ -2,8 +2,11 @@ import {
   checkName,
   type DeclaredIndex,
   INDEX_FIELDS_MAX,
+  INDEX_LISTS,
+  isOrdering,
   type Layout,
   namesDirection,
+  orderedField,
   withIndexOptions,
 } from '@synod/records';
 import type { RecordSchema } from '../api/collections';
@@ -37,11 +40,24 @@ export function declarationOf(layout: Layout, given: unknown): Pick<Context, 'de
 function indexOf([name, given]: [string, unknown]): DeclaredIndex {
   checkName(name, 'an index');
   if (name === 'key') throw invalid('the index key is always there; choose another name');
-  if (Array.isArray(given)) return { name, fields: fieldsOf(given, `indexes.${name}`), unique: false };
-  checkFields(given, `indexes.${name}`, ['fields', 'unique', 'where', 'ignoreCase']);
-  const { fields, unique = false, where, ignoreCase } = given as Record<string, unknown>;
+  const options = Array.isArray(given) ? { fields: given } : given;
+  checkFields(options, `indexes.${name}`, ['fields', 'unique', 'where', ...INDEX_LISTS]);
+  const { fields = [], unique = false, ...others } = options as Record<string, unknown>;
   if (typeof unique !== 'boolean') throw wrong(unique, `indexes.${name}.unique`, 'true or false');
-  return withIndexOptions({ name, fields: fieldsOf(fields, `indexes.${name}.fields`), unique }, { where, ignoreCase });
+  const listed: unknown[] = Array.isArray(fields) ? fields : [undefined];
+  const names = listed.map((field) => (isOrdering(field) ? orderedField(field).field : field));
+  const hasOnlyWords = names.length === 0 && others['words'] !== undefined;
+  const option = Array.isArray(given) ? `indexes.${name}` : `indexes.${name}.fields`;
+  const index = withIndexOptions({ name, fields: hasOnlyWords ? [] : fieldsOf(names, option), unique }, others);
+  const orders = listed.filter(isOrdering).map((ordering) => orderedField(ordering));
+  const joined = (flag: keyof (typeof orders)[number], list: readonly string[] = []): string[] =>
+    list.concat(orders.filter((order) => order[flag]).map(({ field }) => field));
+  return withIndexOptions(index, {
+    ...index,
+    ignoreCase: joined('ignoreCase', index.ignoreCase),
+    descending: joined('isDescending', index.descending),
+    nullsHigh: joined('nullsHigh', index.nullsHigh),
+  });
 }
 
 function fieldsOf(given: unknown, name: string): string[] {
@@ -57,5 +73,7 @@ function fieldsOf(given: unknown, name: string): string[] {
   // Other libraries mean a descending order by this. Here it would index a field that no record has.
   const descending = fields.find(namesDirection);
   if (descending === undefined) return fields;
-  throw invalid(`${name} names ${JSON.stringify(descending)}: fields have no direction, and a query takes reverse`);
+  throw invalid(
+    `${name} names ${JSON.stringify(descending)}: names have no direction; a query takes sort, and an index desc('field')`,
+  );
 }

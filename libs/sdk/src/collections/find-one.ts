@@ -61,6 +61,7 @@ function refuseNull(layout: Layout, condition: Condition, index: Index | undefin
 }
 
 function nullFields(condition: Condition): string[] {
+  if (condition.kind === 'some') return nullFields(condition.part).map((field) => `${condition.path}.${field}`);
   if ('parts' in condition) return condition.parts.flatMap(nullFields);
   return condition.kind === 'values' && condition.ranges[0]?.start === NULL ? [condition.field] : [];
 }

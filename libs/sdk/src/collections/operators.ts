@@ -1,5 +1,13 @@
 import { Operator as Call, type OperatorName } from '@synod/records';
-import type { CaseOptions, Comparison, OperandField, Operator, Sortable } from '../api/conditions';
+import type {
+  CaseOptions,
+  Comparison,
+  ElementMatch,
+  OperandField,
+  Operator,
+  Sortable,
+  WordOptions,
+} from '../api/conditions';
 
 /**
  * Matches a value. Unlike the bare value, it can ignore letter case.
@@ -103,6 +111,34 @@ export const endsWith: (text: string, options?: CaseOptions) => Comparison<strin
  * ```
  */
 export const contains: (text: string, options?: CaseOptions) => Comparison<string> = operator('contains');
+
+/**
+ * Matches if all words of a text occur, in any order and letter case, with or without accents. The text has no operators, and one
+ * without words matches nothing. With `fields`, it is a whole condition, and each word may occur in any of them.
+ * @example
+ * ```ts
+ * const books = await synod.collection('books', { key: ['id'], indexes: { byText: { words: ['title', 'blurb'] } } });
+ * console.log(await books.find({ title: hasWords('pride prej', { prefix: true }) }).toArray());
+ * console.log(await books.find(hasWords('white whale', { fields: ['title', 'blurb'] })).toArray());
+ * ```
+ */
+export const hasWords: {
+  <const Field extends string>(
+    text: string,
+    options: WordOptions & { readonly fields: readonly Field[] },
+  ): Operator<never, Field>;
+  (text: string, options?: WordOptions): Comparison<string>;
+} = operator('hasWords');
+
+/**
+ * Matches an array in which one object meets the whole condition.
+ * @example
+ * ```ts
+ * const books = await synod.collection('books', { key: ['id'], indexes: { byPerson: ['credits.name'] } });
+ * console.log(await books.find({ credits: some({ name: 'Austen', role: 'author' }) }).toArray());
+ * ```
+ */
+export const some: <const V extends object>(condition: V) => ElementMatch<V, OperandField<V>> = operator('some');
 
 /**
  * Matches exactly the records that its argument does not match, including those that lack the field.

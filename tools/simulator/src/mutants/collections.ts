@@ -33,7 +33,7 @@ export const COLLECTION_MUTANTS: readonly Mutant[] = [
     name: 'index-keeps-letter-case',
     area: 'collections',
     breaks: 'Texts that differ only in case compete for one entry of a unique index with ignoreCase.',
-    file: 'libs/models/records/src/layout.ts',
+    file: 'libs/models/records/src/index-tuples.ts',
     find: 'folded.includes(field) ?',
     replace: '!folded.includes(field) ?',
   },

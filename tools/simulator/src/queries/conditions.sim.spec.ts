@@ -5,7 +5,7 @@ import { Layout } from '@synod/records';
 import type { AnyRecord, Collection, RecordQuery } from '@synod/sdk';
 import { type Draws, World } from '@synod/simulation';
 import { onCluster, type TestProcess } from '../collections/quiet-cluster';
-import { KEY, RandomQueries, rankOf, sorted, valuesOf } from './random-queries';
+import { ARRAYS, KEY, RandomQueries, rankOf, sorted, sortOption, valuesOf } from './random-queries';
 
 const SEEDS = Array.from({ length: Number(process.env['SYNOD_QUERY_SEEDS'] ?? 8) }, (_, at) => at + 1);
 const QUERIES = 12;
@@ -44,15 +44,15 @@ async function compare(
 ) {
   for (let at = 0; at < QUERIES; at++) {
     const { condition, holds, text, sort } = random.query();
-    const query = things.find(condition, { sort });
+    const query = things.find(condition, { sort: sortOption(sort) });
     const matching = sorted(records.filter(holds), sort);
     const found = await query.toArray();
     const label = `${text} ${JSON.stringify([sort, await query.explain()])}`;
     const same = (actual: unknown, expected: unknown) => expect([label, actual]).toEqual([label, expected]);
     same(names(found).sort(), names(matching).sort());
     // The element at which an array sorts depends on the condition, but on no index.
-    if ('tags' in sort && text.includes('tags'))
-      same(names(found), names(await things.find(condition, { sort, index: 'key' }).toArray()));
+    if (ARRAYS.some((field) => field in sort && text.includes(field.split('.')[0] as string)))
+      same(names(found), names(await things.find(condition, { sort: sortOption(sort), index: 'key' }).toArray()));
     else if (Object.keys(sort).length > 0) same(names(found), names(matching));
     const limit = 1 + (found.length >> 3) + draws.below(4);
     same(names(await paged(query, { limit, reverse: draws.chance(1, 2) })), names(found));
@@ -105,6 +105,7 @@ describe.each(SEEDS)('seed %i', (seed) => {
         ...record,
         state: 2,
         tags: ['é'],
+        title: 'tea, team',
         visits: Number(record['visits'] ?? 0) + 1,
       });
       await things.find(updated.condition).updateMany(change, { id: 'once' });
@@ -113,6 +114,7 @@ describe.each(SEEDS)('seed %i', (seed) => {
         .map((record) => (updated.holds(record) ? change(record) : record))
         .filter((record) => !deleted.holds(record));
       expect(await things.find({}).toArray()).toEqual(sorted(left, {}));
+      expect((await things.check()).problems).toEqual([]);
     }),
     120_000,
   );

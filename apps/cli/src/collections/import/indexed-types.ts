@@ -1,4 +1,4 @@
-import { type Declaration, type Fields, isPlain } from '@synod/records';
+import { type Declaration, type Fields, valuesAt } from '@synod/records';
 import type { Collection, CollectionInfo } from '@synod/sdk';
 import { type FieldType, typeOf } from './literal';
 
@@ -16,8 +16,7 @@ export class IndexedTypes {
 
   add(record: Fields, place = ''): void {
     for (const [field, types] of this.fields) {
-      const found = valueAt(record, field);
-      for (const value of Array.isArray(found) ? found : [found])
+      for (const value of valuesAt(record, field))
         if (value != null && !types.has(typeOf(value))) types.set(typeOf(value), place);
     }
   }
@@ -48,16 +47,9 @@ export class IndexedTypes {
 
 /** Yields the records at both ends of the key and of each index. */
 export async function* sampleOf(collection: Collection, { indexes }: CollectionInfo): AsyncGenerator<Fields> {
-  const ready = indexes.filter(({ state }) => state === 'ready').map(({ name }) => name);
+  const ready = indexes.filter(({ state, words }) => state === 'ready' && words === undefined).map(({ name }) => name);
   for (const index of ['key', ...ready]) {
     for (const reverse of [false, true])
       yield* (await collection.find(index).page({ limit: SAMPLE_RECORDS, reverse })).records;
   }
-}
-
-function valueAt(record: Fields, path: string): unknown {
-  if (Object.hasOwn(record, path)) return record[path];
-  let value: unknown = record;
-  for (const step of path.split('.')) value = isPlain(value) && Object.hasOwn(value, step) ? value[step] : undefined;
-  return value;
 }

@@ -33,10 +33,17 @@ function operatorsOf(json: unknown, field: string | undefined): unknown {
     return json;
   }
   const ignoreCase = json['$ignoreCase'];
-  const names = Object.keys(json).filter((name) => field === undefined || name !== '$ignoreCase');
+  const isOption = (name: string): boolean =>
+    name === '$ignoreCase' ? field !== undefined : (name === '$prefix' || name === '$fields') && '$hasWords' in json;
+  const names = Object.keys(json).filter((name) => !isOption(name));
   if (field !== undefined && names.length === 0) throw new FieldError(field, 'has neither a value nor an operator');
   const parts = names.map((name) => {
     const operand = json[name];
+    if (name === '$hasWords')
+      return new Operator('hasWords', [
+        operand,
+        { prefix: json['$prefix'], fields: json['$fields'], ...(ignoreCase === false && { ignoreCase }) },
+      ]);
     if (field !== undefined || /^\$(?!\$)/.test(name)) return operatorOf(name, operand, field, ignoreCase);
     const unescaped = name.replace(/^\$/, '');
     return { [unescaped]: operatorsOf(operand, unescaped) };
@@ -50,14 +57,14 @@ function operatorOf(written: string, operand: unknown, field: string | undefined
     const known = OPERATOR_NAMES.map((each) => `$${each}`).join(', ');
     throw new QueryError(`${JSON.stringify(written)} is no operator: use ${known}, and name a nested field as "a.b"`);
   }
-  if (name === 'not' || name === 'anyOf' || name === 'allOf') {
-    const parts = name === 'not' ? [operand] : operand;
+  if (name === 'not' || (name === 'some' && field !== undefined) || name === 'anyOf' || name === 'allOf') {
+    const parts = name === 'not' || name === 'some' ? [operand] : operand;
     if (ignoreCase !== undefined)
       throw new QueryError(`$ignoreCase belongs beside a comparison, not beside ${written}`);
     if (!Array.isArray(parts)) throw new QueryError(`${written} takes an array`);
     return new Operator(
       name,
-      parts.map((part) => operatorsOf(part, field)),
+      parts.map((part) => operatorsOf(part, name === 'some' ? undefined : field)),
     );
   }
   checkComparison(name, operand, field, ignoreCase);

@@ -1,15 +1,22 @@
-// A condition is a tree whose leaves each test one field. The functions here build it in a normal form, so that the same question has
+// A condition is a tree whose leaves test fields. The functions here build it in a normal form, so that the same question has
 // the same text, however it was written. That text travels to the nodes, and stands in the definition of a partial index.
 import { describe, FieldError } from '../field-error';
 import { flatMapped } from '../flat-mapped';
-import { type Fields, stringifyName, stringifyValue } from '../record-json';
+import { type Fields, isPlain, stringifyName, stringifyValue } from '../record-json';
 import { encodeElement, HIGHEST, NULL, type Packed } from '../tuple';
-import { type ComparedField, elementsAt, textsAt } from './field-values';
+import { type SearchedWords, searchedWordsOf, wordsIn } from '../words/word-rule';
+import { type ComparedField, elementsAt, textsAt, valuesAt } from './field-values';
 import { foldElement, foldText } from './letter-case';
 import { compareText, pointAt, type Range, rangeWith } from './ranges';
 import { doubtAbout, isCompound } from './unclear-paths';
 
-export type Condition = Test | { readonly kind: 'not'; readonly part: Condition } | Junction<'all'> | Junction<'any'>;
+export type Condition =
+  | Test
+  | WordsTest
+  | ElementTest
+  | { readonly kind: 'not'; readonly part: Condition }
+  | Junction<'all'>
+  | Junction<'any'>;
 
 export interface Junction<Kind> {
   readonly kind: Kind;
@@ -22,6 +29,20 @@ export type Test = ComparedField & { readonly json: string } & (
     | { readonly kind: 'bounds'; readonly ranges: readonly Range[]; readonly lower: Limit; readonly upper: Limit }
     | { readonly kind: 'contains' | 'endsWith'; readonly text: string }
   );
+
+/** Test that each word occurs in one of some fields. `json` is the text after `"$hasWords":`. */
+export interface WordsTest extends SearchedWords {
+  readonly kind: 'words';
+  readonly fields: readonly string[];
+  readonly json: string;
+}
+
+/** Test that one object at a path matches a condition, as if it were a record. */
+export interface ElementTest {
+  readonly kind: 'some';
+  readonly path: string;
+  readonly part: Condition;
+}
 
 /** One end of a range. Without `json`, it is the end of all values of a type. */
 interface Limit {
@@ -83,9 +104,12 @@ interface OpenTest {
 
 /** Evaluates a condition as SQL does one with unknown values: an open test counts only if the other tests do not decide. */
 function decided(condition: Condition, subject: Subject): boolean | OpenTest {
-  if ('field' in condition) {
-    const doubt = doubtAbout(subject.record, condition.field);
-    return doubt === undefined ? holds(condition, subject) : { field: condition.field, doubt };
+  if (!('parts' in condition) && condition.kind !== 'not') {
+    for (const field of compoundPathsOf(condition)) {
+      const doubt = doubtAbout(subject.record, field);
+      if (doubt !== undefined) return { field, doubt };
+    }
+    return holds(condition, subject);
   }
   if (condition.kind === 'not') {
     const answer = decided(condition.part, subject);
@@ -100,6 +124,8 @@ function decided(condition: Condition, subject: Subject): boolean | OpenTest {
 interface Subject {
   readonly record: Fields;
   converted?: Map<string, string[]>;
+  words?: Map<string, Set<string>>;
+  elements?: Map<string, Subject[]>;
 }
 
 /** Number of elements or characters from which a field counts as large. */
@@ -109,10 +135,37 @@ function holds(condition: Condition, subject: Subject): boolean {
   if (condition.kind === 'all') return condition.parts.every((part) => holds(part, subject));
   if (condition.kind === 'any') return condition.parts.some((part) => holds(part, subject));
   if (condition.kind === 'not') return !holds(condition.part, subject);
+  if (condition.kind === 'words') return hasWords(condition, subject);
+  if (condition.kind === 'some')
+    return elementsOf(subject, condition.path).some((element) => holds(condition.part, element));
   const values = convertedFor(condition, subject);
   if ('ranges' in condition) return values.some((element) => rangeWith(condition.ranges, element) !== undefined);
   if (condition.kind === 'contains') return values.some((text) => text.includes(condition.text));
   return values.some((text) => text.endsWith(condition.text));
+}
+
+function hasWords({ fields, words, prefix }: WordsTest, subject: Subject): boolean {
+  const known = (subject.words ??= new Map<string, Set<string>>());
+  const wordsAt = (field: string): Set<string> => {
+    if (!known.has(field)) known.set(field, wordsIn(textsAt(subject.record, { field, ignoreCase: false })));
+    return known.get(field) as Set<string>;
+  };
+  return (
+    words.every((word) => fields.some((field) => wordsAt(field).has(word))) &&
+    (prefix === undefined || fields.some((field) => [...wordsAt(field)].some((word) => word.startsWith(prefix))))
+  );
+}
+
+function elementsOf(subject: Subject, path: string): Subject[] {
+  const known = (subject.elements ??= new Map<string, Subject[]>());
+  if (!known.has(path))
+    known.set(
+      path,
+      valuesAt(subject.record, path)
+        .filter(isPlain)
+        .map((record) => ({ record })),
+    );
+  return known.get(path) as Subject[];
 }
 
 function convertedFor(test: Test, subject: Subject): string[] {
@@ -146,6 +199,20 @@ export function textTest(compared: ComparedField, name: 'startsWith' | 'endsWith
   const json = operatorJson(compared, `"$${name}":${JSON.stringify(text)}`);
   if (name !== 'startsWith') return { kind: name, field, ignoreCase, json, text: ignoreCase ? foldText(text) : text };
   return { kind: 'prefix', field, ignoreCase, json, ranges: [{ start, end: start + HIGHEST, isPoint: false }] };
+}
+
+/** A text without words matches nothing. If it matched everything, an empty search box could delete a collection. */
+export function wordsTest(given: readonly string[], text: string, options: { readonly prefix: boolean }): Condition {
+  const { words, prefix } = searchedWordsOf(text, options);
+  if (words.length === 0 && prefix === undefined) return NOTHING;
+  const fields = [...new Set(given)].sort();
+  const span = fields.length > 1 ? `,"$fields":${JSON.stringify(fields)}` : '';
+  const json = JSON.stringify(text) + span + (options.prefix ? ',"$prefix":true' : '');
+  return { kind: 'words', fields, words, prefix, json };
+}
+
+export function elementTest(path: string, part: Condition): Condition {
+  return part === NOTHING ? NOTHING : { kind: 'some', path, part };
 }
 
 export function boundTest(compared: ComparedField, name: BoundName, value: unknown): Test {
@@ -188,7 +255,25 @@ export function conjunctsOf(condition: Condition): readonly Condition[] {
   return condition.kind === 'all' ? condition.parts : [condition];
 }
 
-export function testsOf(condition: Condition): readonly Test[] {
+/** Reports whether a condition has a part of some kind. */
+export function hasPart(condition: Condition, kind: Condition['kind']): boolean {
+  if (condition.kind === kind) return true;
+  if ('part' in condition) return hasPart(condition.part, kind);
+  return 'parts' in condition && condition.parts.some((part) => hasPart(part, kind));
+}
+
+/** Reports whether release 0.4.0 cannot read a condition. */
+export function hasNewerTests(condition: Condition): boolean {
+  return hasPart(condition, 'words') || hasPart(condition, 'some');
+}
+
+/** Returns each comparison of a field, with the field's whole path. */
+export function testsOf(condition: Condition): readonly (Test | ComparedField)[] {
+  if (condition.kind === 'words') return condition.fields.map((field) => ({ field, ignoreCase: false }));
+  if (condition.kind === 'some') {
+    const inner = testsOf(condition.part).map((test) => ({ ...test, field: `${condition.path}.${test.field}` }));
+    return inner.length > 0 ? inner : [{ field: condition.path, ignoreCase: false }];
+  }
   if (condition.kind === 'not') return testsOf(condition.part);
   return 'parts' in condition ? flatMapped(condition.parts, testsOf) : [condition];
 }
@@ -206,13 +291,19 @@ export function conditionText(condition: Condition): string {
 
 /** Returns the name under which a condition stands in its JSON object. A field that begins with a dollar sign gets another. */
 function nameOf(condition: Condition): string {
-  if ('field' in condition) return condition.field.startsWith('$') ? `$${condition.field}` : condition.field;
+  const escaped = (field = ''): string => (field.startsWith('$') ? `$${field}` : field);
+  if ('field' in condition) return escaped(condition.field);
+  if (condition.kind === 'some') return escaped(condition.path);
+  if (condition.kind === 'words') return condition.fields.length > 1 ? '$hasWords' : escaped(condition.fields[0]);
   if (condition.kind === 'not') return 'field' in condition.part ? nameOf(condition.part) : '$not';
   return `$${condition.kind}Of`;
 }
 
 function bodyOf(condition: Condition): string {
   if ('field' in condition) return condition.json;
+  if (condition.kind === 'some') return `{"$some":${conditionText(condition.part)}}`;
+  if (condition.kind === 'words')
+    return condition.fields.length > 1 ? condition.json : `{"$hasWords":${condition.json}}`;
   if (condition.kind !== 'not') return `[${condition.parts.map(conditionText).join(',')}]`;
   return 'field' in condition.part ? `{"$not":${condition.part.json}}` : conditionText(condition.part);
 }

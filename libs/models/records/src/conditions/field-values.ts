@@ -1,12 +1,15 @@
 import { FieldError } from '../field-error';
 import { type Fields, isPlain } from '../record-json';
 import { encodeElement, type Packed, UNSORTABLE } from '../tuple';
+import { termsIn } from '../words/terms';
 import { foldElement, foldText } from './letter-case';
 
 /** Field as a condition, an index or an order compares it. */
 export interface ComparedField {
   readonly field: string;
   readonly ignoreCase: boolean;
+  /** Fields whose terms are compared, as in a word index. `field` is then empty. */
+  readonly words?: readonly string[] | undefined;
 }
 
 /**
@@ -32,8 +35,9 @@ export function valuesAt(record: Fields, path: string): readonly unknown[] {
   return values;
 }
 
-/** Returns the encoded values of a field. There is at least one. */
-export function elementsAt(record: Fields, { field, ignoreCase }: ComparedField): Packed[] {
+/** Returns the encoded values of a field. There is at least one, unless they are terms. */
+export function elementsAt(record: Fields, { field, ignoreCase, words }: ComparedField): Packed[] {
+  if (words !== undefined) return termsIn(words.flatMap((each) => textsAt(record, { field: each, ignoreCase })));
   const elements = valuesAt(record, field).map(storedElement);
   return ignoreCase ? elements.map(foldElement) : elements;
 }

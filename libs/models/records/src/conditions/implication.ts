@@ -24,6 +24,7 @@ const derived = new WeakMap<Condition, Map<string, Restriction | undefined>>();
 /** Returns the narrowest restriction that a condition puts on a field; undefined if a matching record may have any value. */
 export function restrictionOf(condition: Condition, compared: ComparedField): Restriction | undefined {
   if (condition.kind === 'all') return narrowestOf(condition.parts, compared);
+  if (condition.kind === 'words') return undefined;
   if ('field' in condition) {
     if (condition.field !== compared.field || 'text' in condition) return undefined;
     if (condition.ignoreCase === compared.ignoreCase)
@@ -65,6 +66,15 @@ function narrowestOf(parts: readonly Condition[], compared: ComparedField): Rest
 }
 
 function derive(condition: Condition, compared: ComparedField): Restriction | undefined {
+  if (condition.kind === 'some') {
+    if (!compared.field.startsWith(`${condition.path}.`)) return undefined;
+    const inner = restrictionOf(condition.part, {
+      ...compared,
+      field: compared.field.slice(condition.path.length + 1),
+    });
+    // An entry does not tell which element has its value.
+    return inner && { ...inner, settles: undefined };
+  }
   if (condition.kind === 'not') {
     const excluded = restrictionOf(condition.part, compared);
     if (excluded?.settles !== condition.part)

@@ -7,15 +7,17 @@ import {
   conditionText,
   conjunction,
   disjunction,
+  elementTest,
   negation,
   testsOf,
   textTest,
   valuesTest,
+  wordsTest,
 } from './condition';
 import type { ComparedField } from './field-values';
 
 /** Largest condition. The depth counts `anyOf`, `allOf`, `not` and objects with several fields; the bytes are those of its JSON. */
-export const CONDITION_MAX = { depth: 16, tests: 256, values: 10_000, bytes: 512 << 10 } as const;
+export const CONDITION_MAX = { depth: 16, tests: 256, values: 10_000, words: 64, bytes: 512 << 10 } as const;
 
 /** Lowest and highest number of arguments of each operator. */
 const ARGUMENTS = {
@@ -29,6 +31,8 @@ const ARGUMENTS = {
   startsWith: [1, 2],
   endsWith: [1, 2],
   contains: [1, 2],
+  hasWords: [1, 2],
+  some: [1, 1],
   not: [1, 1],
   anyOf: [0, Infinity],
   allOf: [0, Infinity],
@@ -83,6 +87,7 @@ export function checkLimit(limit: keyof typeof CONDITION_MAX, amount: number): v
     depth: 'levels',
     tests: 'comparisons; a list of values counts as one',
     values: 'values',
+    words: 'words to search for',
     bytes: 'bytes',
   }[limit];
   throw new QueryError(`the condition has over ${CONDITION_MAX[limit]} ${unit}`);
@@ -95,7 +100,7 @@ export function checkFieldName(field: unknown, where: string): asserts field is 
 
 /** Gives each operator its field. It counts as it goes, so that a huge condition is refused before it is encoded. */
 class Binder {
-  private readonly used = { parts: 0, values: 0, bytes: 0 };
+  private readonly used = { parts: 0, values: 0, words: 0, bytes: 0, emptySearches: 0 };
 
   /** @param field undefined if `given` concerns the whole record */
   bind(given: unknown, field: string | undefined, depth: number): Condition {
@@ -125,10 +130,12 @@ class Binder {
       throw new QueryError(
         `${name} got ${operands.length} arguments, and takes ${name === 'oneOf' ? 'one array' : least}`,
       );
-    if (name === 'not') return negation(this.bind(operands[0], field, depth));
+    if (name === 'not') return this.negated(operands[0], field, depth);
+    if (name === 'hasWords') return this.search(field, operands[0], operands[1]);
     if (name === 'anyOf') return disjunction(operands.map((part) => this.bind(part, field, depth)));
     if (name === 'allOf') return conjunction(operands.map((part) => this.bind(part, field, depth)));
     if (field === undefined) throw new QueryError(`${name} needs a field, as in { name: ${name}(…) }`);
+    if (name === 'some') return elementTest(field, this.bind(operands[0], undefined, depth));
     const list = name === 'oneOf' ? operands[0] : operands.slice(0, least);
     if (!Array.isArray(list)) throw new FieldError(field, `needs an array in oneOf, and got ${describe(list)}`);
     const [compared, values] = [comparedAs(field, name, operands[least]), this.values(field, list)];
@@ -136,6 +143,30 @@ class Binder {
     if (name === 'startsWith' || name === 'endsWith' || name === 'contains') return textTest(compared, name, values[0]);
     if (name !== 'between') return boundTest(compared, name, values[0]);
     return conjunction([boundTest(compared, 'gte', values[0]), boundTest(compared, 'lte', values[1])]);
+  }
+
+  private negated(given: unknown, field: string | undefined, depth: number): Condition {
+    const { emptySearches } = this.used;
+    const part = this.bind(given, field, depth);
+    if (this.used.emptySearches === emptySearches) return negation(part);
+    throw new QueryError('a search under not has no word, so every record would match: leave it out');
+  }
+
+  private search(field: string | undefined, text: unknown, options: unknown = {}): Condition {
+    if (typeof text !== 'string') throw new QueryError(`hasWords needs a text, and got ${describe(text)}`);
+    const { prefix = false, fields, ...others } = isPlain(options) ? options : { prefix: null, fields: null };
+    if (typeof prefix !== 'boolean' || Object.keys(others).length > 0)
+      throw new QueryError('hasWords has a wrong option: it takes fields, and true or false in prefix');
+    const names = field === undefined ? fields : fields === undefined && [field];
+    if (!Array.isArray(names) || names.length === 0)
+      throw new QueryError('hasWords stands either at one field, or by itself with an array of names in fields');
+    checkLimit('tests', names.length);
+    for (const name of names) checkFieldName(name, 'hasWords');
+    checkLimit('bytes', (this.used.bytes += text.length));
+    const test = wordsTest(names as string[], text, { prefix });
+    if (test.kind !== 'words') this.used.emptySearches++;
+    else checkLimit('words', (this.used.words += test.words.length + Number(test.prefix !== undefined)));
+    return test;
   }
 
   private values(field: string, values: readonly unknown[]): unknown[] {
@@ -161,6 +192,6 @@ function comparedAs(field: string, name: OperatorName, options: unknown = {}): C
 }
 
 function depthOf(condition: Condition): number {
-  if (condition.kind === 'not') return 1 + depthOf(condition.part);
+  if ('part' in condition) return 1 + depthOf(condition.part);
   return 'parts' in condition ? 1 + Math.max(0, ...condition.parts.map(depthOf)) : 0;
 }

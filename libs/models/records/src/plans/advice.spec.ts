@@ -3,6 +3,7 @@ import { checkName, INDEX_FIELDS_MAX, INDEXES_MAX } from '../definition';
 import { recordOf } from '../layout';
 import { Execution, explainQuery } from '../queries/execution';
 import { readPage } from '../queries/page';
+import { parseSort } from '../query-text';
 import type { Fields } from '../record-json';
 import { ArrayCollection, type Indexes } from '../testing/array-collection';
 import { adviceFor } from './advice';
@@ -27,14 +28,16 @@ function followed(advice: string, indexes: Indexes, options: object): [Indexes, 
       expect(index).toBeDefined();
       continue;
     }
-    const given = JSON.parse(text.replace(/(fields|ignoreCase):/g, '"$1":')) as Indexes[string];
+    const descending = [...text.matchAll(/desc\("(.*?)"\)/g)].map(([, field]) => field as string);
+    const json = text.replace(/desc\((.*?)\)/g, '$1').replace(/(fields|ignoreCase):/g, '"$1":');
+    const given = JSON.parse(json) as Indexes[string];
     const fields = Array.isArray(given) ? given : given.fields;
     checkName(name, 'an index');
     expect(declared).not.toHaveProperty([name]);
     expect(new Set(fields).size).toBe(fields.length);
     expect(fields.length).toBeLessThanOrEqual(INDEX_FIELDS_MAX);
     expect(fields).not.toContain('-minus');
-    declared[name] = given;
+    declared[name] = descending.length === 0 ? given : { ...(!Array.isArray(given) && given), fields, descending };
   }
   return [declared, index === undefined ? options : { ...options, index }];
 }
@@ -112,8 +115,8 @@ it('following the advice is possible, keeps the results, and lowers the work', a
 
 it.each<[string, Fields, Fields, object, string | undefined]>([
   ['a second array', { tags: [], labels: [] }, { labels: 1, tags: 1 }, {}, 'byLabels: ["labels"]'],
-  ['a path through an array', { lines: [] }, { 'lines.n': 1, shop: 1 }, {}, 'byShop: ["shop"]'],
-  ['its only field', { lines: [] }, { 'lines.n': 1 }, {}, undefined],
+  ['a path through nested arrays', { lines: [[{ n: 1 }]] }, { 'lines.n': 1, shop: 1 }, {}, 'byShop: ["shop"]'],
+  ['its only field', { lines: [{ n: {} }] }, { 'lines.n': 1 }, {}, undefined],
   ['an object', { address: {} }, { address: null, n: { $gt: 1 } }, {}, 'byN: ["n"]'],
   ['a sort by a second array', { tags: [], at: [] }, { tags: 1 }, NEWEST, 'byTags: ["tags"]'],
   [
@@ -173,4 +176,20 @@ describe('among 11,000 records with two arrays', () => {
     await expect(readPage({ layout: things.layout, view }, query(10_999), PAGE)).rejects.toThrow(ADVICE);
     expect(view.scan.mock.calls.filter(([{ reverse }]) => reverse)).toEqual([]);
   });
+});
+
+it.each<[Fields, string, string]>([
+  [{ title: { $hasWords: 'secret' } }, 'id', 'byWords: { words: ["title"] }'],
+  [
+    { shop: 1, $hasWords: 'secret', $fields: ['title', 'body'] },
+    'id',
+    'byShopWords: { fields: ["shop"], words: ["body", "title"] }',
+  ],
+  [{ lines: { $some: { n: 1 } } }, 'id', 'byLinesNId: ["lines.n", "id"]'],
+  [{}, 'pinned,at:desc', 'byPinnedAt: ["pinned", desc("at")]'],
+  [{}, 'due:nulls-last', `byDue: [asc("due", { nulls: 'last' })]`],
+  [{}, 'title:desc:ignore-case', 'byTitle: { fields: ["title"], ignoreCase: ["title"] }'],
+])('the advice for %j by %s names the index %s', async (where, sort, index) => {
+  const things = new ArrayCollection({}, [{ id: 1, lines: [{ n: 1 }, { n: 2 }], body: 'long '.repeat(500) }]);
+  expect(await advised(things, where, { sort: parseSort(sort) })).toBe(`declare the index ${index}`);
 });

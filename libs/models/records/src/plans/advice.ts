@@ -2,14 +2,16 @@
 // a declaration, on some records and on the planner. The text has no value of the query, which may be a secret.
 import { SynodError } from '@synod/runtime';
 import { type Condition, conditionText, conjunctsOf, testsOf } from '../conditions/condition';
-import { type ComparedField, valuesAt } from '../conditions/field-values';
+import { valuesAt } from '../conditions/field-values';
 import { restrictionOf } from '../conditions/implication';
-import { type Index, INDEX_FIELDS_MAX, INDEXES_MAX, namesDirection } from '../definition';
+import { asDeclared, type Index, INDEX_FIELDS_MAX, INDEXES_MAX, namesDirection, orderIn } from '../definition';
 import { WHERE_BYTES_MAX } from '../index-options';
 import { checkIndexPaths } from '../index-paths';
 import type { Layout, Place } from '../layout';
+import { nullsOf } from '../ordering';
 import type { Fields } from '../record-json';
 import { chosenPlan, type Plan, planOf } from './planner';
+import { searchesIn } from './search';
 import { type Column, firstLike, hasPoints, onlyValueOf, RANGES_MAX, rangesOf, type Source } from './source';
 
 /** Work that an index can spare a query. */
@@ -28,6 +30,8 @@ interface Request {
 
 /** Length of a proposed name, which leaves room for a number within the 64 characters of a name. */
 const STEM_LENGTH_MAX = 60;
+/** Narrowness of a search. As in the planner, it counts for more than any values. */
+const SEARCH_WEIGHT = 100;
 
 /** Returns all ways out for the error or the warning about a query's cost. */
 export function remedyFor(layout: Layout, plan: Plan, cost: Cost, sample: Sample): string {
@@ -67,7 +71,7 @@ export function adviceFor(layout: Layout, plan: Plan, cost: Cost, sample: Sample
 
 function generalAdvice({ query, definition, sources }: Plan, cost: Cost): string[] {
   if (query.index !== undefined) return [`try another index than ${query.index}`];
-  if (cost === 'sort') return ['sort by fields of one index, in one direction'];
+  if (cost === 'sort') return ['sort by fields of one index, in its directions'];
   if (definition.indexes.length >= INDEXES_MAX) return ['drop an index to make room for a better one'];
   const fits = sources.every(({ filter }) => Buffer.byteLength(conditionText(filter)) <= WHERE_BYTES_MAX);
   return fits ? ['declare a partial index with the filter as its where'] : [];
@@ -109,15 +113,18 @@ function isBetter({ plan, cost }: Request, other: Plan): boolean {
 }
 
 /** Counts the fields that narrow a source. Values count for more than a range, and a range for more than an exclusion. */
-function narrowness({ columns, depth, isUnique }: Source): number {
+function narrowness({ columns, depth, isUnique, search }: Source): number {
   const weights = { points: 3, ranges: 2, exclusion: 1 };
   const used = columns.slice(0, depth).filter((column, at) => firstLike(columns, column) === at);
   return isUnique
     ? Infinity
-    : used.reduce((sum, { restriction }) => sum + weights[restriction?.kind ?? 'exclusion'], 0);
+    : used.reduce(
+        (sum, { restriction }) => sum + weights[restriction?.kind ?? 'exclusion'],
+        search ? SEARCH_WEIGHT : 0,
+      );
 }
 
-/** Returns the fields with values, and then those of the order or one with a range. */
+/** Returns the fields with values, and then the searched words, the fields of the order, or one with a range. */
 function idealColumns(request: Request, condition: Condition): Column[] {
   const tested = testsOf(condition).map(({ field, ignoreCase }) => ({
     field,
@@ -132,6 +139,10 @@ function idealColumns(request: Request, condition: Condition): Column[] {
   ]);
   // A sort needs all its fields, so a field with values gives way to them.
   if (request.cost === 'sort') return fitting(request, points, fitting(request, sorted));
+  const words = [...new Set(searchesIn(condition).flatMap(({ fields }) => fields))].sort();
+  const searched =
+    words.length === 0 ? [] : fitting(request, [{ field: '', ignoreCase: false, words, restriction: undefined }]);
+  if (searched.length > 0) return fitting(request, points, searched);
   const leading = fitting(request, points);
   // An array with an excluded element mostly has other elements too, at which an index would list its record.
   const exclusions = withKind('exclusion').filter(({ field }) =>
@@ -144,8 +155,12 @@ function idealColumns(request: Request, condition: Condition): Column[] {
   return distinct([...leading, ...(unfit < 0 ? last : last.slice(0, unfit))]);
 }
 
+/** Returns the fields of the sort. An index can be read from its end, so the first one that varies ascends. */
 function sortedColumns({ order, query }: Plan): Column[] {
-  return order.slice(0, query.sort.length);
+  const first = order.find((column) => !hasPoints(column));
+  return order
+    .slice(0, query.sort.length)
+    .map((column) => ({ ...column, isDescending: !hasPoints(column) && column.isDescending !== first?.isDescending }));
 }
 
 /** Leaves out the fields whose values would give too many combinations. A source is not read in order beyond such a field. */
@@ -172,9 +187,10 @@ function distinct(columns: readonly Column[]): Column[] {
 }
 
 /** Reports whether a declaration accepts an index with these columns, and the index accepts the records of the sample. */
-function canDeclare({ layout, sample }: Request, columns: readonly ComparedField[]): boolean {
+function canDeclare({ layout, sample }: Request, columns: readonly Column[]): boolean {
   if (columns.length > INDEX_FIELDS_MAX || columns.some(({ field }) => namesDirection(field))) return false;
   const index = indexOver(columns, '', 0);
+  if ((index.words?.length ?? 0) > INDEX_FIELDS_MAX) return false;
   try {
     for (const { place, record } of sample) {
       layout.entriesOf(index, place, record);
@@ -189,23 +205,36 @@ function canDeclare({ layout, sample }: Request, columns: readonly ComparedField
 
 /** Returns the index with these columns, and adds it to `indexes` if it is missing. Undefined stands for the key. */
 function indexFor(columns: readonly Column[], { definition }: Plan, indexes: Index[]): Index | undefined {
-  if (columns.every(({ field, ignoreCase }, at) => field === definition.key[at] && !ignoreCase)) return undefined;
+  if (
+    columns.every(
+      ({ field, ignoreCase, isDescending }, at) => field === definition.key[at] && !ignoreCase && !isDescending,
+    )
+  )
+    return undefined;
   const proposed = indexOver(columns, freeName(columns, indexes), definition.nextId + indexes.length);
-  const shapeOf = ({ fields, ignoreCase = [], where }: Index): string => JSON.stringify([fields, ignoreCase, where]);
+  const shapeOf = (index: Index): string => JSON.stringify(asDeclared({ ...index, name: '', unique: false }));
   const existing = indexes.find((index) => shapeOf(index) === shapeOf(proposed));
   if (existing === undefined) indexes.push(proposed);
   return existing ?? proposed;
 }
 
-function indexOver(columns: readonly ComparedField[], name: string, id: number): Index {
-  const fields = columns.map(({ field }) => field);
-  const ignoreCase = columns.filter((column) => column.ignoreCase).map(({ field }) => field);
-  return { name, fields, ignoreCase, unique: false, id, state: 'ready' };
+function indexOver(columns: readonly Column[], name: string, id: number): Index {
+  const those = (holds: (column: Column) => unknown): string[] => columns.filter(holds).map(({ field }) => field);
+  const declared = asDeclared({
+    name,
+    fields: those(({ words }) => words === undefined),
+    unique: false,
+    ignoreCase: those(({ ignoreCase }) => ignoreCase),
+    descending: those(({ isDescending }) => isDescending),
+    nullsHigh: those(({ nullsHigh }) => nullsHigh),
+    words: columns.at(-1)?.words ?? [],
+  });
+  return { ...declared, id, state: 'ready' };
 }
 
 /** Returns a name that no index has, and that a program can write without quotes. */
-function freeName(columns: readonly ComparedField[], indexes: readonly Index[]): string {
-  const words = columns.flatMap(({ field }) => field.match(/[\p{L}\p{Nd}]+/gu) ?? []);
+function freeName(columns: readonly Column[], indexes: readonly Index[]): string {
+  const words = columns.flatMap(({ field }) => (field || 'words').match(/[\p{L}\p{Nd}]+/gu) ?? []);
   const joined = `by${words.map((word) => word.charAt(0).toUpperCase() + word.slice(1)).join('')}`;
   // The upper case of a letter may have a combining mark.
   const stem = (joined.match(/[\p{L}\p{Nd}]/gu) ?? []).slice(0, STEM_LENGTH_MAX).join('');
@@ -218,7 +247,16 @@ function passText(index: Index | undefined): string {
   return `pass { index: '${index?.name ?? 'key'}' } to find`;
 }
 
-function declarationText({ name, fields, ignoreCase = [] }: Index): string {
-  const list = (names: readonly string[]): string => `[${names.map((field) => JSON.stringify(field)).join(', ')}]`;
-  return `${name}: ${ignoreCase.length === 0 ? list(fields) : `{ fields: ${list(fields)}, ignoreCase: ${list(ignoreCase)} }`}`;
+function declarationText(index: Index): string {
+  const quoted = (field: string): string => JSON.stringify(field);
+  const fields = index.fields.map((field) => {
+    const order = orderIn(index, field);
+    const options = order.nullsHigh ? `, { nulls: '${nullsOf(order)}' }` : '';
+    return order.isDescending || order.nullsHigh
+      ? `${order.isDescending ? 'desc' : 'asc'}(${quoted(field)}${options})`
+      : quoted(field);
+  });
+  if (index.ignoreCase === undefined && index.words === undefined) return `${index.name}: [${fields.join(', ')}]`;
+  const lists = Object.entries({ fields, ignoreCase: index.ignoreCase?.map(quoted), words: index.words?.map(quoted) });
+  return `${index.name}: { ${lists.flatMap(([option, list]) => (list?.length ? `${option}: [${list.join(', ')}]` : [])).join(', ')} }`;
 }

@@ -5,6 +5,7 @@ import { stringifyValue } from '../record-json';
 import { decodeTuple, elementEnd, HIGHEST, isText, type Packed } from '../tuple';
 import { adviceFor, type Sample } from './advice';
 import { hasFilter, type Plan, sortsInMemory } from './planner';
+import type { Search } from './search';
 import { type Column, rangesOf } from './source';
 
 /** Plan of a query, for people. The texts contain the query's values, so the caller escapes them. */
@@ -26,7 +27,13 @@ const RANGES_SHOWN = 10;
 export function explain(layout: Layout, plan: Plan, sample: Sample = []): Explanation {
   const reads = plan.sources.map((source) => ({
     index: source.index?.name ?? 'key',
-    ranges: [...new Set(source.columns.slice(0, source.depth).map(columnText))],
+    ranges: [
+      ...new Set(
+        source.columns
+          .slice(0, source.depth)
+          .flatMap((column) => (column === source.search?.column ? searchTexts(source.search) : columnText(column))),
+      ),
+    ],
     rangeCount: source.rangeCount,
     filter: hasFilter(source) ? conditionText(source.filter) : undefined,
   }));
@@ -35,6 +42,13 @@ export function explain(layout: Layout, plan: Plan, sample: Sample = []): Explan
     (plan.sources.some(hasFilter) ? adviceFor(layout, plan, 'filter', sample) : undefined) ??
     (sortsInMemory(plan) ? adviceFor(layout, plan, 'sort', sample) : undefined);
   return { reads, sortedInMemory, advice };
+}
+
+function searchTexts({ whole, prefix }: Search): string[] {
+  return (prefix ? [...whole, prefix] : whole).map(
+    (wanted) =>
+      `${wanted.test.fields.join(' or ')} has ${wanted === prefix ? 'a word that starts with' : 'the word'} ${limitOf(wanted.term)?.value}`,
+  );
 }
 
 function columnText(column: Column): string {

@@ -1,11 +1,12 @@
 // The planner is a pure function of a query and the indexes. It keeps no statistics, so a test with ten records gets the plan of
 // production. Invariant `indexes-never-change-results`: every plan of a query has the same records, and with `sort` the same order.
 // Source: the rule-based planner in Chrysafis et al., "FoundationDB Record Layer", SIGMOD 2019.
-import { type Condition, conjunctsOf } from '../conditions/condition';
-import { implies, restrictionOf } from '../conditions/implication';
-import { type Definition, type Index, whereOf } from '../definition';
+import { type Condition, conjunctsOf, NOTHING } from '../conditions/condition';
+import { restrictionOf } from '../conditions/implication';
+import { type Definition, hasDirections, type Index, whereOf } from '../definition';
 import { flatMapped } from '../flat-mapped';
 import type { Layout } from '../layout';
+import type { SortField } from '../ordering';
 import { NULL } from '../tuple';
 import { type NamedRange, resolveNamed } from './named-query';
 import type { Query } from './query';
@@ -13,6 +14,7 @@ import {
   hasPoints,
   onlyValueOf,
   type OrderColumn,
+  ownColumnsOf,
   runCountOf,
   type Source,
   type SourceNeeds,
@@ -89,7 +91,8 @@ export function chosenPlan(
   };
   const sources = flatMapped(branches, (branch, at) => {
     const index = definition.indexes.find(({ id, state }) => id === ids[at] && state === 'ready');
-    return (index?.id ?? 0) === ids[at] && implies(branch, whereOf(index)) ? [sourceOf(index, branch, needs)] : [];
+    const source = (index?.id ?? 0) === ids[at] ? sourceOf(index, branch, needs) : undefined;
+    return source === undefined ? [] : [source];
   });
   return sources.length < ids.length ? undefined : assemble(definition, query, needs.order, split, sources);
 }
@@ -109,8 +112,8 @@ export function sortsInMemory({ order, presortedCount }: Plan): boolean {
 
 /** Reports whether a plan without `sort` lists its records by their keys, so that no update can move one. */
 export function keepsPositions({ sources }: Plan): boolean {
-  const isFixed = ({ index, columns }: Source): boolean =>
-    columns.slice(0, index?.fields.length ?? 0).every((column) => onlyValueOf(column) !== undefined);
+  const isFixed = (source: Source): boolean =>
+    ownColumnsOf(source).every((column) => onlyValueOf(column) !== undefined);
   return sources.length === 1 && sources.every(isFixed);
 }
 
@@ -123,19 +126,21 @@ function rankOf(source: Source): number[] {
   const pinned = where.flatMap((part) => (part.kind === 'values' && part.ranges[0]?.start !== NULL ? part : []));
   return [
     Number(source.isUnique),
+    Number(source.search !== undefined),
     new Set([...used.filter(hasPoints), ...pinned].map(({ field }) => field)).size,
     Number(last === 'ranges'),
     source.presorted.length,
     where.length + Number(last === 'exclusion'),
     Number(!hasFilter(source)),
     -source.rangeCount,
+    -(source.index?.words?.length ?? 0),
   ];
 }
 
 function bestSource(indexes: readonly (Index | undefined)[], condition: Condition, needs: SourceNeeds): Source {
-  const usable = indexes.filter((index) => implies(condition, whereOf(index)));
+  const sources = indexes.map((index) => sourceOf(index, condition, needs));
   return bestOf(
-    usable.map((index) => sourceOf(index, condition, needs)),
+    sources.filter((source) => source !== undefined),
     rankOf,
   );
 }
@@ -167,21 +172,20 @@ function splitsOf(condition: Condition): (readonly Condition[])[] {
 function orderOf({ key }: Definition, { condition, sort }: Query): OrderColumn[] {
   const isDescending = sort.at(-1)?.isDescending;
   if (isDescending === undefined) return [];
-  const fields = [
-    ...sort,
-    ...key.filter((name) => !sort.some(({ field }) => field === name)).map((field) => ({ field, isDescending })),
-  ];
+  // Two keys may differ only in letter case.
+  const isOfKey = ({ field, ignoreCase }: SortField): boolean => ignoreCase !== true && key.includes(field);
+  const missing = key.filter((name) => !sort.some((order) => order.field === name && isOfKey(order)));
+  const fields: SortField[] = [...sort, ...missing.map((field) => ({ field, isDescending }))];
   // No two records are equal in all fields of the key, so later fields never count.
   return fields
-    .slice(0, fields.findLastIndex(({ field }) => key.includes(field)) + 1)
-    .map(({ field, isDescending }) => {
-      return {
-        field,
-        isDescending,
-        ignoreCase: false,
-        restriction: restrictionOf(condition, { field, ignoreCase: false }),
-      };
-    });
+    .slice(0, fields.findLastIndex(isOfKey) + 1)
+    .map(({ field, isDescending, ignoreCase = false, nullsHigh = false }) => ({
+      field,
+      isDescending,
+      ignoreCase,
+      nullsHigh,
+      restriction: restrictionOf(condition, { field, ignoreCase }),
+    }));
 }
 
 function assemble(
@@ -198,9 +202,21 @@ function assemble(
 
 function planWithIndex(layout: Layout, definition: Definition, query: Query, name: string): Plan {
   const index = name === 'key' ? undefined : readyIndex(layout, definition, name);
+  // A search without words reads nothing.
+  if (index?.words !== undefined && query.condition === NOTHING) return planWithIndex(layout, definition, query, 'key');
   const named = query.named && resolveNamed(layout, definition, index, query.named);
   const plan = chosenPlan(definition, named ? { ...query, condition: named.condition } : query, [0, index?.id ?? 0]);
-  if (plan !== undefined) return named ? { ...plan, namedRange: named.range } : plan;
+  if (plan !== undefined) return named && !hasDirections(index) ? { ...plan, namedRange: named.range } : plan;
+  if (index?.words !== undefined) {
+    const needs = [
+      `hasWords in ${index.words.join(' or ')}`,
+      ...index.fields.map((field) => `a value for ${field}`),
+      index.where ?? [],
+    ];
+    throw layout.error('invalid-argument', `the index ${name} needs a condition with ${needs.flat().join(', and ')}`, {
+      index: name,
+    });
+  }
   throw layout.error(
     'invalid-argument',
     `the index ${name} has only the records that match ${index?.where}: add that to the condition`,

@@ -1,15 +1,16 @@
 // A position is a text by which the results of a plan sort.
-//   with sort      the elements of the order's fields; inverted for a descending field. It depends on no index.
+//   with sort      the elements of the order's fields, each in its direction. It depends on no index.
 //   without sort   the place of the row that lists the record; in a union, after the number of its source
 import { KEY_BYTES_MAX } from '@synod/messages';
 import { matchesAsIndexed } from '../conditions/condition';
 import { elementsAt } from '../conditions/field-values';
 import { rangeWith } from '../conditions/ranges';
-import { indexPlace, type Place, RECORDS } from '../layout';
+import { directed, undirected } from '../direction';
+import { entryPlace, indexPlace, type Place, RECORDS } from '../layout';
 import type { Fields } from '../record-json';
-import { elementEnd, inverted, NULL, type Packed, splitTuple } from '../tuple';
+import { NULL, type Packed, splitTuple } from '../tuple';
 import type { Plan } from './planner';
-import type { Column, Source } from './source';
+import { type Column, ownColumnsOf, type Source } from './source';
 
 export type Position = Packed;
 
@@ -29,7 +30,7 @@ export function sortedPosition({ order }: Plan, record: Fields): Position {
     const whole = standingElement(column, record);
     // A cursor holds the position. No index holds a longer value, so all plans still agree.
     const element = whole.length > KEY_BYTES_MAX ? `${whole.slice(0, KEY_BYTES_MAX - 1)}\0` : whole;
-    position += column.isDescending ? inverted(element) : element;
+    position += directed(element, column);
   }
   return position;
 }
@@ -39,12 +40,10 @@ export function unsortedPosition({ sources }: Plan, source: number, place: Place
 }
 
 /** Returns the place of the one row at which a source lists a matching record, however many entries the record has. */
-export function listingPlace({ index, columns }: Source, place: Place, record: Fields): Place {
-  if (index === undefined) return place;
-  const tuple = columns.slice(0, index.fields.length).map((column) => standingElement(column, record));
-  return (
-    indexPlace(index.id) + tuple.join('') + (index.unique && !tuple.includes(NULL) ? '' : place.slice(RECORDS.length))
-  );
+export function listingPlace(source: Source, place: Place, record: Fields): Place {
+  if (source.index === undefined) return place;
+  const tuple = ownColumnsOf(source).map((column) => standingElement(column, record));
+  return entryPlace(source.index, tuple, place);
 }
 
 /** Returns the beginning of a position that an entry shows without its record. */
@@ -54,20 +53,16 @@ export function groupOf({ order, presortedCount }: Plan, source: Source, place: 
   let group = '';
   for (let at = 0; at < presortedCount; at++) {
     const origin = source.presorted[at] as number | Packed;
-    const element = typeof origin === 'number' ? (elements[origin] as Packed) : origin;
-    group += order[at]?.isDescending === true ? inverted(element) : element;
+    const element = typeof origin === 'number' ? undirected(elements[origin] as Packed) : origin;
+    group += directed(element, order[at] as Column);
   }
   return group;
 }
 
-/** Returns the elements of a position's group, as an index holds them. */
+/** Returns the elements of a position's group, without their directions. */
 export function groupElements({ order, presortedCount }: Plan, position: Position): Packed[] {
-  const opposite = inverted(position);
-  let at = 0;
-  return order.slice(0, presortedCount).map(({ isDescending }) => {
-    const tuple = isDescending ? opposite : position;
-    return tuple.slice(at, (at = elementEnd(tuple, at)));
-  });
+  const elements = splitTuple(position, 0, presortedCount);
+  return order.slice(0, presortedCount).map((_, at) => undirected(elements[at] ?? ''));
 }
 
 /** Returns the place with which all rows of a source begin. */

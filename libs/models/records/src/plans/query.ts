@@ -1,7 +1,8 @@
-import { type Condition, EVERYTHING } from '../conditions/condition';
+import { type Condition, EVERYTHING, hasNewerTests } from '../conditions/condition';
 import { checkFieldName, conditionOf } from '../conditions/operators';
 import { describe, naming, QueryError } from '../field-error';
 import type { Layout } from '../layout';
+import { isOrdering, isPlainOrder, orderedField, type SortField } from '../ordering';
 import { isPlain } from '../record-json';
 
 /** Checked arguments of `find`. */
@@ -19,11 +20,6 @@ export interface Query {
   readonly index?: string | undefined;
   /** Present for the form `find(index, values)`. */
   readonly named?: NamedForm;
-}
-
-export interface SortField {
-  readonly field: string;
-  readonly isDescending: boolean;
 }
 
 export interface NamedForm {
@@ -67,6 +63,11 @@ export function queryOf(layout: Layout, where: unknown, options: unknown = {}): 
   });
 }
 
+/** Reports whether a node needs the feature `words-and-orders` to run a query. */
+export function hasNewerForms({ condition, sort }: Pick<Query, 'condition' | 'sort'>): boolean {
+  return hasNewerTests(condition) || !sort.every(isPlainOrder);
+}
+
 /** Checks an option that lists fields, and returns a copy. */
 export function fieldsOf(given: unknown, option: string): string[] {
   if (!Array.isArray(given) || given.length > LISTED_FIELDS_MAX)
@@ -81,6 +82,7 @@ function sortOf(given: unknown): SortField[] {
     throw new QueryError(`sort takes an object with up to ${SORT_FIELDS_MAX} fields, ${example}`);
   return Object.entries(given).map(([field, direction]) => {
     checkFieldName(field, 'sort');
+    if (isOrdering(direction)) return orderedField(direction, field);
     if (direction === 'asc' || direction === 'desc') return { field, isDescending: direction === 'desc' };
     throw new QueryError(`sort needs 'asc' or 'desc' for the field ${JSON.stringify(field)}, ${example}`);
   });

@@ -1,7 +1,9 @@
 // A run is a list of ranges whose rows come in the order of their groups. A plan is read by merging its runs: by group, and within a
 // group one run after the other.
 import { KEY_BYTES_MAX } from '@synod/messages';
-import { EVERY_VALUE, type Range } from '../conditions/ranges';
+import { compareText, EVERY_VALUE, type Range } from '../conditions/ranges';
+import { hasDirections } from '../definition';
+import { directed, directedRanges } from '../direction';
 import { flatMapped } from '../flat-mapped';
 import type { Layout, Place } from '../layout';
 import { HIGHEST, NULL, type Packed } from '../tuple';
@@ -35,9 +37,6 @@ export interface Course {
 export function runsOf(layout: Layout, plan: Plan, course: Course): Run[] {
   const runs: Run[] = [];
   const group = course.after && groupElements(plan, course.after.group);
-  const lengthMax = KEY_BYTES_MAX - layout.prefix.length;
-  // No key lies between a bound that is too long and this short form.
-  const shortened = (bound: Place): Place => (bound.length > lengthMax ? `${bound.slice(0, lengthMax)}\0` : bound);
   for (const [sourceNumber, source] of plan.sources.entries()) {
     for (const lead of combinationsOf(source.columns.slice(0, source.splitDepth))) {
       const ranges: Range[] = [];
@@ -52,7 +51,7 @@ export function runsOf(layout: Layout, plan: Plan, course: Course): Run[] {
       for (const range of placesOf(source, lead)) {
         const start = bound !== undefined && !run.reverse && bound > range.start ? bound : range.start;
         const end = bound !== undefined && run.reverse && bound < range.end ? bound : range.end;
-        const rest = { start: shortened(start), end: shortened(end), isPoint: range.isPoint };
+        const rest = { start: shortened(layout, start), end: shortened(layout, end), isPoint: range.isPoint };
         if (rest.start < rest.end && (!range.isPoint || start === range.start)) ranges.push(rest);
       }
       if (run.reverse) ranges.reverse();
@@ -60,6 +59,12 @@ export function runsOf(layout: Layout, plan: Plan, course: Course): Run[] {
     }
   }
   return runs.filter(({ ranges }) => ranges.length > 0);
+}
+
+/** Returns a bound that the store accepts. No key lies between a bound that is too long and its short form. */
+export function shortened({ prefix }: Layout, bound: Place): Place {
+  const lengthMax = KEY_BYTES_MAX - prefix.length;
+  return bound.length > lengthMax ? `${bound.slice(0, lengthMax)}\0` : bound;
 }
 
 /** Returns the mark from which a plan finds all records after a position. A group that is sorted in memory is read again. */
@@ -79,19 +84,40 @@ export function markAt(plan: Plan, position: Position, { reverse }: Pick<Course,
 export function placesOf(source: Source, lead: readonly Range[] = []): Range[] {
   const { index, columns, depth } = source;
   const isWhole = index === undefined ? depth === columns.length : index.unique && depth === index.fields.length;
-  return combinationsOf(columns.slice(lead.length, depth), lead).map((parts) => {
-    const base = parts.slice(0, -1).reduce((place, { start }) => appended(place, start), headOf(source));
-    const { start, end, isPoint } = parts.at(-1) ?? EVERY_VALUE;
-    return {
-      start: appended(base, start),
-      end: appended(base, end),
-      isPoint: isWhole && isPoint && parts.every((part) => part.start !== NULL),
-    };
+  const places = flatMapped(combinationsOf(columns.slice(lead.length, depth), lead), (parts) => {
+    const base = placeWith(
+      source,
+      parts.slice(0, -1).map(({ start }) => start),
+    );
+    return directedRanges(parts.at(-1) ?? EVERY_VALUE, columns[parts.length - 1] ?? {}).map(
+      ({ start, end, isPoint }) => ({
+        start: appended(base, start),
+        end: appended(base, end),
+        isPoint: isWhole && isPoint && parts.every((part) => part.start !== NULL),
+      }),
+    );
+  });
+  return hasDirections(index) ? places.sort((a, b) => compareText(a.start, b.start)) : places;
+}
+
+/** Returns the ranges that a source would read if its index had no directions. An entry names the previous one in this form. */
+export function undirectedPlacesOf(source: Source): Range[] {
+  return placesOf({
+    ...source,
+    columns: source.columns.map((column) => ({ ...column, isDescending: false, nullsHigh: false })),
   });
 }
 
+/** Returns the beginning of the places whose first columns have some values. */
+function placeWith(source: Source, values: readonly (Packed | undefined)[]): Place {
+  return values.reduce<Place>(
+    (place, value, at) => appended(place, directed(value ?? '', source.columns[at] as Column)),
+    headOf(source),
+  );
+}
+
 /** Stops one byte beyond the size of a key. Thousands of ranges would otherwise each hold a copy of a long value. */
-function appended(place: Place, value: Packed = ''): Place {
+function appended(place: Place, value: Packed): Place {
   return place + value.slice(0, KEY_BYTES_MAX + 1 - place.length);
 }
 
@@ -114,7 +140,8 @@ function resumeAt(plan: Plan, run: Run, lead: readonly Range[], group: readonly 
     const origin = presorted[at] as number | Packed;
     const own = typeof origin === 'number' ? (values[origin] ??= element) : origin;
     if (own === element) continue;
-    includesLevel = own > element === (plan.order[at]?.isDescending === course.reverse);
+    const order = plan.order[at] as Column;
+    includesLevel = directed(own, order) > directed(element, order) !== course.reverse;
     break;
   }
   const prefix = Array.from(values, (_, at) => values[firstLike(columns, columns[at] as Column)]);
@@ -124,5 +151,5 @@ function resumeAt(plan: Plan, run: Run, lead: readonly Range[], group: readonly 
     !prefix.slice(0, index.fields.length).includes(NULL)
   )
     [prefix.length, includesLevel] = [index.fields.length, true];
-  return prefix.reduce<Place>(appended, headOf(run.source)) + (includesLevel === run.reverse ? HIGHEST : '');
+  return placeWith(run.source, prefix) + (includesLevel === run.reverse ? HIGHEST : '');
 }

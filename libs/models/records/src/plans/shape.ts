@@ -1,15 +1,16 @@
 // The shape of a query has its fields, operators and indexes. Invariant `shapes-have-no-values`: it reaches logs and operators, so neither a
 // value nor the number of values may show in it.
 import type { Condition, Test } from '../conditions/condition';
+import { orderText } from '../ordering';
 import { hasFilter, type Plan, sortsInMemory } from './planner';
-import type { Source } from './source';
+import type { Column, Source } from './source';
 
 const PLAIN_NAME = /^[\p{L}\p{N}_.$-]+$/u;
 
 /** Returns a text such as `find where status = ? sort at desc using byStatus`. */
 export function shapeOf(verb: string, { query, sources }: Plan): string {
   const where = conditionShape(query.condition);
-  const sort = query.sort.map(({ field, isDescending }) => nameText(field) + (isDescending ? ' desc' : '')).join(', ');
+  const sort = query.sort.map((order) => nameText(order.field) + orderText(order)).join(', ');
   return `${verb}${where && ` where ${where}`}${sort && ` sort ${sort}`} using ${distinct(sources.map(indexText), ', ')}`;
 }
 
@@ -32,6 +33,8 @@ export function nameText(name: string): string {
 function conditionShape(condition: Condition): string {
   if ('field' in condition)
     return `${nameText(condition.field)} ${operatorOf(condition)}${condition.ignoreCase ? ' in any case' : ''}`;
+  if (condition.kind === 'words') return `${condition.fields.map(nameText).join('+')} hasWords ?`;
+  if (condition.kind === 'some') return `${nameText(condition.path)} some (${conditionShape(condition.part)})`;
   if (condition.kind === 'not') return `not (${conditionShape(condition.part)})`;
   const parts = condition.parts.map((part) => ('parts' in part ? `(${conditionShape(part)})` : conditionShape(part)));
   return condition.kind === 'all' ? distinct(parts, ' and ') : distinct(parts, ' or ') || 'false';
@@ -57,8 +60,8 @@ function indexText({ index }: Source): string {
   return index === undefined ? 'key' : nameText(index.name);
 }
 
-function fieldsText(columns: readonly { readonly field: string }[]): string {
-  return columns.map(({ field }) => nameText(field)).join(', ');
+function fieldsText(columns: readonly Column[]): string {
+  return columns.map(({ field, words }) => (words ? 'words' : nameText(field))).join(', ');
 }
 
 function distinct(texts: readonly string[], separator: string): string {

@@ -2,12 +2,14 @@ import { type Condition, conjunctsOf, testsOf } from '../conditions/condition';
 import type { ComparedField } from '../conditions/field-values';
 import { implies, type Restriction, restrictionOf } from '../conditions/implication';
 import { liesWithin, type Range } from '../conditions/ranges';
-import { type Index, whereOf } from '../definition';
+import { hasDescendingKeys, type Index, orderIn, whereOf } from '../definition';
+import type { Direction } from '../direction';
+import type { SortField } from '../ordering';
 import { NULL, type Packed } from '../tuple';
-import type { SortField } from './query';
+import { type Search, searchOf } from './search';
 
 /** Field by which rows or results sort. If it is an array, its lowest element within the restriction stands for the record. */
-export interface Column extends ComparedField {
+export interface Column extends ComparedField, Direction {
   readonly restriction: Restriction | undefined;
 }
 
@@ -18,7 +20,9 @@ export interface Source extends Presorting {
   /** Undefined if the rows are the records themselves. */
   readonly index: Index | undefined;
   readonly condition: Condition;
-  /** Fields of the index, and then those of the key. */
+  /** Present if the index has words. */
+  readonly search: Search | undefined;
+  /** Fields of the index, its terms if it has words, and then the fields of the key. */
   readonly columns: readonly Column[];
   /** Number of leading columns that narrow the ranges. All but the last have only points. */
   readonly depth: number;
@@ -55,23 +59,32 @@ export const RANGES_MAX = 10_000;
 /** Number of runs that a node merges in one step. It is part of the protocol, because the node derives the runs from the client's choice. */
 export const STEP_RUNS_MAX = 1_000;
 
-/** The caller must have checked that the condition implies the index's own. */
-export function sourceOf(index: Index | undefined, condition: Condition, needs: SourceNeeds): Source {
+/** Returns undefined if the index may lack a matching record. A word index needs a search, and values for all its leading fields. */
+export function sourceOf(index: Index | undefined, condition: Condition, needs: SourceNeeds): Source | undefined {
+  const search = index?.words && searchOf(index.words, condition);
+  if (!implies(condition, whereOf(index)) || (index?.words !== undefined && search === undefined)) return undefined;
   const ownCount = index?.fields.length ?? 0;
-  const columns = [...(index?.fields ?? []), ...needs.key].map((field, at) => {
-    const ignoreCase = at < ownCount && index?.ignoreCase?.includes(field) === true;
-    return { field, ignoreCase, restriction: restrictionOf(condition, { field, ignoreCase }) };
+  const columns = [...(index?.fields ?? []), ...needs.key].map((field, at): Column => {
+    const { isDescending, ignoreCase, nullsHigh } =
+      index !== undefined && at < ownCount
+        ? orderIn(index, field)
+        : { isDescending: hasDescendingKeys(index), ignoreCase: false, nullsHigh: false };
+    return { field, isDescending, ignoreCase, nullsHigh, restriction: restrictionOf(condition, { field, ignoreCase }) };
   });
+  if (search !== undefined) columns.splice(ownCount, 0, search.column);
   // The entries of a unique index lack the key.
   const placed = index?.unique === true ? columns.slice(0, ownCount) : columns;
   const used = narrowingColumns(placed, rangesMaxOf(condition, needs));
+  if (search !== undefined && used.length <= ownCount) return undefined;
   const isOpen = (part: Condition): boolean =>
+    search?.settled.includes(part) !== true &&
     !used.some(({ restriction }) => restriction?.settles === part) &&
     (index?.where === undefined || !implies(whereOf(index), part));
   const points = used.filter(hasPoints);
   return {
     index,
     condition,
+    search,
     columns,
     depth: used.length,
     rangeCount: used.reduce((count, column) => count * rangesOf(column).length, 1),
@@ -82,6 +95,11 @@ export function sourceOf(index: Index | undefined, condition: Condition, needs: 
     filter: { kind: 'all', parts: conjunctsOf(condition).filter(isOpen) },
     ...bestPresorting(columns, points, needs),
   };
+}
+
+/** Returns the columns before those of the key. */
+export function ownColumnsOf({ index, search, columns }: Source): Column[] {
+  return columns.slice(0, (index?.fields.length ?? 0) + Number(search !== undefined));
 }
 
 /** Returns the number of runs that a source merges. Each costs a read for every page. */
@@ -150,9 +168,10 @@ function presortingOf(columns: readonly Column[], splitDepth: number, { key, ord
     const at = firstLike(columns, wanted);
     const fits = at >= 0 && (key.includes(wanted.field) || picksSameElement(columns[at] as Column, wanted));
     const only = onlyValueOf(wanted);
+    const isOpposite = wanted.isDescending !== columns[at]?.isDescending;
+    const isNext = at === next && (key.includes(wanted.field) || wanted.nullsHigh === columns[at]?.nullsHigh);
     if (fits && at < splitDepth) presorted.push(at);
-    else if (fits && at === next && (isDescending ??= wanted.isDescending) === wanted.isDescending)
-      presorted.push(next++);
+    else if (fits && isNext && (isDescending ??= isOpposite) === isOpposite) presorted.push(next++);
     else if (only !== undefined) presorted.push(only);
     else break;
   }

@@ -5,6 +5,7 @@ import { cursorAfter, keyOfCursor, type ListOrder } from '@synod/messages';
 import { ByteReader, ByteWriter, crc32, FORMATS, SynodError } from '@synod/runtime';
 import { type Condition, conditionText, conjunctsOf } from '../conditions/condition';
 import type { Layout } from '../layout';
+import { isPlainOrder, orderText } from '../ordering';
 import type { NamedRange } from '../plans/named-query';
 import { chosenPlan, type Plan } from '../plans/planner';
 import type { Position } from '../plans/positions';
@@ -89,7 +90,7 @@ function decode(
 }
 
 function encode(layout: Layout, { query, order }: Plan, { reverse }: Direction, body: Buffer): string {
-  const fields = order.map(({ field, isDescending }) => [field, isDescending]);
+  const fields = order.map((each) => [each.field, isPlainOrder(each) ? each.isDescending : orderText(each)]);
   const identity = JSON.stringify([layout.name, fields, reverse, conditionText(withoutBounds(query.condition))]);
   const checksum = crc32(Buffer.concat([Buffer.from(identity), body]));
   return new ByteWriter().byte(FORMAT_BYTE).uint32(checksum).raw(body).finish().toString('base64url');
@@ -97,7 +98,7 @@ function encode(layout: Layout, { query, order }: Plan, { reverse }: Direction, 
 
 function withoutBounds(condition: Condition): Condition {
   const parts = conjunctsOf(condition).flatMap((part): Condition | [] => {
-    if (part.kind === 'not') return { kind: 'not', part: withoutBounds(part.part) };
+    if ('part' in part) return { ...part, part: withoutBounds(part.part) };
     if (part.kind === 'any') return { kind: 'any', parts: part.parts.map(withoutBounds) };
     return part.kind === 'bounds' ? [] : part;
   });

@@ -6,7 +6,8 @@ import { type ByteRange, decodeEntry, type Layout, linkedPlace } from '../layout
 import type { Plan } from '../plans/planner';
 import { groupOf, type Position } from '../plans/positions';
 import { type Course, type Run, runsOf } from '../plans/runs';
-import { placeInKey, readPlaces, type StepView, type StoredRow, storedRowOf } from '../step-view';
+import { placeInKey, readPlaces, type StepView, type StoredPage, type StoredRow, storedRowOf } from '../step-view';
+import { type JoinedPage, WordJoin } from './word-join';
 
 /** Row that lists a record: an entry of an index, or the record's own row. */
 export class Entry {
@@ -16,8 +17,8 @@ export class Entry {
     private readonly scope: { readonly layout: Layout; readonly plan: Plan },
     readonly run: Run,
     readonly row: StoredRow,
-    /** Knowledge about the record: `row` is it; it exists; or nobody has looked for it yet. */
-    readonly record: 'loaded' | 'listed' | 'unknown',
+    /** Knowledge about the record: `row` is it; it exists; nobody has looked for it yet; or a search does not find it here. */
+    readonly record: 'loaded' | 'listed' | 'unknown' | 'skipped',
   ) {}
 
   get recordPlace(): ByteRange {
@@ -62,6 +63,7 @@ export class MergedEntries {
   private readonly empty: Reading[];
   private readonly runCount: number;
   private readonly direction: number;
+  private words: WordJoin | undefined;
 
   /** @param needs `records` if the caller will read each record that is listed */
   constructor(
@@ -172,11 +174,15 @@ export class MergedEntries {
     const { layout } = this;
     const { reverse, source } = run;
     const keysOnly = source.index === undefined && record === 'listed';
-    const page = await this.view.scan(
-      { start: layout.keyAt(range.start), end: layout.keyAt(range.end), reverse, keysOnly },
-      limit,
+    const page: StoredPage & Partial<JoinedPage> = source.search
+      ? await (this.words ??= new WordJoin(this.view, layout)).scan(run, source.search, range, limit)
+      : await this.view.scan(
+          { start: layout.keyAt(range.start), end: layout.keyAt(range.end), reverse, keysOnly },
+          limit,
+        );
+    const entries = page.rows.map(
+      (row, at) => new Entry(this, run, row, page.passes?.[at] === false ? 'skipped' : record),
     );
-    const entries = page.rows.map((row) => new Entry(this, run, row, record));
     if (page.after === undefined) return [entries];
     const last = layout.placeOf(page.after);
     const rest = { start: reverse ? range.start : `${last}\0`, end: reverse ? last : range.end, isPoint: false };

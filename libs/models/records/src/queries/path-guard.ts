@@ -22,7 +22,7 @@ export class PathGuard {
     const isFiltered = (path: string): boolean => sources.every(({ filter }) => compoundPathsOf(filter).includes(path));
     this.sorted = order.map(({ field }) => field).filter(isCompound);
     this.unfiltered = [...this.sorted, ...compoundPathsOf(query.condition).filter((path) => !isFiltered(path))];
-    // An index holds no record with an array on the path of a field, so only a name with a dot can make that path unclear.
+    // An index holds no record in which an array makes the path of a field unclear, so only a name with a dot can do that.
     const isIndexed = (path: string): boolean =>
       !path.includes('[') && sources.every(({ index }) => index?.fields.includes(path));
     this.signs = this.unfiltered.every(isIndexed) ? this.unfiltered.flatMap(dottedPairsOf) : undefined;

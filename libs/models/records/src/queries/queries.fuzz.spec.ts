@@ -10,12 +10,19 @@ import { stepViewOf } from '../step-view';
 import { decodeStep, encodeStep, runStep } from './remote-step';
 import { aggregationOf } from '../totals/aggregation';
 
-const things = new ArrayCollection({ byA: ['a', 'b'], byB: { fields: ['b'], ignoreCase: ['b'] } }, [
-  { id: 1, a: [1, 2], b: 'X' },
-  { id: 2 },
-]);
+const things = new ArrayCollection(
+  {
+    byA: ['a', 'b'],
+    byC: { fields: ['c.d', 'b'], descending: ['b'], nullsHigh: ['c.d'] },
+    byWords: { fields: [], words: ['b', 'e'] },
+    byB: { fields: ['b'], ignoreCase: ['b'] },
+  },
+  [{ id: 1, a: [1, 2], b: 'X' }, { id: 2 }],
+);
 const { layout, definition, view } = things;
 const CONDITIONS = [
+  { $hasWords: 'x 绿茶 é', $fields: ['b', 'e'], $prefix: true, b: { $not: { $hasWords: 'y' } } },
+  { c: { $some: { d: { $oneOf: [1, null] } } }, b: { $startsWith: 'X' } },
   { a: { $oneOf: [1, 2n, null] }, b: { $gt: 'a', $lte: 'z' } },
   {
     $anyOf: [{ a: { $between: [new Date(0), new Date(1)] } }, { b: { $not: { $startsWith: 'é', $ignoreCase: true } } }],

@@ -8,6 +8,7 @@ import { CONDITION_MAX } from '../conditions/operators';
 import { decodeDefinition, type Definition } from '../definition';
 import { QueryError } from '../field-error';
 import type { Layout } from '../layout';
+import { decodeSort, encodeSort } from '../ordering';
 import { type Choice, chosenPlan, type Plan } from '../plans/planner';
 import { type Query, queryOf } from '../plans/query';
 import type { Mark } from '../plans/runs';
@@ -50,7 +51,7 @@ export function encodeStep(
   guess: Timestamp | undefined,
   { goal, limits, mark, links }: Pick<RemoteStep, 'goal' | 'limits' | 'mark' | 'links'>,
 ): string {
-  const sort = Object.fromEntries(query.sort.map(({ field, isDescending }) => [field, isDescending ? 'desc' : 'asc']));
+  const sort = encodeSort(query.sort);
   return JSON.stringify({
     where: conditionText(query.condition),
     sort,
@@ -75,7 +76,7 @@ export function decodeStep(layout: Layout, text: string): RemoteStep {
   );
   check(isCount(wanted) && isCount(rejectedMax) && (mark === undefined || isMark(mark)));
   check(output === 'records' || output === 'keys' || output === 'count' || isPlain(output));
-  const query = queryOf(layout, parseOperators(where), { sort, select });
+  const query = queryOf(layout, parseOperators(where), { sort: decodeSort(sort), select });
   check(output === 'records' || query.sort.length === 0);
   check(links === undefined || (mark === undefined && (output === 'records' || output === 'count')));
   return {

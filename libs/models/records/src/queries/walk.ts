@@ -1,12 +1,12 @@
 import type { Row } from '@synod/messages';
-import { compoundPathsOf, matchesAsIndexed, testsOf } from '../conditions/condition';
+import { compoundPathsOf, hasPart, matchesAsIndexed, testsOf } from '../conditions/condition';
 import { valuesAt } from '../conditions/field-values';
 import { type Range, rangeWith } from '../conditions/ranges';
 import { listsUnclearRecords } from '../index-paths';
 import { type ByteRange, decodeEntry, isFirstEntry, type Layout, recordOf } from '../layout';
 import { hasFilter, type Plan, sortsInMemory } from '../plans/planner';
 import { listingPlace } from '../plans/positions';
-import { type Mark, placesOf } from '../plans/runs';
+import { type Mark, undirectedPlacesOf } from '../plans/runs';
 import type { Source } from '../plans/source';
 import type { Fields } from '../record-json';
 import type { RowCursor, StepView, StoredRow } from '../step-view';
@@ -19,12 +19,12 @@ import type { Goal, StepLimits, StepResult } from './step';
 
 /**
  * Knowledge that an entry gives without its record. The record `matches` here; counts here if it passes the filter (`untested`); counts at
- * another entry (`repeats`); or only the whole record can tell (`unsure`).
+ * another entry or at none (`repeats`); or only the whole record can tell (`unsure`).
  */
 type Verdict = 'matches' | 'untested' | 'repeats' | 'unsure';
 
 /** Units of work: an entry has a fixed cost, and a record costs its bytes for the parser and for each test. */
-const WORK = { entry: 256, record: 1_024, slice: 1_500_000, step: 32 << 20 } as const;
+const WORK = { entry: 256, record: 1_024, splitByte: 8, slice: 1_500_000, step: 32 << 20 } as const;
 /** Number of entries that a step takes at a time, if it needs no record. */
 const ENTRIES_MAX = 10_000;
 /** Number of records in the first read, and limits of the later ones, which know the records' size. */
@@ -95,7 +95,11 @@ export class Walk {
     this.readsRecords = this.needsRecords || this.firstVerdicts.some((verdict) => verdict !== 'matches');
     this.keepsSample = view.isWritable === true && (this.needsRecords || plan.sources.every(hasFilter));
     const measured = typeof output === 'object' ? Object.values(output).flat() : [];
-    this.workPerByte = 1 + (testsOf(plan.query.condition).length + measured.length) / 4;
+    const splitsWords = plan.sources.some(({ filter, condition }, at, { length }) =>
+      hasPart(at < length - 1 ? condition : filter, 'words'),
+    );
+    this.workPerByte =
+      (splitsWords ? WORK.splitByte : 1) + (testsOf(plan.query.condition).length + measured.length) / 4;
     this.entries = new MergedEntries(
       view,
       layout,
@@ -255,9 +259,10 @@ export class Walk {
   }
 
   /** Reports whether an entry is its record's first in the ranges. Each entry names the previous one, so this mostly needs no record. */
-  private standingOf({ run: { source, sourceNumber }, row }: Entry): 'first' | 'repeats' | 'unsure' {
+  private standingOf({ run: { source, sourceNumber }, row, record }: Entry): 'first' | 'repeats' | 'unsure' {
+    if (source.search !== undefined) return record === 'skipped' ? 'repeats' : 'first';
     if (source.index === undefined || isFirstEntry(row)) return 'first';
-    const places = (this.places[sourceNumber] ??= placesOf(source));
+    const places = (this.places[sourceNumber] ??= undirectedPlacesOf(source));
     const { previous } = decodeEntry(row.value);
     if (previous < (places[0] as Range).start) return 'first';
     return rangeWith(places, previous) === undefined ? 'unsure' : 'repeats';

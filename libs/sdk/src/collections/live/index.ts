@@ -6,6 +6,7 @@
 // Invariant `live-results-are-snapshots`: each value is the query's result at one timestamp. The timestamps of a loop increase, and the
 // first is not before the loop's start.
 import {
+  asDeclared,
   type Condition,
   conditionText,
   type DeclaredIndex,
@@ -128,7 +129,7 @@ function share<V>(
   const { condition, sort, select, scan, named } = query;
   const asked = [conditionText(condition), sort, select, scan, query.index, named && [...named.fields.keys()].sort()];
   // Each read checks these parts of its handle's declaration.
-  const expected = [declared.key, index?.fields, index?.unique, index?.where, index?.ignoreCase];
+  const expected = [declared.key, index && asDeclared(index)];
   return shares.use(`${question.name} ${JSON.stringify([packed(prefix), asked, expected])}`, user, (life) => {
     const own = { router: routerOf(context, prefix, life), needsOldRecords: question.needsOldRecords };
     return new SharedQuery(

@@ -5,6 +5,8 @@ import {
   elementsAt,
   type Fields,
   restrictionOf,
+  type Search,
+  searchOf,
   testsOf,
 } from '@synod/records';
 import type { Cancel } from '@synod/runtime';
@@ -68,7 +70,8 @@ export class ConditionLookup<T> {
   search(record: Fields, visit: (owner: T) => void): void {
     for (const owner of this.unfiled) visit(owner);
     for (const { compared, points, ranges, owners } of this.tables.values()) {
-      if (doubtAbout(record, compared.field) !== undefined) for (const owner of owners.values()) visit(owner);
+      if ((compared.words ?? [compared.field]).some((field) => doubtAbout(record, field) !== undefined))
+        for (const owner of owners.values()) visit(owner);
       for (const element of elementsAt(record, compared)) {
         for (const owner of points.get(element) ?? []) visit(owner);
         ranges.search(element, ({ owner }) => visit(owner));
@@ -100,25 +103,23 @@ export class ConditionLookup<T> {
 
   /** Returns undefined if a record with any values may match. */
   private triggersOf(condition: Condition): Trigger[] | undefined {
-    if (condition.kind === 'all') return this.leastCrowded(condition.parts);
+    if (condition.kind === 'all') return this.leastCrowded(condition.parts.map((part) => this.triggersOf(part)));
     if (condition.kind === 'any') {
       const branches = condition.parts.map((part) => this.triggersOf(part));
       return branches.every((branch) => branch !== undefined) ? branches.flat() : undefined;
     }
-    const [test] = testsOf(condition);
-    const restriction = test && restrictionOf(condition, test);
-    if (test === undefined || restriction === undefined) return undefined;
-    const { kind, ranges } = restriction;
-    const compared = { field: test.field, ignoreCase: test.ignoreCase };
-    if (kind === 'points') return [{ compared, points: ranges.map(({ start }) => start), ranges: [] }];
-    return ranges.length > RANGES_MAX ? undefined : [{ compared, points: [], ranges }];
+    if (condition.kind === 'words') {
+      const { column: compared, whole } = searchOf(condition.fields, condition) as Search;
+      if (whole.length === 0) return [{ compared, points: [], ranges: compared.restriction?.ranges ?? [] }];
+      return this.leastCrowded(whole.map(({ term }) => [{ compared, points: [term], ranges: [] }]));
+    }
+    return this.leastCrowded(testsOf(condition).map((test) => triggersAt(condition, test)));
   }
 
   /** Chooses among parts that must all hold. If each user follows `{ status: 'open', owner }`, only the owner tells their queries apart. */
-  private leastCrowded(parts: readonly Condition[]): Trigger[] | undefined {
+  private leastCrowded(parts: readonly (Trigger[] | undefined)[]): Trigger[] | undefined {
     let best: { triggers: Trigger[] | undefined; crowd: number } = { triggers: undefined, crowd: Infinity };
-    for (const part of parts) {
-      const triggers = this.triggersOf(part);
+    for (const triggers of parts) {
       const crowd = triggers?.reduce((most, trigger) => Math.max(most, this.crowdAt(trigger)), 0) ?? Infinity;
       if (crowd < best.crowd) best = { triggers, crowd };
     }
@@ -135,6 +136,15 @@ export class ConditionLookup<T> {
   }
 }
 
-function nameOf({ field, ignoreCase }: ComparedField): string {
-  return `${ignoreCase} ${field}`;
+function triggersAt(condition: Condition, { field, ignoreCase }: ComparedField): Trigger[] | undefined {
+  const compared = { field, ignoreCase };
+  const restriction = restrictionOf(condition, compared);
+  if (restriction === undefined) return undefined;
+  const { kind, ranges } = restriction;
+  if (kind === 'points') return [{ compared, points: ranges.map(({ start }) => start), ranges: [] }];
+  return ranges.length > RANGES_MAX ? undefined : [{ compared, points: [], ranges }];
+}
+
+function nameOf({ field, ignoreCase, words }: ComparedField): string {
+  return words === undefined ? `${ignoreCase} ${field}` : JSON.stringify(words);
 }

@@ -4,7 +4,16 @@
 //   3. the definition marks the index as `ready`.
 // Source: Rae et al., "Online, Asynchronous Schema Change in F1", VLDB 2013. F1 needs leases and a delete-only state, because its writers
 // learn of a change late. Here the shard refuses a write under an older definition.
-import { ALL_RECORDS, type Definition, type Index, indexPlace, planEntries, withReadyIndex } from '@synod/records';
+import {
+  ALL_RECORDS,
+  asDeclared,
+  type Definition,
+  type Index,
+  indexPlace,
+  needOfIndexes,
+  planEntries,
+  withReadyIndex,
+} from '@synod/records';
 import { type Call, SynodError } from '@synod/runtime';
 import type { BuildOptions } from '../../api/collections';
 import { type Context, hasKind } from '../context';
@@ -47,7 +56,7 @@ async function build(
 ): Promise<void> {
   function checkExists(definition: Definition | undefined): asserts definition is Definition {
     const isSame = (other: Index): boolean =>
-      JSON.stringify({ ...other, state: index.state }) === JSON.stringify(index);
+      other.id === index.id && JSON.stringify(asDeclared(other)) === JSON.stringify(asDeclared(index));
     if (definition === undefined || definition.dropping || !definition.indexes.some(isSame))
       throw vanished(context, index.name);
   }
@@ -57,16 +66,38 @@ async function build(
     onProgress: ({ visited }) => onProgress?.({ index: index.name, visited }),
     async visit(tx, rows, definition) {
       checkExists(definition);
-      tx.write(await planEntries(context, tx, index, rows));
+      const stored = definition.indexes.find(({ id }) => id === index.id) as Index;
+      tx.write(await planEntries(context, tx, stored, rows));
       return rows.length;
     },
   };
-  await new Sweep(context, task, nextCall).run();
+  try {
+    await new Sweep(context, task, nextCall).run();
+  } catch (error) {
+    if (!hasKind(error, 'invalid-argument') || error.details.reason !== 'index-not-ready') throw error;
+    await enterArrays(context, index, nextCall());
+    await new Sweep(context, task, nextCall).run();
+  }
   const row = await changeDefinition(context, nextCall(), (stored) => {
     checkExists(stored);
     return withReadyIndex(stored, index);
   });
   context.reader.definitionIn(row);
+}
+
+/** Sets `entersArrays`, after the build has met its first array of objects. */
+async function enterArrays(context: Context, index: Index, call: Call): Promise<void> {
+  const marked = (each: Index): Index =>
+    each.id === index.id && each.state === 'building' ? { ...each, entersArrays: true } : each;
+  try {
+    await context.store.router.admit(needOfIndexes({ indexes: [marked(index)] }), call);
+  } catch (error) {
+    // This kind drops the index, which would otherwise refuse such records until the upgrade.
+    throw hasKind(error, 'failed-precondition')
+      ? context.layout.error('invalid-argument', error.message, error.details)
+      : error;
+  }
+  await changeDefinition(context, call, (stored) => stored && { ...stored, indexes: stored.indexes.map(marked) });
 }
 
 function vanished({ layout }: Context, name: string): SynodError {

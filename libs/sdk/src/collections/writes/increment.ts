@@ -5,6 +5,7 @@ import {
   conditionText,
   type Edit,
   type Fields,
+  hasNewerTests,
   recordOf,
   stringifyRecord,
 } from '@synod/records';
@@ -25,7 +26,8 @@ export interface Increment extends Edit {
  */
 export async function incrementAlone(context: Context, increment: Increment, call: Call): Promise<Fields> {
   const { store, layout, reader } = context;
-  if (reader.known !== undefined && store.routing.store.supports('record-increments')) {
+  const feature = hasNewerTests(increment.condition) ? 'words-and-orders' : 'record-increments';
+  if (reader.known !== undefined && store.routing.store.supports(feature)) {
     const key = layout.keyAt(increment.place);
     const texts = { amounts: stringifyRecord(increment.amounts), condition: conditionText(increment.condition) };
     const { outcome, value, ts } = await store.direct.increment(

@@ -1,0 +1,89 @@
+// Directions as a program writes them: `desc({ nulls: 'first' })` in a sort, and `desc('at')` in an index.
+import type { Direction } from './direction';
+import { QueryError } from './field-error';
+import { isPlain } from './record-json';
+
+export interface SortField extends Direction {
+  readonly field: string;
+  readonly isDescending: boolean;
+  readonly ignoreCase?: boolean | undefined;
+}
+
+const CALL = 'synod.order';
+
+/** Result of `asc` or `desc`. Like an operator, it holds a function, so no request's body can contain one. */
+export class Ordering {
+  readonly [CALL]: () => readonly ['asc' | 'desc', readonly unknown[]];
+
+  constructor(name: 'asc' | 'desc', operands: readonly unknown[]) {
+    this[CALL] = () => [name, operands];
+  }
+}
+
+export function isOrdering(value: unknown): value is Ordering {
+  return typeof (value as Partial<Ordering> | undefined)?.[CALL] === 'function';
+}
+
+/**
+ * Checks the arguments of `asc` or `desc`.
+ * @param sorted field of a sort; undefined in an index, where the first argument names the field
+ * @throws {QueryError}
+ */
+export function orderedField(ordering: Ordering, sorted?: string): SortField {
+  const [name, operands] = ordering[CALL]();
+  const [field, options = {}, ...rest] = sorted === undefined ? operands : [sorted, ...operands];
+  if (typeof field !== 'string' || !isPlain(options) || rest.length > 0)
+    throw new QueryError(`write ${name}('field', options) in an index, and { field: ${name}(options) } in a sort`);
+  const { ignoreCase = false, nulls, ...others } = options;
+  const isPlace = nulls === undefined || nulls === 'first' || nulls === 'last';
+  if (typeof ignoreCase !== 'boolean' || !isPlace || Object.keys(others).length > 0)
+    throw new QueryError(
+      `${name} has a wrong option for ${JSON.stringify(field)}: it takes ignoreCase: true, and nulls: 'first' or 'last'`,
+    );
+  const isDescending = name === 'desc';
+  return { field, isDescending, ignoreCase, nullsHigh: nulls === (isDescending ? 'first' : 'last') };
+}
+
+/** Returns the place of nulls in an order; undefined if it is the default. */
+export function nullsOf({ isDescending, nullsHigh }: Direction): 'first' | 'last' | undefined {
+  if (nullsHigh !== true) return undefined;
+  return isDescending === true ? 'first' : 'last';
+}
+
+/** Reports whether a direction alone describes an order. Release 0.4.0 knows only such orders. */
+export function isPlainOrder({ ignoreCase, nullsHigh }: SortField): boolean {
+  return ignoreCase !== true && nullsHigh !== true;
+}
+
+/** Returns the text after a field's name for people, such as ` desc in any case`. */
+export function orderText(order: SortField): string {
+  const nulls = nullsOf(order);
+  return (
+    (order.isDescending ? ' desc' : '') +
+    (order.ignoreCase === true ? ' in any case' : '') +
+    (nulls ? ` nulls ${nulls}` : '')
+  );
+}
+
+/** Converts a sort into JSON for another process. */
+export function encodeSort(sort: readonly SortField[]): Record<string, unknown> {
+  return Object.fromEntries(
+    sort.map((order) => {
+      const name = order.isDescending ? 'desc' : 'asc';
+      return [
+        order.field,
+        isPlainOrder(order) ? name : [name, { ignoreCase: order.ignoreCase, nulls: nullsOf(order) }],
+      ];
+    }),
+  );
+}
+
+/** Converts the result of `encodeSort` into the option `sort`, which is still unchecked. */
+export function decodeSort(json: unknown): unknown {
+  if (!isPlain(json)) return json;
+  const decoded = (order: unknown): unknown => {
+    const [name, ...operands] = Array.isArray(order) ? (order as unknown[]) : [];
+    return name === 'asc' || name === 'desc' ? new Ordering(name, operands) : order;
+  };
+  return Object.fromEntries(Object.entries(json).map(([field, order]) => [field, decoded(order)]));
+}

@@ -1,0 +1,60 @@
+import { type Condition, conjunctsOf, type WordsTest } from '../conditions/condition';
+import { compareText, pointAt } from '../conditions/ranges';
+import { flatMapped } from '../flat-mapped';
+import { HIGHEST, type Packed } from '../tuple';
+import { TERM_BYTES_MAX, termOf } from '../words/terms';
+import type { Column } from './source';
+
+/** Term that a record must have in one of some fields. */
+export interface WantedTerm {
+  /** Whole term, or its beginning. */
+  readonly term: Packed;
+  readonly test: WordsTest;
+  /** Distance of each field's byte from the end of an entry's value. */
+  readonly offsets: readonly number[];
+}
+
+/** Share of a condition that a word index answers. */
+export interface Search {
+  readonly whole: readonly WantedTerm[];
+  readonly prefix: WantedTerm | undefined;
+  /** Column of the leading term, whose entries give the results their places. The cost does not depend on the choice of that term. */
+  readonly column: Column;
+  /** Parts of the condition that need no filter. */
+  readonly settled: readonly Condition[];
+}
+
+/** Returns undefined if the condition needs no word in the fields of an index. */
+export function searchOf(indexed: readonly string[], condition: Condition): Search | undefined {
+  const tests = searchesIn(condition).filter(({ fields }) => fields.every((field) => indexed.includes(field)));
+  const wanted = (test: WordsTest, term: Packed): WantedTerm => ({
+    term,
+    test,
+    offsets: test.fields.map((field) => indexed.length - indexed.indexOf(field)),
+  });
+  const whole = flatMapped(tests, (test) => test.words.map((word) => wanted(test, termOf(word))));
+  whole.sort((a, b) => compareText(a.term, b.term));
+  const [prefix] = flatMapped(tests, (test) =>
+    test.prefix === undefined ? [] : [wanted(test, termOf(test.prefix).slice(0, -1))],
+  );
+  const lead = whole[0] ?? prefix;
+  if (lead === undefined) return undefined;
+  const isSettled = (test: WordsTest): boolean =>
+    (test.prefix === undefined || (lead === prefix && test === lead.test)) &&
+    [...test.words, test.prefix ?? ''].every((word) => termOf(word).length < TERM_BYTES_MAX);
+  const range = lead === prefix ? { start: lead.term, end: lead.term + HIGHEST, isPoint: false } : pointAt(lead.term);
+  const restriction = { ranges: [range], kind: range.isPoint ? 'points' : 'ranges', settles: undefined } as const;
+  const column = { field: '', ignoreCase: false, words: lead.test.fields, restriction };
+  return { whole, prefix, column, settled: tests.filter(isSettled) };
+}
+
+/** Returns searches that every matching record passes. The words of one element are also words of its array. */
+export function searchesIn(condition: Condition): WordsTest[] {
+  return flatMapped(conjunctsOf(condition), (part) => {
+    if (part.kind !== 'some') return part.kind === 'words' ? [part] : [];
+    return searchesIn(part.part).map((test) => ({
+      ...test,
+      fields: test.fields.map((field) => `${part.path}.${field}`),
+    }));
+  });
+}
