@@ -1,4 +1,4 @@
-import type { Synod } from '@synod/sdk';
+import { dayOf, type Synod } from '@synod/sdk';
 import { operating, type Release } from './elastic/operated-cluster';
 
 const PREVIOUS: readonly Release[] = ['version-6', 'version-5', 'version-4'];
@@ -9,6 +9,16 @@ async function addNote(synod: Pick<Synod, 'collection'>, id: number): Promise<vo
   await notes.insert({ id, tag: 'a' });
   const query = notes.find('byTag', { tag: 'a' });
   expect([await query.count(), await query.first({ reverse: true })]).toEqual([id, { id, tag: 'a' }]);
+}
+
+/** Checks totals that a node of release 0.4.0 would round, or compute without their options. */
+async function checkReport(synod: Pick<Synod, 'collection'>): Promise<void> {
+  const sales = await synod.collection('sales', { key: ['id'] });
+  await sales.put({ id: 1, at: new Date(0), prices: [0.1, 0.2] });
+  expect(await sales.find({}).aggregate({ sum: ['prices'] })).toMatchObject([{ sum: { prices: 0.3 } }]);
+  expect(await sales.find({}).aggregate({ each: 'prices', by: [dayOf('at')], avg: ['prices'] })).toEqual([
+    { group: { at: '1970-01-01' }, count: 2, avg: { prices: 0.15 } },
+  ]);
 }
 
 it.each(PREVIOUS)(
@@ -23,6 +33,7 @@ it.each(PREVIOUS)(
           await cluster.healthy();
           await load.progress();
           if (previous !== 'version-4') await addNote(client, ++noteCount);
+          if (previous === 'version-6') await checkReport(client);
         }
       };
       // Each shard gets several chunks for a copy, and several parts for a comparison.

@@ -37,6 +37,8 @@ const { record } = fc.letrec<{ record: object; value: unknown }>((tie) => ({
     text,
     fc.oneof(
       fc.nat(),
+      fc.tuple(fc.nat(), fc.nat()).map((parts) => Number(parts.join('.'))),
+      fc.date({ noInvalidDate: true }),
       fc.maxSafeNat().map((number) => number * 999),
       fc.double({ noNaN: true, noDefaultInfinity: true }),
     ),

@@ -12,6 +12,7 @@ interface Name {
 
 const QUOTE = 0x22;
 const COMMA = 0x2c;
+const POINT = 0x2e;
 const ZERO = 0x30;
 const COLON = 0x3a;
 const OPEN_BRACKET = 0x5b;
@@ -19,6 +20,7 @@ const BACKSLASH = 0x5c;
 const CLOSE_BRACKET = 0x5d;
 const OPEN_BRACE = 0x7b;
 const CLOSE_BRACE = 0x7d;
+const DATE_START = Buffer.from('{"$date":"');
 /** Number of names above which the whole record is parsed, because each field is compared with each name. */
 const NAMES_MAX = 8;
 /** Number of digits that a double always holds exactly. */
@@ -60,7 +62,10 @@ function pickFrom(json: Buffer, start: number, limit: number, names: readonly Na
     if (json[colon] !== COLON || end >= limit) return undefined;
     const name = nameIn(json, at, colon, names);
     if (name !== undefined) {
-      fields[name] = integerIn(json, colon + 1, end) ?? parseStored(json.toString('utf8', colon + 1, end));
+      fields[name] =
+        numberIn(json, colon + 1, end) ??
+        dateIn(json, colon + 1, end) ??
+        parseStored(json.toString('utf8', colon + 1, end));
       missing--;
     }
     if (missing === 0 || json[end] !== COMMA) return fields;
@@ -110,14 +115,27 @@ function closingQuote(json: Buffer, opening: number, limit: number): number {
   return limit;
 }
 
-/** Returns the value of a short run of digits; undefined for any other text. */
-function integerIn(json: Buffer, start: number, end: number): number | undefined {
-  if (end === start || end - start > DIGITS_MAX) return undefined;
-  let value = 0;
+/** Returns the value of a decimal without a sign or an exponent; undefined for any other text. */
+function numberIn(json: Buffer, start: number, end: number): number | undefined {
+  if (end === start) return undefined;
+  let digits = 0;
+  /** Power of ten of the places so far; 0 before the point. */
+  let scale = 0;
   for (let at = start; at < end; at++) {
     const digit = (json[at] as number) - ZERO;
-    if (digit < 0 || digit > 9) return undefined;
-    value = 10 * value + digit;
+    if (digit >= 0 && digit <= 9) {
+      digits = 10 * digits + digit;
+      scale *= 10;
+    } else if (json[at] === POINT && scale === 0) scale = 1;
+    else return undefined;
   }
-  return value;
+  if (end - start > DIGITS_MAX) return Number(json.toString('latin1', start, end));
+  // Both numbers are exact, so the division rounds as a parser does.
+  return scale === 0 ? digits : digits / scale;
+}
+
+/** Returns the value of a stored date; undefined for any other text. */
+function dateIn(json: Buffer, start: number, end: number): Date | undefined {
+  for (let at = 0; at < DATE_START.length; at++) if (json[start + at] !== DATE_START[at]) return undefined;
+  return new Date(json.toString('latin1', start + DATE_START.length, end - '"}'.length));
 }
