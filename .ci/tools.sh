@@ -26,7 +26,7 @@ install_from_conda() {
 }
 
 install_gate_tools() {
-  install_missing curl=curl etcd=etcd-server etcdctl=etcd-client chromium=chromium
+  install_missing curl=curl etcd=etcd-server etcdctl=etcd-client chromium=chromium sqlite3=sqlite3
   install_from_conda grpcurl grpcurl
   /usr/bin/python3 -c 'import grpc, google.protobuf' 2>/dev/null || install_from_debian python3-grpcio python3-protobuf ||
     echo 'could not install grpcio'
