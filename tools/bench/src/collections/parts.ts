@@ -1,6 +1,7 @@
 import { parseArgs } from 'node:util';
 import { keyCountOf } from '../store/keys';
 import { collectionsArea } from './area';
+import { blogRows } from './blog';
 import { diskRows } from './disk';
 import { incrementRows } from './increments';
 import { queryRows } from './queries';
@@ -22,11 +23,12 @@ export async function collectionParts(say: (text: string) => void, args: string[
   const [rows = '', records] = positionals;
   const only = new RegExp(rows);
   // Alternatives inside parentheses stay within one part.
-  const namesOnePart = /^(disk|increment|query|read|write)[^|]*$/.test(rows.replace(/\(.*?\)/g, ''));
+  const namesOnePart = /^(blog|disk|increment|query|read|write)[^|]*$/.test(rows.replace(/\(.*?\)/g, ''));
   const tables = [
     namesOnePart ? '' : await collectionsArea(say, only, keyCountOf(records)),
     await writeRows(say, only),
     await queryRows(say, only),
+    await blogRows(say, only, keyCountOf(records)),
     await readRows(say, only, Number(values.cache)),
     await incrementRows(say, only),
     only.test('disk') ? await diskRows(say, Number(values.megabytes)) : '',
