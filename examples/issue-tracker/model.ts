@@ -8,7 +8,7 @@ export const Status = z.enum(['open', 'closed']);
 
 const Tenant = z.object({ name: Name, lastNumber: z.int() });
 
-const User = z.object({ tenant: Name, email: Email, token: z.uuid() });
+const User = z.object({ tenant: Name, email: Email, name: z.string().trim().max(80).optional(), token: z.uuid() });
 export type User = z.infer<typeof User>;
 
 export const Issue = z.object({
@@ -23,6 +23,8 @@ export const Issue = z.object({
   createdAt: z.date(),
 });
 export type Issue = z.infer<typeof Issue>;
+
+const Vote = z.object({ tenant: Name, issue: z.int(), voter: Email });
 
 /** Issue as the first version of the tracker stored it. */
 export type OldIssue = Omit<Issue, 'priority'> & { urgent: boolean };
@@ -44,13 +46,15 @@ export async function openModel(synod: Synod) {
       byStatus: ['tenant', 'status', 'createdAt'],
       byLabel: ['tenant', 'status', 'labels', 'createdAt'],
       byAssignee: ['tenant', 'status', 'assignee', 'createdAt'],
+      byWords: { fields: ['tenant', 'status'], words: ['title'] },
       byTitle: { fields: ['tenant', 'title'], unique: true },
     },
     derive: (_issue, before) => ({ createdAt: before?.createdAt ?? new Date() }),
   });
+  const votes = await synod.collection('tracker-votes', { schema: Vote, key: ['tenant', 'issue', 'voter'] });
   // With an id, the migration resumes after a crash, and later starts skip it. So servers of the first version must have stopped.
   await issues.migrate(withPriority, { id: 'priority' });
-  return { tenants, users, issues };
+  return { tenants, users, issues, votes };
 }
 
 function withPriority(issue: Issue | OldIssue): Issue | undefined {

@@ -1,10 +1,11 @@
 // The tracker's HTTP server. A user sends the token from the sign-up or the invitation as the cookie `token`.
 //
 //   GET   /                     the live page
-//   POST  /tenants              {"tenant":"acme","email":"ada@example.org"}
-//   POST  /users                {"email":"bob@example.org"}
+//   POST  /tenants              {"tenant":"acme","email":"ada@example.org","name":"Ada"}
+//   POST  /users                {"email":"bob@example.org","name":"Bob"}
 //   POST  /issues               {"title":"Slow","priority":"high","labels":["web"]}
 //   PATCH /issues/7             {"status":"closed"}
+//   POST  /votes                {"number":7}
 //   POST  /close                {"label":"web"}
 //   GET   /issues?label=web     also status, assignee, priority, text and after
 //   GET   /live?label=web       the same and the counts, as server-sent events
@@ -20,6 +21,7 @@ import { Email, openModel } from './model.js';
 import { Change, Draft, Filter, type Mail, Refusal, Tracker } from './tracker.js';
 
 const PAGE = readFileSync(new URL('page.html', import.meta.url));
+const Person = z.object({ email: Email, name: z.string().optional() });
 const BODY_BYTES_MAX = 10_000;
 /** HTTP status for each kind of error; 503 for the others. After 504, the request may have taken effect. */
 const STATUS: Readonly<Record<string, number>> = {
@@ -38,19 +40,23 @@ async function answer(request: IncomingMessage, signal: AbortSignal): Promise<ob
   const route = `${request.method} ${pathname}`;
   const body = request.method === 'GET' ? Object.fromEntries(searchParams) : await bodyOf(request);
   if (route === 'POST /tenants') {
-    const { tenant, email } = z.object({ tenant: z.string(), email: Email }).parse(body);
-    return tracker.signUp(tenant, email);
+    const { tenant, email, name } = Person.extend({ tenant: z.string() }).parse(body);
+    return tracker.signUp(tenant, email, name);
   }
   const user = await tracker.userOf(/(?:^|; )token=([\w-]+)/.exec(request.headers.cookie ?? '')?.[1] ?? '');
   const after = searchParams.get('after');
   switch (route.replace(/\/\d+$/, '/N')) {
-    case 'POST /users':
-      await tracker.invite(user, z.object({ email: Email }).parse(body).email);
+    case 'POST /users': {
+      const { email, name } = Person.parse(body);
+      await tracker.invite(user, email, name);
       return {};
+    }
     case 'POST /issues':
       return tracker.open(user, Draft.parse(body));
     case 'PATCH /issues/N':
       return tracker.change(user, Number(pathname.split('/')[2]), Change.parse(body));
+    case 'POST /votes':
+      return tracker.vote(user, z.object({ number: z.int() }).parse(body).number);
     case 'POST /close':
       return { closed: await tracker.closeAll(user, z.object({ label: z.string() }).parse(body).label) };
     case 'GET /issues':

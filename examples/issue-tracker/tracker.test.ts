@@ -33,7 +33,7 @@ after(() => synod.close().then(() => cluster.stop()));
 
 const signUp = () => tracker.signUp(randomUUID(), ADA);
 const open = (user: User, title: string, ...labels: string[]) => tracker.open(user, { title, labels, priority: 'low' });
-const titles = ({ records }: RecordPage<Issue>) => records.map(({ title }) => title);
+const titles = ({ records }: RecordPage<Pick<Issue, 'title'>>) => records.map(({ title }) => title);
 
 void test('a start migrates and indexes the issues of the first version', async () => {
   const found = model.issues.find({ tenant: 'old', status: 'open', labels: 'web' });
@@ -91,10 +91,28 @@ void test('filters combine, and totals count the matches of each assignee', asyn
   assert.deepEqual(titles(await tracker.list(ada, { ...OPEN, label: 'web', assignee: ADA })), ['Ugly page']);
   assert.deepEqual(titles(await tracker.list(ada, { ...OPEN, text: 'SLOW' })), ['Too slow', 'Slow page']);
   assert.deepEqual(titles(await tracker.list(ada, { ...OPEN, text: 'slow', priority: 'low' })), ['Slow page']);
+  assert.deepEqual(titles(await tracker.list(ada, { ...OPEN, text: 'pagé sl' })), ['Slow page']);
   assert.deepEqual(await tracker.totals(ada, { ...OPEN, label: 'web' }), [
     { assignee: null, count: 2, oldest: first.createdAt },
     { assignee: ADA, count: 1, oldest: second.createdAt },
   ]);
+});
+
+void test("a list has each issue's author without the token, and one vote for each voter", async () => {
+  const ada = await signUp();
+  const bob = await tracker.invite(ada, BOB, 'Bob');
+  await open(ada, 'Slow');
+  await open(bob, 'Ugly');
+  for (const voter of [ada, bob, bob]) await tracker.vote(voter, 1);
+  await assert.rejects(tracker.vote(await signUp(), 1), { status: 404 });
+  const { records } = await tracker.list(ada, OPEN);
+  assert.deepEqual(
+    records.map(({ author, votes }) => ({ author, votes })),
+    [
+      { author: { email: BOB, name: 'Bob' }, votes: 0 },
+      { author: { email: ADA }, votes: 2 },
+    ],
+  );
 });
 
 void test('a live page gains a new issue, and loses a closed one', async ({ signal }) => {

@@ -1,6 +1,6 @@
 // What the users of the tracker can do. A mail is enqueued in the transaction that it reports, so there is never one without the other.
 import { randomUUID } from 'node:crypto';
-import { contains, type Query, type Synod, type Transaction } from 'synod';
+import { countOf, hasWords, one, type RecordCondition, type Synod, type Transaction } from 'synod';
 import * as z from 'zod';
 import { Email, Issue, type Model, Status, type User } from './model.js';
 
@@ -17,8 +17,8 @@ export const Filter = z.object({
   label: z.string().optional(),
   assignee: Email.optional(),
   priority: Issue.shape.priority.optional(),
-  /** Part of the title, in any letter case. */
-  text: z.string().max(200).optional(),
+  /** Words of the title, in any order. The last one may be unfinished. */
+  text: z.string().trim().max(200).optional(),
 });
 export type Filter = z.infer<typeof Filter>;
 
@@ -54,15 +54,15 @@ export class Tracker {
   ) {}
 
   /** Creates a tenant with its first user. */
-  signUp(tenant: string, email: string): Promise<User> {
+  signUp(tenant: string, email: string, name?: string): Promise<User> {
     return this.synod.transaction(async (tx) => {
       await this.model.tenants.in(tx).insert({ name: tenant, lastNumber: 0 });
-      return this.addUser(tx, tenant, email);
+      return this.addUser(tx, tenant, email, name);
     });
   }
 
-  invite({ tenant }: User, email: string): Promise<User> {
-    return this.synod.transaction((tx) => this.addUser(tx, tenant, email));
+  invite({ tenant }: User, email: string, name?: string): Promise<User> {
+    return this.synod.transaction((tx) => this.addUser(tx, tenant, email, name));
   }
 
   async userOf(token: string): Promise<User> {
@@ -97,9 +97,19 @@ export class Tracker {
     });
   }
 
+  /** Adds a user's vote for an issue. A second vote replaces the first. */
+  vote({ tenant, email }: User, number: number): Promise<object> {
+    const { issues, votes } = this.model;
+    return this.synod.transaction(async (tx) => {
+      if (!(await issues.in(tx).get({ tenant, number }))) throw new Refusal(404, 'There is no such issue.');
+      return votes.in(tx).put({ tenant, issue: number, voter: email });
+    });
+  }
+
   /** Closes all open issues with a label, without mails, and returns their number. */
   async closeAll(user: User, label: string): Promise<number> {
-    return (await this.query(user, { status: 'open', label }).updateMany({ status: 'closed' })).changed;
+    const labelled = this.model.issues.find(conditionOf(user, { status: 'open', label }));
+    return (await labelled.updateMany({ status: 'closed' })).changed;
   }
 
   list(user: User, filter: Filter, after?: string | null) {
@@ -113,7 +123,9 @@ export class Tracker {
 
   /** Returns each assignee's number of matching issues, and the time of the oldest. The storage nodes add them up. */
   async totals(user: User, filter: Filter): Promise<Total[]> {
-    const groups = await this.query(user, filter).aggregate({ by: ['assignee'], min: ['createdAt'] });
+    const groups = await this.model.issues
+      .find(conditionOf(user, filter))
+      .aggregate({ by: ['assignee'], min: ['createdAt'] });
     return groups.map(({ group, count, min }) => ({ assignee: group.assignee, count, oldest: min.createdAt }));
   }
 
@@ -136,24 +148,34 @@ export class Tracker {
       yield this.counts(user, timestamp);
   }
 
-  /** Combines the filters that are set. A condition refuses `undefined`, so the others are left out. */
-  private query({ tenant }: User, { status, label, assignee, priority, text }: Filter): Query<Issue> {
-    return this.model.issues.find(
-      {
-        tenant,
-        status,
-        ...(label !== undefined && { labels: label }),
-        ...(assignee !== undefined && { assignee }),
-        ...(priority !== undefined && { priority }),
-        ...(text !== undefined && { title: contains(text, { ignoreCase: true }) }),
+  /** Returns the issues with their authors and their numbers of votes. `select` keeps the author's token out of the list. */
+  private query(user: User, filter: Filter) {
+    const { users, issues, votes } = this.model;
+    return issues.find(conditionOf(user, filter), {
+      // Both orders put the newest first. A word index lists its records by their key.
+      sort: filter.text ? { number: 'desc' } : { createdAt: 'desc' },
+      include: {
+        author: one(users, { tenant: 'tenant', email: 'author' }, { select: ['email', 'name'] }),
+        votes: countOf(votes, { tenant: 'tenant', issue: 'number' }, { limit: COUNT_MAX }),
       },
-      { sort: { createdAt: 'desc' } },
-    );
+    });
   }
 
-  private async addUser(tx: Transaction, tenant: string, email: string): Promise<User> {
-    const user = await this.model.users.in(tx).insert({ tenant, email, token: randomUUID() });
+  private async addUser(tx: Transaction, tenant: string, email: string, name?: string): Promise<User> {
+    const user = await this.model.users.in(tx).insert({ tenant, email, ...(name && { name }), token: randomUUID() });
     tx.enqueue('tracker-mail', { to: user.email, text: `Welcome to ${tenant}. Open /#${user.token}` } satisfies Mail);
     return user;
   }
+}
+
+/** Combines the filters that are set. A condition refuses `undefined`, so the others are left out. */
+function conditionOf({ tenant }: User, { status, label, assignee, priority, text }: Filter): RecordCondition<Issue> {
+  return {
+    tenant,
+    status,
+    ...(label !== undefined && { labels: label }),
+    ...(assignee !== undefined && { assignee }),
+    ...(priority !== undefined && { priority }),
+    ...(text && { title: hasWords(text, { prefix: true }) }),
+  };
 }

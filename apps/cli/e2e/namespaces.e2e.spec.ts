@@ -2,7 +2,7 @@
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { eventually } from '@synod/harness';
-import { connect, type ConnectOptions, type Synod } from '@synod/sdk';
+import { connect, type ConnectOptions, countOf, type Synod } from '@synod/sdk';
 import { Place } from './test-cluster';
 
 const NAMES = [null, 'staging', 'staging2'] as const;
@@ -170,6 +170,24 @@ it('a role with a namespace may use all of it, and nothing else', async () => {
   await expect(other!.collection('orders')).rejects.toThrow('the collection "orders" in the namespace staging2');
   for (const call of [() => outside!.kv.get('owner'), () => outside!.coordination.get('config/owner')])
     await expect(call()).rejects.toMatchObject({ kind: 'permission-denied' });
+});
+
+it('a relation needs the right to read its collection', async () => {
+  await cluster.printed('role add joiner --namespace staging --read-collection orders --read-collection copies');
+  await cluster.printed('user add jo --role joiner --no-password');
+  await cluster.printed('certs add user jo');
+  const own = await cluster.connect('staging', { user: 'jo' });
+  const [orders, copies] = [await own.collection('orders'), await own.collection('copies')];
+  const query = copies.find({}, { include: { peers: countOf(orders, { owner: 'owner' }) } });
+  expect(await query.first()).toMatchObject({ peers: RECORDS });
+  await cluster.printed('role revoke joiner --namespace staging --read-collection orders');
+  await eventually('the refusal', () =>
+    query.first().then(
+      () => false,
+      (error: unknown) => String(error).includes('the collection "orders"'),
+    ),
+  );
+  expect(await copies.find({}).count()).toBe(RECORDS);
 });
 
 it('the doctor finds a role that got a whole namespace, and keys that a right to the store has written', async () => {

@@ -35,6 +35,7 @@ it('no page with TypeScript lacks a test', () => {
     'develop/queries',
     'develop/queues',
     'develop/reports',
+    'develop/relations',
     'develop/schemas',
     'develop/sdk',
     'develop/transactions',
@@ -89,12 +90,15 @@ it('the example in "The story of a request" compiles strictly, and prints the st
   );
 });
 
-it('the examples in "Modelling data" compile strictly, and print what their comments say', async () => {
-  const source = codeIn(page('develop/modelling')).join('');
-  const file = program('modelling.ts', `${source}await synod.close();\n`);
-  await typeCheck(file);
-  expect((await runProgram(file)).trim().split('\n')).toEqual(source.match(/(?<=^console\.log.*; \/\/ ).*/gm));
-});
+it.each(['modelling', 'relations'])(
+  'the examples of %s compile strictly, and print what their comments say',
+  async (name) => {
+    const source = codeIn(page(`develop/${name}`)).join('');
+    const file = program(`${name}.ts`, `${source}await synod.close();\n`);
+    await typeCheck(file);
+    expect((await runProgram(file)).trim().split('\n')).toEqual(source.match(/(?<=^console\.log.*; \/\/ ).*/gm));
+  },
+);
 
 it('the jobs in "Writing a job" compile strictly and run', async () => {
   mkdirSync(path.join(folder, 'writing'));

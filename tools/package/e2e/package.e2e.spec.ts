@@ -471,7 +471,7 @@ describe('the examples', () => {
       '--test-reporter=tap',
       'examples/issue-tracker/tracker.test.js',
     ]);
-    expect(output).toMatch(/^# pass 8\n# fail 0$/m);
+    expect(output).toMatch(/^# pass 9\n# fail 0$/m);
   });
 
   whereInstalled('chromium', 'issue-tracker in a browser', () => {
@@ -490,12 +490,14 @@ describe('the examples', () => {
         await ada.button(button).click();
       };
       await ada.page.goto(url);
-      await submit('Sign up', { Team: 'acme', 'E-mail': 'ada@example.org' });
+      await submit('Sign up', { Team: 'acme', 'E-mail': 'ada@example.org', 'Your name': '<i>Ada' });
       await submit('Invite', { Colleague: 'bob@example.org' });
       await bob.page.goto(`${url}${/#[\w-]+/.exec(await server.logged('mail to bob'))?.[0]}`);
       await bob.page.getByText('0 open, 0 closed').waitFor();
       await submit('Add', { Title: '<b>Slow', Labels: 'web bug' });
       await bob.page.getByText('#1 <b>Slow').waitFor();
+      await bob.button('Vote #1').click();
+      await ada.page.getByText('by <i>Ada · 1 vote').waitFor();
       expect([ada.complaints, bob.complaints, await bob.inaccessible()]).toEqual([[], [], []]);
       await submit('Show', { 'With label': 'web', Search: 'fast' });
       await ada.page.getByText('#1 <b>Slow').waitFor({ state: 'detached' });

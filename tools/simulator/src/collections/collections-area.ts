@@ -3,6 +3,7 @@ import { DATAGRAM_PROTOCOLS } from '../cluster-area';
 import { drawLogLimits } from '../log-limits';
 import { FilterUsers } from '../queries/filter-users';
 import { RecordLists } from '../queries/record-lists';
+import { RelationUsers } from '../queries/relation-users';
 import { withRequestFaults } from '../request-faults';
 import { Application } from '../sdk/application';
 import type { SeedFault, SeedResult } from '../seed-result';
@@ -27,6 +28,7 @@ export const COLLECTION_STATES = [
   'index-half-built',
   'late-attempt-refused',
   'old-release-kept-new-index',
+  'relation-compared',
   'snapshot-chosen-again',
   'sweep-interrupted',
 ];
@@ -86,6 +88,7 @@ class CollectionsArea {
         this.users,
         ...(work === 'items' ? [new FilterUsers(world, () => this.apps()), new JobWriters(world)] : []),
         ...(work === 'items' ? [new RecordLists({ world, tally }, ({ synod }: Application) => synod)] : []),
+        ...(work === 'items' ? [new RelationUsers(world, () => this.apps())] : []),
         ...(this.viewers ? [this.viewers] : []),
         ...splitsOf(this.cluster, options.splits),
       ],

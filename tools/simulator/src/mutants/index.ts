@@ -17,6 +17,7 @@ import { LIVE_QUERY_MUTANTS } from './live-queries';
 import type { Mutant } from './mutant';
 import { OVERLOAD_MUTANTS } from './overload';
 import { QUEUE_MUTANTS } from './queues';
+import { RELATION_MUTANTS } from './relations';
 import { SDK_MUTANTS } from './sdk';
 import { SHARED_WRITE_MUTANTS } from './shared-writes';
 import { SPANS_MUTANTS } from './spans';
@@ -54,6 +55,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...SDK_MUTANTS,
   ...COLLECTION_MUTANTS,
   ...QUERY_MUTANTS,
+  ...RELATION_MUTANTS,
   ...INCREMENT_MUTANTS,
   ...SHARED_WRITE_MUTANTS,
   ...LIVE_QUERY_MUTANTS,

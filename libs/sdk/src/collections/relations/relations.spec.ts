@@ -88,6 +88,19 @@ it(
 );
 
 it(
+  'no leader chooses the snapshot of a query with relations',
+  inMemory(async ({ synod, requests }) => {
+    const all = await blog(synod);
+    requests.length = 0;
+    await all.posts.find({}, listOf(all)).page();
+    const snapshots = requests.flatMap((request) =>
+      request.kind === 'query' ? (request.newest ?? request.readTs) : [],
+    );
+    expect([...new Set(snapshots)].map((snapshot) => typeof snapshot)).toEqual(['bigint']);
+  }),
+);
+
+it(
   'a field without a value matches nothing, and stored objects are no conditions',
   inMemory(async (client) => {
     const refs = [{}, { ref: null }, { ref: [] }, { ref: { $gte: 0 } }, { ref: 'gone' }];

@@ -1,0 +1,108 @@
+import { CollectionReader } from '../collection-reader';
+import { conditionText } from '../conditions/condition';
+import { conditionOf } from '../conditions/operators';
+import type { Fields } from '../record-json';
+import { ArrayCollection } from '../testing/array-collection';
+import { Inclusion, joinedRecord } from './inclusion';
+import { decodeLinks } from './link-steps';
+import { reachOf } from './links';
+import { type Relation, RelationCall, type Selection, selectionOf } from './relation';
+
+const PARENTS = new ArrayCollection({});
+const BY_PARENT = { byParent: ['parent'] };
+
+function childrenOf(parentCount: number, count: number, more: Fields = {}): Fields[] {
+  return Array.from({ length: count }, (_, id) => ({ id, parent: id % parentCount, rank: -id, ...more }));
+}
+
+function selecting(kind: Relation['kind'], on: object, options?: object): Selection {
+  return selectionOf(
+    PARENTS.layout,
+    {},
+    { include: { found: new RelationCall(kind, PARENTS.layout, null, on, options) } },
+  );
+}
+
+/** Returns the result of a relation for the parents whose ids count from 0. */
+async function include(
+  children: ArrayCollection,
+  parentCount: number,
+  kind: Relation['kind'],
+  options?: object,
+): Promise<unknown[]> {
+  const selection = selecting(kind, { parent: 'id' }, options);
+  const rows = [...PARENTS.rowsOf(Array.from({ length: parentCount }, (_, id) => ({ id }))).values()].slice(1);
+  const reader = new CollectionReader(children.layout, undefined, children.warn);
+  const joined = await new Inclusion(PARENTS.layout, (_target, read) => read(reader, children.view)).join(
+    selection,
+    rows,
+  );
+  return joined.map((row) => joinedRecord(selection, row)['found']);
+}
+
+it('a relation with a limit reads only the first children of popular parents, in one step', async () => {
+  const children = new ArrayCollection(BY_PARENT, childrenOf(2, 5_000));
+  const found = await include(children, 3, 'many', { sort: { id: 'desc' }, limit: 2, select: ['id'] });
+  expect(found).toEqual([[{ id: 4_998 }, { id: 4_996 }], [{ id: 4_999 }, { id: 4_997 }], []]);
+  expect(children.work).toMatchObject({ steps: 1, rows: 10 });
+  expect(children.latestStep).toMatchObject({
+    shape: 'include find where parent = ? sort id desc using byParent',
+    examined: 4,
+    returned: 4,
+  });
+});
+
+it('one step counts for a thousand parents', async () => {
+  const children = new ArrayCollection(BY_PARENT, childrenOf(2_000, 4_000));
+  expect(await include(children, 2_000, 'countOf')).toEqual(Array(2_000).fill(2));
+  expect(children.work.steps).toBe(2);
+});
+
+it('a node ends a large answer early, and the client gets the rest', async () => {
+  const children = new ArrayCollection(BY_PARENT, childrenOf(6, 36, { text: 'x'.repeat(500_000) }));
+  const found = (await include(children, 6, 'many')) as Fields[][];
+  expect(found.map((records) => records.map(({ id }) => id))).toEqual(
+    [0, 1, 2, 3, 4, 5].map((at) => [0, 6, 12, 18, 24, 30].map((id) => id + at)),
+  );
+  expect(children.work.steps).toBe(12);
+});
+
+it('parents use a partial index only if it has their children', async () => {
+  const indexes = { ofFirst: { fields: ['parent'], where: '{"parent":0}' }, ...BY_PARENT };
+  const children = new ArrayCollection(indexes, childrenOf(5, 10));
+  expect(await include(children, 5, 'countOf')).toEqual([2, 2, 2, 2, 2]);
+  expect(children.work.steps).toBe(2);
+});
+
+it('without an index, all parents share one pass, with the usual advice', async () => {
+  const some = new ArrayCollection({}, childrenOf(1_000, 2_000));
+  expect(await include(some, 50, 'countOf')).toEqual(Array(50).fill(2));
+  // The records, the sample for the advice, and the definition at the client and at the node.
+  expect(some.work.rows).toBe(2_000 + 200 + 2);
+  expect(some.warnings).toEqual([expect.stringMatching(/examines 1000 or more.*index.*parent/)]);
+  const more = new ArrayCollection({}, childrenOf(1_000, 11_000));
+  await expect(include(more, 2, 'many')).rejects.toThrow(/examines over 10000.*index.*parent/);
+  expect(await include(more, 2, 'countOf', { scan: true })).toEqual([11, 11]);
+});
+
+it('without an index, the children beyond a limit count as wasted work', async () => {
+  await expect(include(new ArrayCollection({}, childrenOf(1, 13_000)), 2, 'one')).rejects.toThrow(
+    'examines over 10000',
+  );
+});
+
+it('a sort of many children in memory names the index that would spare it', async () => {
+  const children = new ArrayCollection(BY_PARENT, childrenOf(2, 2_000));
+  expect(await include(children, 2, 'one', { sort: { rank: 'asc' } })).toMatchObject([{ id: 1_998 }, { id: 1_999 }]);
+  expect(children.warnings[0]).toMatch(/sorts 1000 or more.*parent.*rank/);
+});
+
+it('only a field of the key passes its value on to all related records', () => {
+  const relation = selecting('many', { team: 'tenant', tag: 'tags' }).include[0] as Relation;
+  expect(conditionText(reachOf(relation, conditionOf({ tenant: 'a', tags: 'b' }), ['tenant']))).toBe('{"team":"a"}');
+});
+
+it('a node refuses malformed links', () => {
+  for (const values of [undefined, [], [[]], [[[]]], [[1]], [[[1], [2]]], [[Array(10_001).fill(1)]]])
+    expect(() => decodeLinks(JSON.stringify({ fields: ['a'], values }))).toThrow('malformed or too large');
+});
