@@ -4,7 +4,7 @@ import { restoreCollection } from '@synod/backup';
 import { type Client, openClient } from '@synod/client';
 import { Layout } from '@synod/records';
 import { rangeOf } from '@synod/routing';
-import type { Synod } from '@synod/sdk';
+import { desc, some, type Synod } from '@synod/sdk';
 import { releasedSdk } from './released-sdk';
 import { Place, type Up } from './test-cluster';
 
@@ -51,6 +51,47 @@ it('release 0.4.0 queries and lists at the present nodes, and shares its cursors
   }
   expect(await old.find({ city: 'Oslo', hours: 2 }).count()).toBe(1);
   expect(await old.find({ city: 'Oslo' }).aggregate({ sum: ['hours'] })).toMatchObject([{ sum: { hours: 6 } }]);
+});
+
+it('release 0.4.0 keeps the newer kinds of indexes right, or is refused', async () => {
+  const sdk = releasedSdk(mkdtempSync(path.join(place.folder, 'sdk-')), 6);
+  await using previous = await sdk.connect({ endpoints: [place.endpoint] });
+  const old = await previous.collection('newer', PLAIN);
+  const record = {
+    id: 1,
+    city: 'Oslo',
+    crew: [
+      { name: 'ada', rank: 1 },
+      { name: 'bob', rank: 2 },
+    ],
+  };
+  await old.insert(record);
+  const writes = [() => old.insert({ ...record, id: 2 }), () => old.put({ id: 1 }), () => old.delete(record)];
+  for (const index of [{ words: ['city'] }, [desc('city')], { fields: ['city'], where: { crew: some({ rank: 1 }) } }]) {
+    const present = await synod.collection('newer', { key: ['id'], indexes: { index } });
+    for (const call of [
+      ...writes,
+      () => old.increment({ id: 1 }, { n: 1 }),
+      () => old.find({}).count(),
+      () => previous.collections(),
+    ])
+      await expect(call()).rejects.toThrow('it has format 4, and this release reads 3; upgrade the package synod');
+    await present.dropIndex('index');
+  }
+
+  const present = await synod.collection('newer', { key: ['id'], indexes: { byCrew: ['crew.name', 'crew.rank'] } });
+  for (const write of writes) await expect(write()).rejects.toThrow('leads through an array');
+  await old.insert({ id: 2, crew: { name: 'ada', rank: 2 } });
+  expect(await old.find({ 'crew.name': 'ada', 'crew.rank': 2 }).count()).toBe(2);
+  expect(
+    await previous.transaction((tx) =>
+      old
+        .in(tx)
+        .find({}, { sort: { 'crew.name': 'asc' } })
+        .toArray(),
+    ),
+  ).toHaveLength(2);
+  expect(await present.check()).toEqual({ records: 2, entries: 7, problems: [] });
 });
 
 it('release 0.3.0 shares a collection and its cursors with the present SDK', async () => {

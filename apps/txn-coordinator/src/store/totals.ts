@@ -32,7 +32,7 @@ export function reportRecords(
     avg,
     min,
     max,
-    sort: sortOptionOf(sort.map(({ field, descending }) => ({ field, isDescending: descending }))),
+    sort: sortOptionOf(sort.map(({ descending, ...order }) => ({ ...order, isDescending: descending }))),
     limit: limit || undefined,
   });
 }

@@ -6,7 +6,7 @@ import { ORDERED_PREFIX, type Row } from '@synod/messages';
 import { LOGICAL_BITS } from '@synod/metadata';
 import { decodeDefinition, type Definition, encodeDefinition, Layout } from '@synod/records';
 import { rangeOf } from '@synod/routing';
-import type { AnyRecord, Collection } from '@synod/sdk';
+import { type AnyRecord, type Collection, desc, hasWords } from '@synod/sdk';
 import { onCluster } from './quiet-cluster';
 
 interface Saved {
@@ -95,6 +95,19 @@ describe('a restored collection', () => {
       const copy = await synod.collection('copy');
       expect(await copy.check()).toEqual({ records: 22, entries: 72, problems: [] });
       await expect(copy.insert({ id: 22, mail: 'z', tags: ['t1'] })).rejects.toThrow('unique index some');
+    }),
+  );
+
+  it(
+    'keeps words and directions',
+    onCluster(async ({ synod }) => {
+      await filled(synod, [...USERS, { id: 20, mail: 'Zoë Li' }]);
+      await synod.collection('users', { key: ['id'], indexes: { byText: { words: ['mail'] }, down: [desc('mail')] } });
+      await restore(synod, await save(synod));
+      const copy = await synod.collection('copy');
+      expect((await copy.check()).problems).toEqual([]);
+      expect(await copy.find({ mail: hasWords('li zoe') }, { index: 'byText' }).count()).toBe(1);
+      expect(await copy.find({}, { index: 'down' }).first({ reverse: true })).toMatchObject({ id: 20 });
     }),
   );
 

@@ -3,6 +3,10 @@ import type { Mutant } from './mutant';
 const RECORDS = 'libs/models/records/src';
 const NODE = 'apps/storage-shard/src';
 const STEP_TESTS = `${NODE}/requests/kinds/query.spec.ts`;
+const COMPARISON = {
+  file: 'tools/simulator/src/queries/conditions.sim.spec.ts',
+  title: 'queries agree with an array: whole, split, in a transaction and after bulk changes',
+};
 
 export const QUERY_MUTANTS: readonly Mutant[] = [
   {
@@ -137,6 +141,93 @@ export const QUERY_MUTANTS: readonly Mutant[] = [
     test: {
       file: `${RECORDS}/conditions/unclear-paths.spec.ts`,
       title: 'does not answer for a position',
+    },
+  },
+  {
+    name: 'search-ignores-the-field',
+    area: 'collections',
+    breaks: 'A word counts only in the searched fields.',
+    file: `${RECORDS}/queries/word-join.ts`,
+    find: 'as number) >= IN_FIELD',
+    replace: 'as number) >= 0',
+    test: {
+      file: `${RECORDS}/queries/word-join.spec.ts`,
+      title: 'common words that never meet, or stand in another field, reject no record',
+    },
+  },
+  {
+    name: 'search-trusts-a-candidate',
+    area: 'collections',
+    breaks: 'A record needs all words of a search.',
+    file: `${RECORDS}/queries/word-join.ts`,
+    find: 'page.keys.get(key) === true',
+    replace: 'true',
+    test: COMPARISON,
+  },
+  {
+    name: 'search-follows-the-common-word',
+    area: 'collections',
+    breaks: 'A search costs what its rarest word costs.',
+    file: `${RECORDS}/queries/word-join.ts`,
+    find: 'covers(a, b.reach, round) ? a : b',
+    replace: 'covers(a, b.reach, round) ? b : a',
+    test: { file: `${RECORDS}/queries/word-join.spec.ts`, title: 'reads few entries of the common word' },
+  },
+  {
+    name: 'prefix-repeats-a-record',
+    area: 'collections',
+    breaks: 'A record counts at its lowest word with a prefix.',
+    file: `${RECORDS}/queries/word-join.ts`,
+    find: '% IN_FIELD >= term.length',
+    replace: '% IN_FIELD > term.length',
+    test: { file: `${RECORDS}/queries/word-join.spec.ts`, title: 'a record with two words of a prefix counts once' },
+  },
+  {
+    name: 'index-settles-a-long-word',
+    area: 'collections',
+    breaks: 'A filter tells long words with one term apart.',
+    file: `${RECORDS}/plans/search.ts`,
+    find: 'length < TERM_BYTES_MAX',
+    replace: 'length <= TERM_BYTES_MAX',
+    test: { file: `${RECORDS}/queries/word-join.spec.ts`, title: 'words with the same long beginning are told apart' },
+  },
+  {
+    name: 'some-spans-elements',
+    area: 'collections',
+    breaks: 'One element meets the whole condition of some.',
+    file: `${RECORDS}/conditions/implication.ts`,
+    find: '{ ...inner, settles: undefined }',
+    replace: '{ ...inner, settles: condition }',
+    test: COMPARISON,
+  },
+  {
+    name: 'keys-ascend-in-a-descending-index',
+    area: 'collections',
+    breaks: 'The keys in an index follow its last field.',
+    file: `${RECORDS}/layout.ts`,
+    find: '? inverted(key) : key',
+    replace: '? key : key',
+    test: COMPARISON,
+  },
+  {
+    name: 'sort-takes-the-nulls-of-the-index',
+    area: 'collections',
+    breaks: 'An index provides an order only with the same place for nulls.',
+    file: `${RECORDS}/plans/source.ts`,
+    find: 'wanted.nullsHigh === columns[at]?.nullsHigh',
+    replace: 'true',
+    test: { file: `${RECORDS}/direction.spec.ts`, title: 'does not follow an index with another place for nulls' },
+  },
+  {
+    name: 'build-enters-arrays-unmarked',
+    area: 'collections',
+    breaks: 'A build lists arrays of objects only while older writers are refused.',
+    file: `${RECORDS}/index-tuples.ts`,
+    find: "index.state === 'ready' || index.entersArrays",
+    replace: 'true',
+    test: {
+      file: 'tools/simulator/src/queries/index-kinds.sim.spec.ts',
+      title: 'a build over arrays of objects shuts older writers out until it ends',
     },
   },
   {

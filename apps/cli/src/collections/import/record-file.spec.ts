@@ -57,6 +57,12 @@ it('the sample of format 1 is read, and written again as it is', async () => {
   expect(warnings).toEqual([]);
 });
 
+it('the sample of format 3 keeps the words and the directions of its indexes', async () => {
+  const sample = readFileSync(path.join(__dirname, '../../../testdata/collection-export-3.jsonl'), 'utf8');
+  const { declaration, lines } = await readFile(sample);
+  expect(formatDeclaration(declaration as Declaration) + lines.map(formatRecordLine).join('')).toBe(sample);
+});
+
 it('the sample of format 2 keeps the options of its index, which are checked before any write', async () => {
   const sample = readFileSync(path.join(__dirname, '../../../testdata/collection-export-2.jsonl'), 'utf8');
   const { declaration, lines } = await readFile(sample);
@@ -67,7 +73,7 @@ it('the sample of format 2 keeps the options of its index, which are checked bef
 });
 
 it('a declaration of a later format, or with a typing error, is refused', async () => {
-  await expect(read(SAMPLE.replace('"format":1', '"format":3'))).rejects.toThrow('upgrade the package');
+  await expect(read(SAMPLE.replace('"format":1', '"format":4'))).rejects.toThrow('upgrade the package');
   await expect(read(SAMPLE.replace('unique', 'uniqe'))).rejects.toThrow('line 1: write the declaration');
 });
 

@@ -1,9 +1,10 @@
 import { type Condition, conjunctsOf, type WordsTest } from '../conditions/condition';
+import type { ComparedField } from '../conditions/field-values';
+import type { Restriction } from '../conditions/implication';
 import { compareText, pointAt } from '../conditions/ranges';
 import { flatMapped } from '../flat-mapped';
 import { HIGHEST, type Packed } from '../tuple';
 import { TERM_BYTES_MAX, termOf } from '../words/terms';
-import type { Column } from './source';
 
 /** Term that a record must have in one of some fields. */
 export interface WantedTerm {
@@ -19,7 +20,7 @@ export interface Search {
   readonly whole: readonly WantedTerm[];
   readonly prefix: WantedTerm | undefined;
   /** Column of the leading term, whose entries give the results their places. The cost does not depend on the choice of that term. */
-  readonly column: Column;
+  readonly column: ComparedField & { readonly restriction: Restriction };
   /** Parts of the condition that need no filter. */
   readonly settled: readonly Condition[];
 }

@@ -110,7 +110,7 @@ export class ConditionLookup<T> {
     }
     if (condition.kind === 'words') {
       const { column: compared, whole } = searchOf(condition.fields, condition) as Search;
-      if (whole.length === 0) return [{ compared, points: [], ranges: compared.restriction?.ranges ?? [] }];
+      if (whole.length === 0) return [{ compared, points: [], ranges: compared.restriction.ranges }];
       return this.leastCrowded(whole.map(({ term }) => [{ compared, points: [term], ranges: [] }]));
     }
     return this.leastCrowded(testsOf(condition).map((test) => triggersAt(condition, test)));
