@@ -127,6 +127,15 @@ export const LASTING_MUTANTS: readonly Mutant[] = [
     test: { file: FITNESS_SPEC, title: 'a leader whose hung disk blocks a proposal and the transfer resigns' },
   },
   {
+    name: 'slow-disk-counts-as-hung',
+    area: 'lasting',
+    breaks: 'A disk hangs only if no write to the log ends.',
+    file: 'libs/replication/groups/src/disk/sync-time.ts',
+    find: 'this.clock.monotonicUs() - this.progressUs',
+    replace: 'this.clock.monotonicUs() - (this.runningSinceUs ?? this.progressUs)',
+    test: { file: FITNESS_SPEC, title: 'a slow disk does not count as hung, although an append waits for two syncs' },
+  },
+  {
     name: 'hung-node-grants-pre-votes',
     area: 'lasting',
     breaks: 'A node that could not promise grants no pre-vote.',

@@ -7,6 +7,11 @@ const MEMORY = 4;
 export class SyncTime {
   private runningSinceUs: number | undefined;
   private latest = { us: 0, untilUs: 0 };
+  private begunCount = 0;
+  private endedCount = 0;
+  private followedIndex = 0;
+  /** Time at which the latest append ended, or at which the idle log got work. */
+  private progressUs = 0;
 
   constructor(private readonly clock: Clock) {}
 
@@ -15,19 +20,29 @@ export class SyncTime {
     return Math.max(nowUs - (this.runningSinceUs ?? nowUs), nowUs < this.latest.untilUs ? this.latest.us : 0);
   }
 
-  /** Time for which the append that is being followed has run; 0 if there is none. */
-  get runningUs(): number {
-    return this.runningSinceUs === undefined ? 0 : this.clock.monotonicUs() - this.runningSinceUs;
+  /**
+   * Time for which appends have waited while none has ended; 0 if none waits. The age of an append would make a slow disk look hung,
+   * because an append waits for the running sync and then for its own (invariant `leadership-moves-where-it-helps`).
+   */
+  get stalledUs(): number {
+    return this.endedCount === this.begunCount ? 0 : this.clock.monotonicUs() - this.progressUs;
   }
 
+  /** Counts an append. Appends must end in the order of these calls. */
   observe(durable: Promise<void>): void {
-    if (this.runningSinceUs !== undefined) return;
-    this.runningSinceUs = this.clock.monotonicUs();
+    if (this.runningSinceUs === undefined) {
+      this.runningSinceUs = this.clock.monotonicUs();
+      this.followedIndex = this.begunCount;
+      if (this.endedCount === this.begunCount) this.progressUs = this.runningSinceUs;
+    }
+    this.begunCount++;
     durable.then(this.ended, this.ended);
   }
 
   private readonly ended = (): void => {
     const nowUs = this.clock.monotonicUs();
+    this.progressUs = nowUs;
+    if (this.endedCount++ !== this.followedIndex) return;
     const us = nowUs - (this.runningSinceUs ?? nowUs);
     this.latest = { us, untilUs: nowUs + MEMORY * us };
     this.runningSinceUs = undefined;

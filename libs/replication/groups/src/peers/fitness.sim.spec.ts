@@ -208,3 +208,14 @@ it('a node whose disk hangs may not lead, and counts for no majority, until the 
   await leadersAfter(2);
   expect([third?.host?.host.hasHungDisk, mayLead('n3')]).toEqual([false, true]);
 });
+
+// Invariant `leadership-moves-where-it-helps`.
+it('a slow disk does not count as hung, although an append waits for two syncs', async () => {
+  const { cluster, leadersAfter } = await bench();
+  for (const { disk } of cluster.nodes) disk.delaySyncs(4.5 * SECOND_US, 4.5 * SECOND_US);
+  for (let round = 0; round < 40; round++) {
+    void cluster.leaderOf(round % GROUPS)?.propose(Buffer.from('word'));
+    expect(await leadersAfter(0.5)).toEqual(['n1', 'n2', 'n3', 'n1']);
+    expect(cluster.nodes.map(({ host }) => host?.host.hasHungDisk)).toEqual([false, false, false]);
+  }
+});

@@ -27,7 +27,7 @@ type Group = HostedGroup<unknown>;
 
 interface Node {
   readonly groups: ReadonlyMap<string, Group>;
-  readonly syncTime: { readonly us: number; readonly runningUs: number };
+  readonly syncTime: { readonly us: number; readonly stalledUs: number };
   readonly health: { readonly patienceUs: number };
   isResponsive(nodeId: NodeId, incarnation?: string): boolean;
   /** Returns the peers whose heartbeats do not arrive. */
@@ -135,7 +135,7 @@ export class Fitness {
   }
 
   private checkDisk(): void {
-    const hangs = this.node.syncTime.runningUs >= HUNG_US;
+    const hangs = this.node.syncTime.stalledUs >= HUNG_US;
     if (hangs === this.hasHungDisk) return;
     this.hasHungDisk = hangs;
     if (hangs) this.ports.log.warn('the disk hangs: a write to the log has not ended', { ms: HUNG_US / 1_000 });

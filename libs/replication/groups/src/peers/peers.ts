@@ -16,7 +16,7 @@ import type { LedGroup, PeerMessage } from '../links/peer-messages';
 interface Node {
   readonly groups: ReadonlyMap<GroupId, HostedGroup<unknown>>;
   readonly archives: Pick<LogArchives, 'page' | 'isDoneWith'>;
-  readonly syncTime: { readonly us: number; readonly runningUs: number };
+  readonly syncTime: { readonly us: number; readonly stalledUs: number };
   /** Reports whether the backlog of disk writes is small enough to accept more log entries. */
   hasRoom(): boolean;
   /** Permanently stops a replica that was removed from its group. */
