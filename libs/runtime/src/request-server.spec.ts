@@ -44,8 +44,18 @@ function connected() {
     clock: time,
     demandOf: () => ({ lane: 'long', bytes: 0 }) as const,
   };
+  const serverTimers = { set: 0, fired: 0 };
+  const timers = {
+    after: (delayUs: number, run: () => void) => {
+      serverTimers.set++;
+      return time.after(delayUs, () => {
+        serverTimers.fired++;
+        run();
+      });
+    },
+  };
   serveRequests<number, { kind: 'done' }>(
-    ports,
+    { ...ports, timers },
     protocol,
     async (slices, _, work) => {
       for (let count = 0; count < slices; count++) {
@@ -62,7 +72,7 @@ function connected() {
       .request(...args)
       .catch((error: SynodError) => error)
       .then(({ kind }) => ({ kind, atUs: time.nowUs }));
-  return { time, seen, stream, ask, scheduler: schedule.scheduler };
+  return { time, seen, stream, ask, serverTimers, scheduler: schedule.scheduler };
 }
 
 it.each(['deadline', 'abort', 'disconnection'])('a server stops the work of a request after its %s', async (end) => {
@@ -142,4 +152,20 @@ it.each([
   void ask(0, { timeoutUs });
   await time.pass(100_000);
   expect(admit.mock.calls[0]?.[0].patienceUs).toBe(patienceUs);
+});
+
+// Invariant `idle-node-rests`.
+it('no timer wakes a server after it has answered a lone request, and a later long request gets heartbeats', async () => {
+  const { time, ask, serverTimers } = connected();
+  for (let count = 0; count < 3; count++) await Promise.all([ask(0, { timeoutUs: 1e6 }), time.pass(1e6)]);
+  expect(serverTimers.fired).toBe(0);
+  const [long] = await Promise.all([ask(200, { timeoutUs: 5e6 }), ask(0, { timeoutUs: 1e6 }), time.pass(5e6)]);
+  expect(long.kind).toBe('done');
+  expect(serverTimers.fired).toBeGreaterThan(5);
+});
+
+it('the requests of a busy connection share their heartbeat timers', async () => {
+  const { time, ask, serverTimers } = connected();
+  for (let count = 0; count < 20; count++) await Promise.all([ask(0, { timeoutUs: 1e6 }), time.pass(50_000)]);
+  expect(serverTimers.set).toBeLessThanOrEqual(6);
 });

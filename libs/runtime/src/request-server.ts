@@ -1,5 +1,5 @@
 import type { Caller, Identify } from './caller';
-import type { Clock, Timers } from './clock';
+import type { Cancel, Clock, Timers } from './clock';
 import { SynodError } from './errors';
 import { verifiedOrigin } from './origin';
 import type { Scheduler, Starter } from './overload/scheduler';
@@ -19,6 +19,8 @@ import type { Connection, ConnectionHandler, Transport } from './transport';
 
 /** Interval between keep-alive messages from the server while a request is in progress. */
 const SIGN_US = 200_000;
+/** Time without a heartbeat timer being set after which a connection counts as quiet. */
+const QUIET_US = 2 * SIGN_US;
 /** Request id that marks a response as a heartbeat from the server, rather than the answer to a request. */
 const NO_REQUEST = 0;
 /** Longest wait of a request in a queue. A client that sends no time limit asks again after 2 s. */
@@ -51,6 +53,7 @@ export interface ServedRequest {
 
 interface ServerPorts {
   readonly transport: Transport;
+  readonly clock: Clock;
   readonly timers: Timers;
   readonly tracer?: Tracer | undefined;
   readonly requests?: RequestObserver | undefined;
@@ -126,6 +129,9 @@ class ServedConnection<Req, Res extends { readonly kind: string }> implements Co
   private inflight = 0;
   private largeWrites = 0;
   private isSigning = false;
+  private signTimerSetUs = -Infinity;
+  /** Function that cancels the heartbeat timer of a quiet connection; undefined for a busy one. */
+  private cancelSign: Cancel | undefined;
   /** Origin of the latest request. That of a client never changes. */
   private latest = { given: undefined as string | undefined, user: undefined as string | undefined, verified: '' };
 
@@ -223,6 +229,7 @@ class ServedConnection<Req, Res extends { readonly kind: string }> implements Co
     const { server, connection } = this;
     server.inflight--;
     this.inflight--;
+    if (this.inflight === 0 && this.cancelSign !== undefined) this.stopSigning();
     if (server.answered !== undefined) this.report(request, arrivedUs, body);
     this.open.delete(request.id);
     const result = body.kind === 'error' ? (body as ErrorResponse).error.kind : 'ok';
@@ -253,9 +260,21 @@ class ServedConnection<Req, Res extends { readonly kind: string }> implements Co
     }
   }
 
+  private stopSigning(): void {
+    this.cancelSign?.();
+    this.cancelSign = undefined;
+    this.isSigning = false;
+  }
+
+  /**
+   * Sets the heartbeat timer. The requests of a busy connection share one timer. A quiet connection cancels its timer with the answer,
+   * because the timer would wake an idle node for nothing (invariant `idle-node-rests`).
+   */
   private signLater(): void {
+    const { clock, timers } = this.server.ports;
+    const nowUs = clock.monotonicUs();
     this.isSigning = true;
-    this.server.ports.timers.after(SIGN_US, () => {
+    const cancel = timers.after(SIGN_US, () => {
       this.isSigning = this.inflight > 0;
       if (!this.isSigning) return;
       const [oldestId] = this.open.keys();
@@ -269,6 +288,8 @@ class ServedConnection<Req, Res extends { readonly kind: string }> implements Co
       if (this.server.isStuck?.() !== true) this.connection.send({ id: NO_REQUEST, body: { kind: 'error', error } });
       this.signLater();
     });
+    this.cancelSign = nowUs - this.signTimerSetUs > QUIET_US ? cancel : undefined;
+    this.signTimerSetUs = nowUs;
   }
 }
 

@@ -28,3 +28,17 @@ it.each([4, 16])(
     expect(excessive).toEqual([]);
   },
 );
+
+it('the consensus members keep their budget of timers during a cycle of garbage collection', async () => {
+  const world = new MeteredWorld({ seed: 1, shape: calmBut({}) });
+  const cluster = new SimulatedCluster(world, { ...IDLE_SHAPE, clients: 2 });
+  cluster.start();
+  expect(await world.run(() => cluster.healthy)).toBe(true);
+  await world.run(world.now + 8_000_000);
+  // A cycle begins every 30 s, so one of these measurements contains one.
+  for (let count = 0; count < 8; count++) {
+    const activities = await world.measure(4);
+    for (const { name } of cluster.consensus)
+      expect(activities.get(name)?.timers).toBeLessThanOrEqual(BUDGETS['consensus']!.timers);
+  }
+});
