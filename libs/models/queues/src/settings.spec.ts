@@ -1,5 +1,5 @@
 import { QueueKeys } from './layout';
-import { decodeSettings, encodeSettings } from './settings';
+import { decodeSettings, encodeSettings, restricts } from './settings';
 
 // Stores hold these keys and values, so the samples never change.
 it('format 1 of queues has these settings, starts and results', () => {
@@ -20,3 +20,15 @@ it.each([
   '{"format":1,"paused":false,"perKey":null}',
   '{"format":1,"paused":false,"concurrency":"2"}',
 ])('unreadable settings pause their queue (%#)', (value) => expect(decodeSettings(value)).toEqual({ paused: true }));
+
+it('a pause and each limit restrict a queue, but a time to live for dead letters does not', () => {
+  const none = decodeSettings(undefined);
+  for (const limit of [
+    { paused: true },
+    { concurrency: 1 },
+    { rate: { max: 1, perMs: 1 } },
+    { perKey: { concurrency: 1 } },
+  ])
+    expect(restricts({ ...none, ...limit })).toBe(true);
+  expect(restricts({ ...none, deadLetterTtlMs: 1 })).toBe(false);
+});

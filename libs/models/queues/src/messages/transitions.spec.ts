@@ -1,4 +1,5 @@
 import { decodeRow, QueueKeys, type Row } from '../layout';
+import { decodePlace, knownPlace } from './places';
 import type { Step, Steps } from './steps';
 import * as transitions from './transitions';
 import { type Failure, type Lease, leaseOf, type Waiting } from './transitions';
@@ -170,4 +171,29 @@ it('a foreign row becomes a dead letter with the same bytes', () => {
   queue.set(keys.dueAt(1, 'x'), Buffer.of(0xff));
   queue.run(transitions.deadLetterForeignRow(keys, queue.first(), 'n'));
   expect([queue.names, queue.first(keys.dead).value]).toEqual([['dead/50/n'], Buffer.of(0xff)]);
+});
+
+it('a start in the past overtakes no message', () => {
+  expect([1, 99].map((runAtMs) => transitions.dueTime({ delayMs: 0, runAtMs }, NOW_MS))).toEqual([NOW_MS, 99]);
+});
+
+it('the place of a sole message is known without a read, until the message moves', () => {
+  const queue = new Queue(aRow('a', { indexed: true, sole: true }));
+  const { version } = queue.first();
+  expect(knownPlace(keys, queue.first())).toEqual([{ ...queue.rows.get(keys.place('a')), version }]);
+  queue.run(transitions.fail(keys, queue.take(), DEAD));
+  expect(knownPlace(keys, queue.first(keys.dead))).toEqual([]);
+});
+
+it('the place of an id follows its latest message, and lasts until all its messages are gone', () => {
+  const row = aRow('a', { indexed: true });
+  const queue = new Queue(row);
+  const place = (): unknown => decodePlace(queue.rows.get(keys.place('a'))?.value.toString());
+  queue.run(transitions.enqueue(keys, { ...row, name: 'b' }, 2, { ...ID, replace: true }));
+  queue.run(transitions.fail(keys, queue.take(), DEAD));
+  expect(place()).toMatchObject({ name: 'b', key: 'due/000000000000002/b', older: 1 });
+  queue.run(transitions.acknowledge(keys, queue.take()));
+  expect(place()).toEqual({ format: 1, older: 1 });
+  queue.run(transitions.removeIfUnchanged(keys, queue.first(keys.dead)));
+  expect(queue.names).toEqual(['ids/{ia}']);
 });
