@@ -83,3 +83,11 @@ it('a sample finds a few large values among many small ones, and reads a small p
   const readBytes = read.mock.results.reduce((total, { value }) => total + (value as Buffer).length, 0);
   expect(readBytes).toBeLessThan(0.04 * sum(model));
 });
+
+it('no stride falls in with a pattern of records', async () => {
+  for (let index = 0; index < 2_000; index++) write(index, 1_000);
+  versions.window = (key) => Number(key) % 2 === 0;
+  // With steps of the golden ratio, points at these strides would meet almost only every other record.
+  for (const strideBytes of [2_824, 3_606])
+    expect(Math.abs(sum(await estimate(strideBytes)) / (sum(model) / 2) - 1)).toBeLessThan(0.15);
+});

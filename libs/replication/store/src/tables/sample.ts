@@ -5,9 +5,6 @@ import { type Bounds, copyKey, HEADER_BYTES, NONE, noValue, recordEnd } from './
 import type { Reader, Table } from './table';
 import type { View } from './view';
 
-/** Step from the position of a point within its stride to that of the next. No pattern of records repeats with an irrational period. */
-const GOLDEN_RATIO = (Math.sqrt(5) - 1) / 2;
-
 /** Record on which points have fallen. */
 interface Hit {
   readonly key: Buffer;
@@ -76,6 +73,17 @@ function* hitsIn(table: Table, bounds: Bounds, points: Points): Generator<Hit> {
   }
 }
 
+/**
+ * Returns the position of a point within its stride, from 0 to 1, by the finalizer of MurmurHash3. Positions with any regular step, even
+ * an irrational one, fall in with periodic records at some strides.
+ */
+function offsetOf(point: number): number {
+  let hash = point + 1;
+  hash = Math.imul(hash ^ (hash >>> 16), 0x85ebca6b);
+  hash = Math.imul(hash ^ (hash >>> 13), 0xc2b2ae35);
+  return ((hash ^ (hash >>> 16)) >>> 0) / 2 ** 32;
+}
+
 /** Points on a line of bytes, one in each stride. */
 class Points {
   private passedBytes = 0;
@@ -85,8 +93,7 @@ class Points {
 
   /** Reports whether the next `bytes` have a point. */
   fallWithin(bytes: number): boolean {
-    const offset = ((this.passedCount + 1) * GOLDEN_RATIO) % 1;
-    return (this.passedCount + offset) * this.strideBytes < this.passedBytes + bytes;
+    return (this.passedCount + offsetOf(this.passedCount)) * this.strideBytes < this.passedBytes + bytes;
   }
 
   /** Moves on by `bytes`, and returns the number of points in them. */
