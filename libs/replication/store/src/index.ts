@@ -19,3 +19,4 @@ export { storedPage, type StoredVersions, VersionCursor } from './mvcc/stored-re
 export { isCold, prefetchNewest } from './mvcc/value-prefetch';
 export type { Piece } from './mvcc/pieces';
 export { mergedPage, type MergedPageOptions } from './mvcc/merged-page';
+export { type CountedKey, type KeySpan, SizeEstimate } from './mvcc/size-estimate';

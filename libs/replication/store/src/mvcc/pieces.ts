@@ -1,3 +1,5 @@
+import type { ForwardRange, PointSnapshot, SampledEntry } from '@synod/runtime';
+
 /** Part of a key range. A piece ends at the start of the next piece. */
 export interface Piece {
   readonly start: Buffer;
@@ -59,6 +61,19 @@ export function joinPieces(start: Buffer, pieces: readonly Piece[], pieceBytes: 
     last.bytes += Math.ceil(piece.bytes);
   }
   return joined;
+}
+
+/** Returns the sample of a range. A store without tables picks every entry. */
+export function picksOf(
+  snapshot: PointSnapshot,
+  range: ForwardRange,
+  strideBytes: number,
+): Iterable<SampledEntry | undefined> | AsyncIterable<SampledEntry | undefined> {
+  return snapshot.sample?.(range, strideBytes) ?? everyEntry(snapshot, range);
+}
+
+async function* everyEntry(snapshot: PointSnapshot, range: ForwardRange): AsyncGenerator<SampledEntry> {
+  for await (const { key, value } of snapshot.range(range)) yield { key, valueBytes: value.length, weight: 1 };
 }
 
 export function totalBytes(pieces: readonly Piece[]): number {

@@ -11,6 +11,10 @@ export const HAS_DEADLINE = 0x80;
 export const TIMESTAMP_BYTES = 8;
 export const HEADER_BYTES = TIMESTAMP_BYTES + 1;
 
+export function tagOf(row: Buffer): number {
+  return row.readUInt8(TIMESTAMP_BYTES) & ~HAS_DEADLINE;
+}
+
 export function missingValue(version: bigint): SynodError {
   return new SynodError('corrupt', `store: the value of version ${version} is missing`);
 }

@@ -1,7 +1,6 @@
 import {
   ByteWriter,
   type Entry,
-  type ForwardRange,
   type PointReader,
   type PointSnapshot,
   type PointStore,
@@ -14,9 +13,9 @@ import {
 import type { EntryCursor } from '../tables/entry-cursor';
 import { HEADER_BYTES as RECORD_HEADER_BYTES } from '../tables/record';
 import { HistoryReader } from './history-reader';
-import { bisect, joinPieces, type Piece, totalBytes } from './pieces';
+import { bisect, joinPieces, picksOf, type Piece, totalBytes } from './pieces';
 import { VersionKeys, type VersionRow } from './version-keys';
-import { HAS_DEADLINE, HEADER_BYTES, missingValue, TAG, TIMESTAMP_BYTES } from './version-row';
+import { HAS_DEADLINE, HEADER_BYTES, missingValue, TAG, tagOf, TIMESTAMP_BYTES } from './version-row';
 
 /** State of a key after one write. */
 export interface Version {
@@ -400,8 +399,7 @@ export class Versions {
   async *sample(snapshot: PointSnapshot, strideBytes: number): AsyncGenerator<SampledKey | undefined> {
     // A row does not tell the size of its large value, so such keys are picked by their values.
     for (const range of [this.shownRange(Buffer.alloc(0), undefined), this.keys.valuesRange()])
-      for await (const entry of snapshot.sample?.(range, strideBytes) ?? everyEntry(snapshot, range))
-        yield entry && this.liveKeyOf(snapshot, entry);
+      for await (const entry of picksOf(snapshot, range, strideBytes)) yield entry && this.liveKeyOf(snapshot, entry);
   }
 
   /**
@@ -460,7 +458,8 @@ export class Versions {
       transaction.remove(this.keys.newest(key).lend());
   }
 
-  private liveKeyOf(reader: PointReader, { key: stored, valueBytes, weight }: SampledEntry): SampledKey | undefined {
+  /** Returns undefined if the picked row holds no newest value. */
+  liveKeyOf(reader: PointReader, { key: stored, valueBytes, weight }: SampledEntry): SampledKey | undefined {
     const place = this.keys.parse(stored);
     if (place === undefined || !this.shows(place.key)) return undefined;
     const { table, key } = place;
@@ -472,14 +471,14 @@ export class Versions {
     return { key, version, bytes: weight * (key.length + size) };
   }
 
-  private shows(key: Buffer): boolean {
+  shows(key: Buffer): boolean {
     const { window } = this;
     if (typeof window !== 'object') return window?.(key) ?? true;
     return window.start.compare(key) <= 0 && key.compare(window.end) < 0;
   }
 
   /** Returns the newest rows of the keys in `[start, end)`, as far as they lie within the bounds of the window. */
-  private shownRange(start: Uint8Array, end: Uint8Array | undefined): ReturnType<VersionKeys['newestRange']> {
+  shownRange(start: Uint8Array, end: Uint8Array | undefined): ReturnType<VersionKeys['newestRange']> {
     const { window } = this;
     if (typeof window !== 'object') return this.keys.newestRange(start, end);
     const from = window.start.compare(start) > 0 ? window.start : start;
@@ -573,11 +572,6 @@ export class Versions {
   }
 }
 
-/** Stands in for the sample of a store without tables. */
-async function* everyEntry(snapshot: PointSnapshot, range: ForwardRange): AsyncGenerator<SampledEntry> {
-  for await (const { key, value } of snapshot.range(range)) yield { key, valueBytes: value.length, weight: 1 };
-}
-
 /** Returns the timestamp of the row from `start` to `end`. `readBigInt64BE` would allocate four bigints. */
 function timestampIn(bytes: Buffer, start: number, end: number): bigint {
   if (end - start < HEADER_BYTES) throw new RangeError('the row of a version is cut off');
@@ -588,10 +582,6 @@ function timestampIn(bytes: Buffer, start: number, end: number): bigint {
 function deletionTime(bytes: Buffer, start: number, end: number): bigint | undefined {
   const isDeletion = end - start >= HEADER_BYTES && bytes[start + TIMESTAMP_BYTES] === TAG.deleted;
   return isDeletion ? timestampIn(bytes, start, end) : undefined;
-}
-
-function tagOf(row: Buffer): number {
-  return row.readUInt8(TIMESTAMP_BYTES) & ~HAS_DEADLINE;
 }
 
 function deadlineOf(row: Buffer): bigint | undefined {
