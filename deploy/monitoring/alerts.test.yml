@@ -321,6 +321,20 @@ tests:
         eval_time: 6m
         exp_samples: [{ labels: '{node="a"}', value: 1 }]
 
+  - name: a namespace uses 81 % of its quota, as two nodes see it; another one 79 %
+    interval: 1m
+    input_series:
+      - { series: 'synod_quota_used_ratio{node="a",quota="photos"}', values: 0.81x30 }
+      - { series: 'synod_quota_used_ratio{node="b",quota="photos"}', values: 0.81x30 }
+      - { series: 'synod_quota_used_ratio{node="a",quota="shop"}', values: 0.79x30 }
+    promql_expr_test:
+      - expr: &SynodNamespaceQuotaAlmostUsed sum by (quota) (ALERTS{alertname="SynodNamespaceQuotaAlmostUsed", alertstate="firing"})
+        eval_time: 0m
+        exp_samples: []
+      - expr: *SynodNamespaceQuotaAlmostUsed
+        eval_time: 2m
+        exp_samples: [{ labels: '{quota="photos"}', value: 1 }]
+
   - name: one sync in ten is slow; on another node one in a thousand
     interval: 1m
     input_series:

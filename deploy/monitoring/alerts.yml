@@ -211,8 +211,8 @@ groups:
         annotations:
           summary: 'Only {{ $value | humanizePercentage }} of the disk of {{ $labels.node }} is free.'
           action: >-
-            Enlarge the disk or add a node. A shorter `synod settings --retention` frees old versions of the store
-            sooner.
+            Enlarge the disk or add a node. `synod usage` shows what takes the room. A shorter `synod settings
+            --retention` frees old versions of the store sooner.
 
       - alert: SynodCoordinationQuotaAlmostUsed
         expr: synod_store_in_use_bytes / (synod_store_quota_bytes > 0) > 0.8
@@ -222,6 +222,16 @@ groups:
           summary: '{{ $labels.node }} uses {{ $value | humanizePercentage }} of its quota.'
           action: >-
             Compact the history, or raise `--quota-backend-bytes`. See "Space" in docs/operate/operations.md.
+
+      - alert: SynodNamespaceQuotaAlmostUsed
+        expr: max by (cluster, quota) (synod_quota_used_ratio) >= 0.8
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: 'The namespace {{ $labels.quota }} uses {{ $value | humanizePercentage }} of its quota.'
+          action: >-
+            From 100%, its writes that add data fail. `synod usage` shows what to delete, and `synod namespace quota`
+            raises the quota. See docs/operate/usage.md.
 
       - alert: SynodSlowSyncs
         expr: histogram_quantile(0.99, sum by (cluster, node, le) (rate(synod_wal_sync_seconds_bucket[5m]))) > 0.25

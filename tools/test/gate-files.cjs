@@ -19,7 +19,7 @@ const SUBJECTS = {
   adapters: { 'tools/package': ['adapters'] },
   TLS: { 'apps/consensus': ['tls'], 'apps/cli': ['secure-up'] },
   'rights, namespaces and plain gRPC': { 'apps/cli': ['security', 'namespaces', 'tunnel', 'plain-grpc'] },
-  'who and what': { 'apps/cli': ['top'] },
+  'who and what': { 'apps/cli': ['top', 'quota'] },
   'the work for one operation': { 'tools/simulator': ['counts'] },
   'kill -9': { 'libs/replication/wal': ['kill'], 'libs/replication/store': ['kill'], 'tools/simulator': ['faults'] },
   'the etcd twin': { 'apps/consensus': ['etcd-twin', 'etcd-http-twin', 'etcd-auth-twin'] },

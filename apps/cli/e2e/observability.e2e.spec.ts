@@ -210,10 +210,11 @@ describe('dashboards and alerts', () => {
     const follower = new LoggedProcess('the follower', { program: builtProgram('cli'), flags });
     await follower.logged('is current').finally(() => follower.end('SIGTERM'));
     await getRefused(place.endpoint);
-    series = await eventually('a refusal and a backup', async () => {
+    await place.synod(['namespace', 'quota', 'tenant', '--size', '1GiB'], { env: { SYNOD_CERTS_DIR: certsDir } });
+    series = await eventually('a refusal, a backup and a quota', async () => {
       const all = await scrapeAll();
       return (
-        ['synod_refusals_total', 'synod_backup_age_seconds'].every((wanted) =>
+        ['synod_refusals_total', 'synod_backup_age_seconds', 'synod_quota_used_ratio'].every((wanted) =>
           all.some(({ name }) => name === wanted),
         ) && all
       );

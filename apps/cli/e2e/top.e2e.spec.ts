@@ -9,6 +9,7 @@ import { channelTls, clientTlsFiles, GrpcChannels, TlsMaterial } from '@synod/rp
 import { silentLog } from '@synod/runtime';
 import { connect, type Synod } from '@synod/sdk';
 import type { TopView } from '../src/top/top-view';
+import type { UsageView } from '../src/usage/usage-view';
 import { Place, REPLICATED_STORE } from './test-cluster';
 
 const SECRET = 'hunter2';
@@ -34,6 +35,29 @@ async function printed(line: string): Promise<string> {
 /** Covers the last hour, so that no result depends on the speed of the machine. */
 const top = async (flags = ''): Promise<TopView> =>
   JSON.parse(await printed(`top --json --last hour ${flags}`.trim())) as TopView;
+
+const usage = async (flags = ''): Promise<UsageView> =>
+  JSON.parse(await printed(`usage --json ${flags}`.trim())) as UsageView;
+
+const order = (id: number) => ({ id, coupon: `c${id % 5_000}`, shop: id % 7, note: 'n'.repeat(id % 100) });
+
+/** Compares the sizes of the two large tenants with the sum of their keys and values. */
+async function expectSizes(): Promise<void> {
+  const [data, indexes] = [(await usage()).rows, (await usage('--by index')).rows];
+  const [files, orders] = ['files/', 'orders'].map((wanted) => data.find(({ name }) => name === wanted)!);
+  // The key of a record has the collection's prefix, a mark and the id. An entry also has the index's id, and names the record.
+  const [prefixBytes, numberBytes] = ['\0synod/c/@shop:orders/'.length, 9];
+  const recordBytes = times(ORDERS, (id) => prefixBytes + 2 + numberBytes + JSON.stringify(order(id)).length);
+  const pairs = [
+    [files!.bytes, FILES.count * FILES.bytes],
+    [files!.rows, FILES.count],
+    [orders!.rows, ORDERS],
+    [orders!.bytes - orders!.indexBytes, recordBytes.reduce((sum, bytes) => sum + bytes)],
+    ...['byShop', 'byId'].map((name) => [indexes.find(({ index }) => index === name)!.rows, ORDERS]),
+    [indexes.find(({ index }) => index === 'byShop')!.bytes, ORDERS * (prefixBytes + 8 + 3 * numberBytes)],
+  ];
+  expect(pairs.filter(([estimate, truth]) => Math.abs(estimate! / truth! - 1) > 0.2)).toEqual([]);
+}
 
 async function connectAs(user: keyof typeof USERS, name: string): Promise<Synod> {
   opened.push(await connect({ endpoints: [place.endpoint], certsDir, user, name, namespace: USERS[user] }));
@@ -95,9 +119,10 @@ beforeAll(async () => {
   for (const [user, role] of Object.entries(USERS))
     await Promise.all([printed(`user add ${user} --role ${role} --no-password`), printed(`certs add user ${user}`)]);
   await printed('settings --slow-query 0ms');
-  const orders = await (await connectAs('hal', 'loader')).collection('orders', { key: ['id'] });
-  for (let first = 0; first < ORDERS; first += 5_000)
-    await orders.insertMany(times(5_000, (at) => ({ id: first + at, coupon: `c${at}` })));
+  const orders = await (
+    await connectAs('hal', 'loader')
+  ).collection('orders', { key: ['id'], indexes: { byShop: ['shop'], byId: ['shop', 'id'] } });
+  for (let first = 0; first < ORDERS; first += 2_500) await orders.insertMany(times(2_500, (at) => order(first + at)));
   await Promise.all([scan('reports', SCANS), contend(), fill(), browse()]);
 });
 
@@ -140,6 +165,32 @@ it('a user without the right to operate sees only their own calls', async () => 
   expect(view).toMatchObject({ ownOnly: true, rows: [{ user: 'fred' }], slowQueries: [] });
 });
 
+it('the usage names the tenant that fills the disk first, with sizes within a fifth of the truth', async () => {
+  const text = await printed('usage');
+  expect(text.split('\n')[3]).toMatch(/ photos +keys files\/$/);
+  expect(text).not.toContain(SECRET);
+  await expectSizes();
+  expect((await usage('--by prefix --namespace shop')).rows).toMatchObject([{ name: 'receipts/', rows: 80 }]);
+});
+
+it('an index is unused until a query reads it, also one in a transaction', async () => {
+  const unused = async () => (await usage()).unusedIndexes!.map(({ index }) => index).sort();
+  expect(await unused()).toEqual(['byId', 'byShop']);
+  const synod = await connectAs('hal', 'web');
+  const orders = await synod.collection('orders');
+  await orders.find({ shop: 1 }, { index: 'byShop' }).first();
+  expect(await unused()).toEqual(['byId']);
+  await synod.transaction(async (tx) => {
+    tx.put('visited', '');
+    await orders.in(tx).find({ shop: 1 }, { index: 'byId' }).first();
+  });
+  expect(await unused()).toEqual([]);
+});
+
+it('a user without the right to operate sees only the size of their own data', async () => {
+  expect(await usage('--user fred')).toMatchObject({ ownOnly: true, rows: [{ namespace: 'photos' }] });
+});
+
 it('calls by plain gRPC are charged to their users, and not to the nodes that forward them', async () => {
   const { nodes } = await opened[0]!.status();
   const at = (role: string) => nodes.find(({ service }) => service === role)!.address;
@@ -173,7 +224,7 @@ it('calls by plain gRPC are charged to their users, and not to the nodes that fo
   }
 });
 
-it('after a split, a scan is still one call with all its rows', async () => {
+it('after a split, a scan is still one call with all its rows, and the sizes hold', async () => {
   const { shards } = await opened[0]!.status();
   await printed('settings --split-size 1MB');
   await eventually('a split', async () => (await opened[0]!.status()).shards > shards);
@@ -183,4 +234,5 @@ it('after a split, a scan is still one call with all its rows', async () => {
     rows.find(({ application }) => application === 'after the split')!,
     30,
   );
+  await expectSizes();
 });

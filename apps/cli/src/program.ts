@@ -21,6 +21,7 @@ import { queueCommand } from './commands/queue';
 import { serveCommand } from './serve/serve';
 import { snapshotCommand } from './commands/snapshot';
 import { topCommand } from './top/top';
+import { usageCommand } from './usage/usage';
 import { traceCommand } from './commands/trace';
 import { txnCommand } from './commands/txn';
 import { upCommand } from './commands/up';
@@ -52,7 +53,7 @@ export const COMMANDS = {
     statusCommand(),
     shardsCommand(),
     refusingRepeats(locateCommand()),
-    refusingRepeats(topCommand()),
+    ...[topCommand(), usageCommand()].map(refusingRepeats),
     traceCommand(),
     consoleCommand(),
     doctorCommand(),

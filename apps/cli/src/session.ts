@@ -1,7 +1,7 @@
 import { isatty } from 'node:tty';
 import { UsageError } from '@synod/service-kit';
 import { type Command, Option } from 'commander';
-import { type Client, clientTracer, openClient } from '@synod/client';
+import { type Client, clientTracer, NodeClient, openClient } from '@synod/client';
 import { addressesOf, DEFAULT_PORT_BASE, DEFAULT_SHAPE, fixedPorts, planCluster } from '@synod/launcher';
 import { Namespace, serviceDefinition } from '@synod/messages';
 import {
@@ -198,6 +198,27 @@ export async function withChannels<T>(target: Target, work: (channels: GrpcChann
   } finally {
     release();
   }
+}
+
+/**
+ * Like `withClient`, with a client that asks single storage nodes.
+ * @param deadlineMs time limit for the answer of one node; by default a few seconds
+ */
+export function withNodeClient<T>(
+  options: EndpointOptions,
+  deadlineMs: number | undefined,
+  work: (nodes: NodeClient, client: Client) => Promise<T>,
+): Promise<T> {
+  return withClient(options, (client, target) =>
+    withChannels(target, (channels) => {
+      const secure = target.tls?.cluster !== undefined;
+      const token = (): string | undefined => client.etcd.token;
+      return work(
+        new NodeClient({ channels, secure, token, nodes: () => [], ...(deadlineMs && { deadlineMs }) }),
+        client,
+      );
+    }),
+  );
 }
 
 /** Logs in with the given credentials, and returns the access token as metadata for calls. Returns no token if the cluster requires no login. */

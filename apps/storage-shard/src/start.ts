@@ -106,7 +106,7 @@ export async function startStorageShard(context: ServiceContext): Promise<Runnin
     clients.addService(COLLECTIONS_SERVICE, collectionsService(shards, guard), {
       identify: identifyWith(guard, COLLECTIONS_SERVICE),
     });
-    clients.addService(ACCOUNTS_SERVICE, accountsService(shards.accounts, guard), {
+    clients.addService(ACCOUNTS_SERVICE, accountsService(shards, guard), {
       identify: identifyWith(guard, ACCOUNTS_SERVICE),
     });
     cluster.serveNode(clients);

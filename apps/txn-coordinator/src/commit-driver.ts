@@ -5,6 +5,7 @@ import {
   callWithin,
   type Cancel,
   type Clock,
+  type ErrorKind,
   type Patience,
   type Probes,
   SynodError,
@@ -28,6 +29,7 @@ export type Shards = Pick<ShardRouter, 'send' | 'admit'>;
 type VoteRequest = RequestOf<'prepare' | 'commit-one-phase'>;
 
 const NO_WORK: Footprint = { reads: [], ranges: [], writes: [] };
+const REJECTIONS: ReadonlySet<ErrorKind> = new Set(['disputed', 'failed-precondition', 'no-space']);
 
 export interface DriverPorts {
   readonly clock: Clock;
@@ -50,7 +52,7 @@ export class CommitDriver {
    * have applied the decision.
    */
   readonly answer: Promise<Reply>;
-  /** Error of a shard that has rejected the attempt for a disputed key or an impossible increment. Another attempt would fail too. */
+  /** Error of a shard that has rejected the attempt for a disputed key, an impossible increment or lack of space. Another attempt would fail too. */
   rejection: SynodError | undefined;
   /** Key that caused the first no vote. */
   conflictKey: Buffer | undefined;
@@ -170,7 +172,7 @@ export class CommitDriver {
       if (response.kind === 'conflict') this.conflictKey ??= response.key;
       return voteOf(shard, response);
     } catch (error) {
-      if (error instanceof SynodError && (error.kind === 'disputed' || error.kind === 'failed-precondition')) {
+      if (error instanceof SynodError && REJECTIONS.has(error.kind)) {
         this.rejection = error;
         this.span?.rejectedBy(shard);
       }

@@ -126,8 +126,8 @@ export class Commits {
   }
 
   /**
-   * Rejects writes that would add data to a shard with a full disk. Without this check, the shard would vote to abort, and the client would
-   * keep retrying until its timeout.
+   * Rejects writes that would add data to a shard with a full disk. The shard would reject them too, but only after the other shards had
+   * written their votes.
    */
   private checkSpace(shard: ShardId, writes: readonly Write[]): void {
     const fullNode = this.ports.routing.fullNodeOf(shard);

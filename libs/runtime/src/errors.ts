@@ -73,6 +73,7 @@ export const ERROR_REASONS = [
   'output-exists',
   'no-leader',
   'other-cluster',
+  'quota-exceeded',
 ] as const;
 
 /** Cause of a failure, where a caller needs more than the kind. docs/reference/errors.md explains each. */
@@ -99,6 +100,8 @@ export class SynodError extends Error {
       /** Field of a record. */
       readonly field?: string;
       readonly queue?: string;
+      /** Namespace whose quota is used up. */
+      readonly namespace?: string;
       /** Place in a gRPC request with several operations, such as `then[2]`. */
       readonly operation?: string;
       readonly cause?: unknown;

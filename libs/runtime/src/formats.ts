@@ -63,6 +63,8 @@ export const FORMATS = {
   backupChanges: 1,
   /** Record of a backup's last restorable moment, in the cluster's metadata. */
   backupRecord: 1,
+  /** Quota of a namespace, and the size of its part in each shard, in the cluster's metadata. */
+  quotaRecords: 1,
   /** File `_manifest.json` of a job's output in S3. */
   jobOutput: 1,
   /** Messages, log entries and snapshots between consensus members. 2: the `separate` command. 3: joint configurations, forwarded batches. */
@@ -131,7 +133,7 @@ export const STORE_VERSIONS = [
   {
     version: 7,
     peerProtocol: 9,
-    features: ['compressed-tables', 'newest-queries', 'relations', 'reports', 'words-and-orders'],
+    features: ['compressed-tables', 'newest-queries', 'relations', 'reports', 'words-and-orders', 'quotas'],
   },
 ] as const;
 

@@ -37,6 +37,8 @@ export interface RemoteError {
   /** Address of the node to try instead. Only for errors of kind `not-leader`. */
   readonly hint?: string;
   readonly reason?: ErrorReason;
+  /** Namespace whose quota is used up. */
+  readonly namespace?: string;
   /** Id of the oldest request on which the server still works. Only in a heartbeat. */
   readonly oldestId?: number;
   /** Size of the large writes that the connection may have unanswered. Only in a heartbeat of a node that has no room for writes. */

@@ -370,8 +370,14 @@ function remoteError(error: unknown): RemoteError {
     return { kind: 'outcome-unknown', message: 'the server failed on this request; see its log for the cause' };
   }
   const { kind, message, details } = error;
-  const { hint, reason } = details;
-  return { kind, message, ...(hint !== undefined && { hint }), ...(reason && { reason }) };
+  const { hint, reason, namespace } = details;
+  return {
+    kind,
+    message,
+    ...(hint !== undefined && { hint }),
+    ...(reason && { reason }),
+    ...(namespace && { namespace }),
+  };
 }
 
 /**

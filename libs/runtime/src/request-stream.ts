@@ -19,8 +19,12 @@ import { serverAttributes, type Span, type Tracer } from './tracer';
 import type { Connection, Transport } from './transport';
 
 /** Converts an error response into the `SynodError` that the caller receives. */
-function thrownError({ kind, message, hint, reason }: RemoteError): SynodError {
-  return new SynodError(kind, message, { ...(hint !== undefined && { hint }), ...(reason && { reason }) });
+function thrownError({ kind, message, hint, reason, namespace }: RemoteError): SynodError {
+  return new SynodError(kind, message, {
+    ...(hint !== undefined && { hint }),
+    ...(reason && { reason }),
+    ...(namespace && { namespace }),
+  });
 }
 
 const BACKOFF_MIN_US = 50_000;

@@ -191,6 +191,8 @@ function administrationProbes() {
         SplitShard: only(['operator', 'root'], { shard: 9_999, slot: 1 }),
         RecordBackup: only(['operator', 'root'], { place: '/probe', momentMs: 1 }),
         ForgetBackup: only(['operator', 'root'], { place: absent }),
+        SetQuota: only(['operator', 'root'], { namespace: 'probe', bytes: 1 }),
+        RemoveQuota: only(['operator', 'root'], { namespace: 'probe' }),
         FinalizeUpgrade: only(['operator', 'root'], {}),
       },
     },
@@ -246,7 +248,15 @@ function storeProbes({ clusterId, readTs, transaction, shard }: Fixtures) {
   });
   const aborted = { state: 'STATE_ABORTED', attempt: 1 } as const;
   return {
-    'synod.storage.v1.Accounts': { at: 'storage-shard', methods: { GetAccounts: only(USERS, {}) } },
+    'synod.storage.v1.Accounts': {
+      at: 'storage-shard',
+      methods: {
+        GetAccounts: only(USERS, {}),
+        GetUsage: only(USERS, {}),
+        GetUsedIndexes: only(USERS, {}),
+        GetQuotas: only(USERS, {}),
+      },
+    },
     'synod.storage.v1.Dispatch': {
       at: 'storage-shard',
       methods: {

@@ -6,13 +6,17 @@ import { confirm } from '../confirmation';
 import { type EndpointOptions, namespaceName, withClient, withEndpoints } from '../session';
 import { SYNOD } from '../terminal';
 import { countText } from '../units';
+import { addQuotaCommand } from '../usage/quota';
 
 export function namespaceCommand(): Command {
-  const namespace = new Command('namespace').description('List and drop the namespaces that share this cluster.');
+  const namespace = new Command('namespace').description(
+    'List, limit and drop the namespaces that share this cluster.',
+  );
   withEndpoints(namespace.command('list'))
     .description('Print the namespaces that hold anything.')
     .option('--json', 'one JSON object for each namespace')
     .action(list);
+  addQuotaCommand(namespace);
   withEndpoints(namespace.command('drop'))
     .description('Delete the keys, collections, queues, schedules and locks of a namespace.')
     .argument('<name>', 'name of the namespace', namespaceName)

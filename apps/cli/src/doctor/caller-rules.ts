@@ -1,6 +1,7 @@
 import type { Labels, TopRow } from '@synod/accounts';
+import { QUOTA_WARNING_SHARE } from '@synod/metadata';
 import { SYNOD } from '../terminal';
-import { countText } from '../units';
+import { countText, sizeText } from '../units';
 import { type Facts, type Finding, warning } from './facts';
 
 /** Processor time in a minute from which a caller matters. In a quiet cluster, any caller has most of the time. */
@@ -13,7 +14,7 @@ const EXAMINED_MIN = { perRow: 100, perCall: 1_000 };
 const CONFLICTS_MIN = { count: 50, share: 0.1 };
 
 /** Rules about the work of applications. Much work alone is no finding. */
-export const CALLER_RULES: readonly ((facts: Facts) => Finding[])[] = [costlyQueries, contention];
+export const CALLER_RULES: readonly ((facts: Facts) => Finding[])[] = [costlyQueries, contention, usedQuotas];
 
 function costlyQueries({ callers }: Facts): Finding[] {
   return (callers?.shapes ?? [])
@@ -41,6 +42,19 @@ function contention({ callers }: Facts): Finding[] {
         'contention',
         `Writers compete for ${dataText(data)}: ${data.conflicts} conflicts in ${countText(data.calls, 'call')} of the last minute, above all those of ${callerText(caller)}.`,
         `Use increment for counters, keep transactions short, or spread the writes; see docs/develop/transactions.md. "${SYNOD} top --sort conflicts" shows more.`,
+      ),
+    );
+}
+
+/** A full namespace is only a warning, because the quota does what its operator has asked for. */
+function usedQuotas({ quotas = [] }: Facts): Finding[] {
+  return quotas
+    .filter(({ usedBytes, limitBytes }) => usedBytes >= QUOTA_WARNING_SHARE * limitBytes)
+    .map(({ namespace, usedBytes, limitBytes }) =>
+      warning(
+        usedBytes >= limitBytes ? 'namespace-full' : 'namespace-nearly-full',
+        `The namespace ${namespace} has about ${sizeText(usedBytes)}, and a quota of ${sizeText(limitBytes)}.${usedBytes >= limitBytes ? ' Its writes that add data fail.' : ''}`,
+        `"${SYNOD} usage --namespace ${namespace}" shows what to delete, and "${SYNOD} namespace quota ${namespace} --size SIZE" raises the quota.`,
       ),
     );
 }

@@ -1,4 +1,4 @@
-import { readAccounts } from '@synod/accounts';
+import { readAccounts, readQuotas } from '@synod/accounts';
 import { CertsFolder } from '@synod/certificates';
 import { type Client, NodeClient, openClient, tlsMismatch } from '@synod/client';
 import { ORDERED_SPAN, serviceDefinition, slotsOf } from '@synod/messages';
@@ -116,13 +116,13 @@ export function collect(target: Target, local: LocalCluster | undefined, scope: 
   });
 }
 
-/** Asks the storage nodes that have answered so far for their callers. */
+/** Asks the storage nodes that have answered so far for their callers, and for the quotas. */
 async function workOf(
   coordination: Coordination,
   nodes: readonly NodeFacts[],
   inside: NodeClient,
   examiner: Examiner,
-): Promise<Pick<Facts, 'callers'>> {
+): Promise<Pick<Facts, 'callers' | 'quotas'>> {
   if (coordination.state !== 'available') return {};
   const answering = coordination.store.running.filter(({ service, nodeId }) =>
     nodes.some(
@@ -136,7 +136,10 @@ async function workOf(
     for (const { node, reason } of missing) examiner.gaps.push({ nodeId: node, what: 'callers', reason });
     return callerFactsOf(accounts);
   });
-  return { callers };
+  const quotas = await examiner.attempt({ nodeId: 'the store' }, 'quotas', () =>
+    readQuotas(inside, { ...coordination.store, running: answering }),
+  );
+  return { callers, quotas };
 }
 
 /** Connects to the members that work, or finds out why none does. `running` lists the members that answer, working ones first. */

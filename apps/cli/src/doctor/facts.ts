@@ -1,7 +1,7 @@
 import type { TopRow } from '@synod/accounts';
 import type { ListedCertificate } from '@synod/certificates';
 import type { LogLine } from '@synod/client';
-import type { AgedBackup, BrokenLink, Service, SpannedState } from '@synod/metadata';
+import type { AgedBackup, BrokenLink, Quota, Service, SpannedState } from '@synod/metadata';
 import type { QueueCounts } from '@synod/sdk';
 import type { RaisedAlarm } from '../store/alarms';
 import type { Sample } from './samples';
@@ -99,6 +99,8 @@ export interface Facts {
   readonly unwritable?: readonly { readonly shard: number; readonly reason: string }[] | undefined;
   readonly queues?: QueueFacts | undefined;
   readonly callers?: CallerFacts | undefined;
+  /** Quotas of namespaces, fullest first. */
+  readonly quotas?: readonly Quota[] | undefined;
   /** Facts about the roles of a secure cluster. */
   readonly rights?: RightFacts | undefined;
   /** Certificates in this machine's certificate folder. */

@@ -81,7 +81,7 @@ function corruption({ nodeId, metrics }: NodeFacts, { coordination }: Facts): Fi
 }
 
 function diskSpace({ service, nodeId, metrics, settings }: NodeFacts, { coordination }: Facts): Finding | undefined {
-  const advice = `Enlarge the disk, delete keys${service === 'storage-shard' ? ', or add a storage node' : ' and compact'}.`;
+  const advice = `Enlarge the disk, delete keys${service === 'storage-shard' ? `, or add a storage node. "${SYNOD} usage" shows what takes the room` : ' and compact'}.`;
   const running = coordination.state === 'available' ? coordination.store.running : [];
   if (running.some((each) => each.nodeId === nodeId && each.full === true)) {
     return problem('disk-full', `The disk of ${nodeId} is full, so its shards refuse new data.`, advice);

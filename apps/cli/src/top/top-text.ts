@@ -1,12 +1,12 @@
 import type { Highest, Labels, TopRow } from '@synod/accounts';
-import { escapeBytes, table, widthOf } from '../format';
+import { table, widthOf } from '../format';
 import { SYNOD } from '../terminal';
 import { countText, durationText, sizeText } from '../units';
+import { dataText, labelText, numberText } from './cells';
 import type { TopView } from './top-view';
 
 type Column = readonly [heading: string, cell: (row: TopRow) => string];
 
-const OTHERS = '(others)';
 const FIGURES: readonly Column[] = [
   ['CPU', (row) => msText(row.cpuMs)],
   ['TIME', (row) => msText(row.timeMs)],
@@ -104,20 +104,6 @@ function callerText(labels: Partial<Labels>): string {
   return [...named.map((name) => `${name} ${labelText(labels[name])}`), dataText(labels)].join(', ');
 }
 
-function dataText({ kind, name }: Partial<Labels>): string {
-  if (kind === null) return OTHERS;
-  return name === '' ? `${kind}` : `${kind} ${labelText(name)}`;
-}
-
-function labelText(label: string | null | undefined): string {
-  return label === null ? OTHERS : escapeBytes(Buffer.from(label || '-'));
-}
-
 function msText(ms: number): string {
   return ms >= 1_000 ? `${(ms / 1_000).toFixed(ms < 100_000 ? 1 : 0)}s` : `${ms.toFixed(ms < 10 ? 1 : 0)}ms`;
-}
-
-function numberText(count: number): string {
-  if (count < 100_000) return String(count);
-  return count < 10_000_000 ? `${Math.round(count / 1_000)}k` : `${Math.round(count / 1_000_000)}M`;
 }

@@ -1,10 +1,10 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { type ClusterReport, type Grouping, GROUPINGS, readAccounts, SORTS, type Window } from '@synod/accounts';
-import { type Client, NodeClient } from '@synod/client';
+import type { Client, NodeClient } from '@synod/client';
 import { readStoreState } from '@synod/metadata';
 import { SynodError } from '@synod/runtime';
-import { withChannels, withClient } from '../session';
+import { withNodeClient } from '../session';
 import { show, viewCommand, type ViewOptions } from '../store/admin-api';
 import { redraw } from '../terminal';
 import { parseCount } from '../units';
@@ -32,12 +32,8 @@ export function topCommand(): Command {
     .addOption(new Option('--slow', 'list the slow queries, newest first').conflicts(['by', 'sort']))
     .option('--once', 'print once, also at a terminal')
     .action((options: TopOptions) =>
-      withClient(options, (client, target) =>
-        withChannels(target, (channels) => {
-          const secure = target.tls?.cluster !== undefined;
-          const nodes = new NodeClient({ channels, secure, token: () => client.etcd.token, nodes: () => [] });
-          return top(options, () => readCluster(client, nodes, options.last));
-        }),
+      withNodeClient(options, undefined, (nodes, client) =>
+        top(options, () => readCluster(client, nodes, options.last)),
       ),
     );
 }

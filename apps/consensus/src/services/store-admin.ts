@@ -1,5 +1,5 @@
 import { integerFromWire } from '@synod/messages';
-import { forgetBackup, recordBackup, type SettingsChange, STORE_VERSION, StoreAdmin } from '@synod/metadata';
+import { forgetBackup, recordBackup, setQuota, type SettingsChange, STORE_VERSION, StoreAdmin } from '@synod/metadata';
 import type { ServiceHandlers } from '@synod/rpc';
 import type { ServedMember } from './member';
 
@@ -14,6 +14,9 @@ export function storeAdminService({ node }: ServedMember): Handlers {
     RemoveNode: ({ nodeId }) => admin.remove(nodeId).then(() => ({})),
     ChangeSettings: (request) => admin.changeSettings(settingsChangeOf(request)).then(() => ({})),
     SplitShard: ({ shard, slot }) => admin.split(shard, slot).then((child) => ({ child })),
+    SetQuota: ({ namespace, bytes }) =>
+      setQuota(node.coordination, namespace, integerFromWire(bytes, 'bytes', 0)).then(() => ({})),
+    RemoveQuota: ({ namespace }) => setQuota(node.coordination, namespace, undefined).then(() => ({})),
     FinalizeUpgrade: async () => {
       await admin.finalizeUpgrade(node.members.flatMap(({ nodeId }) => nodeId ?? []));
       return { storeVersion: STORE_VERSION };

@@ -126,6 +126,8 @@ export const EN = {
       'stray-coordination-keys': 'Stray keys',
       'costly-query': 'Costly query',
       contention: 'Contention',
+      'namespace-nearly-full': 'Quota nearly used',
+      'namespace-full': 'Quota used up',
     },
   },
   groups: { more: (count: number) => `Show ${count} more with this error` },

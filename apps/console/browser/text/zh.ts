@@ -123,6 +123,8 @@ export const ZH: Words = {
       'stray-coordination-keys': '多余的协调键',
       'costly-query': '高开销查询',
       contention: '写入争用',
+      'namespace-nearly-full': '命名空间配额将满',
+      'namespace-full': '命名空间配额已满',
     },
   },
   groups: { more: (count) => `再显示 ${count} 条相同错误的记录` },

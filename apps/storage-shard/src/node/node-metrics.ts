@@ -1,3 +1,4 @@
+import { fullestFirst } from '@synod/accounts';
 import type { MessageCounts } from '@synod/messages';
 import {
   disputedShards,
@@ -9,6 +10,9 @@ import {
 } from '@synod/metadata';
 import { exposeLinks, type Metrics } from '@synod/service-kit';
 import type { StorageNode } from './storage-node';
+
+/** Number of quotas that have a series. */
+const QUOTAS_SHOWN = 20;
 
 /** Registers the metrics of a storage node and its shards. */
 export function exposeNode(metrics: Metrics, node: StorageNode): void {
@@ -55,6 +59,19 @@ export function exposeNode(metrics: Metrics, node: StorageNode): void {
         labels: { kind: backup.kind, place: backup.kind === 'follow' ? backup.place : '' },
         value: (withAge(backup, node.options.ports.clock.wallMs()).ageMs ?? Infinity) / 1_000,
       })),
+  );
+  metrics.gauge(
+    'synod_quota_used_ratio',
+    `Used part of the quota of a namespace, for the ${QUOTAS_SHOWN} fullest.`,
+    ['quota'],
+    () =>
+      [...(node.quotas.view?.quotas.values() ?? [])]
+        .sort(fullestFirst)
+        .slice(0, QUOTAS_SHOWN)
+        .map(({ namespace, usedBytes, limitBytes }) => ({
+          labels: { quota: namespace },
+          value: usedBytes / limitBytes,
+        })),
   );
   exposeQueues(metrics, node);
   exposeLinks(metrics, node.reach.links);

@@ -40,6 +40,8 @@ import { Throttle } from '../maintenance/replicas/throttle';
 import { SplitTrigger } from '../maintenance/splits/split-trigger';
 import { Splitter } from '../maintenance/splits/splitter';
 import { SpreadExpiry } from '../maintenance/splits/spread-expiry';
+import { QuotaGuard } from '../maintenance/usage/quota-guard';
+import { QuotaMeter } from '../maintenance/usage/quota-meter';
 import { NodeAccounts } from '../requests/accounts/node-accounts';
 import { authorize, checkFeature, countRefused, demandOf, runAtShard } from '../requests/dispatch';
 import type { RequestNode } from '../requests/declaration';
@@ -67,6 +69,7 @@ export class StorageNode implements RequestNode {
   readonly dispatch: DispatchService;
   readonly replicas: ShardReplicas;
   readonly space: DiskSpace;
+  readonly quotas: QuotaGuard;
   readonly digests: ConsistencyChecks;
   readonly withdrawal: Withdrawal;
   readonly admission: Admission;
@@ -124,6 +127,11 @@ export class StorageNode implements RequestNode {
     this.registration = new Registration({ ...ports, coordination }, self, undefined, this.reach.links);
     this.admission = new Admission({ ...ports, coordination }, options);
     this.space = new DiskSpace(options, this.routing, this.registration);
+    this.quotas = new QuotaGuard(this, () => {
+      meter.wake();
+      this.tasks.wake();
+    });
+    const meter = new QuotaMeter(this, this.quotas);
     this.digests = new ConsistencyChecks(ports, this, options.checkPeriodUs);
     this.withdrawal = new Withdrawal(this, this.registration);
     this.vacancies = new Vacancies(this.replicas);
@@ -134,7 +142,7 @@ export class StorageNode implements RequestNode {
     this.tasks.add(sizes, new Reporter(this, sizes, this.digests, this.mover));
     this.tasks.add({ start: () => void fenceOlderReleases(this).catch(options.failed) }, new PeerAddresses(this));
     this.safePoints = new SafePointDriver(ports, this, this.local);
-    this.tasks.add(this.safePoints, new Collection(this));
+    this.tasks.add(this.safePoints, new Collection(this), this.quotas, meter);
     this.tasks.add({
       tick: () => this.replicas.activeLeaders().forEach(({ host }) => host.sweep()),
       hasWork: () => this.replicas.activeLeaders().some(({ host }) => host.needsSweepWithin(IDLE_TICK_US)),
@@ -257,7 +265,10 @@ export class StorageNode implements RequestNode {
       if ('runAtNode' in declaration) return await declaration.runAtNode(this, request, work, permit);
       const host = this.hostOf(request.shard);
       const writes = declaration.keys.writes?.(request);
-      if (writes !== undefined && host.leads) this.space.check(request.shard, writes);
+      if (writes !== undefined && host.leads) {
+        this.space.check(request.shard, writes);
+        this.quotas.check(request);
+      }
       return await runAtShard(host, request, work);
     } catch (error) {
       const hint = error instanceof SynodError && request.kind !== 'get-recent' ? error.details.hint : undefined;
@@ -289,6 +300,7 @@ export class StorageNode implements RequestNode {
 
   private metadataChanged({ shards, hasSpans }: StoreChange): void {
     this.accounts.configure(this.routing.store.settings);
+    this.quotas.follow();
     const { active } = this.tasks;
     if (shards === undefined) active.touchAll();
     for (const shard of shards ?? []) {

@@ -13,3 +13,22 @@ export {
   type TopRow,
   topRows,
 } from './top';
+export {
+  foldedLines,
+  USAGE_GROUPINGS,
+  type UsageGrouping,
+  type UsageLabels,
+  type UsageLine,
+  type UsageRow,
+  usageRows,
+} from './usage';
+export {
+  fullestFirst,
+  lineToWire,
+  readQuotas,
+  readUsage,
+  type UnusedIndex,
+  USAGE_DEADLINE_MS,
+  USAGE_SHARDS_MAX,
+  type UsageReport,
+} from './usage-report';

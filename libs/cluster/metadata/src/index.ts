@@ -101,6 +101,16 @@ export {
   recordBackup,
 } from './store/backup-records';
 export { type AgedBackup, lacksBackup, withAge } from './store/backup-health';
+export {
+  quotaLimitKey,
+  type QuotaPart,
+  quotaPartCodec,
+  quotaPartKey,
+  quotaPartsPrefix,
+  quotasPrefix,
+  setQuota,
+} from './store/quota-records';
+export { type Quota, QUOTA_WARNING_SHARE, QuotaView } from './store/quota-view';
 export { foundSpan } from './store/found-span';
 export { type StoreChange, StoreView } from './store/store-view';
 

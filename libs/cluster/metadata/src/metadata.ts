@@ -14,6 +14,7 @@ import type { CoordinationEntry } from './port';
  * | `\0synod/oracle` | `OracleRecord` | the holder of the timestamp oracle |
  * | `\0synod/job-tokens/<SHA-256 of the token>` | `JobTokenRecord` | the leading master |
  * | `\0synod/jobs/…` | see job-keys.ts | the leading master |
+ * | `\0synod/quotas/…` | see store/quota-records.ts | |
  * | `\0synod/store/…` | see store-records.ts | |
  *
  * A `ShardPlacement` contains only the initial members of a shard. The current members are in the shard's log.

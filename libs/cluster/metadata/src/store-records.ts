@@ -29,6 +29,8 @@ export interface StoreSettings {
   readonly comparesAfterUpgrade?: boolean | undefined;
   /** Whether hashed shards split by themselves, which shuts out SDKs before 0.3.0. Only the bootstrap sets it, for `--shards auto`. */
   readonly autoSplits?: boolean | undefined;
+  /** Whether any namespace has a quota. Only then do the storage nodes follow the quotas' records. Only `setQuota` sets it. */
+  readonly hasQuotas?: boolean | undefined;
   /** Number of storage nodes that count for splits, if they are more than `replicas`. Only the planner sets it; see `Growth`. */
   readonly lastingNodes?: number | undefined;
 }
@@ -184,6 +186,7 @@ export const settingsCodec: MetadataCodec<StoreSettings> = codec(
     slowQueryMs: count.optional(),
     comparesAfterUpgrade: z.boolean().optional(),
     autoSplits: z.boolean().optional(),
+    hasQuotas: z.boolean().optional(),
     lastingNodes: positive.optional(),
   }),
 );

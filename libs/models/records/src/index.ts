@@ -51,6 +51,7 @@ export {
   progressPlace,
   recordOf,
   RECORDS,
+  recordsOrIndexOf,
 } from './layout';
 
 // Conditions.

@@ -61,6 +61,14 @@ export function indexPlace(id: number): Place {
   return ENTRIES + String.fromCharCode(id >>> 24, (id >>> 16) & 0xff, (id >>> 8) & 0xff, id & 0xff);
 }
 
+/** Returns `RECORDS` for the key of a record, the id of the index for that of an entry, and undefined for any other. */
+export function recordsOrIndexOf(key: Buffer, prefixLength: number): Place | number | undefined {
+  const mark = key.toString('latin1', prefixLength, prefixLength + 1);
+  if (mark === RECORDS) return RECORDS;
+  const isEntry = mark === ENTRIES && key.length > prefixLength + indexPlace(0).length;
+  return isEntry ? key.readUInt32BE(prefixLength + 1) : undefined;
+}
+
 /** Returns the place of the entry with the values `tuple` for the record at `place`. */
 export function entryPlace(index: Index, tuple: readonly Packed[], place: Place): Place {
   if (!hasDirections(index)) return undirectedPlace(index, tuple, place);

@@ -115,6 +115,7 @@ export {
   passesNamespaces,
   visibleParts,
 } from './namespace';
+export { growsNamespace, grownNamespace, namespaceNameOf, rangesOfNamespace } from './namespace-growth';
 export { jobRequestIdIn } from './job-request-id';
 export { escapeName, queueNameOf, queuePrefix, QUEUES_PREFIX, unescapeName } from './queue-keys';
 export {

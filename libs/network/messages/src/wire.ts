@@ -108,19 +108,21 @@ export function outcomeFromWire(message: storageV1.TxnRecord__Output | null | un
   return record;
 }
 
-export function errorToWire({ kind, message, hint, reason, oldestId, creditBytes }: RemoteError): storageV1.Error {
+export function errorToWire(error: RemoteError): storageV1.Error {
+  const { kind, message, hint, reason, namespace, oldestId, creditBytes } = error;
   return {
     kind,
     message,
     hint: hint ?? '',
     ...(reason && { reason }),
+    ...(namespace && { namespace }),
     ...(oldestId && { oldestId }),
     ...(creditBytes && { creditBytes }),
   };
 }
 
-/** Error of any request stream. That of the oracle carries no credit. */
-type WireRemoteError = Omit<storageV1.Error__Output, 'creditBytes'> & { readonly creditBytes?: number };
+/** Error of any request stream. That of the oracle carries neither a credit nor a namespace. */
+type WireRemoteError = Omit<storageV1.Error__Output, 'creditBytes' | 'namespace'> & Partial<storageV1.Error__Output>;
 
 const KINDS: ReadonlySet<string> = new Set<ErrorKind>([
   'invalid-argument',
@@ -143,7 +145,7 @@ const KINDS: ReadonlySet<string> = new Set<ErrorKind>([
 ]);
 
 export function errorFromWire(error: WireRemoteError | null | undefined): RemoteError {
-  const { kind, message, hint, reason: sent, oldestId, creditBytes } = required(error, 'error');
+  const { kind, message, hint, reason: sent, namespace, oldestId, creditBytes } = required(error, 'error');
   // A later release may send a kind of error that this release does not know. The request may have had an effect, so use `outcome-unknown`.
   const known = KINDS.has(kind) ? (kind as ErrorKind) : 'outcome-unknown';
   const reason = (ERROR_REASONS as readonly string[]).includes(sent)
@@ -154,6 +156,7 @@ export function errorFromWire(error: WireRemoteError | null | undefined): Remote
     message,
     ...(hint !== '' && { hint }),
     ...(reason && { reason }),
+    ...(namespace && { namespace }),
     ...(oldestId && { oldestId }),
     ...(creditBytes && { creditBytes }),
   };

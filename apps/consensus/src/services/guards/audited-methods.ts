@@ -39,6 +39,8 @@ const AUDITED: Table = {
     RemoveNode: ({ nodeId }) => ({ storageNode: nodeId }),
     ChangeSettings: (request) => settingsChangeOf(request),
     SplitShard: ({ shard, slot }) => ({ shard, slot }),
+    SetQuota: ({ namespace, bytes }) => ({ namespace, bytes }),
+    RemoveQuota: ({ namespace }) => ({ namespace }),
     FinalizeUpgrade: () => ({}),
     ForgetBackup: ({ place }) => ({ place }),
   },

@@ -5,6 +5,8 @@ import {
   nodesPrefix,
   placementPrefix,
   prefixRange,
+  quotaPartsPrefix,
+  quotasPrefix,
   reportsPrefix,
   spansPrefix,
   storePrefix,
@@ -49,7 +51,8 @@ export function grantsOfNode({ role, nodeId }: NodeName): Grants {
   const registration = Buffer.concat([nodesPrefix(), Buffer.from(`${role}/${nodeId}`)]);
   const permissions: Permission[] = [...ROUTING, { access: 'write', key: registration, rangeEnd: POINT }];
   if (role === 'storage-shard') {
-    for (const prefix of [reportsPrefix(), spansPrefix()])
+    permissions.push({ access: 'read', ...prefixRange(quotasPrefix()) });
+    for (const prefix of [reportsPrefix(), spansPrefix(), quotaPartsPrefix()])
       permissions.push({ access: 'write', ...prefixRange(prefix) });
   }
   if (role === 'mapreduce-master') {

@@ -1,12 +1,113 @@
-import { type Guard, guardedService } from '@synod/access';
-import { ACCOUNTS_SERVICE, reportToWire } from '@synod/accounts';
-import type { ServiceHandlers } from '@synod/rpc';
-import type { NodeAccounts } from '../../requests/accounts/node-accounts';
+import { type Guard, guardedService, type User } from '@synod/access';
+import { ACCOUNTS_SERVICE, foldedLines, lineToWire, reportToWire, USAGE_SHARDS_MAX } from '@synod/accounts';
+import { collectionPrefix, Namespace, rangesOfNamespace, type storageV1 } from '@synod/messages';
+import type { CallContext, ServiceHandlers } from '@synod/rpc';
+import { SynodError } from '@synod/runtime';
+import { type PlacedLine, usageOf } from '../../maintenance/usage/shard-usage';
+import type { StorageNode } from '../storage-node';
 
-/** Returns the handler of the service `Accounts`. Only an operator sees the work of other users. */
-export function accountsService(accounts: NodeAccounts, guard: Guard): ServiceHandlers<typeof ACCOUNTS_SERVICE> {
+/** Numbers of lines and of indexes in one answer. */
+const LINES_MAX = 2_000;
+const INDEXES_MAX = 10_000;
+/** Number of requests for sizes that one user may have at a node. They run one after another, because each takes much processor time. */
+const USAGE_CALLS_MAX = 8;
+
+type Node = Pick<StorageNode, 'accounts' | 'quotas' | 'replicas' | 'withdrawal' | 'options'>;
+
+/** Returns the handler of the service `Accounts`. Only an operator sees the work and the data of other users. */
+export function accountsService(node: Node, guard: Guard): ServiceHandlers<typeof ACCOUNTS_SERVICE> {
+  const { accounts, quotas, options } = node;
+  const inTurn = oneAtATime();
   return guardedService(guard, ACCOUNTS_SERVICE, {
     GetAccounts: ({ hour }, _context, { user }) =>
       reportToWire(accounts.report(hour ? 'hour' : 'minute', user?.rights.operate === false ? user.name : undefined)),
+    GetUsage: ({ shards }, context, { user }) => {
+      if (shards.length > USAGE_SHARDS_MAX)
+        throw new SynodError(
+          'invalid-argument',
+          `shards has ${shards.length} entries; at most ${USAGE_SHARDS_MAX} are allowed`,
+        );
+      return inTurn(user?.name, () => measure(node, new Set(shards), context, user));
+    },
+    GetUsedIndexes: (_request, _context, { user }) => {
+      const { ids, isIncomplete, sinceUs } = accounts.usedIndexes;
+      const indexes = [...ids]
+        .filter(([collection]) => maySee(user, collectionPrefix(collection)))
+        .flatMap(([collection, used]) => [...used].map((id) => ({ ...namesOf(collection), id })));
+      return {
+        indexes: indexes.slice(0, INDEXES_MAX),
+        incomplete: isIncomplete || indexes.length > INDEXES_MAX,
+        observedMs: Math.round((options.ports.clock.monotonicUs() - sinceUs) / 1_000),
+      };
+    },
+    GetQuotas: (_request, _context, { user }) => ({
+      quotas: quotas
+        .all()
+        .filter(({ namespace }) => rangesOfNamespace(namespace).every(({ start }) => maySee(user, start))),
+    }),
   });
+}
+
+async function measure(
+  { replicas, withdrawal, options }: Node,
+  shards: ReadonlySet<number>,
+  { signal }: CallContext,
+  user: User | undefined,
+): Promise<storageV1.GetUsageResponse> {
+  if (withdrawal.obstacle !== undefined) throw new SynodError('unavailable', withdrawal.obstacle);
+  const pause = async (): Promise<void> => {
+    await options.ports.scheduler.pause();
+    signal.throwIfAborted();
+  };
+  const measured: number[] = [];
+  const lines: PlacedLine[] = [];
+  const indexes: storageV1.DeclaredIndex[] = [];
+  for (const shard of shards) {
+    const host = replicas.hosts.get(shard);
+    if (host === undefined) continue;
+    await pause();
+    const usage = await usageOf(host, pause);
+    // A replica that is removed meanwhile loses its rows.
+    if (replicas.hosts.get(shard) !== host) continue;
+    measured.push(shard);
+    for (const line of usage.lines) if (maySee(user, line.prefix)) lines.push(line);
+    for (const [collection, definition] of usage.definitions) {
+      if (definition === undefined || !maySee(user, collectionPrefix(collection))) continue;
+      for (const { id, name, unique, state } of definition.indexes)
+        if (!unique && state === 'ready') indexes.push({ ...namesOf(collection), id, name });
+    }
+  }
+  return {
+    shards: measured,
+    lines: foldedLines(
+      lines.map(({ prefix: _prefix, ...line }) => line),
+      LINES_MAX,
+    ).map(lineToWire),
+    indexes: indexes.slice(0, INDEXES_MAX),
+    ownOnly: user?.rights.operate === false,
+  };
+}
+
+/** Reports whether a user may know the size of the keys with a prefix. */
+function maySee(user: User | undefined, prefix: Buffer): boolean {
+  return user === undefined || user.rights.operate || user.rights.allows('read', prefix);
+}
+
+function namesOf(stored: string): { readonly namespace: string; readonly collection: string } {
+  const { namespace, name } = Namespace.split(stored);
+  return { namespace: namespace.name, collection: name };
+}
+
+/** Returns a function that runs its work after all work that it was given before. */
+function oneAtATime(): <T>(user: string | undefined, work: () => Promise<T>) => Promise<T> {
+  const waiting: (string | undefined)[] = [];
+  let last: Promise<unknown> = Promise.resolve();
+  return (user, work) => {
+    if (waiting.filter((each) => each === user).length >= USAGE_CALLS_MAX)
+      throw new SynodError('overloaded', `${USAGE_CALLS_MAX} of your requests for sizes wait at this node; back off`);
+    waiting.push(user);
+    const result = last.then(work).finally(() => waiting.shift());
+    last = result.catch(() => undefined);
+    return result;
+  };
 }

@@ -24,6 +24,7 @@ import {
   rowCountOf,
 } from './charges';
 import { type Payer, Payers } from './payers';
+import { UsedIndexes } from './used-indexes';
 
 const REFUSALS: ReadonlySet<ErrorKind> = new Set(['overloaded', 'no-space', 'permission-denied']);
 /** Errors after which the client sends the same request to another node. */
@@ -36,6 +37,7 @@ const PAGE_PLAN = { plan: 'read a range of keys', advice: '' } as const;
 export class NodeAccounts {
   /** Steps of the queries in progress. Their handler adds them. */
   readonly steps = new WeakMap<Work, StepRecord>();
+  readonly usedIndexes: UsedIndexes;
   private readonly payers: Payers;
   private readonly slowLog: SlowLog;
   private readonly bill = new Bill();
@@ -47,6 +49,7 @@ export class NodeAccounts {
     private readonly observer?: NodeAccounts['record'],
   ) {
     this.payers = new Payers(ports.clock.monotonicUs());
+    this.usedIndexes = new UsedIndexes(ports.clock.monotonicUs());
     this.slowLog = new SlowLog(ports);
   }
 
@@ -86,11 +89,12 @@ export class NodeAccounts {
     return { accounts, slowQueries, coveredMs: Math.round(coveredUs / 1_000), ownOnly: user !== undefined };
   }
 
-  private chargeList({ start }: ScanRange, answer: StorageResponse, served: ServedRequest): void {
+  private chargeList(range: ScanRange, answer: StorageResponse, served: ServedRequest): void {
     const { bill } = this;
+    if (answer.kind !== 'error') this.usedIndexes.addRange(range);
     const rows = rowCountOf(answer);
     const spent = { timeUs: bill.elapsedUs, cpuUs: bill.cpuUs, examined: rows, returned: rows };
-    this.logIfSlow(chargePage(bill, start, 'list', rows), spent, answer, served);
+    this.logIfSlow(chargePage(bill, range.start, 'list', rows), spent, answer, served);
   }
 
   /** Charges a read for a query that runs at another node. That node counts the call, its time and its rows. */
@@ -109,6 +113,7 @@ export class NodeAccounts {
     const prefix = Buffer.from(`${ORDERED_PREFIX}${clipped(collection)}/`);
     const account = this.bill.call(prefix, clipped(step?.shape ?? 'query'), 0, 1);
     if (step === undefined) return;
+    if (step.plan !== undefined) this.usedIndexes.addPlan(collection, step.plan);
     if (isRepeated || step.earlier !== undefined) account.calls--;
     const spent = step.spent();
     account.rowsExamined += step.examined;

@@ -197,6 +197,8 @@ export class ShardMemory {
   /** Number of calls of `replaced`. */
   replacements = 0;
   listener: VersionListener | undefined;
+  /** Observer of each written version, while this replica measures quotas. It must not change the replica. */
+  meter: ((key: Buffer, value: Value) => void) | undefined;
 
   /** Records that versions may have changed without being written; see `VersionListener.replaced`. */
   replaced(): void {
@@ -456,6 +458,7 @@ export class ShardRowsWriter extends ShardRows {
     this.memory.bytesWritten += value?.length ?? 0;
     this.keys.versions[this.keepsDuplicates ? 'putTwice' : 'put'](this.transaction, key, commitTs, value, deadline);
     this.memory.listener?.written(key, commitTs);
+    this.memory.meter?.(Buffer.from(key.buffer, key.byteOffset, key.length), value);
     if (deadline !== undefined) this.keys.deadlines.set(this.transaction, key, deadline);
   }
 

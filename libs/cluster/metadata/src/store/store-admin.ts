@@ -16,7 +16,7 @@ import { orderSplit } from './split-orders';
 import { readStoreState, type StoreSnapshot, type StoreState, wantedReplicas } from './store-state';
 
 export type SettingsChange = Partial<
-  Omit<StoreSettings, 'storeVersion' | 'comparesAfterUpgrade' | 'autoSplits' | 'lastingNodes'>
+  Omit<StoreSettings, 'storeVersion' | 'comparesAfterUpgrade' | 'autoSplits' | 'hasQuotas' | 'lastingNodes'>
 >;
 
 interface Change {

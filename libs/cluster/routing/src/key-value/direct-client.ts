@@ -1,5 +1,7 @@
 import {
   addsData,
+  growsNamespace,
+  namespaceNameOf,
   checkHashedKey,
   incrementBytes,
   type IncrementResult,
@@ -68,11 +70,12 @@ export class DirectClient {
       send: (batch) => (batch.operations.some(isSuccessor) ? this.sendChains(batch) : this.sendMutations(batch)),
       needs: (mutation) => STORAGE_REQUESTS.mutate.needs({ mutations: [mutation] }),
       place: (mutation) => shardOfMutation(router.routing.map, mutation) ?? SPREAD,
-      addsData,
+      addsData: (mutation, namespace) =>
+        namespace === undefined ? addsData(mutation) : growsNamespace(mutation, namespace),
     });
     this.increments = new ShardBatcher<RecordIncrement, Incremented>(ports, router, {
       send: (batch) => this.sendIncrements(batch),
-      addsData: () => true,
+      addsData: ({ key }, namespace) => namespace === undefined || namespaceNameOf(key) === namespace,
     });
   }
 

@@ -55,6 +55,8 @@ const PROBE = row(['stranger'], 'shared', SMALL);
 const MEMBER_ADMIN = row(ROOT, 'shared', ETCD, 'administrator');
 const USER_ADMIN = row(USERS, 'shared', ETCD, 'by-permission');
 const STORE_ADMIN = row(OPERATORS, 'shared', SMALL, 'administrator');
+/** The handler leaves out what belongs to others, unless the caller is an operator. */
+const OWN_FIGURES = row(USERS, 'shared', read(SMALL));
 
 export const CLIENT_METHODS: {
   readonly [Name in ClientService]: { readonly [Method in keyof ServiceTypes[Name]]: MethodRule };
@@ -154,6 +156,8 @@ export const CLIENT_METHODS: {
     RemoveNode: STORE_ADMIN,
     ChangeSettings: STORE_ADMIN,
     SplitShard: row(OPERATORS, 'refused', SMALL, 'administrator'),
+    SetQuota: STORE_ADMIN,
+    RemoveQuota: STORE_ADMIN,
     FinalizeUpgrade: STORE_ADMIN,
     RecordBackup: STORE_ADMIN,
     ForgetBackup: STORE_ADMIN,
@@ -179,7 +183,12 @@ export const CLIENT_METHODS: {
     Status: row(OPERATORS, 'shared', SMALL),
     Activity: row(OPERATORS, 'refused', read(SMALL)),
   },
-  'synod.storage.v1.Accounts': { GetAccounts: row(USERS, 'shared', read(SMALL)) },
+  'synod.storage.v1.Accounts': {
+    GetAccounts: OWN_FIGURES,
+    GetUsage: OWN_FIGURES,
+    GetUsedIndexes: OWN_FIGURES,
+    GetQuotas: OWN_FIGURES,
+  },
   'synod.storage.v1.Dispatch': { Poll: row([...STORE_USERS, 'txn-coordinator'], 'refused', LARGE) },
   'synod.collections.v1.Collections': {
     List: row(STORE_USERS, 'chosen', read(SMALL)),

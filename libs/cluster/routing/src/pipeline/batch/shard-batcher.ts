@@ -38,8 +38,8 @@ export interface BatchKind<Op, Result> {
   readonly needs?: (operation: Op) => Need | undefined;
   /** Returns the shard of an operation, or its result if no single shard can run it. By default, its key decides. */
   readonly place?: (operation: Op) => ShardId | { readonly result: Result };
-  /** Reports whether an operation needs free disk space. */
-  readonly addsData?: (operation: Op) => boolean;
+  /** Reports whether an operation needs free disk space; or, given a namespace, room in its quota. */
+  readonly addsData?: (operation: Op, namespace: string | undefined) => boolean;
   /** Returns the queue of an operation in place of its shard's. It may change while the operation waits. */
   readonly queueOf?: (operation: Op) => string;
   /** Returns a short wait after which more operations will have arrived, if there is one. */
@@ -308,9 +308,9 @@ export class ShardBatcher<Op, Result> {
       const unsent = await this.exchange(queue, entries);
       return unsent.length > 0 ? [...unsent, ...later] : this.exchange(queue, later);
     }
-    // On a full disk, the deletions succeed when they travel alone.
+    // On a full disk, the deletions succeed when they travel alone. So do the writes that a quota does not concern.
     const mayPass = ({ operation }: Entry<Op, Result>): boolean =>
-      kind === 'no-space' && this.kind.addsData?.(operation) !== true;
+      kind === 'no-space' && this.kind.addsData?.(operation, (error as SynodError).details.namespace) === false;
     for (const entry of entries) if (!mayPass(entry)) this.pending.fail(entry, error);
     return entries.filter(mayPass);
   }
