@@ -5,6 +5,8 @@ import { ShardBench } from '../../testing/shard-bench';
 
 const KEY = Buffer.from('0/a');
 const GRANTED = { kind: 'claimed', granted: true };
+const WAITED = { ...GRANTED, contended: KEY };
+const REFUSED = { ...WAITED, granted: false };
 const LEASE_US = 300_000;
 
 let bench: ShardBench;
@@ -53,9 +55,9 @@ describe('a claim', () => {
     await bench.ask(claimOf(1n));
     await settle();
     expect(await bench.ask(claimOf(1n))).toEqual(GRANTED);
-    expect(await bench.ask({ ...claimOf(2n), wait: false })).toEqual({ kind: 'claimed', granted: false });
+    expect(await bench.ask({ ...claimOf(2n), wait: false })).toEqual(REFUSED);
     const startUs = bench.time.monotonicUs();
-    expect(await bench.ask(claimOf(2n))).toEqual(GRANTED);
+    expect(await bench.ask(claimOf(2n))).toEqual(WAITED);
     expect(bench.time.monotonicUs() - startUs).toBeLessThan(LEASE_US);
     expect(bench.reached).toContain('claim-expired');
   });
@@ -65,7 +67,7 @@ describe('a claim', () => {
     const dead = await Promise.all(
       [2n, 3n].map((priority) => bench.send(claimOf(priority))).map((each) => bench.time.until(each)),
     );
-    expect(dead).toEqual([2n, 3n].map(() => ({ kind: 'claimed', granted: false })));
+    expect(dead).toEqual([2n, 3n].map(() => REFUSED));
     await bench.ask(releaseOf(1n));
     expect(await bench.ask({ ...claimOf(9n), wait: false })).toEqual(GRANTED);
   });
@@ -74,7 +76,7 @@ describe('a claim', () => {
     await bench.ask(claimOf(1n));
     const [, repeat] = [bench.send(claimOf(2n)), bench.send(claimOf(2n))];
     await bench.ask(releaseOf(1n));
-    expect(await bench.time.until(repeat)).toEqual(GRANTED);
+    expect(await bench.time.until(repeat)).toEqual(WAITED);
     await expect(bench.ask(claimOf(1n))).rejects.toMatchObject({ kind: 'conflict' });
     expect(bench.reached).not.toContain('claim-expired');
   });
@@ -175,7 +177,7 @@ describe('a plain write', () => {
     const [next, put] = [bench.send({ ...claimOf(2n), claims }), bench.send(putOf(true, '0/{t}b'))];
     await bench.ask(releaseOf(1n));
     expect(outcomes(await bench.time.until(put))).toEqual(['written']);
-    expect(await bench.time.until(next)).toEqual(GRANTED);
+    expect(await bench.time.until(next)).toEqual({ ...GRANTED, contended: claims[0]?.key });
     expect(bench.reached).not.toContain('claim-expired');
   });
 

@@ -21,7 +21,9 @@ export const claim: ShardRequest<'claim'> = {
     );
   },
   run({ gate: { claims } }, request, work) {
-    const contended = request.claims.find(({ key, shared }) => !shared && claims.isClaimed(keyText(key)))?.key;
+    const contended = request.claims.find(
+      ({ key, shared }) => !shared && claims.isClaimed(keyText(key), request.priority),
+    )?.key;
     return claims.claim(request, work.deadlineUs).then((granted) => ({ kind: 'claimed', granted, contended }));
   },
 };
