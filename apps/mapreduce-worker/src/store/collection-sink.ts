@@ -10,6 +10,7 @@ import {
   Layout,
   type OpenCollection,
   parseStored,
+  enteringArrays,
   planWrite,
 } from '@synod/records';
 import { type Clock, SynodError } from '@synod/runtime';
@@ -43,7 +44,7 @@ export class CollectionSink implements ResultSink {
   private constructor(
     private readonly fence: TaskFence,
     private readonly clock: Pick<Clock, 'monotonicUs'>,
-    private readonly collection: OpenCollection & { readonly declared: Definition },
+    private readonly collection: OpenCollection & { readonly declared: Definition; readonly store: StoreClient },
     private readonly rewrite: Rewrite | undefined,
     readonly resumed: Checkpoint | undefined,
   ) {
@@ -67,7 +68,7 @@ export class CollectionSink implements ResultSink {
     return new CollectionSink(
       fence,
       clock,
-      { layout, reader, declared },
+      { layout, reader, declared, store: client },
       rewrite && new Rewrite(client.reader, rewrite),
       resumed,
     );
@@ -89,7 +90,7 @@ export class CollectionSink implements ResultSink {
   refusal(_key: Buffer, value: Buffer): string | undefined {
     try {
       const draft = this.draftOf(value);
-      planWrite(this.collection.layout, this.definition, draft.place, undefined, { draft });
+      planWrite(this.collection.layout, enteringArrays(this.definition), draft.place, undefined, { draft });
       return undefined;
     } catch (error) {
       if (isRefusal(error)) return error.message;

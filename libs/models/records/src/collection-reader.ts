@@ -62,6 +62,8 @@ export class CollectionReader {
       });
     checkNotRestoring(this.layout.name, definition);
     this.accept?.(definition);
+    // A transaction's own write has no version yet, and may never commit.
+    if (row.version === 0n) return definition;
     this.known = { definition, version: row.version, value: Buffer.from(row.value) };
     if (row.version > this.newestVersion) this.newestVersion = row.version;
     return definition;

@@ -34,7 +34,7 @@ export interface Index extends DeclaredIndex {
   /** Writers keep an index in both states. Only a ready one has the entries of all older records, and may be read. */
   readonly state: 'building' | 'ready';
   /**
-   * Whether the build has met an array of objects. Release 0.4.0 refuses to change such a record under a ready index, but during a build it
+   * Whether the build or a writer has met an array of objects. Release 0.4.0 refuses to change such a record under a ready index, but during a build it
    * would leave the record's entries behind. So they are written only after this mark has shut that release out, until the build ends.
    */
   readonly entersArrays?: true;
@@ -190,6 +190,12 @@ export function withDeclaration(collection: string, stored: Definition | undefin
   }
   if (definition.indexes.length <= INDEXES_MAX) return definition;
   throw collectionError(collection, 'invalid-argument', `it would have over ${INDEXES_MAX} indexes`);
+}
+
+/** Returns the definition in which the indexes that are being built take arrays of objects. */
+export function enteringArrays(stored: Definition): Definition {
+  const marked = (index: Index): Index => (index.state === 'building' ? { ...index, entersArrays: true } : index);
+  return { ...stored, indexes: stored.indexes.map(marked) };
 }
 
 /** Returns the definition with which the build of an index ends; `stored` itself if another process has ended it. */

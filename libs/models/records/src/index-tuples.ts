@@ -55,7 +55,7 @@ function valueOrArrayAt(index: Index, record: Fields, path: string): unknown {
       if (index.state === 'ready' || index.entersArrays) return value;
       throw new FieldError(
         path,
-        `leads through an array, and the index ${index.name} is being built; await ready() first`,
+        `leads through an array, and the index ${index.name} is being built during an upgrade; run \`synod upgrade finalize\``,
         'index-not-ready',
       );
     }

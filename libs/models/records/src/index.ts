@@ -24,6 +24,7 @@ export {
   decodeDefinition,
   type Definition,
   encodeDefinition,
+  enteringArrays,
   type Index,
   isPlainIndex,
   isNewerIndex,

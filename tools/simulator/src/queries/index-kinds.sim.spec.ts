@@ -190,6 +190,31 @@ it(
   }),
 );
 
+it(
+  'a writer brings the first array of objects to a build that has passed its key',
+  onCluster(async ({ synod, other }) => {
+    const posts = await declare(other);
+    await posts.insertMany(Array.from({ length: 600 }, (_, at) => ({ id: 100 + at })));
+    const stop = new Error('stop');
+    const onProgress = (): never => {
+      throw stop;
+    };
+    await expect(synod.collection('posts', { key: ['id'], indexes: { byMember } }, { onProgress })).rejects.toBe(stop);
+    const abandoned = other.transaction(async (tx) => {
+      await posts.in(tx).insertMany(POSTS);
+      await posts.in(tx).update({ id: 1 }, { views: 1 });
+      throw stop;
+    });
+    await expect(abandoned).rejects.toBe(stop);
+    expect(await formatIn(synod)).toBe(1);
+    await Promise.all(POSTS.map((post) => posts.insert(post)));
+    expect(await formatIn(synod)).toBe(4);
+    const built = await declare(synod, { byMember });
+    expect(await built.find(ADMIN, { index: 'byMember' }).count()).toBe(1);
+    expect((await built.check()).problems).toEqual([]);
+  }),
+);
+
 describe('the rows of format 4', () => {
   const sample = path.resolve(__dirname, '../../../../libs/models/records/testdata/collection-rows-4.json');
   const frozenRows = (): [string, string][] => JSON.parse(readFileSync(sample, 'utf8')) as [string, string][];

@@ -8,6 +8,7 @@ import {
   ALL_RECORDS,
   asDeclared,
   type Definition,
+  enteringArrays,
   type Index,
   indexPlace,
   needOfIndexes,
@@ -87,17 +88,15 @@ async function build(
 
 /** Sets `entersArrays`, after the build has met its first array of objects. */
 async function enterArrays(context: Context, index: Index, call: Call): Promise<void> {
-  const marked = (each: Index): Index =>
-    each.id === index.id && each.state === 'building' ? { ...each, entersArrays: true } : each;
   try {
-    await context.store.router.admit(needOfIndexes({ indexes: [marked(index)] }), call);
+    await context.store.router.admit(needOfIndexes({ indexes: [{ ...index, entersArrays: true } as Index] }), call);
   } catch (error) {
     // This kind drops the index, which would otherwise refuse such records until the upgrade.
     throw hasKind(error, 'failed-precondition')
       ? context.layout.error('invalid-argument', error.message, error.details)
       : error;
   }
-  await changeDefinition(context, call, (stored) => stored && { ...stored, indexes: stored.indexes.map(marked) });
+  await changeDefinition(context, call, (stored) => stored && enteringArrays(stored));
 }
 
 function vanished({ layout }: Context, name: string): SynodError {
