@@ -19,9 +19,29 @@ const INVOICES = String.raw`{"id": 1, "pdf": "//////////////////////////////////
 
 /** Records that exist before each call. */
 const ADA = { id: 'a', email: 'ada@example.com', age: 36, city: 'Oslo', tags: ['admin', 'beta'], visits: 2 };
-const BOB = { id: 'b', email: 'bob@example.com', age: 17, city: 'Oslo', tags: ['admin'], visits: 3 };
-const CY = { id: 'c', email: 'cy@example.com', age: 70, city: 'Rome', tags: [], visits: 4 };
+const BOB = {
+  id: 'b',
+  email: 'bob@example.com',
+  age: 17,
+  city: 'Oslo',
+  tags: ['admin'],
+  visits: 3,
+  teams: [
+    { name: 'ops', role: 'guest' },
+    { name: 'web', role: 'admin' },
+  ],
+};
+const CY = {
+  id: 'c',
+  email: 'cy@example.com',
+  age: 70,
+  city: 'Rome',
+  tags: [],
+  visits: 4,
+  teams: [{ name: 'ops', role: 'admin' }],
+};
 const DAN = { id: 'd', email: 'dan@example.com', tags: [], visits: 0 };
+const TEA = { authorId: 'a', id: '1', title: 'Green tea' };
 
 const EVE = { id: expect.any(String) as unknown, email: 'eve@example.com', tags: [], visits: 0 };
 const BLANK_ADA = { id: 'a', email: ADA.email, tags: [], visits: 0 };
@@ -36,6 +56,8 @@ const TABLES = {
     [ADA, BOB],
     [{ email: BOB.email }, { email: ADA.email }],
     { records: [BOB, ADA] },
+    { records: [] },
+    [ADA, BOB, CY, DAN],
     2,
     [{ group: {}, count: 4, sum: { visits: 9 } }],
     [
@@ -43,8 +65,33 @@ const TABLES = {
       { group: { city: 'Oslo' }, count: 2 },
       { group: { city: 'Rome' }, count: 1 },
     ],
+    [{ group: {}, count: 4, avg: { age: 41 } }],
+    [
+      { group: { 'teams.name': 'ops' }, count: 2 },
+      { group: { 'teams.name': 'web' }, count: 1 },
+    ],
+    [{ group: {}, count: 4 }],
+    [
+      { group: { city: 'Oslo' }, count: 2 },
+      { group: { city: null }, count: 1 },
+      { group: { city: 'Rome' }, count: 1 },
+    ],
+    [TEA],
   ],
-  Conditions: [[CY, DAN], [ADA, BOB, CY], [DAN], [ADA], [BOB, CY], [DAN], [ADA], [BOB], [ADA, BOB], [ADA, BOB], [ADA]],
+  Conditions: [
+    [CY, DAN],
+    [ADA, BOB, CY],
+    [DAN],
+    [ADA],
+    [BOB, CY],
+    [DAN],
+    [ADA],
+    [BOB],
+    [ADA, BOB],
+    [ADA, BOB],
+    [ADA],
+    [CY],
+  ],
   Write: [
     EVE,
     [EVE],
@@ -128,6 +175,7 @@ async function runImports(namespace: string): Promise<void> {
 async function evaluate(name: string, expressions: readonly string[]): Promise<unknown[]> {
   const source = `${codeIn(page)[0]?.replace(/^const \{ id, email \}.*/m, '')}
     const [id, email, city] = ${JSON.stringify([ADA.id, ADA.email, ADA.city])};
+    await posts.put(${JSON.stringify(TEA)});
     async function print(call: () => unknown) {
       await users.find({}).deleteMany({ all: true });
       await users.insertMany(${JSON.stringify([ADA, BOB, CY, DAN])});
@@ -162,7 +210,7 @@ it('the calls in the tables compile strictly, and return the expected results', 
   expect(page.match(/\| Synod +\|$/gm)).toHaveLength(Object.keys(TABLES).length);
   const calls = Object.keys(TABLES)
     .flatMap(lastColumn)
-    .map((code) => (code.startsWith('users.') ? code : `users.find(${code}, { sort: { id: 'asc' } })`));
+    .map((code) => (/^(users|posts)\./.test(code) ? code : `users.find(${code}, { sort: { id: 'asc' } })`));
   const results = await evaluate('tables', calls);
   const named = (values: readonly unknown[]) => values.map((value, at) => [calls[at], value]);
   expect(named(results)).toEqual(named(Object.values(TABLES).flat()));
