@@ -67,6 +67,11 @@ it('a missing staging folder is a failure of the path', () =>
     );
   }));
 
+it('a used-up quota fails the job, and a full disk only the attempt', () => {
+  expect(failureOf(new SynodError('no-space', 'full', { reason: 'quota-exceeded' })).kind).toBe('input');
+  expect(failureOf(new SynodError('no-space', 'full')).kind).toBe('machine');
+});
+
 it('a refusal of S3 is a failure of the path, so that each worker tries once, and an outage is not', () => {
   expect(failureOf(new S3Error('permission-denied', 'no', 403, 'AccessDenied')).kind).toBe('path');
   expect(failureOf(new S3Error('unavailable', 'no answer')).kind).toBe('machine');

@@ -79,8 +79,13 @@ export function failureOf(error: unknown): Failure {
   // A refusal may be due to the keys of this worker alone.
   if (error instanceof S3Error && !['unavailable', 'invalid-argument'].includes(error.kind))
     return { kind: 'path', message: firstLine(error) };
-  const permanent = error instanceof SynodError ? PERMANENT.includes(error.kind) : error instanceof MemoryLimitError;
+  const permanent = error instanceof SynodError ? isPermanent(error) : error instanceof MemoryLimitError;
   return { kind: permanent ? 'input' : 'machine', message: firstLine(error) };
+}
+
+/** A job waits for room on a full disk. It must not wait for a quota, because its attempts would occupy the workers of all namespaces. */
+function isPermanent({ kind, details }: SynodError): boolean {
+  return PERMANENT.includes(kind) || details.reason === 'quota-exceeded';
 }
 
 function firstLine(error: unknown): string {
