@@ -116,9 +116,9 @@ it('gRPC refuses the full namespace, and serves another one in the same batches'
   await expect(
     channels.callUnary(coordinator, Execute, { then: [{ put: { key, value: key } }] }, limits),
   ).rejects.toMatchObject(REFUSAL);
-  await expect(channels.callUnary(storage, Mutate, { mutations: [{ key, put: key }] }, limits)).rejects.toMatchObject(
-    REFUSAL,
-  );
+  expect(await channels.callUnary(storage, Mutate, { mutations: [{ key, put: key }] }, limits)).toMatchObject({
+    results: [{ written: false, error: { kind: REFUSAL.kind, ...REFUSAL.details } }],
+  });
 });
 
 it('the command line and a job are refused, and nothing of any refused write is stored', async () => {

@@ -74,3 +74,19 @@ it('no fact has a part of a key', () => {
   expect(found(accounts)['contention']).toContain('keys of kv in namespace shop');
   expect(JSON.stringify(callerFactsOf(accounts))).not.toContain('ada@');
 });
+
+it('a quota is reported from four fifths on', () => {
+  const quotas = [100, 80, 79].map((usedBytes) => ({ namespace: `n${usedBytes}`, usedBytes, limitBytes: 100 }));
+  const findings = diagnose({
+    nowMs: 0,
+    coordination: { state: 'no-majority' },
+    nodes: [],
+    quotas,
+    certificates: [],
+    gaps: [],
+  });
+  expect(findings.filter(({ rule }) => rule.startsWith('namespace-'))).toMatchObject([
+    { rule: 'namespace-full', advice: expect.stringContaining('namespace quota n100') as unknown },
+    { rule: 'namespace-nearly-full', what: expect.stringContaining('n80') as unknown },
+  ]);
+});

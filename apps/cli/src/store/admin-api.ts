@@ -21,6 +21,10 @@ export async function order<Request extends MessageShape, Response extends Messa
     return await coordination.write(method, request);
   } catch (error) {
     if (!(error instanceof SynodError)) throw error;
+    if (error.kind === 'permission-denied')
+      throw new SynodError(error.kind, 'permission denied: changing the store needs the right --operate', {
+        cause: error,
+      });
     const isRefusal = ['failed-precondition', 'invalid-argument', 'not-found'].includes(error.kind);
     throw isRefusal ? new SynodError(error.kind, statusOf(error)?.details ?? error.message, { cause: error }) : error;
   }

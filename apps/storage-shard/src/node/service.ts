@@ -183,7 +183,11 @@ function mutationResult(settled: PromiseSettledResult<Mutated>): storageV1.Mutat
   }
   const error: unknown = settled.reason;
   if (!(error instanceof SynodError)) throw error;
-  return { written: false, error: { kind: error.kind, message: error.message } };
+  const { reason = '', namespace = '' } = error.details;
+  return {
+    written: false,
+    error: { kind: error.kind, message: error.message, ...(namespace && { reason, namespace }) },
+  };
 }
 
 function replicaStatus(shard: ShardId, status: GroupStatus): storageV1.ReplicaStatus {

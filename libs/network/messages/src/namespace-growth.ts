@@ -40,7 +40,7 @@ export function growsNamespace(change: Change, name: string): boolean {
 /** Returns the first of some namespaces that a change would grow; undefined if there is none. */
 export function grownNamespace(change: Change, namespaces: Pick<ReadonlySet<string>, 'has'>): string | undefined {
   /** Numbers of added messages less removed ones, by queue and hash tag. */
-  let balances: Map<string, { readonly namespace: string; count: number }> | undefined;
+  const balances = new Map<string, { readonly namespace: string; count: number }>();
   for (const write of 'writes' in change ? change.writes : [change]) {
     const namespace = namespaceNameOf(write.key);
     if (!namespaces.has(namespace) || ('kind' in write && write.kind === 'renew')) continue;
@@ -49,12 +49,12 @@ export function grownNamespace(change: Change, namespaces: Pick<ReadonlySet<stri
     if (row === undefined || !MESSAGES.includes(row.part)) {
       if (adds && !ACCOMPANYING.includes(row?.part ?? '')) return namespace;
     } else if (!adds || !(ACCOMPANYING.includes(row.part) || replaces(change, write))) {
-      const balance = (balances ??= new Map()).get(row.tag) ?? { namespace, count: 0 };
+      const balance = balances.get(row.tag) ?? { namespace, count: 0 };
       balance.count += adds ? 1 : -1;
       balances.set(row.tag, balance);
     }
   }
-  return balances && [...balances.values()].find(({ count }) => count > 0)?.namespace;
+  return [...balances.values()].find(({ count }) => count > 0)?.namespace;
 }
 
 function queueRowOf(stored: Buffer): { readonly part: string; readonly tag: string } | undefined {

@@ -1,5 +1,7 @@
 import type { Mutant } from './mutant';
 
+const QUOTAS = 'apps/storage-shard/src/maintenance/usage/quotas.sim.spec.ts';
+
 export const HEALING_MUTANTS: readonly Mutant[] = [
   {
     name: 'quarantine-without-majority',
@@ -63,6 +65,24 @@ export const HEALING_MUTANTS: readonly Mutant[] = [
     file: 'apps/storage-shard/src/maintenance/disk/disk-space.ts',
     find: 'this.routing.fullNodeOf(shard)',
     replace: 'undefined',
+  },
+  {
+    name: 'quota-counts-one-shard',
+    area: 'healing',
+    breaks: 'The parts of a namespace in all shards add up.',
+    file: 'libs/cluster/metadata/src/store/quota-records.ts',
+    find: 'sum += bytes',
+    replace: 'sum = Math.max(sum, bytes)',
+    test: { file: QUOTAS, title: 'the parts of all shards add up, and a full namespace takes only deletions' },
+  },
+  {
+    name: 'quota-misses-small-writes',
+    area: 'healing',
+    breaks: 'Writes that are each too small for a new estimate add up to one.',
+    file: 'apps/storage-shard/src/maintenance/usage/quota-meter.ts',
+    find: 'tally.changedBytes += ',
+    replace: 'tally.changedBytes = ',
+    test: { file: QUOTAS, title: 'small writes after a long rest fill a quota' },
   },
   {
     name: 'copy-is-a-witness',

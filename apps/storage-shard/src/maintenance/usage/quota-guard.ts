@@ -8,7 +8,7 @@ const ANY_NAMESPACE = { has: (name: string): boolean => name !== '' };
 const SIZE_UNITS = ['bytes', 'KiB', 'MiB', 'GiB', 'TiB'];
 
 /**
- * Task that refuses the writes that would grow a namespace beyond its quota (invariant `full-namespaces-only-shrink`). Every write of
+ * Task that refuses the writes that would grow a namespace beyond its quota. Every write of
  * every client passes the leader of a shard, so no other door needs a guard. A cluster without quotas pays one comparison for a request.
  */
 export class QuotaGuard implements BackgroundTask {

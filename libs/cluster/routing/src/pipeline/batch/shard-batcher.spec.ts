@@ -7,13 +7,14 @@ type Send = BatchKind<string, string>['send'];
 const TIMEOUT_US = 1_000_000;
 
 /** Returns a batcher for a single shard, and a log of the batches that it sends. Each operation is a string, which is also its key. */
-async function batcherWith(send: Send) {
+async function batcherWith(send: Send, more: Partial<BatchKind<string, string>> = {}) {
   const cluster = new MemoryNodes(1);
   const { time } = cluster;
   const { routing, router } = cluster.client();
   await time.until(routing.ready());
   const sent: Batch<string>[] = [];
   const batcher = new ShardBatcher<string, string>(cluster.ports('client:1'), router, {
+    ...more,
     send: async (batch) => {
       sent.push(batch);
       await new Promise<void>((resolve) => time.after(100_000, resolve));
@@ -112,4 +113,15 @@ it('batches are bounded in length and bytes, and so are the waiting calls', asyn
   await time.until(Promise.all(large));
   await time.until(run('c', 100 << 20));
   expect(sent.map(({ operations }) => operations.length)).toEqual([1_024, 1, 1, 1, 1]);
+});
+
+it('after a refusal for a quota, the writes of all other namespaces go in one batch', async () => {
+  const refusal = new SynodError('no-space', 'full', { reason: 'quota-exceeded', namespace: 'x' });
+  const { time, run, lists } = await batcherWith(
+    (batch) => (batch.operations.includes('x') ? Promise.reject(refusal) : echo(batch)),
+    { addsData: (operation, namespace) => operation === namespace },
+  );
+  const ends = await time.until(Promise.allSettled([...'axbxc'].map((key) => run(key))));
+  expect(ends.map(({ status }) => status === 'fulfilled')).toEqual([true, false, true, false, true]);
+  expect(lists()).toEqual(['axbxc', 'abc']);
 });
