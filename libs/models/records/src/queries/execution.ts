@@ -57,6 +57,11 @@ export function stepLimits({ scan }: Query, wanted: number, rejected = 0): StepL
   return { wanted, rejectedMax: scan ? NO_LIMIT : Math.max(0, WASTE.max - rejected) };
 }
 
+/** Reports whether the first step of a call is also its last, and has wasted too little for a warning. The call then needs no `Execution`. */
+export function settlesCall({ count, rejected, sorted, isGroupOpen, resume }: StepResult, wanted: number): boolean {
+  return Math.max(rejected, sorted) < WASTE.warning && (resume === undefined || (count >= wanted && !isGroupOpen));
+}
+
 /** One call of a query at its client. It asks for step after step, and enforces the limits on wasted work. */
 export class Execution {
   private readonly steps: Steps;

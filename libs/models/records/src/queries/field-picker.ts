@@ -1,5 +1,6 @@
 import { decodeDependents } from '@synod/messages';
 import { topNamesOf } from '../conditions/unclear-paths';
+import { flatMapped } from '../flat-mapped';
 import { recordOf } from '../layout';
 import { type Fields, parseStored, stringifyName } from '../record-json';
 import type { StoredRow } from '../step-view';
@@ -36,7 +37,7 @@ export class FieldPicker {
   private readonly names: readonly Name[] | undefined;
 
   constructor(paths: readonly string[]) {
-    const names = new Set(paths.flatMap(topNamesOf));
+    const names = new Set(flatMapped(paths, topNamesOf));
     if (names.size <= NAMES_MAX && !names.has('__proto__'))
       this.names = [...names].map((text) => ({ text, json: Buffer.from(stringifyName(text)) }));
   }

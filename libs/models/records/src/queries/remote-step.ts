@@ -9,17 +9,17 @@ import { decodeDefinition, type Definition } from '../definition';
 import { QueryError } from '../field-error';
 import type { Layout } from '../layout';
 import { decodeSort, encodeSort } from '../ordering';
-import { type Choice, chosenPlan, type Plan } from '../plans/planner';
+import { type Choice, chosenPlan, fitsOneStep, type Plan } from '../plans/planner';
 import { type Query, queryOf } from '../plans/query';
 import type { Mark } from '../plans/runs';
 import { STEP_RUNS_MAX } from '../plans/source';
 import { type Fields, isPlain, parseStored, stringifyRecord } from '../record-json';
-import { decodeLinks, type StepLinks, stepLinks } from '../relations/link-steps';
+import { decodeLinks, type EncodedLinks, encodeResults, type StepLinks, stepLinks } from '../relations/link-steps';
 import { withValues } from '../relations/links';
 import { placeInKey, readPlaces, type StepView } from '../step-view';
 import { aggregationOf } from '../totals/aggregation';
-import { packed, unpacked } from '../tuple';
-import type { Goal, Match, StepLimits, StepResult } from './step';
+import { packed } from '../tuple';
+import { type Goal, type Match, readMatch, type StepLimits, type StepResult, writeMatch } from './step';
 import type { Spent, StepRecord } from './step-record';
 import { Walk } from './walk';
 
@@ -40,6 +40,8 @@ export interface RemoteStep {
 const STEP_LENGTH_MAX = 4 * CONDITION_MAX.bytes;
 /** Number of ranges above which their preparation needs a slice of its own. */
 const FEW_RANGES = 32;
+/** Number of entries that the walk of a parent takes first. Most parents have few, and a node fits only so many rows into a slice. */
+const PARENT_ENTRIES = 32;
 const LATIN_1 = /^[\0-\xff]*$/;
 
 /** Decoded definitions, by their stored form. Each step reads one, and the planner keeps facts about its indexes. */
@@ -47,9 +49,9 @@ const definitions = new Map<string, Definition>();
 const KEPT_DEFINITIONS = { count: 128, bytesMax: 8 << 10 } as const;
 
 export function encodeStep(
-  { query, choice }: Plan,
+  { query, choice }: Pick<Plan, 'query' | 'choice'>,
   guess: Timestamp | undefined,
-  { goal, limits, mark, links }: Pick<RemoteStep, 'goal' | 'limits' | 'mark' | 'links'>,
+  { goal, limits, mark, links }: Pick<RemoteStep, 'goal' | 'limits' | 'mark'> & { readonly links?: EncodedLinks },
 ): string {
   const sort = encodeSort(query.sort);
   return JSON.stringify({
@@ -61,7 +63,7 @@ export function encodeStep(
     goal,
     limits,
     mark,
-    links: links && stringifyRecord({ ...links }),
+    links,
   });
 }
 
@@ -97,7 +99,7 @@ export async function runStep(view: StepView, layout: Layout, step: RemoteStep, 
   const [row] = await readPlaces(view, [placeInKey(layout, layout.prefix)]);
   if (row === undefined || (version !== undefined && version !== String(row.version))) return Buffer.alloc(0);
   const definition = definitionIn(layout, row.value);
-  if (links !== undefined) return runLinks(view, layout, definition, { ...step, links }, record);
+  if (links !== undefined) return runLinks(view, layout, definition, step, links, record);
   const plan = chosenPlan(definition, query, choice, STEP_RUNS_MAX);
   check(plan !== undefined);
   if (hasManyRanges(plan)) await view.pause?.();
@@ -114,32 +116,39 @@ async function runLinks(
   view: StepView,
   layout: Layout,
   definition: Definition,
-  { query, choice, goal, limits, links }: RemoteStep & { readonly links: StepLinks },
+  { query, choice, goal, limits }: RemoteStep,
+  links: StepLinks,
   record: StepRecord | undefined,
 ): Promise<Buffer> {
   const all = { examined: 0, sample: [] as Walk['sample'] };
+  let hasBegun = false;
   const results = await stepLinks(links, async (values) => {
     const condition = withValues(query.condition, links.fields, values);
-    const plan = chosenPlan(definition, { ...query, condition }, choice, STEP_RUNS_MAX);
-    check(plan !== undefined);
-    if (record !== undefined && values === links.values[0]) {
+    const plan = chosenPlan(definition, { ...query, condition }, choice);
+    if (plan === undefined || !fitsOneStep(plan)) {
+      if (view.isLate?.() === true) await view.pause?.();
+      return { result: undefined, work: 0 };
+    }
+    if (record !== undefined && !hasBegun) {
+      hasBegun = true;
       record.began(plan, goal, all);
       record.shape = `include ${record.shape}`;
     }
     if (hasManyRanges(plan)) await view.pause?.();
-    const walk = new Walk(view, layout, plan, goal, undefined);
+    const walk = new Walk(view, layout, plan, goal, undefined, PARENT_ENTRIES);
     const result = await walk.step(limits);
     all.examined += walk.examined;
     if (walk.sample.length > all.sample.length) all.sample = walk.sample;
-    return [result, walk];
+    return { result, work: walk.work };
   });
-  if (record !== undefined) {
+  const found = results.filter((result) => result !== undefined);
+  if (record !== undefined && found.length > 0) {
     // The limits on wasted work hold for each parent, so the worst one decides about advice.
-    const worst = results.reduce((a, b) => (b.rejected + b.sorted > a.rejected + a.sorted ? b : a));
+    const worst = found.reduce((a, b) => (b.rejected + b.sorted > a.rejected + a.sorted ? b : a));
     record.ended(goal, limits, { ...worst, resume: undefined });
-    record.returned = results.reduce((sum, { matches }) => sum + (goal.output === 'count' ? 1 : matches.length), 0);
+    record.returned = found.reduce((sum, { matches }) => sum + (goal.output === 'count' ? 1 : matches.length), 0);
   }
-  return results.reduce((to, result) => to.blob(encodeResult(result, result.resume)), new ByteWriter()).finish();
+  return encodeResults(results);
 }
 
 function hasManyRanges({ sources }: Plan): boolean {
@@ -152,11 +161,7 @@ function encodeResult(result: StepResult, resume: object | undefined): Buffer {
   // Only totals can hold values that plain JSON lacks.
   const text = subtotals.length === 0 ? JSON.stringify(summary) : stringifyRecord(summary);
   const to = new ByteWriter().blob(Buffer.from(text));
-  for (const {
-    position,
-    row: { key, value, version, deadline = 0n },
-  } of matches)
-    to.blob(unpacked(position)).blob(key).blob(value).int64(version).int64(deadline);
+  for (const match of matches) writeMatch(to, match);
   return to.finish();
 }
 
@@ -164,22 +169,8 @@ export function decodeResult(bytes: Buffer): StepResult {
   const from = new ByteReader(bytes, 'result of a query');
   const summary = parseStored(from.blob().toString()) as Omit<StepResult, 'matches'>;
   const matches: Match[] = [];
-  while (!from.isAtEnd) {
-    const position = packed(from.blob());
-    matches.push({
-      position,
-      row: { key: from.blob(), value: from.blob(), version: from.int64(), deadline: from.int64() || undefined },
-    });
-  }
+  while (!from.isAtEnd) matches.push(readMatch(from));
   return Object.assign(summary, { matches });
-}
-
-/** Decodes the answer to a step with links. */
-export function decodeResults(bytes: Buffer): StepResult[] {
-  const from = new ByteReader(bytes, 'results of a relation');
-  const results: StepResult[] = [];
-  while (!from.isAtEnd) results.push(decodeResult(from.blob()));
-  return results;
 }
 
 function definitionIn(layout: Layout, stored: Buffer): Definition {

@@ -1,11 +1,13 @@
 // A query runs in steps. A step does a bounded amount of work, and names the mark at which the next one goes on. So a node keeps no
 // state between requests, and any node can take over.
 import type { Row } from '@synod/messages';
+import type { ByteReader, ByteWriter } from '@synod/runtime';
 import { compareText } from '../conditions/ranges';
 import type { Position } from '../plans/positions';
 import type { Mark } from '../plans/runs';
 import type { Aggregation } from '../totals/aggregation';
 import type { Subtotal } from '../totals/totals';
+import { packed, unpacked } from '../tuple';
 
 /** Purpose of all steps of one call. */
 export interface Goal {
@@ -52,4 +54,15 @@ export function sortMatches(matches: Match[], { reverse, keep = Infinity }: Goal
 
 export function sizeOf({ position, row }: Match): number {
   return position.length + row.key.length + row.value.length;
+}
+
+export function writeMatch(to: ByteWriter, { position, row: { key, value, version, deadline = 0n } }: Match): void {
+  to.blob(unpacked(position)).blob(key).blob(value).int64(version).int64(deadline);
+}
+
+export function readMatch(from: ByteReader): Match {
+  return {
+    position: packed(from.blob()),
+    row: { key: from.blob(), value: from.blob(), version: from.int64(), deadline: from.int64() || undefined },
+  };
 }

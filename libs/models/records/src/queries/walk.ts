@@ -76,12 +76,14 @@ export class Walk {
   private next = 0;
   private readRows: number = READ.firstRows;
 
+  /** @param entriesMax number of entries that the walk takes first, if it needs no record */
   constructor(
     private readonly view: StepView,
     private readonly layout: Layout,
     private readonly plan: Plan,
     private readonly goal: Goal,
     private mark: Mark | undefined,
+    private entriesMax: number = ENTRIES_MAX,
   ) {
     const { output, reverse } = goal;
     this.firstVerdicts = plan.sources.map((source, at) =>
@@ -132,6 +134,7 @@ export class Walk {
         [this.batch, this.next] = [[], 0];
         if (2 * (step.work - step.pausedAt) >= WORK.slice) await this.pause(step);
         this.batch = await this.entries.take(count);
+        this.entriesMax = ENTRIES_MAX;
       }
       if (this.next === this.batch.length || this.isDone(step)) break;
       await this.examineNext(step, count);
@@ -157,7 +160,7 @@ export class Walk {
   private batchSize(missing: number, matched: number, examined: number): number {
     const wastePerMatch = (WASTE_MARGIN * (examined - matched)) / Math.max(1, matched);
     const estimate = missing > 0 ? Math.ceil(missing * (1 + wastePerMatch)) : examined + 1;
-    return Math.min(estimate, this.readsRecords ? this.readRows : ENTRIES_MAX);
+    return Math.min(estimate, this.readsRecords ? this.readRows : this.entriesMax);
   }
 
   private isDone(step: Progress): boolean {

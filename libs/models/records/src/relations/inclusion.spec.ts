@@ -3,8 +3,9 @@ import { conditionText } from '../conditions/condition';
 import { conditionOf } from '../conditions/operators';
 import type { Fields } from '../record-json';
 import { ArrayCollection } from '../testing/array-collection';
+import { encodeElement, NULL, unpacked } from '../tuple';
 import { Inclusion, joinedRecord } from './inclusion';
-import { decodeLinks } from './link-steps';
+import { decodeLinks, encodeLinks } from './link-steps';
 import { reachOf } from './links';
 import { type Relation, RelationCall, type Selection, selectionOf } from './relation';
 
@@ -58,6 +59,20 @@ it('one step counts for a thousand parents', async () => {
   expect(children.work.steps).toBe(2);
 });
 
+it('one step counts the children of a popular parent too', async () => {
+  const children = new ArrayCollection(BY_PARENT, childrenOf(2, 5_000));
+  expect(await include(children, 3, 'countOf')).toEqual([2_500, 2_500, 0]);
+  expect(children.work.steps).toBe(1);
+});
+
+it('a few children that no index sorts come in order', async () => {
+  const children = new ArrayCollection(BY_PARENT, childrenOf(2, 6));
+  expect(await include(children, 2, 'many', { sort: { rank: 'asc' }, select: ['id'] })).toEqual([
+    [{ id: 4 }, { id: 2 }, { id: 0 }],
+    [{ id: 5 }, { id: 3 }, { id: 1 }],
+  ]);
+});
+
 it('a node ends a large answer early, and the client gets the rest', async () => {
   const children = new ArrayCollection(BY_PARENT, childrenOf(6, 36, { text: 'x'.repeat(500_000) }));
   const found = (await include(children, 6, 'many')) as Fields[][];
@@ -102,7 +117,28 @@ it('only a field of the key passes its value on to all related records', () => {
   expect(conditionText(reachOf(relation, conditionOf({ tenant: 'a', tags: 'b' }), ['tenant']))).toBe('{"team":"a"}');
 });
 
+it('a node reads the links that a client has encoded', () => {
+  const values = [
+    [[1, 'a\0b'], [new Date(5)]],
+    [[-7n], [true, new Uint8Array([0, 1]), 'ü']],
+  ];
+  const links = values.map((link) => link.map((list) => list.map((value) => encodeElement(value, ''))));
+  expect(decodeLinks(encodeLinks(['a', 'b'], links))).toEqual({ fields: ['a', 'b'], values });
+});
+
 it('a node refuses malformed links', () => {
-  for (const values of [undefined, [], [[]], [[[]]], [[1]], [[[1], [2]]], [[Array(10_001).fill(1)]]])
-    expect(() => decodeLinks(JSON.stringify({ fields: ['a'], values }))).toThrow('malformed or too large');
+  const one = encodeElement(1, '');
+  const linksOf = (fields: string[], tuple: string): object => ({ fields, tuple: unpacked(tuple).toString('base64') });
+  const pair = one + NULL + one + NULL;
+  expect(decodeLinks(linksOf(['a', 'b'], pair)).values).toEqual([[[1], [1]]]);
+  const tuples = ['', NULL, NULL + NULL, one, one + NULL, pair + one, pair + one + NULL, '?', one.slice(0, 4)];
+  const malformed = [
+    null,
+    { fields: ['a'] },
+    linksOf([], pair),
+    linksOf([...'abcdefghi'], (one + NULL).repeat(9)),
+    linksOf(['a'], one.repeat(10_001) + NULL),
+    ...tuples.map((tuple) => linksOf(['a', 'b'], tuple)),
+  ];
+  for (const links of malformed) expect(() => decodeLinks(links)).toThrow('malformed or too large');
 });

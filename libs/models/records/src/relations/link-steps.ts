@@ -1,12 +1,14 @@
 // One request runs the first step of a relation's query for many parents. It belongs to the store feature `relations`. The node answers for
 // as many parents as fit into the bounds of one step, and the client asks again for the rest.
+import { ByteReader, ByteWriter, SynodError } from '@synod/runtime';
 import { allEnded } from '../all-ended';
 import { CONDITION_MAX } from '../conditions/operators';
 import { QueryError } from '../field-error';
 import { fieldsOf } from '../plans/query';
-import { sizeOf, type StepResult } from '../queries/step';
-import type { Walk } from '../queries/walk';
-import { isPlain, parseRecord } from '../record-json';
+import { type Match, readMatch, sizeOf, type StepResult, writeMatch } from '../queries/step';
+import { isPlain } from '../record-json';
+import { decodeTuple, NULL, packed, unpacked } from '../tuple';
+import { type Link, linkText } from './links';
 import { INCLUDE_MAX } from './relation';
 
 /** Fields of a relation, and their values for each parent. */
@@ -15,43 +17,118 @@ export interface StepLinks {
   readonly values: readonly (readonly unknown[][])[];
 }
 
+export interface EncodedLinks {
+  readonly fields: readonly string[];
+  /** Base64 of one tuple with the values of all parents. A null ends the values of each field, because no link has one. */
+  readonly tuple: string;
+}
+
+/** Result of one parent; undefined if the step's choice does not fit that parent, whom the client must then plan. */
+export type LinkResult = StepResult | undefined;
+
+/** First byte of an encoded `LinkResult`. */
+const STATE = { unfit: 0, ended: 1, paused: 2, pausedInGroup: 3 } as const;
 /** Size of the results, and units of a walk's work, at which the node begins no further parent. */
 const ANSWER = { bytes: 2 << 20, work: 32 << 20 } as const;
 /** Numbers of walks that run at once. In a split collection, each may wait for another node. */
 const WAVE = { first: 4, max: 16 } as const;
 
+export function encodeLinks(fields: readonly string[], links: readonly Link[]): EncodedLinks {
+  return { fields, tuple: unpacked(links.map(linkText).join(NULL) + NULL).toString('base64') };
+}
+
 /** @throws {QueryError} */
-export function decodeLinks(text: unknown): StepLinks {
-  const links = typeof text === 'string' ? parseRecord(text, 'the relation') : undefined;
-  const { fields: names, values } = isPlain(links) ? links : { fields: [], values: [] };
-  const fields = fieldsOf(names, 'a relation');
-  const isList = (list: unknown): list is unknown[] => Array.isArray(list) && list.length > 0;
-  const isLink = (link: unknown): link is unknown[][] =>
-    isList(link) && link.length === fields.length && link.every(isList);
-  const isWellFormed = fields.length <= INCLUDE_MAX.fields && isList(values) && values.every(isLink);
-  if (isWellFormed && values.flat(2).length <= CONDITION_MAX.values) return { fields, values };
-  throw new QueryError('the step of the relation is malformed or too large');
+export function decodeLinks(links: unknown): StepLinks {
+  if (!isPlain(links) || typeof links['tuple'] !== 'string') throw malformed();
+  const fields = fieldsOf(links['fields'], 'a relation');
+  const values: unknown[][][] = [];
+  let link: unknown[][] = [];
+  let list: unknown[] = [];
+  let count = 0;
+  for (const value of valuesIn(links['tuple'])) {
+    if (value !== null) {
+      if (++count > CONDITION_MAX.values) throw malformed();
+      list.push(value);
+      continue;
+    }
+    if (list.length === 0) throw malformed();
+    link.push(list);
+    list = [];
+    if (link.length !== fields.length) continue;
+    values.push(link);
+    link = [];
+  }
+  if (fields.length > INCLUDE_MAX.fields || values.length === 0 || link.length + list.length > 0) throw malformed();
+  return { fields, values };
+}
+
+function valuesIn(base64: string): unknown[] {
+  try {
+    return decodeTuple(packed(Buffer.from(base64, 'base64')));
+  } catch (error) {
+    throw error instanceof SynodError ? malformed() : error;
+  }
+}
+
+function malformed(): QueryError {
+  return new QueryError('the step of the relation is malformed or too large');
 }
 
 /**
  * Returns the results of the first parents: at least one.
- * @param run runs the step of one parent
+ * @param run runs the step of one parent, and returns its result with its units of work
  */
 export async function stepLinks(
   { values }: StepLinks,
-  run: (link: readonly unknown[][]) => Promise<readonly [StepResult, Pick<Walk, 'work'>]>,
-): Promise<StepResult[]> {
-  const results: StepResult[] = [];
+  run: (link: readonly unknown[][]) => Promise<{ readonly result: LinkResult; readonly work: number }>,
+): Promise<LinkResult[]> {
+  const results: LinkResult[] = [];
   let [bytes, work] = [0, 0];
   for (let width: number = WAVE.first; width > 0 && results.length < values.length;) {
-    for (const [result, walk] of await allEnded(values.slice(results.length, results.length + width).map(run))) {
+    for (const step of await allEnded(values.slice(results.length, results.length + width).map(run))) {
       if (bytes >= ANSWER.bytes) return results;
-      results.push(result);
-      for (const match of result.matches) bytes += sizeOf(match);
-      work += walk.work;
+      results.push(step.result);
+      for (const match of step.result?.matches ?? []) bytes += sizeOf(match);
+      work += step.work;
     }
     const usedShare = Math.max(bytes / ANSWER.bytes, work / ANSWER.work);
     width = Math.min(WAVE.max, Math.ceil(results.length / usedShare) - results.length);
   }
   return results;
+}
+
+export function encodeResults(results: readonly LinkResult[]): Buffer {
+  const to = new ByteWriter();
+  for (const result of results) {
+    if (result === undefined) {
+      to.byte(STATE.unfit);
+      continue;
+    }
+    const { matches, count, rejected, sorted, isGroupOpen, resume } = result;
+    to.byte(resume === undefined ? STATE.ended : isGroupOpen ? STATE.pausedInGroup : STATE.paused);
+    to.varint(count).varint(rejected).varint(sorted).varint(matches.length);
+    for (const match of matches) writeMatch(to, match);
+    if (resume !== undefined) to.blob(unpacked(resume.group)).varint(resume.run).blob(unpacked(resume.place));
+  }
+  return to.finish();
+}
+
+export function decodeResults(bytes: Buffer): LinkResult[] {
+  const from = new ByteReader(bytes, 'results of a relation');
+  const results: LinkResult[] = [];
+  while (!from.isAtEnd) results.push(readResult(from));
+  return results;
+}
+
+function readResult(from: ByteReader): LinkResult {
+  const state = from.byte();
+  if (state === STATE.unfit) return undefined;
+  const count = from.varint();
+  const rejected = from.varint();
+  const sorted = from.varint();
+  const matches: Match[] = [];
+  for (let left = from.varint(); left > 0; left--) matches.push(readMatch(from));
+  const resume =
+    state === STATE.ended ? undefined : { group: packed(from.blob()), run: from.varint(), place: packed(from.blob()) };
+  return { matches, subtotals: [], count, rejected, sorted, isGroupOpen: state === STATE.pausedInGroup, resume };
 }

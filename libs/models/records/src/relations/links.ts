@@ -3,6 +3,7 @@ import { elementsAt } from '../conditions/field-values';
 import { restrictionOf } from '../conditions/implication';
 import { doubtAbout } from '../conditions/unclear-paths';
 import { FieldError } from '../field-error';
+import { flatMapped } from '../flat-mapped';
 import type { Fields } from '../record-json';
 import { decodeTuple, NULL, type Packed, UNSORTABLE } from '../tuple';
 import type { Relation } from './relation';
@@ -37,7 +38,7 @@ export function valuesOf(link: Link): unknown[][] {
 
 /** Returns a link with all values of some links. With several fields, it may name more records than they do. */
 export function unionOf({ fields }: Relation, links: readonly Link[]): Link {
-  return fields.map((_, at) => [...new Set(links.flatMap((link) => link[at] ?? []))]);
+  return fields.map((_, at) => [...new Set(flatMapped(links, (link) => link[at] ?? []))]);
 }
 
 /** Adds to a condition that each field has one of its values. */

@@ -8,13 +8,14 @@ import { conditionText } from '../conditions/condition';
 import { checkLimit } from '../conditions/operators';
 import { naming } from '../field-error';
 import { recordOf } from '../layout';
-import { chosenPlan, fitsOneStep, type Plan, planOf } from '../plans/planner';
-import { Execution, stepLimits } from '../queries/execution';
+import { type Choice, chosenPlan, fitsOneStep, type Plan, planOf } from '../plans/planner';
+import { Execution, settlesCall, stepLimits } from '../queries/execution';
 import { firstKeyOf, type QueryScope, WrongGuess } from '../queries/plan-steps';
-import { decodeResults, encodeStep } from '../queries/remote-step';
-import type { Goal, StepResult } from '../queries/step';
+import { encodeStep } from '../queries/remote-step';
+import { type Goal, type Match, sortMatches, type StepResult } from '../queries/step';
 import type { Fields } from '../record-json';
-import { type Link, linkCondition, LinkLookup, linkText, unionOf, valuesOf } from './links';
+import { decodeResults, encodeLinks, type LinkResult } from './link-steps';
+import { type Link, linkCondition, LinkLookup, linkText, unionOf } from './links';
 import { alsoSelecting, INCLUDE_MAX, type Relation } from './relation';
 
 /** Receiver of the matches of one link. */
@@ -29,10 +30,8 @@ export interface LinkReader {
   add(row: Row, parsed?: Fields): void;
 }
 
-interface PlannedReader {
-  readonly reader: LinkReader;
-  readonly plan: Plan;
-}
+/** Function that returns the plan for the link of a reader. */
+type Planner = (reader: LinkReader) => Plan;
 
 /** Largest share of the links that one request carries. */
 const SHARE = { values: 1_000, bytes: 64 << 10 } as const;
@@ -104,7 +103,7 @@ async function readTogether(
       const record = recordOf(row);
       const takers = lookup
         .find(record)
-        .flatMap((at) => readers[at] ?? [])
+        .map((at) => readers[at] as LinkReader)
         .filter(({ count }) => count < limit);
       if (takers.length === 0) execution.rejectMatch();
       for (const reader of takers) {
@@ -115,6 +114,7 @@ async function readTogether(
   }
 }
 
+/** Most parents share the choice of the first and end in their first step. So this process plans only for the others. */
 async function readApart(
   scope: QueryScope,
   first: Plan,
@@ -122,59 +122,104 @@ async function readApart(
   readers: readonly LinkReader[],
 ): Promise<void> {
   const { definition } = first;
-  const planned = readers.map((reader) => {
+  const plans = new Map<LinkReader, Plan>();
+  const planFor: Planner = (reader) => {
+    const known = plans.get(reader);
+    if (known !== undefined) return known;
     const query = { ...relation.query, condition: linkCondition(relation, reader.link) };
     // A partial index may hold the records of only some parents.
-    return { reader, plan: chosenPlan(definition, query, first.choice) ?? planOf(scope.layout, definition, query) };
-  });
-  const alone = planned.filter(({ plan }) => !fitsOneStep(plan));
-  for (const choice of new Set(planned.map(({ plan }) => plan.choice.join()))) {
-    const waiting = planned.filter(({ plan }) => plan.choice.join() === choice && fitsOneStep(plan));
-    while (waiting.length > 0) {
-      const results = await firstSteps(scope, relation, waiting);
-      if (results === undefined) break;
-      for (const [at, each] of waiting.splice(0, results.length).entries())
-        await finish({ ...scope, firstStep: results[at] }, relation, each);
-    }
-    alone.push(...waiting);
+    const plan = chosenPlan(definition, query, first.choice) ?? planOf(scope.layout, definition, query);
+    plans.set(reader, plan);
+    return plan;
+  };
+  const tried = fitsOneStep(first) ? first.choice : undefined;
+  const others = tried === undefined ? readers : await readAtNodes(scope, relation, tried, readers, planFor);
+  const alone: LinkReader[] = [];
+  const byChoice = new Map<string, LinkReader[]>();
+  for (const reader of others) {
+    const plan = planFor(reader);
+    const choice = plan.choice.join();
+    if (!fitsOneStep(plan) || choice === tried?.join()) alone.push(reader);
+    else if (byChoice.has(choice)) byChoice.get(choice)?.push(reader);
+    else byChoice.set(choice, [reader]);
   }
-  while (alone.length > 0) await allEnded(alone.splice(0, CONCURRENT_MAX).map((each) => finish(scope, relation, each)));
+  for (const group of byChoice.values())
+    alone.push(...(await readAtNodes(scope, relation, planFor(group[0] as LinkReader).choice, group, planFor)));
+  while (alone.length > 0)
+    await allEnded(alone.splice(0, CONCURRENT_MAX).map((reader) => finish(scope, relation, reader, planFor(reader))));
 }
 
-/** Has a node begin the queries of the first readers, whose plans have one choice. Returns undefined if the view or the node cannot do that. */
+/** Has nodes begin the queries of some readers by one choice, and finishes these queries. Returns the readers that no node has served. */
+async function readAtNodes(
+  scope: QueryScope,
+  relation: Relation,
+  choice: Choice,
+  readers: readonly LinkReader[],
+  planFor: Planner,
+): Promise<LinkReader[]> {
+  const waiting = [...readers];
+  const unfit: LinkReader[] = [];
+  while (waiting.length > 0) {
+    const results = await firstSteps(scope, relation, choice, waiting, planFor);
+    if (results === undefined) break;
+    let at = 0;
+    for (const reader of waiting.splice(0, results.length)) {
+      const firstStep = results[at++];
+      if (firstStep === undefined) unfit.push(reader);
+      else if (settlesCall(firstStep, wantedBy(relation))) takeResult(relation, reader, firstStep);
+      else await finish({ ...scope, firstStep }, relation, reader, planFor(reader));
+    }
+  }
+  return unfit.concat(waiting);
+}
+
+/** Has a node begin the queries of the first readers. Returns undefined if the view or the node cannot do that. */
 async function firstSteps(
   { view, layout, guess }: QueryScope,
   relation: Relation,
-  planned: readonly PlannedReader[],
-): Promise<StepResult[] | undefined> {
+  choice: Choice,
+  readers: readonly LinkReader[],
+  planFor: Planner,
+): Promise<LinkResult[] | undefined> {
   if (view.delegate === undefined) return undefined;
   const { query, fields } = relation;
-  const { plan } = planned[0] as PlannedReader;
-  const step = encodeStep({ ...plan, query }, guess, {
+  const step = encodeStep({ query, choice }, guess, {
     goal: goalOf(relation),
     limits: stepLimits(query, wantedBy(relation)),
     mark: undefined,
-    links: { fields, values: planned.map(({ reader }) => valuesOf(reader.link)) },
+    links: encodeLinks(
+      fields,
+      readers.map(({ link }) => link),
+    ),
   });
-  const answer = await view.delegate(firstKeyOf(layout, plan, { reverse: false, after: undefined }), step, 'relations');
+  const key = firstKeyOf(layout, planFor(readers[0] as LinkReader), { reverse: false, after: undefined });
+  const answer = await view.delegate(key, step, 'relations');
   if (answer?.length === 0 && guess !== undefined) throw new WrongGuess();
   return answer?.length ? decodeResults(answer) : undefined;
 }
 
 /** Runs the query of one parent to its end. */
-async function finish(scope: QueryScope, relation: Relation, { reader, plan }: PlannedReader): Promise<void> {
+async function finish(scope: QueryScope, relation: Relation, reader: LinkReader, plan: Plan): Promise<void> {
   const execution = new Execution(scope, plan, goalOf(relation));
   const wanted = wantedBy(relation);
   while (reader.count < wanted && execution.goesOn()) {
     const missing = wanted - reader.count;
-    if (relation.kind === 'countOf') {
-      reader.count += (await execution.step(missing)).count;
-      continue;
-    }
-    for (const { row } of (await execution.next(missing)).slice(0, missing)) {
-      reader.count++;
-      reader.add(row);
-    }
+    if (relation.kind === 'countOf') reader.count += (await execution.step(missing)).count;
+    else takeMatches(reader, await execution.next(missing), missing);
+  }
+}
+
+/** Gives a reader the result of its only step. */
+function takeResult(relation: Relation, reader: LinkReader, { matches, count, sorted }: StepResult): void {
+  if (sorted > 0) sortMatches(matches, goalOf(relation));
+  if (relation.kind === 'countOf') reader.count += count;
+  else takeMatches(reader, matches, wantedBy(relation));
+}
+
+function takeMatches(reader: LinkReader, matches: readonly Match[], missing: number): void {
+  for (const { row } of matches.slice(0, missing)) {
+    reader.count++;
+    reader.add(row);
   }
 }
 

@@ -6,6 +6,7 @@
 //   link-steps   runs the first steps of many parents in one request
 import { checkFieldName } from '../conditions/operators';
 import { describe, naming, QueryError } from '../field-error';
+import { flatMapped } from '../flat-mapped';
 import type { Layout } from '../layout';
 import { LISTED_FIELDS_MAX, type Query, queryOf } from '../plans/query';
 import { isPlain } from '../record-json';
@@ -74,7 +75,7 @@ export function selectionOf<Target>(layout: Layout, where: unknown, options: unk
   const { include: given = {}, ...rest } = options;
   const query = queryOf(layout, where, rest);
   const include = naming(layout.name, () => relationsOf<Target>(given));
-  const needed = include.flatMap(({ parentFields }) => parentFields);
+  const needed = flatMapped(include, ({ parentFields }) => parentFields);
   return { query: alsoSelecting(query, needed), select: query.select, include };
 }
 
@@ -84,7 +85,7 @@ export function withoutRelations(query: Query): Selection<never> {
 
 /** Returns the relations of all levels, each before its own. */
 export function allRelations<Target>({ include }: Pick<Selection<Target>, 'include'>): Relation<Target>[] {
-  return include.flatMap((relation) => [relation, ...allRelations(relation)]);
+  return flatMapped(include, (relation) => [relation, ...allRelations(relation)]);
 }
 
 /** Returns a query whose records also have some further paths. */
