@@ -122,7 +122,7 @@ export type {
   UnknownField,
   WordOptions,
 } from './api/conditions';
-export type { FindOptions, QueryPlan, SelectedRecord } from './api/queries';
+export type { FindOptions, QueryPlan, RelationPlan, SelectedRecord } from './api/queries';
 export type { AggregateOptions, EachPath, GroupTotals, Period, PeriodField } from './api/totals';
 export { dayOf, monthOf, weekOf } from './collections/periods';
 export { countOf, many, one } from './collections/relations/builders';
@@ -133,7 +133,6 @@ export type {
   Relation,
   RelationFields,
   RelationOptions,
-  RelationPlan,
   Relations,
 } from './api/relations';
 export { recordType } from './collections/record-type';

@@ -113,13 +113,15 @@ export { readableRecord, recordsPrefix, standInRows } from './job-input';
 export { planJobQuery, type QueryPart, type QuerySpan, readQueryPart } from './job-query';
 
 // Totals.
+export { pathsOf } from './totals/aggregation';
 export { AGGREGATE_OPTIONS, periodCall, reportOf } from './totals/report';
-export { totalsOf } from './totals/totals-of';
+export { totalsOf } from './queries/totals-of';
 export { parseGroups, totalsTable } from './totals/report-text';
 
 // Relations.
 export {
   allRelations,
+  checkStored,
   type Relation,
   RelationCall,
   type Selection,
@@ -127,7 +129,7 @@ export {
   withoutRelations,
 } from './relations/relation';
 export { type Link, linkCondition, LinkLookup, reachOf, unionOf } from './relations/links';
-export { explainRelations, Inclusion, joinedRecord, type JoinedRow, type Visit } from './relations/inclusion';
+export { explainRelations, Inclusion, joinedRecord, type JoinedRow, type Visit } from './inclusion/inclusion';
 export { allEnded } from './all-ended';
 
 // Writes.

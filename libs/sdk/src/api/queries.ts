@@ -1,5 +1,4 @@
 import type { FieldName, QueryPath } from './conditions';
-import type { RelationPlan } from './relations';
 import type { FieldOrder } from './orders';
 
 /** Second argument of `find(condition)`. */
@@ -40,4 +39,10 @@ export interface QueryPlan {
   readonly advice: string | undefined;
   /** Plans of the relations, by their names. Absent without `include`. */
   readonly include?: Readonly<Record<string, RelationPlan>>;
+}
+
+/** Plan by which a relation finds the records of one parent. A text such as `<posts.id>` stands for the parent's value. */
+export interface RelationPlan extends QueryPlan {
+  readonly kind: 'one' | 'many' | 'countOf';
+  readonly collection: string;
 }

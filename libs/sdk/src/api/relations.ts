@@ -1,5 +1,5 @@
 import type { KnownFields, QueryPath, RecordCondition } from './conditions';
-import type { FindOptions, QueryPlan } from './queries';
+import type { FindOptions } from './queries';
 
 /**
  * Result of `one`, `many` or `countOf`. JSON cannot express it, so no request can contain one. `Value` is the type of the included field.
@@ -52,10 +52,4 @@ export interface RelationOptions<T, Selected = never, Included = never>
   readonly where?: RecordCondition<T>;
   /** Maximum number of related records of each parent; by default all. */
   readonly limit?: number | undefined;
-}
-
-/** Plan by which a relation finds the records of one parent. A text such as `<posts.id>` stands for the parent's value. */
-export interface RelationPlan extends QueryPlan {
-  readonly kind: 'one' | 'many' | 'countOf';
-  readonly collection: string;
 }

@@ -1,6 +1,7 @@
 import type { Row } from '@synod/messages';
 import {
   AGGREGATE_OPTIONS,
+  checkStored,
   countMatches,
   EVERYTHING,
   Execution,
@@ -12,6 +13,7 @@ import {
   namedQueryOf,
   naming,
   packed,
+  pathsOf,
   type Plan,
   planOf,
   type Query,
@@ -126,6 +128,7 @@ export class ScopedQuery<S extends Scope = Scope> implements RecordQuery<Fields>
   ): Promise<never[]> {
     return this.read(options, AGGREGATE_OPTIONS, async (view) => {
       const aggregation = naming(this.context.layout.name, () => reportOf({ ...options }));
+      checkStored(this.context.layout, this.selection.include, pathsOf(aggregation));
       return runQuery(this.context, view, this.unsorted, (scope, plan) =>
         totalsOf(admitStep ? { ...scope, admitStep } : scope, plan, aggregation, admit),
       ) as Promise<never[]>;

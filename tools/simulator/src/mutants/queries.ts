@@ -3,10 +3,7 @@ import type { Mutant } from './mutant';
 const RECORDS = 'libs/models/records/src';
 const NODE = 'apps/storage-shard/src';
 const STEP_TESTS = `${NODE}/requests/kinds/query.spec.ts`;
-const COMPARISON = {
-  file: 'tools/simulator/src/queries/conditions.sim.spec.ts',
-  title: 'queries agree with an array: whole, split, in a transaction and after bulk changes',
-};
+const INDEX_KINDS = `${RECORDS}/index-kinds.spec.ts`;
 
 export const QUERY_MUTANTS: readonly Mutant[] = [
   {
@@ -162,7 +159,7 @@ export const QUERY_MUTANTS: readonly Mutant[] = [
     file: `${RECORDS}/queries/word-join.ts`,
     find: 'page.keys.get(key) === true',
     replace: 'true',
-    test: COMPARISON,
+    test: { file: INDEX_KINDS, title: 'a search needs all its words' },
   },
   {
     name: 'search-follows-the-common-word',
@@ -198,7 +195,7 @@ export const QUERY_MUTANTS: readonly Mutant[] = [
     file: `${RECORDS}/conditions/implication.ts`,
     find: '{ ...inner, settles: undefined }',
     replace: '{ ...inner, settles: condition }',
-    test: COMPARISON,
+    test: { file: INDEX_KINDS, title: 'some finds its values in one element, although the index combines them' },
   },
   {
     name: 'keys-ascend-in-a-descending-index',
@@ -207,7 +204,7 @@ export const QUERY_MUTANTS: readonly Mutant[] = [
     file: `${RECORDS}/layout.ts`,
     find: '? inverted(key) : key',
     replace: '? key : key',
-    test: COMPARISON,
+    test: { file: INDEX_KINDS, title: 'equal values of a descending index come with the highest key first' },
   },
   {
     name: 'sort-takes-the-nulls-of-the-index',
@@ -225,10 +222,7 @@ export const QUERY_MUTANTS: readonly Mutant[] = [
     file: `${RECORDS}/index-tuples.ts`,
     find: "index.state === 'ready' || index.entersArrays",
     replace: 'true',
-    test: {
-      file: 'tools/simulator/src/queries/index-kinds.sim.spec.ts',
-      title: 'a build over arrays of objects shuts older writers out until it ends',
-    },
+    test: { file: INDEX_KINDS, title: 'an index that is being built takes arrays of objects only with its mark' },
   },
   {
     name: 'merge-overtakes-a-part',

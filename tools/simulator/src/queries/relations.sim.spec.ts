@@ -101,7 +101,10 @@ class RandomRelations {
     ];
     const key = { team: record['team'], id: record['id'] };
     table.records = table.records.filter(({ team, id }) => team !== key.team || id !== key.id);
-    if (this.draws.chance(1, 4)) return void (await calls.delete(key));
+    if (this.draws.chance(1, 4)) {
+      await calls.delete(key);
+      return;
+    }
     await calls.put(record);
     table.records.push(record);
   }

@@ -4,7 +4,7 @@ import { Layout, recordOf } from '../layout';
 import { countMatches, rehearse } from '../queries/execution';
 import { readPage } from '../queries/page';
 import { aggregationOf } from '../totals/aggregation';
-import { totalsOf } from '../totals/totals-of';
+import { totalsOf } from '../queries/totals-of';
 import type { Fields } from '../record-json';
 import { ArrayCollection } from '../testing/array-collection';
 import { matches } from './condition';

@@ -7,7 +7,7 @@ import { ArrayCollection } from '../testing/array-collection';
 import { countMatches } from './execution';
 import { type PageRequest, readPage } from './page';
 import { aggregationOf } from '../totals/aggregation';
-import { totalsOf } from '../totals/totals-of';
+import { totalsOf } from './totals-of';
 
 const records = (count: number, fieldsOf: (id: number) => Fields) =>
   Array.from({ length: count }, (_, id) => ({ id, ...fieldsOf(id) }));

@@ -14,7 +14,7 @@ import { type Query, queryOf } from '../plans/query';
 import type { Mark } from '../plans/runs';
 import { STEP_RUNS_MAX } from '../plans/source';
 import { type Fields, isPlain, parseStored, stringifyRecord } from '../record-json';
-import { decodeLinks, type EncodedLinks, encodeResults, type StepLinks, stepLinks } from '../relations/link-steps';
+import { decodeLinks, type EncodedLinks, encodeResults, type StepLinks, stepLinks } from './link-steps';
 import { withValues } from '../relations/links';
 import { placeInKey, readPlaces, type StepView } from '../step-view';
 import { aggregationOf } from '../totals/aggregation';

@@ -2,7 +2,7 @@ import { planText, shapeOf } from '../plans/shape';
 import { ArrayCollection } from '../testing/array-collection';
 import { countMatches, Execution } from './execution';
 import { aggregationOf } from '../totals/aggregation';
-import { totalsOf } from '../totals/totals-of';
+import { totalsOf } from './totals-of';
 
 const INDEXES = { byStatus: ['status', 'at'] };
 const recordsOf = (count: number, text = '') =>

@@ -1,10 +1,19 @@
-import { type Condition, conjunction, valuesTest } from '../conditions/condition';
-import { elementsAt } from '../conditions/field-values';
+import {
+  type Condition,
+  conjunction,
+  disjunction,
+  elementTest,
+  EVERYTHING,
+  matchesAsIndexed,
+  negation,
+  valuesTest,
+} from '../conditions/condition';
+import { elementsAt, valuesAt } from '../conditions/field-values';
 import { restrictionOf } from '../conditions/implication';
 import { doubtAbout } from '../conditions/unclear-paths';
 import { FieldError } from '../field-error';
 import { flatMapped } from '../flat-mapped';
-import type { Fields } from '../record-json';
+import { type Fields, isPlain } from '../record-json';
 import { decodeTuple, NULL, type Packed, UNSORTABLE } from '../tuple';
 import type { Relation } from './relation';
 
@@ -14,9 +23,10 @@ export type Link = readonly (readonly Packed[])[];
 /**
  * Returns the link of a parent; undefined if a field has no value. As in SQL, null equals nothing. Otherwise a post without an author would
  * include whoever lacks the field too.
- * @throws {FieldError} if a path can be read in two ways
+ * @throws {FieldError} if a path can be read in two ways, or if two paths lead through one array
  */
 export function linkOf({ parentFields }: Relation, parent: Fields): Link | undefined {
+  if (parentFields.length > 1) checkNoSharedArray(parentFields, parent);
   const link = parentFields.map((field) => {
     const doubt = doubtAbout(parent, field);
     if (doubt !== undefined) throw new FieldError(field, doubt);
@@ -25,6 +35,29 @@ export function linkOf({ parentFields }: Relation, parent: Fields): Link | undef
     return distinct.filter((element) => element !== NULL && element !== UNSORTABLE);
   });
   return link.some(({ length }) => length === 0) ? undefined : link;
+}
+
+/** A link combines each value of one field with each value of another. Across the elements of an array, that would name strangers. */
+function checkNoSharedArray(fields: readonly string[], parent: Fields): void {
+  for (const { step, rests } of sharedSteps(fields)) {
+    if (Array.isArray(parent[step]))
+      throw new FieldError(
+        step,
+        'is an array, of which a relation can join only one field: store the joining values of each element in one field',
+      );
+    for (const inner of valuesAt(parent, step).filter(isPlain)) checkNoSharedArray([...rests.values()], inner);
+  }
+}
+
+/** Returns the names with which several paths begin. `rests` has what follows in each of these paths, by its number. */
+function sharedSteps(paths: readonly string[]): { readonly step: string; readonly rests: Map<number, string> }[] {
+  const steps = new Map<string, Map<number, string>>();
+  for (const [at, path] of paths.entries()) {
+    const dot = path.indexOf('.');
+    const step = path.slice(0, dot);
+    if (dot > 0) steps.set(step, (steps.get(step) ?? new Map<number, string>()).set(at, path.slice(dot + 1)));
+  }
+  return [...steps].filter(([, rests]) => rests.size > 1).map(([step, rests]) => ({ step, rests }));
 }
 
 /** Returns a text that only equal links share. */
@@ -41,9 +74,19 @@ export function unionOf({ fields }: Relation, links: readonly Link[]): Link {
   return fields.map((_, at) => [...new Set(flatMapped(links, (link) => link[at] ?? []))]);
 }
 
-/** Adds to a condition that each field has one of its values. */
+/** Adds to a condition that each field has one of its values. Paths through one array must find them in the same element. */
 export function withValues(where: Condition, fields: readonly string[], values: readonly unknown[][]): Condition {
-  return conjunction([where, ...fields.map((field, at) => valuesTest({ field, ignoreCase: false }, values[at] ?? []))]);
+  const tests = fields.map((field, at) => valuesTest({ field, ignoreCase: false }, values[at] ?? []));
+  for (const { step, rests } of fields.length > 1 ? sharedSteps(fields) : []) {
+    const inElement = withValues(
+      EVERYTHING,
+      [...rests.values()],
+      [...rests.keys()].map((at) => values[at] ?? []),
+    );
+    // A record without objects there has fields with a dot in their names.
+    tests.push(disjunction([elementTest(step, inElement), negation(elementTest(step, EVERYTHING))]));
+  }
+  return conjunction([where, ...tests]);
 }
 
 /** Returns the condition for the related records of a link. */
@@ -68,11 +111,15 @@ export function reachOf(relation: Relation, parents: Condition, key: readonly st
 export class LinkLookup {
   /** For each field: the numbers of the links that have a value. */
   private readonly tables: readonly Map<Packed, Set<number>>[];
+  /** Condition of each link, if its values must lie in one element. */
+  private readonly conditions: readonly Condition[] | undefined;
 
   constructor(
     private readonly fields: readonly string[],
     links: readonly Link[],
   ) {
+    if (sharedSteps(fields).length > 0)
+      this.conditions = links.map((link) => withValues(EVERYTHING, fields, valuesOf(link)));
     this.tables = fields.map((_, at) => {
       const table = new Map<Packed, Set<number>>();
       for (const [number, link] of links.entries())
@@ -88,6 +135,9 @@ export class LinkLookup {
       return sets.length === 1 && sets[0] ? sets[0] : new Set(sets.flatMap((set) => [...(set ?? [])]));
     });
     const smallest = found.reduce((a, b) => (b.size < a.size ? b : a));
-    return [...smallest].filter((number) => found.every((set) => set.has(number)));
+    return [...smallest].filter(
+      (number) =>
+        found.every((set) => set.has(number)) && matchesAsIndexed(this.conditions?.[number] ?? EVERYTHING, record),
+    );
   }
 }

@@ -1,9 +1,10 @@
-// A relation is an ordinary query of another collection, to whose condition each parent adds its own values. The way of `include`:
-//   relation     checks the arguments
-//   links        groups the parents by their values
-//   inclusion    goes through the relations level by level, and enforces the limits of a result
-//   read-links   reads one relation for all parents
-//   link-steps   runs the first steps of many parents in one request
+// A relation is an ordinary query of another collection, to whose condition each parent adds its own values. The files of `include`:
+//   relations/relation     checks the arguments
+//   relations/links        groups the parents by their values
+//   inclusion/inclusion    goes through the relations level by level, and enforces the limits of a result
+//   inclusion/read-links   reads one relation for all parents
+//   queries/link-steps     runs the first steps of many parents in one request
+import { testsOf } from '../conditions/condition';
 import { checkFieldName } from '../conditions/operators';
 import { describe, naming, QueryError } from '../field-error';
 import { flatMapped } from '../flat-mapped';
@@ -75,8 +76,31 @@ export function selectionOf<Target>(layout: Layout, where: unknown, options: unk
   const { include: given = {}, ...rest } = options;
   const query = queryOf(layout, where, rest);
   const include = naming(layout.name, () => relationsOf<Target>(given));
+  checkStored(
+    layout,
+    include,
+    [...testsOf(query.condition), ...query.sort].map(({ field }) => field),
+  );
   const needed = flatMapped(include, ({ parentFields }) => parentFields);
   return { query: alsoSelecting(query, needed), select: query.select, include };
+}
+
+/**
+ * Refuses a path into the result of a relation, because a query sees only stored records. A relation may replace the field that it joins by.
+ * @throws {SynodError} `invalid-argument`
+ */
+export function checkStored(layout: Layout, include: readonly Relation[], paths: readonly string[]): void {
+  const joining = flatMapped(include, ({ parentFields }) => parentFields);
+  for (const path of paths) {
+    const name = include.find((each) => path === each.name || path.startsWith(`${each.name}.`))?.name;
+    if (name === undefined || joining.some((field) => field === path || field.startsWith(`${name}.`))) continue;
+    throw layout.error(
+      'invalid-argument',
+      `${JSON.stringify(path)} names the relation ${JSON.stringify(name)}, but a condition, a sort or a total sees only stored fields: ` +
+        'query from the other side, or copy the value into the record; if you mean a stored field, give the relation another name',
+      { field: path },
+    );
+  }
 }
 
 export function withoutRelations(query: Query): Selection<never> {

@@ -33,6 +33,8 @@ export interface Aggregation extends Readonly<Record<'by' | Measure, readonly st
   readonly isExact: boolean;
 }
 
+export type Total = { readonly group: Fields; readonly count: number } & Partial<Record<Measure, Fields>>;
+
 const PERIODS_MAX = 4;
 const ZONE_LENGTH_MAX = 64;
 

@@ -1,10 +1,9 @@
 // Totals as the command line and the console read and show them.
 import { QueryError } from '../field-error';
 import type { Fields } from '../record-json';
-import { columnsOf, UNITS } from './aggregation';
+import { columnsOf, UNITS, type Total } from './aggregation';
 import { type PeriodCall, periodCall, reportOf } from './report';
 import { valueIn } from './top-groups';
-import type { Total } from './totals';
 
 /** Text up to the next comma outside a call. */
 const GROUP = /(?:^|,)(\s*\w+Of\([^()]*\)[^,]*|[^,]*)/gi;

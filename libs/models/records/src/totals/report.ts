@@ -44,6 +44,8 @@ function periodIn(group: unknown): Period | undefined {
 
 function orderIn(sort: unknown): GroupOrder[] {
   if (!isPlain(sort) || Object.values(sort).some((direction) => direction !== 'asc' && direction !== 'desc'))
-    throw new QueryError("the sort of totals takes an object such as { 'sum.hours': 'desc', count: 'asc' }");
+    throw new QueryError(
+      "the sort of totals takes only 'asc' or 'desc', without options, as in { 'sum.hours': 'desc', count: 'asc' }",
+    );
   return Object.entries(sort).map(([column, direction]) => ({ column, isDescending: direction === 'desc' }));
 }

@@ -1,6 +1,5 @@
 import { storedElement } from '../conditions/field-values';
-import type { Aggregation, Measure } from './aggregation';
-import type { Total } from './totals';
+import type { Aggregation, Measure, Total } from './aggregation';
 
 /** Totals of a group, with the values by which its fields sort. The name of a period sorts wrongly outside the years 0 to 9999. */
 export interface RankedTotal {

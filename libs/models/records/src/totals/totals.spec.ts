@@ -5,7 +5,7 @@ import { ArrayCollection } from '../testing/array-collection';
 import { aggregationOf } from './aggregation';
 import { periodCall, reportOf } from './report';
 import { parseGroups, totalsTable } from './report-text';
-import { totalsOf } from './totals-of';
+import { totalsOf } from '../queries/totals-of';
 
 const at = new Date('2024-01-31T20:00:00Z');
 const DAY = periodCall('day', 'at', 'Asia/Shanghai');

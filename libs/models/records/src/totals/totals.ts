@@ -4,7 +4,7 @@ import { checkPaths, isCompound } from '../conditions/unclear-paths';
 import { QueryError } from '../field-error';
 import type { Fields } from '../record-json';
 import type { Packed } from '../tuple';
-import { type Aggregation, type Measure, MEASURES, pathsOf } from './aggregation';
+import { type Aggregation, type Measure, MEASURES, pathsOf, type Total } from './aggregation';
 import { Calendar, type UsedOffsets } from './calendar';
 import { checkApart, Elements } from './elements';
 import { type Accumulator, accumulatorOf, comparable } from './measures';
@@ -17,8 +17,6 @@ export interface Subtotal extends Record<'by' | Exclude<Measure, 'avg'>, unknown
   /** Offsets that the whole step has used for each field of `by`. Only its first subtotal has them. */
   offsets?: UsedOffsets[];
 }
-
-export type Total = { readonly group: Fields; readonly count: number } & Partial<Record<Measure, Fields>>;
 
 interface Column {
   readonly measure: Measure;

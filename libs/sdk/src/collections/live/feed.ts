@@ -1,7 +1,7 @@
 import { conditionText } from '@synod/records';
 import { type Cancel, onAbort } from '@synod/runtime';
 import type { ChangeRouter, Recipient } from './change-router';
-import type { Dependency } from './results';
+import type { Dependency } from './dependency';
 
 /** Entry of a live query at the router of one collection: its own, or that of a relation. */
 export class Feed {

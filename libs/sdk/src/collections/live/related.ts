@@ -11,7 +11,7 @@ import {
   unionOf,
 } from '@synod/records';
 import { contextOf, type Target } from '../relations/target';
-import type { Dependency } from './results';
+import type { Dependency } from './dependency';
 import type { Transition } from './transitions';
 
 /** Returns a dependency for each relation of a page, in the order of `allRelations`. */

@@ -1,7 +1,6 @@
 import type { Row } from '@synod/messages';
 import {
   allRelations,
-  type Condition,
   conditionText,
   countMatches,
   doubtAbout,
@@ -14,7 +13,6 @@ import {
   jsonOf,
   matches,
   type PageRequest,
-  type Place,
   type Plan,
   positionIn,
   type QueryScope,
@@ -24,6 +22,7 @@ import {
 } from '@synod/records';
 import { isSame } from '../../schema/paths';
 import { contextOf, type Target } from '../relations/target';
+import type { Dependency } from './dependency';
 import { relatedDependencies } from './related';
 import type { Transition } from './transitions';
 
@@ -45,15 +44,6 @@ export interface Result<V> extends Dependency {
 
 export interface JoinedPage extends FoundPage {
   readonly joined: readonly JoinedRow[];
-}
-
-/** Share of one collection in a result. Only a record that matches the condition, or lies at one of the places, can change it. */
-export interface Dependency {
-  /** Condition of the plan. For a query by name, it includes the `where` and the `ignoreCase` of the index. */
-  readonly condition: Condition;
-  readonly places: Iterable<Place>;
-  /** Brings the value up to date with later commits. Returns false, and keeps the value, if that takes a new read. */
-  absorb(transitions: readonly Transition[]): boolean;
 }
 
 export function pageQuestion(selection: Selection<Target>, request: PageRequest): Question<JoinedPage> {

@@ -5,7 +5,8 @@ import { runQuery } from '../query';
 import type { ChangeRouter, Recipient } from './change-router';
 import { Feed } from './feed';
 import { type LastingWatch, pauseOrFail } from './lasting-watch';
-import type { Dependency, Question, Result } from './results';
+import type { Dependency } from './dependency';
+import type { Question, Result } from './results';
 import type { Transition } from './transitions';
 
 /** Changes of one collection that a live query needs. */

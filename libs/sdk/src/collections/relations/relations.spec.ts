@@ -297,3 +297,40 @@ it(
     await expect(large.toArray()).rejects.toThrow('over 64 MiB of included records');
   }),
 );
+
+it(
+  'a condition, a sort and a total refuse the name of a relation, unless it is the joining field',
+  inMemory(async ({ synod }) => {
+    const { users, posts, comments } = await blog(synod);
+    const include = { n: countOf(comments, { postId: 'id' }), authorId: one(users, { id: 'authorId' }) };
+    for (const call of [
+      () => posts.find({ n: gte(1) }, { include }).toArray(),
+      () => posts.find({ 'authorId.name': 'u1' }, { include }).toArray(),
+      () => posts.find({}, { include, sort: { n: 'desc' } }).toArray(),
+      () => posts.find({}, { include }).aggregate({ sum: ['n'] }),
+    ])
+      await expect(Promise.resolve().then<unknown>(call)).rejects.toThrow('names the relation');
+    expect(await posts.find({ authorId: 1 }, { include }).toArray()).toMatchObject([{ authorId: { name: 'u1' } }]);
+  }),
+);
+
+it.each([{}, { byLine: ['lines.album', 'lines.no'] }])(
+  'two joining paths never combine the elements of an array: %j',
+  (indexes) =>
+    inMemory(async ({ synod }) => {
+      const tracks = await synod.collection('tracks', { key: ['album', 'no'] });
+      const orders = await synod.collection('orders', { key: ['id'], indexes: indexes as never });
+      await tracks.insertMany([1, 2].flatMap((album) => [1, 2].map((no) => ({ album, no }))));
+      await orders.insertMany([
+        { id: 1, lines: [1, 2].map((at) => ({ album: at, no: at })) },
+        { id: 2, lines: { album: 1, no: 1 } },
+        { id: 3, 'lines.album': 2, 'lines.no': 2 },
+      ]);
+      const on = { 'lines.album': 'album', 'lines.no': 'no' };
+      const sold = await tracks.find({}, { include: { n: countOf(orders, on), in: many(orders, on) } }).toArray();
+      expect(sold.map(({ n, in: found }) => [n, found.length])).toEqual([2, 0, 0, 2].map((n) => [n, n]));
+      const include = { tracks: many(tracks, { album: 'lines.album', no: 'lines.no' }) };
+      await expect(orders.findOne({ id: 1 }, { include })).rejects.toThrow('can join only one field');
+      expect((await orders.findOne({ id: 2 }, { include }))?.tracks).toEqual([{ album: 1, no: 1 }]);
+    })(),
+);

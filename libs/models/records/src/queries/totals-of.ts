@@ -1,9 +1,9 @@
 import { naming } from '../field-error';
 import type { Plan } from '../plans/planner';
-import { Execution, type QueryScope, WASTE } from '../queries/execution';
+import { Execution, type QueryScope, WASTE } from './execution';
 import type { RowView } from '../row-view';
-import type { Aggregation } from './aggregation';
-import { type Total, Totals } from './totals';
+import type { Aggregation, Total } from '../totals/aggregation';
+import { Totals } from '../totals/totals';
 
 const GROUPS_BYTES_MAX = 256 << 20;
 

@@ -5,8 +5,8 @@
 import type { Row } from '@synod/messages';
 import { allEnded } from '../all-ended';
 import { conditionText } from '../conditions/condition';
-import { checkLimit } from '../conditions/operators';
-import { naming } from '../field-error';
+import { CONDITION_MAX } from '../conditions/operators';
+import { naming, QueryError } from '../field-error';
 import { recordOf } from '../layout';
 import { type Choice, chosenPlan, fitsOneStep, type Plan, planOf } from '../plans/planner';
 import { Execution, settlesCall, stepLimits } from '../queries/execution';
@@ -14,9 +14,9 @@ import { firstKeyOf, type QueryScope, WrongGuess } from '../queries/plan-steps';
 import { encodeStep } from '../queries/remote-step';
 import { type Goal, type Match, sortMatches, type StepResult } from '../queries/step';
 import type { Fields } from '../record-json';
-import { decodeResults, encodeLinks, type LinkResult } from './link-steps';
-import { type Link, linkCondition, LinkLookup, linkText, unionOf } from './links';
-import { alsoSelecting, INCLUDE_MAX, type Relation } from './relation';
+import { decodeResults, encodeLinks, type LinkResult } from '../queries/link-steps';
+import { type Link, linkCondition, LinkLookup, linkText, unionOf } from '../relations/links';
+import { alsoSelecting, INCLUDE_MAX, type Relation } from '../relations/relation';
 
 /** Receiver of the matches of one link. */
 export interface LinkReader {
@@ -51,14 +51,21 @@ export async function readLinks(
   }
 }
 
+function tooLong({ name }: Relation, amount: string): QueryError {
+  return new QueryError(
+    `a parent has over ${amount} joining values for the relation ${JSON.stringify(name)}: store the pairs in a collection of their own`,
+  );
+}
+
 function sharesOf(relation: Relation, readers: readonly LinkReader[]): LinkReader[][] {
   const shares: LinkReader[][] = [];
   let [values, bytes] = [Infinity, Infinity];
   for (const reader of readers) {
     const { link } = reader;
     const [ownValues, ownBytes] = [link.reduce((sum, { length }) => sum + length, 0), linkText(link).length];
-    checkLimit('values', ownValues);
-    if (ownBytes > SHARE.bytes) checkLimit('bytes', Buffer.byteLength(conditionText(linkCondition(relation, link))));
+    if (ownValues > CONDITION_MAX.values) throw tooLong(relation, `${CONDITION_MAX.values}`);
+    if (ownBytes > SHARE.bytes && Buffer.byteLength(conditionText(linkCondition(relation, link))) > CONDITION_MAX.bytes)
+      throw tooLong(relation, `${CONDITION_MAX.bytes >> 10} KiB of`);
     [values, bytes] = [values + ownValues, bytes + ownBytes];
     if (values > SHARE.values || bytes > SHARE.bytes) {
       shares.push([]);

@@ -8,9 +8,9 @@ import { planOf } from '../plans/planner';
 import { explainQuery } from '../queries/execution';
 import type { Fields } from '../record-json';
 import type { RowView } from '../row-view';
-import { type Link, linkCondition, linkOf, linkText, withValues } from './links';
+import { type Link, linkCondition, linkOf, linkText, withValues } from '../relations/links';
 import { type LinkReader, readLinks } from './read-links';
-import { INCLUDE_MAX, type Relation, type Selection } from './relation';
+import { INCLUDE_MAX, type Relation, type Selection } from '../relations/relation';
 
 /** Runs `read` on a related collection. The view has the snapshot of the parents (invariant `relations-share-the-snapshot`). */
 export type Visit<Target> = <T>(

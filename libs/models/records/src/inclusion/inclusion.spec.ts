@@ -5,9 +5,9 @@ import type { Fields } from '../record-json';
 import { ArrayCollection } from '../testing/array-collection';
 import { encodeElement, NULL, unpacked } from '../tuple';
 import { Inclusion, joinedRecord } from './inclusion';
-import { decodeLinks, encodeLinks } from './link-steps';
-import { reachOf } from './links';
-import { type Relation, RelationCall, type Selection, selectionOf } from './relation';
+import { decodeLinks, encodeLinks } from '../queries/link-steps';
+import { reachOf } from '../relations/links';
+import { type Relation, RelationCall, type Selection, selectionOf } from '../relations/relation';
 
 const PARENTS = new ArrayCollection({});
 const BY_PARENT = { byParent: ['parent'] };

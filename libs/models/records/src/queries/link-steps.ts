@@ -5,11 +5,11 @@ import { allEnded } from '../all-ended';
 import { CONDITION_MAX } from '../conditions/operators';
 import { QueryError } from '../field-error';
 import { fieldsOf } from '../plans/query';
-import { type Match, readMatch, sizeOf, type StepResult, writeMatch } from '../queries/step';
+import { type Match, readMatch, sizeOf, type StepResult, writeMatch } from './step';
 import { isPlain } from '../record-json';
 import { decodeTuple, NULL, packed, unpacked } from '../tuple';
-import { type Link, linkText } from './links';
-import { INCLUDE_MAX } from './relation';
+import { type Link, linkText } from '../relations/links';
+import { INCLUDE_MAX } from '../relations/relation';
 
 /** Fields of a relation, and their values for each parent. */
 export interface StepLinks {
