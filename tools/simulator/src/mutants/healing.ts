@@ -67,12 +67,12 @@ export const HEALING_MUTANTS: readonly Mutant[] = [
     replace: 'undefined',
   },
   {
-    name: 'quota-counts-one-shard',
+    name: 'quota-spares-prepares',
     area: 'healing',
-    breaks: 'The parts of a namespace in all shards add up.',
-    file: 'libs/cluster/metadata/src/store/quota-records.ts',
-    find: 'sum += bytes',
-    replace: 'sum = Math.max(sum, bytes)',
+    breaks: 'A full namespace also refuses its part of a transaction across shards.',
+    file: 'apps/storage-shard/src/maintenance/usage/quota-guard.ts',
+    find: "request.kind === 'prepare'",
+    replace: 'false',
     test: { file: QUOTAS, title: 'the parts of all shards add up, and a full namespace takes only deletions' },
   },
   {

@@ -21,15 +21,15 @@ async function aCluster(seed = 1) {
   };
   const running = () => cluster.nodes.filter(({ state }) => state === 'running');
   async function becomes(isFull: boolean) {
-    const startUs = cluster.world.nowUs;
+    const startUs = cluster.world.now;
     expect(await cluster.world.run(() => running().every(({ host }) => host?.quotas.full.has('shop') === isFull))).toBe(
       true,
     );
-    expect(cluster.world.nowUs - startUs).toBeLessThan(PROMISED_US);
+    expect(cluster.world.now - startUs).toBeLessThan(PROMISED_US);
   }
   async function pass(us: number) {
-    const endUs = cluster.world.nowUs + us;
-    await cluster.world.run(() => cluster.world.nowUs >= endUs);
+    const endUs = cluster.world.now + us;
+    await cluster.world.run(() => cluster.world.now >= endUs);
   }
   async function fill() {
     for (let shard = 0; shard < SHARDS; shard++) await write(shard, 'big', 0.3 * QUOTA_BYTES);

@@ -1,7 +1,7 @@
 import { silentLog } from '@synod/runtime';
 import { DEFAULT_SETTINGS, settingsCodec, settingsKey, STORE_VERSION } from '../store-records';
 import { MemoryCoordination } from '../testing/memory-coordination';
-import { quotaPartKey, QUOTAS_MAX, setQuota, usedBytesOf } from './quota-records';
+import { type QuotaPart, quotaPartKey, QUOTAS_MAX, setQuota, usedBytesOf } from './quota-records';
 import { QuotaView } from './quota-view';
 import { readStoreState } from './store-state';
 
@@ -36,7 +36,7 @@ it('the records of format 1 stay readable, and an invalid one counts as absent',
 });
 
 it('a child counts only once its parent has been measured without it', () => {
-  const child = [17, { format: 1, bytes: 40, parent: 2 }] as const;
+  const child: [number, QuotaPart] = [17, { format: 1, bytes: 40, parent: 2 }];
   expect(usedBytesOf(new Map([[2, { format: 1, bytes: 100, lastChild: 16 }], child]))).toBe(100);
   expect(usedBytesOf(new Map([[2, { format: 1, bytes: 60, lastChild: 17 }], child]))).toBe(100);
   expect(usedBytesOf(new Map([child]))).toBe(40);
