@@ -112,10 +112,11 @@ export {
   NAMESPACE_HEADER,
   NAMESPACE_MARKS,
   NAMESPACED_KEYS,
+  namespaceNameOf,
   passesNamespaces,
   visibleParts,
 } from './namespace';
-export { growsNamespace, grownNamespace, namespaceNameOf, rangesOfNamespace } from './namespace-growth';
+export { growsNamespace, grownNamespace, rangesOfNamespace } from './namespace-growth';
 export { jobRequestIdIn } from './job-request-id';
 export { escapeName, queueNameOf, queuePrefix, QUEUES_PREFIX, unescapeName } from './queue-keys';
 export {

@@ -8,8 +8,7 @@
 import { hashTag } from '@synod/consistent-hashing';
 import { prefixEnd } from '@synod/runtime';
 import { addsData, type KeyMutation, type Mutation } from './mutation';
-import { isNamespacedKey, Namespace } from './namespace';
-import { isOrderedKey } from './ordered-keys';
+import { isNamespacedKey, Namespace, namespaceNameOf } from './namespace';
 import { queueNameOf, queuePrefix } from './queue-keys';
 import type { ScanRange } from './ranges/scan-range';
 import type { Footprint, Write } from './transaction';
@@ -20,12 +19,6 @@ type Change = Mutation | Pick<Footprint, 'reads' | 'writes'>;
 /** Parts of a queue, by the name that follows the queue's prefix. */
 const MESSAGES = ['due', 'held', 'dead'];
 const ACCOMPANYING = ['dead', 'places', 'groups', 'starts', 'results', 'settings', 'about'];
-
-/** Returns the name of the namespace that holds a stored key; empty for the default namespace. */
-export function namespaceNameOf(key: Buffer): string {
-  if (key[0] !== 0) return '';
-  return Namespace.ofKey(key, isOrderedKey(key) ? 'collections' : 'keys').name;
-}
 
 /** Returns the stored keys of a named namespace: its collections, and its other keys. */
 export function rangesOfNamespace(name: string): ScanRange[] {

@@ -102,10 +102,8 @@ export class Namespace {
 
   /** Returns the namespace whose prefix a stored key has. For any other key, returns the default namespace. */
   static ofKey(key: Buffer, part: NamespacePart = 'keys'): Namespace {
-    const { first, last } = NAMESPACE_MARKS[part];
-    const end = startsWith(key, first) ? key.indexOf(last, first.length) : -1;
-    const name = end < 0 ? '' : key.toString('latin1', first.length, end);
-    return NAME.test(name) ? new Namespace(name) : Namespace.DEFAULT;
+    const name = nameIn(key, part);
+    return name === '' ? Namespace.DEFAULT : new Namespace(name);
   }
 
   /** Splits the result of `qualify`. A name without a valid namespace stays whole. */
@@ -124,6 +122,18 @@ export class Namespace {
   qualify(name: string): string {
     return this.isDefault ? name : `@${this.name}:${name}`;
   }
+}
+
+/** Returns the name of the namespace that holds a key of the store; empty for the default namespace. */
+export function namespaceNameOf(key: Buffer): string {
+  return key[0] === 0 ? nameIn(key, isOrderedKey(key) ? 'collections' : 'keys') : '';
+}
+
+function nameIn(key: Buffer, part: NamespacePart): string {
+  const { first, last } = NAMESPACE_MARKS[part];
+  const end = startsWith(key, first) ? key.indexOf(last, first.length) : -1;
+  const name = end < 0 ? '' : key.toString('latin1', first.length, end);
+  return NAME.test(name) ? name : '';
 }
 
 export function isNamespacedKey(key: Uint8Array): boolean {
