@@ -12,6 +12,7 @@ import { SignIn } from './pages/sign-in';
 import { Store } from './pages/store';
 import { Top } from './pages/top';
 import { Traces } from './pages/traces';
+import { Usage } from './pages/usage';
 import { Namespaces } from './parts/namespaces';
 import { Notice } from './parts/panel';
 import { Verdict } from './parts/verdict';
@@ -32,6 +33,7 @@ const VIEWS: Readonly<Record<PageName, FunctionComponent<PageProps>>> = {
   nodes: Nodes,
   traces: Traces,
   top: Top,
+  usage: Usage,
 };
 
 export function App() {

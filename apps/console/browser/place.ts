@@ -11,6 +11,7 @@ export const PAGES = [
   'nodes',
   'traces',
   'top',
+  'usage',
 ] as const;
 export type PageName = (typeof PAGES)[number];
 

@@ -59,6 +59,7 @@ whereInstalled('chromium', 'the console', () => {
           shards: `shards?name=${encodeURIComponent(ODD_KEY.text)}`,
           traces: 'traces?id=shown',
           top: 'top?last=hour',
+          usage: 'usage',
           nodes: 'nodes',
         };
         const flaws: unknown[] = [];

@@ -484,6 +484,31 @@ whereInstalled('chromium', 'the console of a secure cluster', () => {
     await choose('', /\/#store$/);
   });
 
+  it('shows sizes and a full quota in both languages, with names as text, and is not green meanwhile', async () => {
+    const { etcd } = cluster.client;
+    const shape = { key: ['id'], indexes: { byDay: ['day'] } };
+    const notes = await persistently(() => cluster.client.collection('notes', shape));
+    await persistently(() => notes.put({ id: 1, day: 'hunter2' }));
+    const { consensus: endpoints, certsDir = '' } = cluster.ready;
+    await using staging = await persistently(() => connect({ endpoints, certsDir, namespace: 'staging' }));
+    await persistently(() => staging.kv.put('<b>large/1', 'hunter2'.repeat(9_000)));
+    await persistently(() => etcd.write(ADMIN.SetQuota, { namespace: 'staging', bytes: 1_024 }));
+    await visitor.open('usage');
+    await visitor.sees('.sizes tr', /^collection logs [\d.,]+\s[KM]iB/);
+    await visitor.sees('.sizes tr', 'namespace staging keys <b>large/');
+    await visitor.sees('.unused tr', 'collection notes index byDay');
+    await visitor.sees('.quota.full', /^staging full/);
+    await visitor.sees('.verdict:not(.up)', 'The namespace staging has used up its quota');
+    expect(await visitor.text('main')).not.toContain('hunter2');
+    expect([await visitor.inaccessible(), await visitor.overflow()]).toEqual([[], 0]);
+    await visitor.button('中文').click();
+    await visitor.page.locator('.sizes').getByRole('link', { name: '索引' }).click();
+    await visitor.sees('.sizes tr', '集合 notes 索引 byDay');
+    await visitor.sees('.quota.full', '已满');
+    await visitor.button('English').click();
+    await persistently(() => etcd.write(ADMIN.RemoveQuota, { namespace: 'staging' }));
+  });
+
   it("shows a job's tasks, its logs, and a failed record with the source line", async () => {
     const id = await cluster.submit('orders/');
     await visitor.open('jobs');
@@ -617,6 +642,10 @@ whereInstalled('chromium', 'the console of a secure cluster', () => {
     await visitor.open('top?by=user&last=hour');
     await visitor.sees('.callers', /only your own calls.*user ann/);
     expect(await visitor.text('main')).not.toMatch(/root|admin|reports/);
+    await visitor.open('usage');
+    await visitor.sees('.sizes', /only the data that you may read.*keys orders\//);
+    expect(await visitor.text('main')).not.toMatch(/vault|logs|staging|notes/);
+    await visitor.sees('.verdict:not(.up)', 'To see an overload');
     const read = { key: 'orders/100', version: String((await cluster.client.kv.getEntry('orders/100'))?.version) };
     for (const name of ['saveRow', 'deleteRow'])
       expect(await answerTo(name, { ...read, text: '', escaped: false })).toMatchObject({

@@ -13,6 +13,12 @@ export interface Calls {
   /** `examination` is absent if this console has no doctor. */
   findings: [object, { examination?: Examination | undefined }];
   top: [{ by: TopGrouping; sort: TopSort; last: (typeof TOP_WINDOWS)[number] }, Top];
+  /** Latest measurement of sizes; absent until one has ended. Starts another only if the latest is a minute old. */
+  usage: [object, { usage?: Usage | undefined; isMeasuring: boolean }];
+  /** Starts a measurement of sizes, unless one is running. */
+  measureUsage: [object, object];
+  /** Fullest first. `count` includes the quotas that the list leaves out. */
+  quotas: [object, { count: number; quotas: QuotaView[] }];
   nodeHistory: [{ node: string; rangeMs: number }, { memoryBytes: Series; loopDelayMs: Series }];
   nodeLog: [{ node: string }, LogLine[]];
   nodeAction: [{ node: string; action: NodeAction }, object];
@@ -107,6 +113,8 @@ export interface ClusterView {
   brokenLinks: LinkGroupView[];
   /** Ids of the nodes that refuse new data. */
   fullNodes: string[];
+  /** Namespaces that have used up their quotas, among those that the visitor may see. */
+  fullNamespaces: string[];
   /** Number of problems in a recent answer to `findings`. */
   problemCount: number;
   /** Events of the last hour, newest first. */
@@ -602,6 +610,7 @@ export interface Labels {
   namespace?: string | null;
   kind?: DataKind | null;
   name?: string | null;
+  index?: string | null;
   shape?: string | null;
 }
 
@@ -634,4 +643,37 @@ export interface Top extends Partly {
   highest: { figure: 'cpu' | 'conflicts' | 'written' | 'refusals'; row: TopRow }[];
   rows: TopRow[];
   slowQueries: SlowQuery[];
+}
+
+export const USAGE_GROUPINGS = ['data', 'namespace', 'collection', 'index', 'queue', 'prefix'] as const;
+export type UsageGrouping = (typeof USAGE_GROUPINGS)[number];
+/** Number of rows in each list of the page Usage. */
+export const USAGE_ROWS_MAX = 50;
+
+/** Estimated sizes of the data; `UsageReport` and `UsageRow` of @synod/accounts explain the fields. */
+export interface Usage {
+  atMs: number;
+  bytes: number;
+  rows: Record<UsageGrouping, UsageRow[]>;
+  /** Largest unused indexes, and the number of all; null if they are not known. */
+  unused: { count: number; indexes: { labels: Labels; bytes: number }[] } | null;
+  observedMs: number;
+  ownOnly: boolean;
+  /** Numbers of the shards that were not measured, for each reason. */
+  missing: { count: number; reason: string }[];
+}
+
+export interface UsageRow {
+  labels: Labels;
+  rows: number;
+  bytes: number;
+  indexBytes: number;
+  share: number;
+}
+
+export interface QuotaView {
+  namespace: string;
+  limitBytes: number;
+  usedBytes: number;
+  state: 'roomy' | 'nearly-full' | 'full';
 }

@@ -48,6 +48,7 @@ import { addRow, deleteRow, keysOf, listRows, readActivity, readRow, saveRow } f
 import { readStory } from './views/story';
 import { readTop } from './views/top';
 import { totalRecords } from './views/totals';
+import { shownQuotas, shownUsage } from './views/usage';
 
 const SWEEP_MS = 10_000;
 const LOG_LINES = 200;
@@ -73,6 +74,9 @@ const REQUESTS: { readonly [Name in CallName]: z.ZodType<RequestOf<Name>> } = {
   rates: z.object({ rangeMs }),
   findings: nothing,
   top: z.object({ by: z.enum(TOP_GROUPINGS), sort: z.enum(TOP_SORTS), last: z.enum(TOP_WINDOWS) }),
+  usage: nothing,
+  measureUsage: nothing,
+  quotas: nothing,
   nodeHistory: z.object({ node: text, rangeMs }),
   nodeLog: z.object({ node: text }),
   nodeAction: z.object({ node: text, action: z.enum(NODE_ACTIONS) }),
@@ -219,6 +223,15 @@ export class Calls {
         examination: this.doctor && (await this.observer(token).examination(this.doctor)),
       }),
       top: (request, { token }) => readTop(this.observer(token), request),
+      usage: (_, { token }) => {
+        const { latest, isMeasuring } = this.observer(token).usage.read();
+        return { usage: latest && shownUsage(latest), isMeasuring };
+      },
+      measureUsage: (_, { token }) => {
+        this.observer(token).usage.start();
+        return {};
+      },
+      quotas: async (_, { token }) => shownQuotas(await this.observer(token).quotas()),
       nodeHistory: async (request, { token }) =>
         (await this.observer(token).measurements()).ofNode(request.node, request.rangeMs, Date.now()),
       nodeLog: async ({ node }, { token }) => {

@@ -44,8 +44,12 @@ export class Connection {
   }
 
   get nodes(): NodeClient {
+    return this.nodesWith({});
+  }
+
+  nodesWith(limits: { readonly deadlineMs?: number }): NodeClient {
     const { channels, secure, running } = this;
-    return new NodeClient({ channels, secure, token: () => this.coordination?.token, nodes: running });
+    return new NodeClient({ channels, secure, token: () => this.coordination?.token, nodes: running, ...limits });
   }
 
   /** @throws {SynodError} `unavailable` if no consensus member answers; `unauthenticated` if the cluster does not accept the visitor */

@@ -6,7 +6,7 @@ export function Names({ of }: { of: Labels }) {
   const all = useWords();
   const words = all.labels;
   if (Object.values(of).every((label) => label === null)) return <span class="faint">{words.others}</span>;
-  const { kind, name, shape } = of;
+  const { kind, name, index, shape } = of;
   const named = (['user', 'application', 'namespace'] as const).filter((label) => of[label]);
   if (named.length === 0 && kind === undefined)
     return <span class="faint">{of.namespace === '' ? all.defaultNamespace : words.unnamed}</span>;
@@ -20,7 +20,13 @@ export function Names({ of }: { of: Labels }) {
         ))}
         {kind !== undefined && (
           <span>
-            <span class="faint">{kind && words.kinds[kind]}</span> <bdi>{name ?? words.others}</bdi>{' '}
+            <span class="faint">{kind && words.kinds[kind]}</span>{' '}
+            <bdi>{kind === 'keys' && name === '' ? words.noPrefix : (name ?? words.others)}</bdi>{' '}
+          </span>
+        )}
+        {index !== undefined && (
+          <span>
+            <span class="faint">{words.index}</span> <bdi>{index ?? words.others}</bdi>{' '}
           </span>
         )}
       </span>

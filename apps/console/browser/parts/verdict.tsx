@@ -32,6 +32,7 @@ function judge(
   const links = cluster.brokenLinks.flatMap((group) => group.links);
   const [first] = links;
   const overloaded = nodes.filter(({ vitals }) => vitals?.overloaded).length;
+  const [fullNamespace, ...otherFull] = cluster.fullNamespaces;
   const problems = [
     first !== undefined && (links.length === 1 ? words.brokenLink(...first.nodes) : words.brokenLinks(links.length)),
     count('silent') > 0 && words.silent(count('silent'), nodes.length),
@@ -40,11 +41,15 @@ function judge(
     unanswered === 0 && weakened > 0 && words.weakened(weakened),
     overloaded > 0 && words.overloaded(overloaded),
     cluster.fullNodes.length > 0 && words.full(cluster.fullNodes.length),
+    fullNamespace !== undefined &&
+      (otherFull.length === 0 ? words.fullQuota(fullNamespace) : words.fullQuotas(otherFull.length + 1)),
     cluster.backups.some(({ behind }) => behind) && words.backupBehind,
   ].filter((problem) => problem !== false);
   if (problems.length > 0) return [unanswered > 0 || failure ? 'silent' : 'not-ready', problems.join(' ')];
   if (failure !== undefined) return ['silent', words.gone];
   if (shards.length === 0 || count('unknown') > 0) return ['unknown', words.asking];
   const well = words.well(nodes.length, shards.length);
+  // This visitor cannot see an overload, so green might be wrong.
+  if (cluster.restricted) return ['unknown', `${well} ${words.loadHidden}`];
   return cluster.problemCount > 0 ? ['not-ready', `${well} ${words.problems(cluster.problemCount)}`] : ['up', well];
 }

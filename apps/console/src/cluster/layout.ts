@@ -21,6 +21,7 @@ const CLUSTER = serviceDefinition('etcdserverpb.Cluster');
 export interface Layout {
   /** Id of the cluster; undefined until the first storage nodes have started. */
   readonly clusterId: string | undefined;
+  readonly store: StoreState;
   readonly registered: readonly NodeRegistration[];
   readonly consensus: readonly etcdserverpb.Member__Output[];
   /** Consensus members and storage nodes, which belong to the cluster even while they are down. The address may be empty. */
@@ -43,6 +44,7 @@ export async function readLayout(coordination: EtcdCoordination): Promise<Layout
   const [record] = cluster.entries;
   return {
     clusterId: record && clusterCodec.decode(record).clusterId,
+    store,
     registered: store.registrations,
     consensus: members,
     members: [

@@ -1,4 +1,5 @@
-import { nodeCodec, nodeKey } from '@synod/metadata';
+import { setImmediate as settled } from 'node:timers/promises';
+import { DEFAULT_SETTINGS, nodeCodec, nodeKey, settingsCodec, settingsKey } from '@synod/metadata';
 import { MemoryCoordination } from '@synod/metadata/testing';
 import type { GrpcChannels } from '@synod/rpc';
 import { SynodError } from '@synod/runtime';
@@ -23,6 +24,32 @@ it('the view names a broken link once, and no longer when the layout cannot be r
 
   client.mockRejectedValue(new SynodError('unavailable', 'no majority'));
   expect((await observer.look()).brokenLinks).toEqual([]);
+});
+
+it('the view names a full namespace, also while no node answers, until the visitor loses the right', async () => {
+  const now = jest.spyOn(Date, 'now').mockReturnValue(1e12);
+  const node = { service: 'storage-shard', nodeId: 's1', incarnation: 'a', address: 's1:1' } as const;
+  const etcd = Object.assign(new MemoryCoordination(), { read: () => Promise.resolve({ members: [] }) });
+  etcd.put(nodeKey(node.service, node.nodeId), nodeCodec.encode(node));
+  etcd.put(settingsKey(), settingsCodec.encode({ ...DEFAULT_SETTINGS, hasQuotas: true }));
+  const quotas = [99, 100].map((usedBytes) => ({ namespace: `n${usedBytes}`, limitBytes: 100, usedBytes }));
+  const getQuotas = jest.fn().mockResolvedValue({ quotas });
+  const callUnary = async (_: string, { path }: { path: string }): Promise<unknown> =>
+    path.endsWith('/GetQuotas') ? getQuotas() : Promise.reject(new SynodError('unavailable', 'no'));
+  const observer = new Observer({ endpoints: [] }, { callUnary } as unknown as GrpcChannels, undefined, () => []);
+  jest.spyOn(observer.connection, 'client').mockResolvedValue({ etcd } as never);
+  const fullLater = async (): Promise<string[]> => {
+    now.mockReturnValue(Date.now() + 2_000);
+    await observer.look();
+    await settled();
+    return (await observer.look()).fullNamespaces;
+  };
+  expect(await fullLater()).toEqual(['n100']);
+  getQuotas.mockRejectedValue(new SynodError('unavailable', 'no'));
+  expect(await fullLater()).toEqual(['n100']);
+  getQuotas.mockRejectedValue(new SynodError('permission-denied', 'no'));
+  expect([await fullLater(), await fullLater()]).toEqual([[], []]);
+  expect(getQuotas).toHaveBeenCalledTimes(3);
 });
 
 it('a former operator loses the measurements, even if the page asks for nothing else', async () => {

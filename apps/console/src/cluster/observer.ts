@@ -1,4 +1,5 @@
 import { setTimeout as pause } from 'node:timers/promises';
+import { readQuotas, readUsage, USAGE_DEADLINE_MS } from '@synod/accounts';
 import type { NodeAddress } from '@synod/client';
 import { serviceDefinition } from '@synod/messages';
 import {
@@ -7,11 +8,14 @@ import {
   cutOffMembers,
   groupLinks,
   type PasswordCredentials,
+  type Quota,
+  readStoreState,
   withAge,
 } from '@synod/metadata';
 import type { GrpcChannels } from '@synod/rpc';
 import { SynodError, systemClock } from '@synod/runtime';
 import type { ClusterView, Examination, Health, LinkGroupView } from '../api';
+import { shownName } from '../byte-text';
 import { Connection, type Target } from '../connection';
 import { failureOf, isKind } from '../failure';
 import { Events } from './events';
@@ -19,6 +23,7 @@ import { type Doctor, Examinations } from './examinations';
 import { History } from './history';
 import { type Layout, readLayout } from './layout';
 import { type KnownNode, nameOf, Roster } from './roster';
+import { type Measurement, UsageMeter } from './usage-meter';
 
 const AUTH = serviceDefinition('etcdserverpb.Auth');
 const HEALTH = serviceDefinition('grpc.health.v1.Health');
@@ -34,10 +39,13 @@ const REFUSED_MS = 30_000;
 const VERDICT_MS = 2_000;
 /** Maximum time between two polls whose differences are reported as events. After a longer gap, the time of a change is unknown. */
 const ATTENTION_MS = 15_000;
+/** Pause between two reads of the quotas. The nodes update their use no more often. */
+const QUOTAS_MS = 2_000;
 
 /** One session's view of the cluster. The observer queries the cluster only when the page polls, and with the visitor's permissions. */
 export class Observer {
   readonly connection: Connection;
+  readonly usage = new UsageMeter(systemClock, () => this.measureUsage());
   private roster = new Roster();
   private history = new History();
   private events = new Events();
@@ -45,6 +53,8 @@ export class Observer {
   private layout: Layout | undefined;
   /** Members that ran without a registration at the latest search. */
   private cutOff: readonly CutOffMember[] = [];
+  /** Namespaces that have used up their quotas, and the time from which to ask again. */
+  private full: { readonly namespaces: string[]; readonly dueMs: number } = { namespaces: [], dueMs: 0 };
   /** Error of the latest attempt to read the layout. */
   private failure: unknown;
   /** Result of the cluster's latest check of whether the visitor has the `operate` permission. */
@@ -90,6 +100,7 @@ export class Observer {
       lacksBackup: this.layout?.lacksBackup ?? false,
       brokenLinks: this.brokenLinks(),
       fullNodes: this.fullNodes(),
+      fullNamespaces: this.full.namespaces,
       problemCount: this.isOperator ? this.examinations.problemCount(this.state()) : 0,
       failure: this.failure === undefined ? undefined : failureOf(this.failure),
       restricted: typeof this.verdict === 'object',
@@ -116,6 +127,12 @@ export class Observer {
     });
   }
 
+  /** Returns the quotas that the visitor may see, fullest first. */
+  async quotas(): Promise<Quota[]> {
+    const { etcd } = await this.connection.client();
+    return readQuotas(this.connection.nodes, await readStoreState(etcd));
+  }
+
   /** Returns the nodes that have the given role. Reads the cluster's layout first if it is not known yet. */
   async nodesOf(role: NodeAddress['service']): Promise<KnownNode[]> {
     if (this.layout === undefined) await this.ask('layout', () => this.readLayout());
@@ -132,6 +149,12 @@ export class Observer {
     return node;
   }
 
+  private async measureUsage(): Promise<Measurement> {
+    const { etcd } = await this.connection.client();
+    const nodes = this.connection.nodesWith({ deadlineMs: USAGE_DEADLINE_MS });
+    return { report: await readUsage(nodes, await readStoreState(etcd)), atMs: Date.now() };
+  }
+
   private async visitor(): Promise<Parameters<Doctor>[1]> {
     if (this.credentials === undefined) return { token: undefined, isRoot: true };
     const { etcd } = await this.connection.client();
@@ -144,7 +167,8 @@ export class Observer {
   /** Returns a text that changes whenever the doctor's findings probably do. */
   private state(): string {
     const nodes = this.roster.list().map(({ health, vitals }) => [health, vitals?.overloaded === true]);
-    return JSON.stringify([nodes, this.layout?.registered.length, this.fullNodes(), this.brokenLinks()]);
+    const full = [this.fullNodes(), this.full.namespaces];
+    return JSON.stringify([nodes, this.layout?.registered.length, full, this.brokenLinks()]);
   }
 
   private fullNodes(): string[] {
@@ -205,6 +229,7 @@ export class Observer {
       [this.layout, this.failure, this.isComparable] = [layout, undefined, true];
       // The search waits for members that are down, which must not delay the layout.
       if (!this.asking.has('cut off')) void this.ask('cut off', () => this.findCutOff(layout, etcd.token));
+      if (Date.now() >= this.full.dueMs) void this.ask('quotas', () => this.findFullNamespaces(layout));
     } catch (error) {
       this.failure = error;
     }
@@ -216,6 +241,18 @@ export class Observer {
     for (const member of this.cutOff) {
       const node = this.roster.find(nameOf(member));
       if (node?.address === '' && !member.isPeerAddress) node.address = member.address;
+    }
+  }
+
+  private async findFullNamespaces({ store }: Layout): Promise<void> {
+    try {
+      const full = (await readQuotas(this.connection.nodes, store)).filter((each) => each.usedBytes >= each.limitBytes);
+      this.full = { namespaces: full.map(({ namespace }) => shownName(namespace)), dueMs: Date.now() + QUOTAS_MS };
+    } catch (error) {
+      // A namespace stays full while no node answers.
+      this.full = isKind(error, 'permission-denied')
+        ? { namespaces: [], dueMs: Date.now() + REFUSED_MS }
+        : { ...this.full, dueMs: Date.now() + QUOTAS_MS };
     }
   }
 

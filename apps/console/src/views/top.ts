@@ -4,7 +4,7 @@ import { type Labels, PAGE_ROWS, type RequestOf, type Top, TOP_SORTS, type TopRo
 import { shownName } from '../byte-text';
 import type { Observer } from '../cluster/observer';
 
-const LABELS = ['user', 'application', 'namespace', 'kind', 'name', 'shape'] as const;
+const LABELS = ['user', 'application', 'namespace', 'kind', 'name', 'index', 'shape'] as const;
 const HIGHEST = ['cpu', 'conflicts', 'written', 'refusals'] as const;
 
 /** @throws {SynodError} `unavailable` if no storage node answers, because an empty table would say that nobody works */
@@ -41,6 +41,6 @@ function shownRow(row: accounts.TopRow): TopRow {
   return { labels: shownLabels(row), figures, cpuShare, latencyMsMax, advice: shownName(advice) };
 }
 
-function shownLabels(labels: Labels): Labels {
+export function shownLabels(labels: Labels): Labels {
   return Object.fromEntries(LABELS.map((name) => [name, labels[name] && shownName(labels[name])]));
 }
