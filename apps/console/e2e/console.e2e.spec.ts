@@ -510,10 +510,11 @@ whereInstalled('chromium', 'the console of a secure cluster', () => {
   });
 
   it("shows a job's tasks, its logs, and a failed record with the source line", async () => {
+    await persistently(() => cluster.client.kv.put('orders/999', 'rotten'));
     const id = await cluster.submit('orders/');
     await visitor.open('jobs');
     await visitor.page.getByRole('link', { name: id }).click();
-    await visitor.sees('.records', /1 × .*orders\.ts:6:\d+.*this order is rotten.*orders\/107/);
+    await visitor.sees('.records', /2 × .*orders\.ts:6:\d+.*this order is rotten.*orders\/107/);
     await visitor.sees('.job-logs', 'reading fruit 1');
     await visitor.sees('.timeline .lane:has(.map.finished):has(.reduce.finished)', 'mapreduce-worker-1');
     expect(await visitor.inaccessible()).toEqual([]);

@@ -135,18 +135,20 @@ function Cancel({ id }: { id: string }) {
   );
 }
 
-function BadRecords({ job: { badRecords, skippedCount } }: { job: JobDetails }) {
+function BadRecords({ job: { badRecords, skippedCount, state } }: { job: JobDetails }) {
   const words = useWords().job;
   const aside = skippedCount > 0 && <span class="faint">{words.skipped(numberText(skippedCount))}</span>;
+  const listed = badRecords.reduce((sum, { count }) => sum + count, 0);
   return (
     <Panel name="records" title={words.badRecords} aside={aside}>
-      {badRecords.length === 0 && <p class="empty">{words.noBadRecords}</p>}
+      {badRecords.length === 0 && <p class="empty">{state === 'failed' ? words.noneListed : words.noBadRecords}</p>}
+      {listed < skippedCount && <p class="hint">{words.listedOnly(numberText(listed))}</p>}
       {badRecords.map((group) => {
         const [{ source, message }] = group.examples;
         return (
           <div class="record">
             <b class="tag silent">{numberText(group.count)} ×</b> {source && <code class="source">{source}</code>}
-            <p lang="en">{message}</p>
+            <p lang="en">{group.count > 1 ? group.name : message}</p>
             <Examples of={group}>
               {({ document, offset, preview }) => (
                 <>

@@ -546,6 +546,8 @@ export const EN = {
     badRecords: 'Failed records',
     noBadRecords: 'The code has not failed on any record.',
     skipped: (count: string) => `${count} skipped`,
+    noneListed: 'The job lists no record. The reason for its failure is above.',
+    listedOnly: (count: string) => `The groups count only ${count} of these records.`,
     position: (document: string, offset: string) => `${document}, at byte ${offset}`,
     logs: 'Logs',
     noLogs: 'The workers have no output of this job.',

@@ -525,6 +525,8 @@ export const ZH: Words = {
     badRecords: '出错的记录',
     noBadRecords: '代码没有在任何记录上出错。',
     skipped: (count) => `已跳过 ${count} 条`,
+    noneListed: '作业未列出任何记录。失败原因见上方。',
+    listedOnly: (count) => `以下分组仅统计了其中 ${count} 条记录。`,
     position: (document, offset) => `${document}，第 ${offset} 字节处`,
     logs: '日志',
     noLogs: '工作节点上没有此作业的输出。',

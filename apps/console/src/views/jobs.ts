@@ -7,6 +7,8 @@ import { groupsOf } from './groups';
 const LOGS = { attemptsMax: 100, lengthMax: 200_000 };
 /** Number of records that are shown for one error. */
 const EXAMPLES_MAX = 10;
+/** Start of a message, up to the name of the document. The master reports the error only within this sentence. */
+const PLACE = /^(\w+) failed on (?:the key )?"(?:[^"\\]|\\.)*"(?: at \w+ \d+ of )?/;
 const ENDED: readonly Job['state'][] = ['succeeded', 'failed', 'cancelled'];
 
 /**
@@ -52,8 +54,12 @@ export async function readJobLogs(client: Masters, id: string): Promise<ResultOf
   return { logs, cut: false };
 }
 
-function errorOf({ source, message }: BadRecord): string {
-  return `${source} ${message}`;
+/** Returns a record's message without the record and its position. A message of another form stays whole. */
+function errorOf({ message, document }: BadRecord): string {
+  const [start = '', stage] = PLACE.exec(message) ?? [];
+  if (stage === undefined) return message;
+  const rest = message.slice(start.length);
+  return `${stage} failed${rest.startsWith(`${document}: `) ? rest.slice(document.length) : rest}`;
 }
 
 function summaryOf({ jobId: id, state, program, owner, progress, submittedAtMs, elapsedMs }: JobProgress): Job {
