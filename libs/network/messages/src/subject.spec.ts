@@ -17,6 +17,7 @@ it.each([
   ['synod/schedules/nightly', '', 'internal', 'schedules', 'synod/schedules/'],
   ['\0synod/n/.requests/{1}/0', '', 'internal', 'request ids', '\0synod/n/.requests/'],
   ['\0synod/restore', '', 'internal', '', ''],
+  ['synod/queues/', '', 'internal', 'queues', ''],
 ])('the key %j has its subject', (key, namespace, kind, name, prefix) => {
   expect(subjectOf(Buffer.from(key))).toEqual({ namespace, kind, name, prefixLength: Buffer.byteLength(prefix) });
 });

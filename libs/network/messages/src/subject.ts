@@ -1,7 +1,7 @@
 // A subject is the name under which `synod top` and `synod usage` count a stored key.
 import { isNamespacedKey, Namespace, NAMESPACE_MARKS } from './namespace';
 import { collectionOf, definitionKeyOf, isOrderedKey, ORDERED_PREFIX } from './ordered-keys';
-import { queueNameOf, queuePrefix } from './queue-keys';
+import { queueNameOf, queuePrefix, QUEUES_PREFIX } from './queue-keys';
 
 /** `keys` are those of `kv`. `internal` rows are Synod's own, such as schedules and the progress of jobs. */
 export type SubjectKind = 'collection' | 'queue' | 'keys' | 'internal';
@@ -48,6 +48,8 @@ export function subjectOf(stored: Buffer): Subject {
   if (queue !== undefined) return named('queue', queue, Buffer.byteLength(queuePrefix(queue)));
   const internal = INTERNAL.find(({ prefix }) => key.indexOf(prefix) === 0);
   if (internal !== undefined) return named('internal', internal.name, internal.prefix.length);
+  // A list of all queues begins here.
+  if (key.indexOf(QUEUES_PREFIX) === 0) return named('internal', 'queues', 0);
   return first === 'synod/' ? named('keys', first, 0) : named('internal', '', 0);
 }
 
