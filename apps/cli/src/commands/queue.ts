@@ -22,6 +22,7 @@ interface ChoiceOptions extends PrintOptions {
   readonly id?: string;
   readonly limit?: number;
   readonly all?: boolean;
+  readonly results?: boolean;
 }
 
 const STATES = ['waiting', 'delayed', 'running', 'dead'] as const;
@@ -55,6 +56,7 @@ export function queueCommand(): Command {
   onQueue('purge', 'Delete messages. Running messages stay.')
     .addOption(state(STATES.filter((each) => each !== 'running')))
     .addOption(new Option('--all', 'waiting, delayed and dead messages').conflicts(['state', 'id']))
+    .addOption(new Option('--results', 'only the kept results of finished messages').conflicts(['state', 'id', 'all']))
     .action(purge);
   const onMessage = (name: string, description: string): Command =>
     withNamespace(queue.command(name)).description(description).argument('<queue>').argument('<id>');
@@ -170,8 +172,13 @@ async function retry(name: string, options: ChoiceOptions): Promise<void> {
 
 async function purge(name: string, options: ChoiceOptions): Promise<void> {
   const { state, id, all } = options;
+  if (options.results === true) {
+    const count = await withClient(options, ({ queues }) => queues.purgeResults(name));
+    process.stdout.write(`Deleted ${count} ${count === 1 ? 'result' : 'results'}.\n`);
+    return;
+  }
   if (state === undefined && id === undefined && all !== true)
-    throw new UsageError('choose the messages to delete with --state, --id or --all');
+    throw new UsageError('choose the messages to delete with --state, --id or --all, or pass --results');
   const count = await withClient(options, ({ queues }) =>
     queues.purge(name, { ...(state !== undefined && { state }), ...(id !== undefined && { id }) }),
   );

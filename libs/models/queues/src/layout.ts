@@ -57,6 +57,7 @@ export class QueueKeys {
   readonly dead: string;
   readonly schedules: string;
   readonly places: string;
+  readonly results: string;
 
   constructor(
     readonly queue: string,
@@ -70,6 +71,7 @@ export class QueueKeys {
     this.dead = `${prefix}dead/`;
     this.schedules = `${prefix}schedules/`;
     this.places = `${prefix}places/`;
+    this.results = `${prefix}results/`;
   }
 
   dueAt(timeMs: number, name: string): string {
@@ -102,7 +104,7 @@ export class QueueKeys {
   }
 
   result(id: string): string {
-    return `${this.prefix}results/${idTag(id)}`;
+    return this.results + idTag(id);
   }
 
   /** Returns the key that records the start of an attempt, for the limits on the rate. Its value is the message's limit key. */

@@ -259,4 +259,6 @@ export interface Queues {
   retry(queue: string, options?: Omit<Selection, 'state'>): Promise<number>;
   /** Deletes messages; by default all but the running ones, which cannot be selected. Returns their number. */
   purge(queue: string, options?: Selection): Promise<number>;
+  /** Deletes the kept results of finished messages, before their time is over. Returns their number. */
+  purgeResults(queue: string, options?: CallOptions): Promise<number>;
 }

@@ -285,6 +285,11 @@ class StoredQueues implements Queues {
     return purge(this.store, keys, choice, limits);
   }
 
+  async purgeResults(queue: string, options: CallOptions = {}): Promise<number> {
+    checkFields(options, 'the options of purgeResults', ['signal', 'timeoutMs']);
+    return this.store.kv.deleteRange(this.keysOf(queue).results, options);
+  }
+
   private keysOf(queue: unknown): QueueKeys {
     return keysOf(queue, this.store.namespace);
   }

@@ -201,6 +201,7 @@ export const QUEUES = surface<Queues>('queues', {
   peek: lenient('queue options'),
   retry: strict('queue options'),
   purge: strict('queue options'),
+  purgeResults: strict('queue options'),
 });
 
 export const LOCK = surface<Lock>('lock', { release: lenient() });
