@@ -74,8 +74,8 @@ afterAll(async () => {
 });
 
 it('a namespace takes writes up to its quota, and then refuses them', async () => {
-  expect(await printed('namespace quota photos --size 2MiB')).toBe('The namespace photos has a quota of 2 MiB.\n');
-  await printed('namespace quota shop --size 1GiB');
+  expect(await printed('namespace quota photos --size 2MiB')).toMatch(/photos has a quota of 2 MiB.\nIt holds about/);
+  expect(await printed('namespace quota shop --size 1GiB')).toContain('It holds no data');
   await Promise.all(times(FILES.count, (at) => photos.kv.put(`files/${at}`, randomBytes(FILES.bytes))));
   await eventually('the refusal', isRefused);
   const { usedBytes } = JSON.parse(await printed('namespace quota photos --json')) as Quota;
@@ -149,6 +149,7 @@ it('workers empty a queue, with retries, groups, results and a dead letter', asy
     return done.size === MESSAGES - 1 && waiting + delayed + running === 0 && dead === 1;
   });
   await worker.close();
+  expect(await printed('queue purge resize --results --namespace photos')).toBe(`Deleted ${MESSAGES / 3} results.\n`);
   const coordinator = await addressOf('txn-coordinator');
   const { messages } = await channels.callUnary(
     coordinator,

@@ -175,8 +175,12 @@ it('the usage names the tenant that fills the disk first, with sizes within a fi
 
 it('an index is unused until a query reads it, also one in a transaction', async () => {
   const unused = async () => (await usage()).unusedIndexes!.map(({ index }) => index).sort();
-  expect(await unused()).toEqual(['byId', 'byShop']);
   const synod = await connectAs('hal', 'web');
+  const notes = await synod.collection('notes', { key: ['id'], indexes: { byDay: ['day'] } });
+  await notes.put({ id: 1, day: 1 });
+  await notes.check();
+  expect(await unused()).toEqual(['byDay', 'byId', 'byShop']);
+  await notes.drop();
   const orders = await synod.collection('orders');
   await orders.find({ shop: 1 }, { index: 'byShop' }).first();
   expect(await unused()).toEqual(['byId']);

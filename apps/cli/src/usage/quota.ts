@@ -1,9 +1,9 @@
 import { type Command, Option } from 'commander';
-import { readQuotas } from '@synod/accounts';
+import { readQuotas, readUsage, USAGE_DEADLINE_MS } from '@synod/accounts';
 import { readStoreState } from '@synod/metadata';
 import { SynodError } from '@synod/runtime';
 import { UsageError } from '@synod/service-kit';
-import { namespaceName, withClient, withEndpoints, withNodeClient } from '../session';
+import { namespaceName, withEndpoints, withNodeClient } from '../session';
 import { ADMIN, order, type ViewOptions } from '../store/admin-api';
 import { SYNOD } from '../terminal';
 import { parseSize, sizeText } from '../units';
@@ -24,19 +24,43 @@ export function addQuotaCommand(namespace: Command): void {
     .action((name: string | undefined, options: QuotaOptions) => {
       if (options.size === undefined && options.remove !== true) return print(name, options);
       if (name === undefined) throw new UsageError('--size and --remove need the name of a namespace');
-      return change(name, options);
+      return options.size === undefined ? remove(name, options) : set(name, options.size, options);
     });
 }
 
-async function change(namespace: string, options: QuotaOptions): Promise<void> {
-  const { size } = options;
-  await withClient(options, ({ etcd }) =>
-    size === undefined
-      ? order(etcd, ADMIN.RemoveQuota, { namespace })
-      : order(etcd, ADMIN.SetQuota, { namespace, bytes: size }),
-  );
-  const quota = size === undefined ? 'no quota' : `a quota of ${sizeText(size)}`;
-  process.stdout.write(`The namespace ${namespace} has ${quota}.\n`);
+/** Prints the present size too, because a namespace needs no creation, and a misspelled name would pass unnoticed. */
+function set(namespace: string, bytes: number, options: QuotaOptions): Promise<void> {
+  return withNodeClient(options, USAGE_DEADLINE_MS, async (nodes, { etcd }) => {
+    await order(etcd, ADMIN.SetQuota, { namespace, bytes });
+    process.stdout.write(`The namespace ${namespace} has a quota of ${sizeText(bytes)}.\n`);
+    const report = await unlessUnavailable(readUsage(nodes, await readStoreState(etcd), namespace));
+    if (report === undefined || report.missing.length > 0) return;
+    const used = report.lines.reduce((sum, line) => sum + line.bytes, 0);
+    process.stdout.write(
+      used > 0
+        ? `It holds about ${sizeText(used)}.\n`
+        : `It holds no data; "${SYNOD} usage --by namespace" lists those that do.\n`,
+    );
+  });
+}
+
+function remove(namespace: string, options: QuotaOptions): Promise<void> {
+  return withNodeClient(options, undefined, async (nodes, { etcd }) => {
+    const before = await unlessUnavailable(readQuotas(nodes, await readStoreState(etcd)));
+    await order(etcd, ADMIN.RemoveQuota, { namespace });
+    const hadNone = before?.every((quota) => quota.namespace !== namespace) === true;
+    process.stdout.write(`The namespace ${namespace} ${hadNone ? 'had no quota' : 'has no quota any more'}.\n`);
+  });
+}
+
+/** A quota can change while no storage node answers. */
+async function unlessUnavailable<T>(answer: Promise<T>): Promise<T | undefined> {
+  try {
+    return await answer;
+  } catch (error) {
+    if (error instanceof SynodError && error.kind === 'unavailable') return undefined;
+    throw error;
+  }
 }
 
 async function print(name: string | undefined, options: QuotaOptions): Promise<void> {

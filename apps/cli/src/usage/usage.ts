@@ -14,7 +14,7 @@ export function usageCommand(): Command {
     .option('--limit <count>', 'number of rows; one more holds the others', parseCount, 20)
     .action((options: ViewOptions & UsageChoice) =>
       withNodeClient(options, USAGE_DEADLINE_MS, async (nodes, { etcd }) => {
-        const view = usageView(await readUsage(nodes, await readStoreState(etcd)), options);
+        const view = usageView(await readUsage(nodes, await readStoreState(etcd), options.namespace), options);
         show(options, view, usageText(view));
       }),
     );

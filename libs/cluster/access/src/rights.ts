@@ -94,6 +94,10 @@ export class Rights {
     return this.jobs === other.jobs && this.operate === other.operate && isSame('read') && isSame('write');
   }
 
+  readablePrefixes(): readonly Buffer[] {
+    return this.prefixes.read;
+  }
+
   /** Returns the readable prefixes that hold whole collections. */
   collectionPrefixes(): Buffer[] {
     const all = Buffer.from(ORDERED_PREFIX);

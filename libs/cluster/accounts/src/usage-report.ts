@@ -11,7 +11,7 @@ import { ACCOUNTS_SERVICE } from './report';
 import { mergedLines, type UsageLine } from './usage';
 
 /** Number of shards that a node measures for one request. */
-export const USAGE_SHARDS_MAX = 8;
+export const USAGE_SHARDS_MAX = 4;
 /** Time that a caller should give a node for one request. */
 export const USAGE_DEADLINE_MS = 60_000;
 
@@ -51,11 +51,12 @@ interface Nodes {
 
 /**
  * Asks one replica of each shard for its sizes, and every storage node for the indexes that it has used.
+ * @param namespace the only namespace to measure; by default all
  * @throws {SynodError} `unavailable` if no shard is measured, because an empty table would say that the store is empty; `unauthenticated`
  * or `permission-denied` if a node refuses the caller
  */
-export async function readUsage(client: Nodes, state: StoreState): Promise<UsageReport> {
-  const { answers, missing } = await measureShards(client, state);
+export async function readUsage(client: Nodes, state: StoreState, namespace = ''): Promise<UsageReport> {
+  const { answers, missing } = await measureShards(client, state, namespace);
   if (answers.length === 0)
     throw new SynodError('unavailable', `no shard was measured: ${missing[0]?.reason ?? 'the store has none yet'}`);
   const [uses, quotas] = await Promise.all([readIndexUses(client, state), readQuotas(client, state)]);
@@ -111,6 +112,7 @@ function lineFromWire(wire: storageV1.UsageLine__Output): UsageLine {
 async function measureShards(
   client: Nodes,
   { shards, running }: StoreState,
+  namespace: string,
 ): Promise<{ answers: storageV1.GetUsageResponse__Output[]; missing: UsageReport['missing'] }> {
   const { GetUsage } = serviceDefinition(ACCOUNTS_SERVICE);
   const answers: storageV1.GetUsageResponse__Output[] = [];
@@ -127,7 +129,7 @@ async function measureShards(
     while (wanted.length > 0 && !failed.has(node)) {
       const some = wanted.splice(0, USAGE_SHARDS_MAX);
       try {
-        answers.push(await client.call(node, GetUsage, { shards: some }));
+        answers.push(await client.call(node, GetUsage, { shards: some, namespace }));
         for (const shard of answers.at(-1)?.shards ?? []) open.delete(shard);
       } catch (error) {
         reason = reasonOf(error);
@@ -168,11 +170,12 @@ function unusedAmong(
   lines: readonly UsageLine[],
 ): UnusedIndex[] {
   const keyOf = (...labels: unknown[]): string => JSON.stringify(labels);
-  const idOf = ({ namespace, collection, id }: storageV1.UsedIndex__Output): string => keyOf(namespace, collection, id);
+  const idOf = ({ namespace, collection, id, name }: storageV1.UsedIndex__Output): string =>
+    keyOf(namespace, collection, id, name);
   const used = new Set(uses.flatMap(({ indexes }) => indexes.map(idOf)));
   const sizes = new Map(lines.map(({ namespace, name, index, bytes }) => [keyOf(namespace, name, index), bytes]));
   return [...new Map(declared.map((index) => [idOf(index), index])).values()]
-    .filter((index) => !used.has(idOf(index)))
+    .filter((index) => !used.has(idOf(index)) && !used.has(idOf({ ...index, name: '' })))
     .map(({ namespace, collection, name: index }) => ({
       namespace,
       collection,

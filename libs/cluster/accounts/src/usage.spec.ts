@@ -54,7 +54,17 @@ describe('a report', () => {
     const call = jest.fn(
       async ({ nodeId }: { nodeId: string }, _method: unknown, { shards }: { shards?: number[] }) => {
         if (failures[nodeId] !== undefined) throw await Promise.resolve(failures[nodeId]);
-        if (shards === undefined) return { indexes: nodeId === 'b' ? [{ ...index, id: 1 }] : [], observedMs: 5 };
+        if (shards === undefined)
+          return {
+            indexes:
+              nodeId === 'b'
+                ? [
+                    { ...index, id: 1, name: '' },
+                    { ...index, id: 2, name: 'of a dropped collection' },
+                  ]
+                : [],
+            observedMs: 5,
+          };
         const indexes = ['byUser', 'byDay'].map((name, at) => ({ ...index, id: at + 1, name }));
         return { shards, indexes, lines: [line('orders', shards.length, { index: 'byDay' })] };
       },

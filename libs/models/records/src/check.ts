@@ -50,11 +50,14 @@ async function* rowsUnder(
   head: Place,
   limit: number,
 ): AsyncGenerator<readonly Row[], void> {
-  const end = layout.keyAt(head + HIGHEST);
+  const ownEnd = layout.keyAt(head + HIGHEST);
+  // A node takes a range that stays within one index for a query, and would count the index as used.
+  const end = layout.keyAt(head.charAt(0) + HIGHEST);
   for (let start: Buffer | undefined = layout.keyAt(head + NULL); start !== undefined;) {
-    const { rows, after } = await view.scan({ start, end, reverse: false, keysOnly: false }, limit);
+    const page = await view.scan({ start, end, reverse: false, keysOnly: false }, limit);
+    const rows = page.rows.filter(({ key }) => key.compare(ownEnd) < 0);
     for (let at = 0; at < rows.length; at += BATCH_ROWS) yield rows.slice(at, at + BATCH_ROWS);
-    start = after && successor(after);
+    start = page.after !== undefined && page.after.compare(ownEnd) < 0 ? successor(page.after) : undefined;
   }
 }
 

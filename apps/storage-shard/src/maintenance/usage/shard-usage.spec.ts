@@ -33,11 +33,14 @@ function write(count: number, keyOf: (at: number) => string, value: Buffer = Buf
   return written.reduce((sum, key) => sum + key.length + value.length, 0);
 }
 
-async function measure(ownership = new Ownership()) {
+async function measure(ownership = new Ownership(), prefix = '') {
   await store.flush();
   const pause = jest.fn(() => undefined);
   const stateMachine = { ownership, rows: new ShardRowsReader(store, keys, new ShardMemory()) };
-  return { ...(await usageOf({ stateMachine } as never, pause)), pauses: pause.mock.calls.length };
+  return {
+    ...(await usageOf({ stateMachine } as never, [Buffer.from(prefix)], pause)),
+    pauses: pause.mock.calls.length,
+  };
 }
 
 const about = (truth: number) => ({ asymmetricMatch: (found: number) => Math.abs(found / truth - 1) < 0.2 });
@@ -65,15 +68,21 @@ it('each index, queue and prefix has a line, and small ones beside large ones ar
 
 it('keys that begin with an id cost bounded work, and hide no other namespace', async () => {
   const idBytes = write(100_000, (at) => `\0synod/n/a/${at}:profile`);
-  const largeBytes = write(20_000, (at) => `\0synod/n/a/z/${at}`);
+  const largeBytes = write(8, (at) => `\0synod/n/a/z/${at}`, Buffer.alloc(200_000));
   const smallBytes = write(3, (at) => `\0synod/n/b/few/${at}`);
   const { lines, pauses } = await measure();
   expect(usageRows(lines, 'namespace')).toMatchObject([
-    { namespace: 'a', rows: about(120_003), bytes: about(idBytes + largeBytes) },
+    { namespace: 'a', rows: about(100_008), bytes: about(idBytes + largeBytes) },
     { namespace: 'b', bytes: smallBytes },
   ]);
   expect(usageRows(lines, 'prefix', 2)).toMatchObject([{ name: null }, { name: 'z/', bytes: about(largeBytes) }, {}]);
-  expect(pauses).toBeLessThan(400);
+  expect(pauses).toBeLessThan(700);
+});
+
+it('a walk stays within its prefix, also inside a part', async () => {
+  for (const name of ['a', 'c']) write(2_000, (at) => `files/${name}/${at}`);
+  const bytes = write(2_000, (at) => `files/b/${at}`);
+  expect((await measure(undefined, 'files/b/')).lines).toMatchObject([{ rows: about(2_000), bytes: about(bytes) }]);
 });
 
 it('a damaged definition costs only the names of its indexes', async () => {

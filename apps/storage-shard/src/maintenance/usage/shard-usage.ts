@@ -2,19 +2,14 @@
 // index or a queue, it samples the rest of that part and jumps behind it. A small part is thus exact, and a large one costs no more than
 // its sample. Once the walk has used its budget, it samples whole namespaces, and at last all that is left.
 import type { UsageLabels, UsageLine } from '@synod/accounts';
-import { isOrderedKey, Namespace, NAMESPACE_MARKS, namespaceNameOf, subjectOf } from '@synod/messages';
+import { Namespace, NAMESPACE_MARKS, namespaceNameOf, rangesOfNamespace, subjectOf } from '@synod/messages';
 import { type Definition, decodeDefinition, ENTRIES, indexPlace, recordsOrIndexOf } from '@synod/records';
 import { prefixEnd, successor, SynodError, withMaintenanceSnapshot } from '@synod/runtime';
 import { type CountedKey, SizeEstimate } from '@synod/store';
 import type { ShardHost } from '../../leader/shard-host';
 
-/** Line with the beginning that all its keys share. The beginning decides who may see the line. */
-export interface PlacedLine extends UsageLine {
-  readonly prefix: Buffer;
-}
-
 export interface ShardUsage {
-  readonly lines: readonly PlacedLine[];
+  readonly lines: readonly UsageLine[];
   /** Definitions of the collections that have lines, by their stored names. */
   readonly definitions: ReadonlyMap<string, Definition | undefined>;
 }
@@ -22,11 +17,11 @@ export interface ShardUsage {
 export type Pause = () => Promise<void> | undefined;
 
 /** Numbers of reads after which the parts of a namespace, the parts of any namespace, and the namespaces are no longer told apart. */
-const READS_MAX = { ofNamespace: 12_000, forParts: 24_000, forNamespaces: 48_000 } as const;
+const READS_MAX = { ofNamespace: 30_000, forParts: 60_000, forNamespaces: 100_000 } as const;
 /** Factor for the picks of a sample that spans many parts. */
 const MIXED_FINENESS = 8;
-/** Number of picks from which a part of such a sample gets a line of its own. With fewer, its error would exceed a fifth too often. */
-const NAMING_PICKS = 25;
+/** Number of picks, or share of the bytes, from which a part of such a sample gets a line of its own. Smaller parts would be too inexact. */
+const NAMING = { picks: 25, share: 0.05 } as const;
 const NAMESPACE_STARTS = [NAMESPACE_MARKS.collections, NAMESPACE_MARKS.keys].map(({ first }) => Buffer.from(first));
 
 /** Runs estimates on a snapshot of a replica. Returns undefined for the child of an unfinished split, whose rows are its parent's. */
@@ -42,16 +37,26 @@ export async function withEstimate<T>(
   );
 }
 
-export async function usageOf(host: Pick<ShardHost, 'stateMachine'>, pause: Pause): Promise<ShardUsage> {
+/** @param prefixes beginnings of the keys to measure, none within another */
+export async function usageOf(
+  host: Pick<ShardHost, 'stateMachine'>,
+  prefixes: readonly Buffer[],
+  pause: Pause,
+): Promise<ShardUsage> {
   const tally = new Tally((key) => host.stateMachine.rows.newest(key)?.value);
-  await withEstimate(host, pause, (estimate) => walk(estimate, tally));
+  await withEstimate(host, pause, async (estimate) => {
+    for (const prefix of prefixes) await walk(estimate, prefix, tally);
+  });
   return { lines: [...tally.lines.values()], definitions: tally.definitions };
 }
 
-async function walk(estimate: SizeEstimate, tally: Tally): Promise<void> {
-  let [namespace, readsBefore] = ['', 0];
-  for (let start: Buffer | undefined = Buffer.alloc(0); start !== undefined;) {
-    const { keys, edges } = await estimate.head({ start, end: undefined });
+async function walk(estimate: SizeEstimate, prefix: Buffer, tally: Tally): Promise<void> {
+  const limit = prefixEnd(prefix);
+  const within = (end: Buffer | undefined): Buffer | undefined =>
+    end === undefined || (limit !== undefined && limit.compare(end) < 0) ? limit : end;
+  let [namespace, readsBefore] = ['', estimate.reads];
+  for (let start: Buffer | undefined = prefix; start !== undefined && limit?.equals(start) !== true;) {
+    const { keys, edges } = await estimate.head({ start, end: limit });
     for (const key of keys) tally.add(key);
     if (edges === undefined) return;
     const { first, last } = edges;
@@ -60,12 +65,12 @@ async function walk(estimate: SizeEstimate, tally: Tally): Promise<void> {
     if (namespaceNameOf(last) !== namespace) [namespace, readsBefore] = [namespaceNameOf(last), reads];
     const part = partPrefixOf(last);
     if (reads > READS_MAX.forParts || reads - readsBefore > READS_MAX.ofNamespace) {
-      const end: Buffer | undefined = reads > READS_MAX.forNamespaces ? undefined : namespaceEndOf(last);
-      const isCheap = reads > READS_MAX.forParts && end !== undefined;
-      tally.addMixed(await estimate.sample({ start, end }, isCheap ? 1 : MIXED_FINENESS));
+      const isLast = reads > READS_MAX.forNamespaces;
+      const end = within(isLast ? undefined : namespaceEndOf(last));
+      tally.addMixed(await estimate.sample({ start, end }, isLast || reads <= READS_MAX.forParts ? MIXED_FINENESS : 1));
       [start, readsBefore] = [end, estimate.reads];
     } else if (part !== undefined && part.equals(first.subarray(0, part.length))) {
-      const end = prefixEnd(part);
+      const end = within(prefixEnd(part));
       for (const key of await estimate.sample({ start, end })) tally.add(key);
       start = end;
     }
@@ -84,19 +89,14 @@ function partPrefixOf(key: Buffer): Buffer | undefined {
 
 /** Returns the end of the stretch of keys, around a key, that all lie in its namespace. */
 function namespaceEndOf(key: Buffer): Buffer | undefined {
-  const prefix = namespacePrefixOf(key);
-  return prefix.length > 0 ? prefixEnd(prefix) : NAMESPACE_STARTS.find((start) => key.compare(start) < 0);
-}
-
-function namespacePrefixOf(key: Buffer): Buffer {
   const name = namespaceNameOf(key);
-  if (name === '') return Buffer.alloc(0);
-  return isOrderedKey(key) ? Namespace.of(name).collections : Namespace.of(name).keys.bytes;
+  if (name === '') return NAMESPACE_STARTS.find((start) => key.compare(start) < 0);
+  return rangesOfNamespace(name).find(({ end }) => key.compare(end) < 0)?.end;
 }
 
 /** Adds keys up by their labels. */
 class Tally {
-  readonly lines = new Map<string, PlacedLine>();
+  readonly lines = new Map<string, UsageLine>();
   readonly definitions = new Map<string, Definition | undefined>();
 
   constructor(private readonly valueOf: (key: Buffer) => Buffer | undefined) {}
@@ -105,20 +105,26 @@ class Tally {
     this.addTo(this.placeOf(counted.key), counted);
   }
 
-  /** Adds a sample of many parts. A part with few picks goes to "others", and so does a namespace. */
+  /** Adds a sample of many parts. A small part goes to "others", and so does a namespace. */
   addMixed(sample: readonly CountedKey[]): void {
     const picks = sample.map((counted) => ({ counted, place: this.placeOf(counted.key) }));
-    const counts = new Map<string | null, number>();
-    for (const { place } of picks)
-      for (const key of [keyOf(place), place.namespace]) counts.set(key, (counts.get(key) ?? 0) + 1);
+    const sums = new Map<string | null, { readonly picks: number; readonly bytes: number }>();
+    for (const { counted, place } of picks) {
+      for (const key of [keyOf(place), place.namespace, null]) {
+        const { picks: count = 0, bytes = 0 } = sums.get(key) ?? {};
+        sums.set(key, { picks: count + 1, bytes: bytes + counted.bytes });
+      }
+    }
+    const isNamed = (key: string | null): boolean => {
+      const { picks: count = 0, bytes = 0 } = sums.get(key) ?? {};
+      return count >= NAMING.picks || bytes >= NAMING.share * (sums.get(null)?.bytes ?? 0);
+    };
     const hasOneNamespace = picks.every(({ place }) => place.namespace === picks[0]?.place.namespace);
     for (const { counted, place } of picks) {
-      const isNamed = (key: string | null): boolean => (counts.get(key) ?? 0) >= NAMING_PICKS;
       const index = place.index === '' ? '' : null;
       if (isNamed(keyOf(place)) || this.lines.has(keyOf(place))) this.addTo(place, counted);
-      else if (hasOneNamespace || isNamed(place.namespace))
-        this.addTo({ ...place, name: null, index, prefix: namespacePrefixOf(counted.key) }, counted);
-      else this.addTo({ namespace: null, kind: null, name: null, index, prefix: Buffer.alloc(0) }, counted);
+      else if (hasOneNamespace || isNamed(place.namespace)) this.addTo({ ...place, name: null, index }, counted);
+      else this.addTo({ namespace: null, kind: null, name: null, index }, counted);
     }
   }
 
@@ -130,13 +136,13 @@ class Tally {
 
   private placeOf(key: Buffer): Place {
     const { namespace, kind, name, prefixLength } = subjectOf(key);
-    const prefix = prefixLength > 0 ? key.subarray(0, prefixLength) : namespacePrefixOf(key);
-    if (kind !== 'collection') return { namespace, kind, name, index: '', prefix };
+    if (kind !== 'collection') return { namespace, kind, name, index: '' };
     const id = recordsOrIndexOf(key, prefixLength);
-    const { indexes = [] } = this.definitionOf(Namespace.of(namespace || undefined).qualify(name), prefix) ?? {};
+    const { indexes = [] } =
+      this.definitionOf(Namespace.of(namespace || undefined).qualify(name), key.subarray(0, prefixLength)) ?? {};
     // The entries of a dropped index are deleted after its name.
     const index = typeof id === 'number' ? (indexes.find((each) => each.id === id)?.name ?? null) : '';
-    return { namespace, kind, name, index, prefix, isRow: id !== undefined };
+    return { namespace, kind, name, index, isRow: id !== undefined };
   }
 
   private definitionOf(collection: string, key: Buffer): Definition | undefined {
@@ -147,7 +153,7 @@ class Tally {
 }
 
 /** Labels of a key. A definition and a row of progress add to the size of their collection, but are no rows of it. */
-type Place = UsageLabels & { readonly prefix: Buffer; readonly isRow?: boolean };
+type Place = UsageLabels & { readonly isRow?: boolean };
 
 function keyOf({ namespace, kind, name, index }: UsageLabels): string {
   return JSON.stringify([namespace, kind, name, index]);

@@ -1,13 +1,20 @@
 import { type Guard, guardedService, type User } from '@synod/access';
-import { ACCOUNTS_SERVICE, foldedLines, lineToWire, reportToWire, USAGE_SHARDS_MAX } from '@synod/accounts';
+import {
+  ACCOUNTS_SERVICE,
+  foldedLines,
+  lineToWire,
+  reportToWire,
+  USAGE_SHARDS_MAX,
+  type UsageLine,
+} from '@synod/accounts';
 import { collectionPrefix, Namespace, rangesOfNamespace, type storageV1 } from '@synod/messages';
 import type { CallContext, ServiceHandlers } from '@synod/rpc';
 import { SynodError } from '@synod/runtime';
-import { type PlacedLine, usageOf } from '../../maintenance/usage/shard-usage';
+import { usageOf } from '../../maintenance/usage/shard-usage';
 import type { StorageNode } from '../storage-node';
 
 /** Numbers of lines and of indexes in one answer. */
-const LINES_MAX = 2_000;
+const LINES_MAX = 10_000;
 const INDEXES_MAX = 10_000;
 /** Number of requests for sizes that one user may have at a node. They run one after another, because each takes much processor time. */
 const USAGE_CALLS_MAX = 8;
@@ -21,19 +28,21 @@ export function accountsService(node: Node, guard: Guard): ServiceHandlers<typeo
   return guardedService(guard, ACCOUNTS_SERVICE, {
     GetAccounts: ({ hour }, _context, { user }) =>
       reportToWire(accounts.report(hour ? 'hour' : 'minute', user?.rights.operate === false ? user.name : undefined)),
-    GetUsage: ({ shards }, context, { user }) => {
+    GetUsage: ({ shards, namespace }, context, { user }) => {
       if (shards.length > USAGE_SHARDS_MAX)
         throw new SynodError(
           'invalid-argument',
           `shards has ${shards.length} entries; at most ${USAGE_SHARDS_MAX} are allowed`,
         );
-      return inTurn(user?.name, () => measure(node, new Set(shards), context, user));
+      const prefixes = prefixesFor(user, namespace);
+      return inTurn(user?.name, () => measure(node, { shards: new Set(shards), prefixes }, context, user));
     },
     GetUsedIndexes: (_request, _context, { user }) => {
-      const { ids, isIncomplete, sinceUs } = accounts.usedIndexes;
-      const indexes = [...ids]
-        .filter(([collection]) => maySee(user, collectionPrefix(collection)))
-        .flatMap(([collection, used]) => [...used].map((id) => ({ ...namesOf(collection), id })));
+      const { isIncomplete, sinceUs } = accounts.usedIndexes;
+      const indexes = accounts.usedIndexes
+        .list()
+        .filter(({ collection }) => maySee(user, collectionPrefix(collection)))
+        .map(({ collection, ...index }) => ({ ...namesOf(collection), ...index }));
       return {
         indexes: indexes.slice(0, INDEXES_MAX),
         incomplete: isIncomplete || indexes.length > INDEXES_MAX,
@@ -50,7 +59,7 @@ export function accountsService(node: Node, guard: Guard): ServiceHandlers<typeo
 
 async function measure(
   { replicas, withdrawal, options }: Node,
-  shards: ReadonlySet<number>,
+  { shards, prefixes }: { readonly shards: ReadonlySet<number>; readonly prefixes: readonly Buffer[] },
   { signal }: CallContext,
   user: User | undefined,
 ): Promise<storageV1.GetUsageResponse> {
@@ -60,17 +69,17 @@ async function measure(
     signal.throwIfAborted();
   };
   const measured: number[] = [];
-  const lines: PlacedLine[] = [];
+  const lines: UsageLine[] = [];
   const indexes: storageV1.DeclaredIndex[] = [];
   for (const shard of shards) {
     const host = replicas.hosts.get(shard);
     if (host === undefined) continue;
     await pause();
-    const usage = await usageOf(host, pause);
+    const usage = await usageOf(host, prefixes, pause);
     // A replica that is removed meanwhile loses its rows.
     if (replicas.hosts.get(shard) !== host) continue;
     measured.push(shard);
-    for (const line of usage.lines) if (maySee(user, line.prefix)) lines.push(line);
+    for (const line of usage.lines) lines.push(line);
     for (const [collection, definition] of usage.definitions) {
       if (definition === undefined || !maySee(user, collectionPrefix(collection))) continue;
       for (const { id, name, unique, state } of definition.indexes)
@@ -79,13 +88,25 @@ async function measure(
   }
   return {
     shards: measured,
-    lines: foldedLines(
-      lines.map(({ prefix: _prefix, ...line }) => line),
-      LINES_MAX,
-    ).map(lineToWire),
+    lines: foldedLines(lines, LINES_MAX).map(lineToWire),
     indexes: indexes.slice(0, INDEXES_MAX),
     ownOnly: user?.rights.operate === false,
   };
+}
+
+/** Returns the prefixes of the data that a user has asked for and may see, in order and none within another. */
+function prefixesFor(user: User | undefined, namespace: string): Buffer[] {
+  const all = [Buffer.alloc(0)];
+  const readable = user === undefined || user.rights.operate ? all : user.rights.readablePrefixes();
+  const chosen = namespace === '' ? all : rangesOfNamespace(namespace).map(({ start }) => start);
+  const isWithin = (inner: Buffer, outer: Buffer): boolean => outer.equals(inner.subarray(0, outer.length));
+  const common = readable
+    .flatMap((own) => chosen.flatMap((wanted) => (isWithin(own, wanted) ? own : isWithin(wanted, own) ? wanted : [])))
+    .sort((a, b) => a.compare(b));
+  const outermost: Buffer[] = [];
+  for (const prefix of common)
+    if (outermost.length === 0 || !isWithin(prefix, outermost.at(-1) as Buffer)) outermost.push(prefix);
+  return outermost;
 }
 
 /** Reports whether a user may know the size of the keys with a prefix. */

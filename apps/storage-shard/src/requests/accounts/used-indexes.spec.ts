@@ -6,12 +6,12 @@ const key = (place: string, collection = '@shop:orders') => Buffer.from(`\0synod
 it.each([
   ['a part of an index', `${indexPlace(2)}a`, `${indexPlace(2)}b`, [2]],
   ['a whole index', indexPlace(2), indexPlace(3), [2]],
-  ['the rest of a collection, as a backup does', `${indexPlace(2)}a`, '\xff', undefined],
-  ['records', 'r', 's', undefined],
+  ['the rest of a collection, as a backup does', `${indexPlace(2)}a`, '\xff', []],
+  ['records', 'r', 's', []],
 ])('a list of %s', (_, start, end, ids) => {
   const used = new UsedIndexes(0);
   used.addRange({ start: key(start), end: key(end) });
-  expect(used.ids.get('@shop:orders')).toEqual(ids && new Set(ids));
+  expect(used.list()).toEqual(ids.map((id) => ({ collection: '@shop:orders', id, name: '' })));
 });
 
 it('the memory is bounded, and the loss is known', () => {
@@ -20,5 +20,5 @@ it('the memory is bounded, and the loss is known', () => {
     expect(used.isIncomplete).toBe(false);
     used.addRange({ start: key(indexPlace(1), `c${at}`), end: key(indexPlace(2), `c${at}`) });
   }
-  expect([used.ids.size, used.isIncomplete]).toEqual([10_000, true]);
+  expect([used.list().length, used.isIncomplete]).toEqual([10_000, true]);
 });

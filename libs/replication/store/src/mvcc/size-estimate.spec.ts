@@ -57,7 +57,7 @@ async function expectWithinAFifth(prefix: string) {
 
 it.each(['in memory', 'in tables'])('a small range beside large ones is exact %s', async (place) => {
   write('a/', 3_000, () => 2_000);
-  write('b/', 40, (at) => [0, 30, 512, 513, 5_000, 200_000][at % 6]);
+  write('b/', 300, (at) => (at % 50 === 9 ? 200_000 : [0, 30, 512, 513, 5_000][at % 5]));
   write('c/', 3_000, () => 2_000);
   write('b/', 5, () => undefined);
   if (place === 'in tables') await bench.store.flush();
@@ -84,7 +84,7 @@ it('a few large values show among many small rows', async () => {
 
 it('the large values of a small range show beside far larger ones', async () => {
   write('a/', 100, () => 500_000);
-  write('b/', 300, () => 600);
+  write('b/', 3_000, () => 600);
   await bench.store.flush();
   await expectWithinAFifth('b/');
 });

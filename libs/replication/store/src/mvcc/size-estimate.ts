@@ -42,7 +42,9 @@ interface Sample {
   readonly strideBytes: number;
 }
 
-export const HEAD_ROWS = 64;
+const HEAD_ROWS = 64;
+/** Number of rows up to which a range is counted after all. A sample would read nearly as many, and could miss its few large values. */
+const COUNTED_ROWS_MAX = 600;
 /** Number of live picks that a sample aims at. If half of the stored rows are garbage, 200 give a standard error of 5 %. */
 const PICKS = { rows: 200, values: 512 } as const;
 /** Factor by which a sample may take more picks than it aims at, because they meet garbage. */
@@ -68,10 +70,10 @@ export class SizeEstimate {
   ) {}
 
   /** Counts the first rows of a range exactly. */
-  async head({ start, end }: KeySpan): Promise<Head> {
+  async head({ start, end }: KeySpan, limit = HEAD_ROWS): Promise<Head> {
     const { versions, snapshot } = this;
     const seen: Buffer[] = [];
-    for await (const { key } of snapshot.range({ ...versions.shownRange(start, end), limit: HEAD_ROWS }))
+    for await (const { key } of snapshot.range({ ...versions.shownRange(start, end), limit }))
       seen.push(Buffer.from(versions.keys.keyOfNewest(key)));
     const keys: CountedKey[] = [];
     for (const key of seen) {
@@ -79,7 +81,7 @@ export class SizeEstimate {
       if (size !== undefined) keys.push({ key, rows: 1, bytes: key.length + size });
       await this.afterRead();
     }
-    const [first, last] = [seen[0], seen[HEAD_ROWS - 1]];
+    const [first, last] = [seen[0], seen[limit - 1]];
     return { keys, edges: first && last && { first, last } };
   }
 
@@ -91,6 +93,10 @@ export class SizeEstimate {
       const size = await this.sizeOf(key);
       return size === undefined ? undefined : { key, size, weight: entry.weight };
     });
+    if (rows.picks.reduce((sum, { weight }) => sum + weight, 0) <= COUNTED_ROWS_MAX) {
+      const { keys, edges } = await this.head({ start, end }, 2 * COUNTED_ROWS_MAX);
+      if (edges === undefined) return [...keys];
+    }
     const values = await (this.largeValues ??= this.sampleLargeValues());
     const countsAsValue = ({ key, size }: LivePick): boolean =>
       size > INLINE_BYTES_MAX && size / values.strideBytes > (key.length + HEADER_BYTES) / rows.strideBytes;
