@@ -75,10 +75,10 @@ async function scan(name: string, count: number): Promise<void> {
   for (let at = 0; at < count; at++) await orders.find({ coupon: `${SECRET} ${at}` }, { scan: true }).count();
 }
 
-/** A query that loses its snapshot between two steps starts again, and the nodes count both starts. */
+/** A query that loses its snapshot or its leader starts again, and the nodes count both starts and both answers. */
 function expectScans({ shape, calls, rowsExamined, rowsReturned }: TopRow, count: number): void {
-  expect({ shape, rowsReturned }).toEqual({ shape: SCAN, rowsReturned: count });
-  for (const counted of [calls, rowsExamined / ORDERS]) {
+  expect(shape).toBe(SCAN);
+  for (const counted of [calls, rowsReturned, rowsExamined / ORDERS]) {
     expect(counted).toBeGreaterThanOrEqual(count);
     expect(counted).toBeLessThanOrEqual(count + 3);
   }
@@ -229,9 +229,14 @@ it('calls by plain gRPC are charged to their users, and not to the nodes that fo
 });
 
 it('after a split, a scan is still one call with all its rows, and the sizes hold', async () => {
-  const { shards } = await opened[0]!.status();
+  const shards = async () =>
+    JSON.parse(await printed('shards --json')) as { shards: { span?: { start?: { index?: string } } }[]; splits: [] };
   await printed('settings --split-size 1MB');
-  await eventually('a split', async () => (await opened[0]!.status()).shards > shards);
+  await eventually('a cut among the records', async () =>
+    (await shards()).shards.some(({ span }) => span?.start?.index === 'key'),
+  );
+  await printed('settings --split-size 1GB');
+  await eventually('the end of the splits', async () => (await shards()).splits.length === 0);
   await scan('after the split', 30);
   const { rows } = await top('--limit 1000');
   expectScans(

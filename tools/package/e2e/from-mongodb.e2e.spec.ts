@@ -56,7 +56,7 @@ const TABLES = {
     [ADA, BOB],
     [{ email: BOB.email }, { email: ADA.email }],
     { records: [BOB, ADA] },
-    { records: [] },
+    { records: [], previous: expect.any(String) as unknown },
     [ADA, BOB, CY, DAN],
     2,
     [{ group: {}, count: 4, sum: { visits: 9 } }],

@@ -38,10 +38,12 @@ it('no page with TypeScript lacks a test', () => {
     'develop/relations',
     'develop/schemas',
     'develop/sdk',
+    'develop/search',
     'develop/transactions',
     'develop/watches',
     'develop/writing-jobs',
     'operate/stories',
+    'operate/top',
   ];
   const elsewhere = [
     'start/mongodb-and-prisma', // from-mongodb.e2e.spec.ts
@@ -160,12 +162,15 @@ it('the example in "Queries" compiles strictly, and prints a page, totals and a 
   expect(await runProgram(file)).toMatch(/status: 'open'.*count: 1, sum: \{ hours: 3 \}.*index: 'byStatus'/s);
 });
 
-it('the example in "Reports" compiles strictly, and prints what its comments say', async () => {
-  const text = page('develop/reports');
-  const file = program('reports.ts', codeIn(text).join(''));
-  await typeCheck(file);
-  expect((await runProgram(file)).trim().split('\n')).toEqual(text.match(/(?<=^console\.log.*; \/\/ ).*/gm));
-});
+it.each(['develop/reports', 'develop/search', 'operate/top'])(
+  'the example of %s compiles strictly, and prints what its comments say',
+  async (name) => {
+    const text = page(name);
+    const file = program(`${path.basename(name)}.ts`, codeIn(text).join(''));
+    await typeCheck(file);
+    expect((await runProgram(file)).match(/.+/g)).toEqual(text.match(/(?<=^console\.log.*; \/\/ ).*/gm));
+  },
+);
 
 it('the example in "Watches of the store" compiles strictly, and renders each state', async () => {
   const statements = `const stop = new AbortController();

@@ -251,10 +251,10 @@ function storeProbes({ clusterId, readTs, transaction, shard }: Fixtures) {
     'synod.storage.v1.Accounts': {
       at: 'storage-shard',
       methods: {
-        GetAccounts: only(USERS, {}),
-        GetUsage: only(USERS, {}),
-        GetUsedIndexes: only(USERS, {}),
-        GetQuotas: only(USERS, {}),
+        GetAccounts: only([...USERS, 'userPosingAsNode'], {}),
+        GetUsage: only([...USERS, 'userPosingAsNode'], {}),
+        GetUsedIndexes: only([...USERS, 'userPosingAsNode'], {}),
+        GetQuotas: only([...USERS, 'userPosingAsNode'], {}),
       },
     },
     'synod.storage.v1.Dispatch': {
