@@ -135,7 +135,7 @@ describe('a condition on any field', () => {
     [['{"id":1e-999}'], 'would become 0'],
     [[SOME, '{"id":1}'], 'pass one condition'],
     [['byTime', LATE, '--sort', 'id'], 'name an index with --index'],
-    [[SOME, '--sum', 'id', '--limit', '1'], 'cannot be used with'],
+    [[SOME, '--sum', 'id', '--select', 'id'], 'cannot be used with'],
   ])('synod collection find refuses %j', async (args, message) => {
     expect(await find(...args)).toContain(message);
   });
