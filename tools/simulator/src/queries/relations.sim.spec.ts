@@ -140,10 +140,13 @@ class RandomRelations {
       countOf: countOf(table.collection, on, { where, limit }),
     }[kind];
     const valueFor = (parent: AnyRecord): unknown => {
-      const isRelated = (record: AnyRecord): boolean =>
+      const joins = (record: AnyRecord): boolean =>
         Object.entries(on).every(([field, own]) =>
           valuesOf(parent, own).some((value) => value !== null && valuesOf(record, field).includes(value)),
         );
+      // Two paths through `crew` must find their values in the same member.
+      const isRelated = (record: AnyRecord): boolean =>
+        'crew.rank' in on ? [record['crew']].flat().some((member) => joins({ crew: [member] })) : joins(record);
       const related = sorted(table.records.filter(isRelated).filter(holds), sort).slice(0, kind === 'one' ? 1 : limit);
       this.found += related.length;
       if (kind === 'countOf') return related.length;
