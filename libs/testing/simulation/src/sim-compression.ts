@@ -20,15 +20,18 @@ export function simulatedCompression(timers: Timers): Compression {
 }
 
 function compressBlock(block: Buffer): Buffer {
-  const output: number[] = [];
+  // A lone zero takes two bytes.
+  const output = Buffer.alloc(2 * block.length);
+  let size = 0;
   let zeros = 0;
-  for (const byte of block) {
+  for (let at = 0; at < block.length; at++) {
+    const byte = block[at] as number;
     zeros = byte === 0 ? (zeros % 255) + 1 : 0;
-    if (zeros === 0) output.push(byte);
-    else if (zeros === 1) output.push(0, 1);
-    else output[output.length - 1] = zeros;
+    if (zeros === 0) output[size++] = byte;
+    else if (zeros === 1) size += 2;
+    if (zeros > 0) output[size - 1] = zeros;
   }
-  return Buffer.from(output);
+  return output.subarray(0, size);
 }
 
 function decompressNow(bytes: Buffer, bytesMax: number): Buffer | undefined {
