@@ -2,10 +2,14 @@ import { existsSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { WORKSPACE } from '@synod/harness';
 import { EASY_MUTANTS, MUTANTS } from './index';
+import type { DirectedTest } from './mutant';
 
 const read = (file: string) => readFileSync(path.join(WORKSPACE, file), 'utf8');
 const projectOf = (file: string): string =>
   existsSync(path.join(WORKSPACE, file, 'project.json')) ? file : projectOf(path.dirname(file));
+// The hunt finds a test by its whole title.
+const hasTitle = ({ file, title }: DirectedTest) =>
+  ["'", '"'].some((quote) => read(file).includes(`${quote}${title}${quote}`));
 
 it('the text that a mutant replaces occurs exactly once in its file', () => {
   const stale = MUTANTS.filter(({ file, find }) => read(file).split(find).length !== 2);
@@ -18,7 +22,7 @@ it('each mutant has a name of its own', () => {
 
 it('a directed test exists, in the project that owns the patched file', () => {
   const lost = MUTANTS.filter(
-    ({ file, test }) => test && (!read(test.file).includes(test.title) || projectOf(test.file) !== projectOf(file)),
+    ({ file, test }) => test && (!hasTitle(test) || projectOf(test.file) !== projectOf(file)),
   );
   expect(lost.map(({ name }) => name)).toEqual([]);
 });

@@ -168,7 +168,10 @@ export const QUERY_MUTANTS: readonly Mutant[] = [
     file: `${RECORDS}/queries/word-join.ts`,
     find: 'covers(a, b.reach, round) ? a : b',
     replace: 'covers(a, b.reach, round) ? b : a',
-    test: { file: `${RECORDS}/queries/word-join.spec.ts`, title: 'reads few entries of the common word' },
+    test: {
+      file: `${RECORDS}/queries/word-join.spec.ts`,
+      title: 'a count of two words reads few entries of the common one',
+    },
   },
   {
     name: 'prefix-repeats-a-record',

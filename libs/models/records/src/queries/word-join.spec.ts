@@ -34,13 +34,13 @@ describe.each([false, true])('with reverse %p', (reverse) => {
   });
 });
 
-it.each([search('common zebra'), search('common zeb', true)])(
-  'a count of %j reads few entries of the common word',
-  async (where) => {
-    expect(await countMatches(things, things.plan(where))).toBe(RARE.length);
-    expect(things.work.rows).toBeLessThan(600);
-  },
-);
+it.each([
+  ['a count of two words reads few entries of the common one', search('common zebra')],
+  ['a count of a word and a prefix reads few entries of the common word', search('common zeb', true)],
+])('%s', async (_name, where) => {
+  expect(await countMatches(things, things.plan(where))).toBe(RARE.length);
+  expect(things.work.rows).toBeLessThan(600);
+});
 
 it('a record with two words of a prefix counts once', async () => {
   expect(await countMatches(things, things.plan(search('zeb', true)))).toBe(RARE.length);
