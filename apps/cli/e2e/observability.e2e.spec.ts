@@ -94,10 +94,12 @@ describe('traces', () => {
   });
 
   it('the calls of a collection carry its name, also in a transaction and in a loop', async () => {
-    const orders = await synod.collection('orders', { key: ['id'] });
     const use = async (): Promise<void> => {
+      const orders = await synod.collection('orders', { key: ['id'] });
       await synod.transaction((tx) => orders.in(tx).insert({ id: 'secret-key' }));
       for await (const { id } of orders.find({})) expect(id).toBe('secret-key');
+      // The trace may need another try.
+      await orders.delete({ id: 'secret-key' });
     };
     await application.trace(
       use,

@@ -14,7 +14,7 @@ import {
 import { connect } from '@synod/sdk';
 import { datedTxnId } from '@synod/two-phase-commit';
 import { type Browser, chromium } from 'playwright-core';
-import { ODD_KEY, ShownCluster } from './shown-cluster';
+import { ODD_KEY, persistently, ShownCluster } from './shown-cluster';
 import { Visitor } from './visitor';
 
 const HALF_AN_HOUR_MS = 1_800_000;
@@ -98,15 +98,22 @@ whereInstalled('chromium', 'the console', () => {
     );
 
     it('is not green while scans overload a node, counts them as reads, and names their application', async () => {
-      await using reports = await connect({ endpoints: cluster.ready.consensus, name: 'reports' });
+      const connectReports = () => connect({ endpoints: cluster.ready.consensus, name: 'reports' });
+      await using reports = await connectReports();
       const logs = await reports.collection('logs', { key: ['id'] });
       for (let from = 0; from < 30_000; from += 5_000)
         await logs.insertMany(Array.from({ length: 5_000 }, (_, at) => ({ id: from + at, n: at })));
       const visitor = await Visitor.arrive(browser, cluster.ready.console);
       const stop = new AbortController();
       const { signal } = stop;
-      const scans = Array.from({ length: 2_000 }, async (_, n) => {
-        while (!signal.aborted) await succeeds(logs.find({ n }, { scan: true }).count({ signal }));
+      // One SDK holds back what the node cannot take, so it takes many to overload the node.
+      const scans = Array.from({ length: 40 }, async () => {
+        await using own = await connectReports();
+        const scanned = await persistently(() => own.collection('logs', { key: ['id'] }));
+        const loops = Array.from({ length: 50 }, async (_, n) => {
+          while (!signal.aborted) await succeeds(scanned.find({ n }, { scan: true }).count({ signal }));
+        });
+        await Promise.all(loops);
       });
       try {
         await visitor.sees('.verdict:not(.up)', 'overloaded node');
@@ -183,6 +190,7 @@ whereInstalled('chromium', 'the console', () => {
       async () => {
         const visitor = await Visitor.arrive(browser, cluster.ready.console);
         await visitor.sees('.verdict', 'nodes answer');
+        const [well] = /\d+ nodes answer, and all \d+ shards have a leader/.exec(await visitor.text('.verdict'))!;
         const press = async (action: string, node: string, next: string): Promise<void> => {
           await visitor.button(`${action} ${node}`).click();
           await visitor.button(`${next} ${node}`).waitFor();
@@ -195,7 +203,7 @@ whereInstalled('chromium', 'the console', () => {
         await visitor.sees('.keys .notice', 'does not answer');
         await visitor.open('overview');
         for (const node of ['consensus-1', 'consensus-2', 'storage-shard-1']) await press('Start', node, 'Kill');
-        await visitor.sees('.verdict', 'nodes answer, and all 16 shards have a leader');
+        await visitor.sees('.verdict', well);
         expect(visitor.complaints).toEqual([]);
         await visitor.page.close();
       },
