@@ -67,6 +67,10 @@ export const FORMATS = {
   quotaRecords: 1,
   /** File `_manifest.json` of a job's output in S3. */
   jobOutput: 1,
+  /** Settings of the stages of a pipeline, and the rows that pass from one stage to the next. */
+  pipelineStages: 1,
+  /** Entries of a pipeline in the journal of the masters. */
+  pipelineJournal: 1,
   /** Messages, log entries and snapshots between consensus members. 2: the `separate` command. 3: joint configurations, forwarded batches. */
   consensusPeers: 3,
   /** Session between a MapReduce master and a worker. Both sides must have the same number. */

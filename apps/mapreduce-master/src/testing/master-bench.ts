@@ -194,7 +194,9 @@ export class BenchMaster {
       ...{ reducers: 2, splitBytes: 8 },
       ...change,
     });
-    return (await bench.answer(this.service.SubmitJob({ requestId, spec }, callerNamed(user)))).jobId ?? '';
+    return (
+      (await bench.answer(this.service.SubmitJob({ requestId, spec, fingerprint: '' }, callerNamed(user)))).jobId ?? ''
+    );
   }
 
   async job(jobId: string, user?: string) {

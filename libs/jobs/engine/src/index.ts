@@ -6,6 +6,7 @@ export { inputCondition } from './settings/definition';
 export { partExtension } from './settings/file-formats';
 export { settingsFor, unknownSource } from './settings/sources';
 export { PASSED_VARIABLES, passedVariables } from './settings/variables';
+export type { StageDescription } from './settings/stages';
 export { paramTexts } from './settings/params';
 // Input files and output folders.
 export {
@@ -40,4 +41,9 @@ export type { RowPage, StorePort } from './attempt/store-port';
 export { CALL_RESULTS_MAX, type Checkpoint, type LeftAlone, type ResultSink } from './attempt/result-sink';
 // Bundling of a user's program, for the client.
 export { type PackedFile, readSideFiles, withSideFiles } from './bundle/side-files';
-export { type PreparedProgram, BUNDLE_BYTES_MAX, prepareProgram } from './bundle/prepare-program';
+export {
+  type PipelineArguments,
+  type PreparedProgram,
+  BUNDLE_BYTES_MAX,
+  prepareProgram,
+} from './bundle/prepare-program';

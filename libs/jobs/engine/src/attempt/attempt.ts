@@ -6,7 +6,7 @@ import type { ExecutorPorts } from './ports';
 import type { Checkpoint, LeftAlone } from './result-sink';
 import type { JobSettings } from '../settings/settings';
 import { AttemptError, type BadRecord } from './failure';
-import type { Finished, Order } from './orders';
+import type { Finished, Order, SplitOrder } from './orders';
 import { PlaceFile } from './place-file';
 import { Progress } from './progress';
 
@@ -17,6 +17,8 @@ export class Attempt {
   readonly progress: Progress;
   /** Name of the input that a map attempt reads; empty unless the job has named inputs. */
   readonly source: string;
+  /** Input of a map attempt. */
+  readonly split: SplitOrder | undefined;
   readonly lookups: Lookups;
   /** Ids of the records and keys that made earlier attempts crash or hang. */
   readonly skipList: ReadonlySet<string>;
@@ -55,8 +57,9 @@ export class Attempt {
     this.settings = order.settings;
     this.scratchPrefix = order.scratchPrefix;
     this.progress = new Progress(report, pulse);
-    const { source = '', lookupTs } = order.kind === 'map' ? order : {};
+    const { source = '', lookupTs, split } = order.kind === 'map' ? order : {};
     this.source = source;
+    this.split = split;
     this.lookups = new Lookups(store, lookupTs, this.progress, Namespace.of(this.settings.namespace).keys);
     this.skipList = new Set(order.skip);
     this.placeFile = order.placeFile === undefined ? undefined : new PlaceFile(order.placeFile);

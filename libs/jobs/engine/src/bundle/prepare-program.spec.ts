@@ -12,7 +12,7 @@ function prepare(source: string, timeoutMs?: number, others: Record<string, stri
       Object.entries(others).map(([name, text]) => [name, Buffer.from(text)]),
     );
     writeFileSync(`${folder}/job.ts`, `import { defineJob } from 'synod/jobs';\n${source}`);
-    return prepareProgram(`${folder}/job.ts`, timeoutMs);
+    return prepareProgram(`${folder}/job.ts`, {}, timeoutMs);
   });
 }
 

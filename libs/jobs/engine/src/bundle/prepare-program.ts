@@ -1,6 +1,7 @@
 import path from 'node:path';
 import { SynodError } from '@synod/runtime';
 import { describeJob, type JobDescription } from '../settings/definition';
+import type { StageDescription } from '../settings/stages';
 import { bundleProgram } from './bundle';
 import { outlineOf } from './outline';
 
@@ -16,13 +17,26 @@ export interface PreparedProgram extends JobDescription {
   readonly name: string;
   /** Source text of a CommonJS module that imports only Node's built-in modules. */
   readonly bundle: Uint8Array;
+  /** Stages of a pipeline, each after those that it reads. A pipeline has no input and no output of its own. */
+  readonly stages?: readonly StageDescription[];
+}
+
+/** Choices of the submitter on which the stages of a pipeline depend. A job ignores them. */
+export interface PipelineArguments {
+  readonly params?: Readonly<Record<string, unknown>> | undefined;
+  /** Time of the pipeline. The default is now. */
+  readonly time?: Date | undefined;
 }
 
 /**
  * Bundles a program and reads its settings. This runs on the client, because a master never runs user code.
  * @throws {SynodError} `invalid-argument` with one line if the program does not compile, does not load, or is not a valid job
  */
-export async function prepareProgram(file: string, loadTimeoutMs = LOAD_TIMEOUT_MS): Promise<PreparedProgram> {
+export async function prepareProgram(
+  file: string,
+  _given: PipelineArguments = {},
+  loadTimeoutMs = LOAD_TIMEOUT_MS,
+): Promise<PreparedProgram> {
   const whole = Buffer.from(await bundleProgram(file));
   // The source map only improves error messages, so a large program runs without one.
   const bundle = whole.length > BUNDLE_BYTES_MAX ? whole.subarray(0, whole.lastIndexOf(SOURCE_MAP)) : whole;

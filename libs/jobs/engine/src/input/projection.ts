@@ -15,6 +15,7 @@ export type Annotation = 'timestamp' | 'local timestamp' | 'day' | 'time of day'
 
 /** Settings for reading one file. */
 export interface FileReading extends Reading, Demand {
+  readonly tableColumns?: readonly string[];
   /** Columns that the folders above the file give. */
   readonly folders?: readonly FolderColumn[];
   /** Function whose result takes the place of each Parquet value with such a type. JSON arrives unparsed. */
@@ -33,7 +34,7 @@ export interface Projection {
 
 /** @throws {AttemptError} if the file and its folders lack a column that the job demands */
 export function projectionOf(file: string, present: readonly string[], reading: FileReading): Projection {
-  const { columns, optionalColumns = [], folders = [], usedColumns } = reading;
+  const { tableColumns, columns = tableColumns, optionalColumns = [], folders = [], usedColumns } = reading;
   const others = new Map([...optionalColumns.map((name): FolderColumn => [name, null]), ...folders]);
   for (const name of present) others.delete(name);
   const missing = columns?.find((name) => !present.includes(name) && !others.has(name));

@@ -26,7 +26,7 @@ export interface JobDescription {
   readonly output?: { readonly folder: string } | { readonly store: string } | CollectionOutput;
 }
 
-const SKIPPED_MAX_DEFAULT = 100;
+export const SKIPPED_MAX_DEFAULT = 100;
 /** Default concurrency of a job with lookups. The reads of concurrent calls share their requests. */
 const LOOKUP_CONCURRENCY = 256;
 const REDUCERS: readonly unknown[] = ['sum', 'count', 'min', 'max', 'distinct'];
@@ -37,7 +37,7 @@ const somePaths = rule('a path or a list of paths', (value) => {
   return paths.length > 0 && paths.every((it) => typeof it === 'string' && it !== '');
 });
 
-const anInput: Rule = (input, path) => {
+export const anInput: Rule = (input, path) => {
   if (isCollection(input)) {
     inputCondition(input, path);
     return;
@@ -61,7 +61,7 @@ export function inputCondition(input: unknown, path: string): string | undefined
   return 'where' in given ? naming(given.collection, () => conditionText(conditionOf(given.where))) : undefined;
 }
 
-const anOutput: Rule = (output, path) => {
+export const anOutput: Rule = (output, path) => {
   if (typeof output === 'string') return aPath(output, path);
   if (isCollection(output)) return outputCollection(output, path);
   const table = { columns: someColumns, ...CSV_RULES };
@@ -157,7 +157,7 @@ export function describeJob(exported: unknown): JobDescription {
   };
 }
 
-function readingSettings(input: JobInput | undefined): Partial<JobSettings> {
+export function readingSettings(input: JobInput | undefined): Partial<JobSettings> {
   const reading = isCollection(input) ? { condition: inputCondition(input, 'input') } : input;
   const options = Object.entries(reading ?? {}).filter(
     ([name, value]) => !['files', 'store'].includes(name) && value !== undefined,
@@ -169,7 +169,7 @@ function isCollection(place: unknown): place is { readonly collection: string } 
   return (place as { collection?: unknown } | null | undefined)?.collection !== undefined;
 }
 
-function placeOf(input: JobInput): NonNullable<JobDescription['input']> {
+export function placeOf(input: JobInput): NonNullable<JobDescription['input']> {
   if (isCollection(input)) return { store: recordsPrefix(input.collection) };
   const { files, store } = input as Partial<Extract<JobInput, { files: unknown }> & { store: string }>;
   return files === undefined ? { store: store as string } : { files };

@@ -1,9 +1,10 @@
 import { Namespace } from '@synod/messages';
 import { checkName, parseCondition } from '@synod/records';
-import { SynodError } from '@synod/runtime';
+import { FORMATS, SynodError } from '@synod/runtime';
 import type { CollectionOutput, Format, JobLimits } from '../api/job';
 import type { ParamTexts } from './params';
 import { type Reading, READING_RULES } from './reading';
+import { aStage, type StageSettings } from './stages';
 import { aTable, checkTable, type TableSettings } from './table';
 import { aBoolean, aPattern, aString, byName, fields, oneOf, positive, rule, type Rule, wholeNumber } from './rules';
 
@@ -15,6 +16,8 @@ export interface JobSettings extends Reading {
   readonly inputs?: Readonly<Record<string, Partial<JobSettings>>>;
   /** Condition on the records of a collection, as JSON. Release 0.3.0 refuses the setting, and so never reads all records instead. */
   readonly condition?: string;
+  /** Names that stand for `columns` in the files of CSV and Parquet. Unlike `columns`, they do not forbid files of other formats. */
+  readonly tableColumns?: readonly string[];
   /** Parameters that the submitter has set. */
   readonly params?: ParamTexts;
   /** True if the job's bundle ends with side files. */
@@ -36,6 +39,10 @@ export interface JobSettings extends Reading {
    * A worker of an earlier release refuses them, and so never overwrites a newer value.
    */
   readonly rewrite?: { readonly snapshotTs: string; readonly prefixes: readonly string[] };
+  /** Format of a pipeline's stages; present only in the settings of a pipeline itself. Release 0.4.0 refuses it, and so never ignores the stages. */
+  readonly pipeline?: number;
+  /** Work of the job, if the job is a stage of a pipeline. */
+  readonly stage?: StageSettings;
   /** True if the job has no reducer, so that map tasks write the results. */
   readonly mapOnly: boolean;
   /** True if `mapBatch` emits whole columns for a built-in reducer. Such a job gets larger batches and tasks of Parquet. */
@@ -87,7 +94,8 @@ const twoNames = rule(
 
 export const SETTING_RULES: Readonly<Record<keyof JobSettings, Rule>> = {
   ...READING_RULES,
-  inputs: byName(fields({ ...READING_RULES, condition: aCondition })),
+  inputs: byName(fields({ ...READING_RULES, condition: aCondition, tableColumns: READING_RULES.columns })),
+  tableColumns: READING_RULES.columns,
   condition: aCondition,
   params: byName(aString),
   sideFiles: aBoolean,
@@ -102,6 +110,11 @@ export const SETTING_RULES: Readonly<Record<keyof JobSettings, Rule>> = {
     checkName(Namespace.split((output as CollectionOutput).collection).name, 'a collection');
   },
   rewrite: fields({ snapshotTs: aString, prefixes: rule('a list', Array.isArray) }),
+  pipeline: rule(
+    `the format ${FORMATS.pipelineStages}; a later one needs newer masters`,
+    (it) => it === FORMATS.pipelineStages,
+  ),
+  stage: aStage,
   mapOnly: aBoolean,
   foldsColumns: aBoolean,
   asynchronous: aBoolean,
