@@ -10,7 +10,8 @@ export { locate, type LocatedNode, type Location } from './locate';
 export { checkDroppable, dropNamespaceKeys, listNamespaces } from './namespaces';
 export { resultsOf } from './jobs/job-results';
 export { lastOf, Masters } from './jobs/masters';
-export { type JobRequest, loadProgram } from './jobs/job-request';
+export { isPipeline, type JobRequest, loadProgram } from './jobs/job-request';
+export { checkTimeIsUsed } from './jobs/job-time';
 export type { JobProgress, JobState, JobWorker, TaskCounts, TaskStatus } from './jobs/job-progress';
 
 // Parts of a coordinator's service `Store`.

@@ -4,7 +4,7 @@ import path from 'node:path';
 import { parseSettings, type PreparedProgram, prepareProgram } from '@synod/engine';
 import { conditionOf, parseCondition } from '@synod/records';
 import { anyOf, defineJob, gte, type JobInput, not, oneOf, runLocal } from './jobs-module';
-import { jobSpec } from './jobs/job-request';
+import { jobSpec } from './jobs/job-spec';
 
 interface Order {
   customer: string;

@@ -4,7 +4,7 @@ import { jobKeys } from '@synod/metadata';
 import { SynodError } from '@synod/runtime';
 import type { Synod } from './api/synod';
 import type { ChangeBatch } from './api/watches';
-import { jobSpec } from './jobs/job-request';
+import { jobSpec } from './jobs/job-spec';
 import { checkDroppable } from './namespaces';
 import { collect, MemoryClient } from './testing/memory-client';
 import { inMemory } from './testing/memory-collections';

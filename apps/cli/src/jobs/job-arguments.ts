@@ -1,6 +1,6 @@
 import { UsageError } from '@synod/service-kit';
 import { type Command, InvalidArgumentError, Option } from 'commander';
-import { type JobRequest, loadProgram } from '@synod/client';
+import { checkTimeIsUsed, isPipeline, type JobRequest, loadProgram } from '@synod/client';
 import { conditionText, parseCondition } from '@synod/records';
 import { parseSize } from '../units';
 
@@ -17,12 +17,30 @@ export interface JobFlags {
   readonly splitSize?: number;
   readonly pattern?: string;
   readonly words?: 'unicode' | 'whitespace';
+  readonly time?: Date;
+  readonly requestId?: string;
 }
+
+const NOT_FOR_PIPELINES = [
+  'input',
+  'where',
+  'output',
+  'sideFile',
+  'pattern',
+  'words',
+  'encoding',
+  'invalidUtf8',
+] as const;
+/** A day, or a day with a time and its zone. */
+const TIME = /^(\d{4}-\d\d-\d\d)(T\d\d:\d\d(:\d\d(\.\d{1,3})?)?(Z|[+-]\d\d:\d\d))?$/;
 
 /** Adds the arguments that `run` and `submit` share. */
 export function withJobArguments(command: Command): Command {
   return command
-    .argument('<program>', 'wordcount, index, grep, sort, or a TypeScript file that default-exports a job')
+    .argument(
+      '<program>',
+      'wordcount, index, grep, sort, or a TypeScript file that default-exports a job or a pipeline',
+    )
     .allowExcessArguments()
     .hook('preAction', ({ args }) => {
       if (args.length > 1)
@@ -50,6 +68,12 @@ export function withJobArguments(command: Command): Command {
     .option('--output <place>', "a new folder, store:PREFIX or collection:NAME (default: the job's own)")
     .option('--reducers <count>', 'number of reduce tasks and output files (default: by size)', parseCount)
     .option('--split-size <size>', 'input for one map task, such as 16MiB (default: by size)', parseSize)
+    .option(
+      '--time <time>',
+      'time of a pipeline, and value of {time}, such as 2027-01-31T03:00Z (default: now)',
+      parseTime,
+    )
+    .option('--request-id <id>', 'id against duplicates: a repeat of the command gets the same job', parseRequestId)
     .option('--pattern <regex>', 'lines that grep finds')
     .addOption(
       new Option('--words <rule>', 'definition of a word, for wordcount and index').choices(['unicode', 'whitespace']),
@@ -58,11 +82,25 @@ export function withJobArguments(command: Command): Command {
 
 /** Checks the arguments, and loads the program. Needs no cluster. */
 export async function requestOf(name: string, flags: JobFlags): Promise<JobRequest> {
-  const { output, reducers, splitSize, pattern, words, encoding, invalidUtf8 } = flags;
-  const program = await loadProgram(name).catch((error: Error) => {
+  const { output, reducers, splitSize, pattern, words, encoding, invalidUtf8, time } = flags;
+  const params = byName('--param', flags.param);
+  const program = await loadProgram(name, { params, time }).catch((error: Error) => {
     // A name without an extension is a mistyped built-in program.
     throw name.includes('.') ? error : new UsageError(error.message);
   });
+  const settings = {
+    ...(pattern !== undefined && { pattern }),
+    ...(words && { words }),
+    ...(encoding !== undefined && { encoding }),
+    ...(invalidUtf8 && { invalidUtf8 }),
+  };
+  const common = { program, params, time, reducers, splitBytes: splitSize };
+  if (isPipeline(program)) {
+    const refused = NOT_FOR_PIPELINES.find((flag) => flags[flag] !== undefined);
+    if (refused === undefined) return common;
+    const flag = `--${refused.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)}`;
+    throw new UsageError(`${name} is a pipeline, which takes no ${flag}; declare a parameter in it, and use --param`);
+  }
   const named = typeof program !== 'string' && program.inputs !== undefined;
   for (const place of named ? (['output'] as const) : (['input', 'output'] as const)) {
     if (flags[place] === undefined && (typeof program === 'string' || program[place] === undefined))
@@ -72,20 +110,16 @@ export async function requestOf(name: string, flags: JobFlags): Promise<JobReque
   if (program !== 'grep' && pattern !== undefined) throw new UsageError('--pattern is only for grep');
   if (program !== 'wordcount' && program !== 'index' && words !== undefined)
     throw new UsageError('--words is only for wordcount and index');
-  const settings = {
-    ...(pattern !== undefined && { pattern }),
-    ...(words && { words }),
-    ...(encoding !== undefined && { encoding }),
-    ...(invalidUtf8 && { invalidUtf8 }),
-  };
   const input = named ? { inputs: placesByName(flags.input) } : { input: flags.input };
-  const choices = { params: byName('--param', flags.param), sideFiles: byName('--side-file', flags.sideFile) };
+  const sideFiles = byName('--side-file', flags.sideFile);
   if (!named && (flags.where?.length ?? 0) > 1) throw new UsageError('--where is given twice; write one condition');
   const texts = named
     ? Object.entries(byName('--where', flags.where))
     : flags.where?.map((text) => ['', text] as const);
   const conditions = texts && Object.fromEntries(texts.map(([source, text]) => [source, checkedCondition(text)]));
-  return { program, ...input, conditions, ...choices, output, reducers, splitBytes: splitSize, settings };
+  const request = { ...common, ...input, conditions, sideFiles, output, settings };
+  checkTimeIsUsed(request);
+  return request;
 }
 
 function checkedCondition(text: string): string {
@@ -122,6 +156,22 @@ function splitAtName(flag: string, text: string): [name: string, value: string] 
   const at = text.indexOf('=');
   if (at < 1) throw new UsageError(`${flag} ${text} has no name; write ${flag} NAME=${text}`);
   return [text.slice(0, at), text.slice(at + 1)];
+}
+
+/** Also takes the form that `{time}` has in a path. `new Date` alone would guess a zone, and turn February 30 into March 2. */
+function parseTime(given: string): Date {
+  const text = given.replace(/^(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)Z$/, '$1-$2-$3T$4:$5:$6Z');
+  const day = TIME.exec(text)?.[1];
+  const time = new Date(text);
+  if (day === undefined || Number.isNaN(time.getTime()) || !new Date(day).toISOString().startsWith(day))
+    throw new InvalidArgumentError('expected a day in UTC, or a time with its zone, such as 2027-01-31T03:00Z');
+  return time;
+}
+
+/** An empty id is usually an unset variable, and would protect nothing. */
+function parseRequestId(text: string): string {
+  if (text === '') throw new InvalidArgumentError('expected some text');
+  return text;
 }
 
 function parseCount(text: string): number {

@@ -68,7 +68,7 @@ async function run(name: string, options: Options & JobFlags): Promise<void> {
   const request = await requestOf(name, options);
   await withMasters(options, async (client) => {
     const interrupted = new Promise((resolve) => process.once('SIGINT', resolve).once('SIGTERM', resolve));
-    const jobId = await client.submit(request);
+    const jobId = await client.submit(request, UNLIMITED, options.requestId);
     const stop = new AbortController();
     interrupted
       .then(() => client.cancel(jobId))
@@ -79,7 +79,8 @@ async function run(name: string, options: Options & JobFlags): Promise<void> {
 
 async function submit(name: string, options: Options & JobFlags): Promise<void> {
   const request = await requestOf(name, options);
-  process.stdout.write(`${await withMasters(options, (client) => client.submit(request))}\n`);
+  const jobId = await withMasters(options, (client) => client.submit(request, UNLIMITED, options.requestId));
+  process.stdout.write(`${jobId}\n`);
 }
 
 async function list(options: Options): Promise<void> {

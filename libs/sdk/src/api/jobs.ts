@@ -50,6 +50,11 @@ export interface JobOptions extends CallOptions {
   readonly pattern?: string;
   /** Rule by which `wordcount` and `index` split text into words; `unicode` by default. */
   readonly words?: 'unicode' | 'whitespace';
+  /**
+   * Time of a pipeline; now by default. Set an earlier time for a backfill. `{time}` in a parameter, an input, a side file or the output
+   * stands for this time, also in a job.
+   */
+  readonly time?: Date;
   /** Id against duplicates, of at most 128 characters. A repeated call returns the same job, while the masters remember that job. */
   readonly requestId?: string;
 }
@@ -167,8 +172,8 @@ export interface ListedJob extends Job {
  */
 export interface Jobs {
   /**
-   * Starts a job.
-   * @param program `wordcount`, `index`, `grep`, `sort`, or the path of a TypeScript file whose default export is a job
+   * Starts a job or a pipeline. A pipeline takes only `params`, `time`, `reducers`, `splitBytes` and `requestId`.
+   * @param program `wordcount`, `index`, `grep`, `sort`, or the path of a TypeScript file whose default export is a job or a pipeline
    */
   run(program: string, options?: JobOptions): Promise<Job>;
   /**

@@ -165,7 +165,7 @@ export interface ScheduleTimes extends CallOptions {
 export type ScheduleOptions = ScheduleTimes &
   (
     | { readonly queue: string; readonly data?: unknown; readonly group?: string | undefined }
-    | { readonly job: { readonly program: string } & Omit<JobOptions, keyof CallOptions | 'requestId'> }
+    | { readonly job: { readonly program: string } & Omit<JobOptions, keyof CallOptions | 'requestId' | 'time'> }
   );
 
 /** Schedule as the store has it. */

@@ -1,3 +1,4 @@
+import { isDate } from 'node:util/types';
 import { inputCondition, SETTING_RULES } from '@synod/engine';
 import { isPlain } from '@synod/records';
 import { type Call, type Clock, type Timers, UNLIMITED, waitFor } from '@synod/runtime';
@@ -9,8 +10,10 @@ import { endable } from '../iteration';
 import { checkOptions, guard } from '../signatures/guard';
 import { JOB, JOB_ITERATION_OPTIONS, RESULT_FILE, SCHEDULED_JOB_OPTIONS } from '../signatures/signatures';
 import type { JobProgress as JobState } from './job-progress';
-import { type JobRequest, loadProgram } from './job-request';
+import { isPipeline, type JobRequest, loadProgram } from './job-request';
 import { resultsOf } from './job-results';
+import { jobSpec } from './job-spec';
+import { checkTimeIsUsed } from './job-time';
 import { lastOf, type Masters } from './masters';
 
 const TEXT_OPTIONS = ['pattern', 'words', 'requestId'];
@@ -28,12 +31,8 @@ export class ClusterJobs implements Jobs {
   async run(name: string, options: JobOptions = {}): Promise<Job> {
     const call = this.calls.begin(options);
     checkText(name, 'the program');
-    checkJobOptions(options);
-    const places = inputsOf(options);
-    const { params, sideFiles, output, reducers, splitBytes, pattern, words } = options;
-    const settings = { ...(pattern !== undefined && { pattern }), ...(words && { words }) };
-    const program = await waitFor(this.ports, call, loadProgram(name), `the bundle of ${name}`);
-    const request = { program, ...places, params, sideFiles, output, reducers, splitBytes, settings };
+    const request = await waitFor(this.ports, call, requestOf(name, options), `the bundle of ${name}`);
+    checkTimeIsUsed(request);
     return this.job(await this.masters.submit(request, call, options.requestId));
   }
 
@@ -91,9 +90,20 @@ export class ClusterJobs implements Jobs {
 /** Throws if a job's program or options are wrong, without asking a master. */
 export async function checkJob(calls: Calls, program: string, options: JobOptions): Promise<void> {
   checkOptions(calls, 'the job of a schedule', SCHEDULED_JOB_OPTIONS, { ...options });
+  const request = await requestOf(program, { ...options, time: new Date() });
+  // A job's side files need not exist before its first run.
+  if (isPipeline(request.program)) jobSpec(request);
+}
+
+/** Checks the options, and loads the program. */
+async function requestOf(name: string, options: JobOptions): Promise<JobRequest> {
   checkJobOptions(options);
-  inputsOf(options);
-  await loadProgram(program);
+  const places = inputsOf(options);
+  const { params, sideFiles, output, reducers, splitBytes, pattern, words } = options;
+  const time = options.time && new Date(options.time);
+  const settings = { ...(pattern !== undefined && { pattern }), ...(words && { words }) };
+  const program = await loadProgram(name, { params, time });
+  return { program, ...places, params, sideFiles, output, reducers, splitBytes, time, settings };
 }
 
 /** Checks the inputs of a job, and separates their places from their conditions. */
@@ -125,7 +135,9 @@ function checkJobOptions(options: unknown): void {
   else if (output !== undefined) checkText(output, 'output');
   for (const name of TEXT_OPTIONS) if (options[name] !== undefined) checkText(options[name], name);
   for (const name of NUMBER_OPTIONS) if (options[name] !== undefined) checkInteger(options[name], name, 0);
-  const { words = 'unicode' } = options;
+  const { words = 'unicode', time } = options;
+  if (time !== undefined && !(isDate(time) && /^\d{4}-/.test(time.toJSON() ?? '')))
+    throw wrong(time, 'time', 'a valid Date of the years 0 to 9999');
   if (words !== 'unicode' && words !== 'whitespace') throw wrong(words, 'words', '"unicode" or "whitespace"');
 }
 

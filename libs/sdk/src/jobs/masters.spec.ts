@@ -3,7 +3,8 @@ import { formatAddress, GrpcChannels, GrpcServer, type ServiceHandlers } from '@
 import type { Routes } from '@synod/routing';
 import { type Channels, silentLog, SynodError } from '@synod/runtime';
 import { MemoryCluster } from '@synod/store-client/testing';
-import { type JobRequest, jobSpec } from './job-request';
+import type { JobRequest } from './job-request';
+import { jobSpec } from './job-spec';
 import { MapReduceClient } from '../deprecated';
 import { Masters } from './masters';
 

@@ -30,7 +30,8 @@ import {
   type TaskStatus,
   taskStatus,
 } from './job-progress';
-import { type JobRequest, jobSpec } from './job-request';
+import type { JobRequest } from './job-request';
+import { jobSpec } from './job-spec';
 
 interface Rules {
   readonly effect: Effect;

@@ -234,7 +234,7 @@ export const JOB = surface<Job>('job', {
   skipped: lenient('options', timed()),
 });
 export const JOBS = surface<Jobs>('jobs', {
-  run: strict('program options', timed(`${JOB_NAMES} requestId`, refuse.NOT_FOR_JOBS)),
+  run: strict('program options', timed(`${JOB_NAMES} time requestId`, refuse.NOT_FOR_JOBS)),
   get: lenient('id options', timed()),
   list: lenient('options', timed('', refuse.NOT_FOR_WHOLE_LISTS)),
 });
