@@ -128,7 +128,7 @@ export interface ReadingOptions {
   readonly header?: boolean | readonly string[];
   /** Number of lines above the CSV header. */
   readonly skipLines?: number;
-  /** Columns of a CSV or Parquet file that `data` has. The other columns of a Parquet file are not read. The default is all. */
+  /** Columns of a CSV or Parquet file that `data` has. The default is all. Name them for speed: the others are not read. */
   readonly columns?: readonly string[];
   /** Columns that only some files have. In the rows of the other files, they are null. */
   readonly optionalColumns?: readonly string[];

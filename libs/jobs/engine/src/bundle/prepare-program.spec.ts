@@ -19,7 +19,7 @@ function prepare(source: string, timeoutMs?: number, others: Record<string, stri
 describe('prepareProgram', () => {
   it('tells the planner that a job folds whole columns', async () => {
     const { settings } = await prepare(
-      `export default defineJob({ mapBatch: (it) => it.emitColumns([], 1), reduce: 'sum' });`,
+      `export default defineJob({ input: { files: 'f', columns: ['a'] }, mapBatch: (it) => it.emitColumns([], 1), reduce: 'sum' });`,
     );
     expect(settings.foldsColumns).toBe(true);
   });

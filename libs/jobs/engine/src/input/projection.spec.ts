@@ -1,5 +1,6 @@
 import { defineJob } from '../api/define-job';
-import type { ReadingOptions } from '../api/job';
+import type { JobRecord, ReadingOptions } from '../api/job';
+import { describeJob } from '../settings/definition';
 import { runJob } from '../testing/local-engine';
 import { readRecords, sample } from '../testing/read-records';
 
@@ -35,4 +36,29 @@ it.each(TABLES)('%s has null in an optional column that it lacks, in rows and in
   });
   expect(JSON.parse((await runJob(job, { [path]: content })).text)).toEqual(row);
   await expect(readRecords(path, content, { columns: ['team'] })).rejects.toThrow('input.optionalColumns');
+});
+
+it('a job reads all columns of Parquet unless it names some, whatever its function mentions', async () => {
+  const bytesRead = async (options: ReadingOptions, map: (record: JobRecord<{ city: string }>) => void) => {
+    const job = defineJob({ input: { files: 'f', ...options }, map, reduce: 'count' });
+    return (await runJob(job, { f: sample('groups.parquet') })).counters['map-input-bytes']!;
+  };
+  const all = await bytesRead({}, ({ data, emit }) => emit(data.city, data));
+  expect(await bytesRead({}, ({ data, emit }) => emit(data.city, 1))).toBe(all);
+  expect(await bytesRead({ columns: ['city'] }, ({ data, emit }) => emit(data.city, data))).toBeLessThan(all);
+});
+
+const [ALL, NAMED] = [{ files: 'f' }, { files: 'f', columns: ['a'] }];
+const nothing = (): void => undefined;
+
+it.each<[object, true | undefined]>([
+  [{ input: NAMED, mapBatch: nothing, reduce: 'sum' }, true],
+  [{ inputs: { a: NAMED, b: NAMED }, mapBatch: nothing, reduce: 'count' }, true],
+  [{ inputs: { a: NAMED, b: ALL }, mapBatch: nothing, reduce: 'count' }, undefined],
+  [{ mapBatch: ({ emitColumns }: { emitColumns: () => void }) => emitColumns(), reduce: 'sum' }, undefined],
+  [{ input: NAMED, map: nothing, reduce: 'sum' }, undefined],
+  [{ input: NAMED, mapBatch: nothing, reduce: 'distinct' }, undefined],
+  [{ input: NAMED, mapBatch: nothing, reduce: nothing }, undefined],
+])('the declaration %j decides whether a job folds columns', (job, folds) => {
+  expect(describeJob(defineJob(job as never)).settings.foldsColumns).toBe(folds);
 });

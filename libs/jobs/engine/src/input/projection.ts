@@ -4,8 +4,6 @@ import { badInput } from '../attempt/failure';
 
 /** Needs of the function that gets the rows of a table. */
 export interface Demand {
-  /** Names of all columns that the function can read. Absent if it may read any. */
-  readonly usedColumns?: ReadonlySet<string> | undefined;
   /** Maximum number of Parquet rows in a block. */
   readonly batchRows?: number | undefined;
 }
@@ -26,15 +24,13 @@ export interface FileReading extends Reading, Demand {
 export interface Projection {
   /** Columns of the file that the job names; by default, all. */
   readonly named: readonly string[];
-  /** Named columns that the function can read. */
-  readonly used: readonly string[];
   /** Columns that the file lacks, with their value in every row. */
   readonly constants: readonly FolderColumn[];
 }
 
 /** @throws {AttemptError} if the file and its folders lack a column that the job demands */
 export function projectionOf(file: string, present: readonly string[], reading: FileReading): Projection {
-  const { tableColumns, columns = tableColumns, optionalColumns = [], folders = [], usedColumns } = reading;
+  const { tableColumns, columns = tableColumns, optionalColumns = [], folders = [] } = reading;
   const others = new Map([...optionalColumns.map((name): FolderColumn => [name, null]), ...folders]);
   for (const name of present) others.delete(name);
   const missing = columns?.find((name) => !present.includes(name) && !others.has(name));
@@ -45,7 +41,6 @@ export function projectionOf(file: string, present: readonly string[], reading: 
   }
   const wanted = columns && [...new Set([...columns, ...optionalColumns])];
   const named = wanted?.filter((name) => !others.has(name)) ?? present;
-  const isUsed = (name: string): boolean => usedColumns?.has(name) ?? true;
-  const constants = [...others].filter(([name]) => isUsed(name) && (wanted?.includes(name) ?? true));
-  return { named, used: named.filter(isUsed), constants };
+  const constants = [...others].filter(([name]) => wanted?.includes(name) ?? true);
+  return { named, constants };
 }

@@ -95,8 +95,8 @@ export class Table {
     const firstUnnamed = names.indexOf('');
     const all = names.map((name, at) => (name !== '' || at === firstUnnamed ? name : `column${at + 1}`));
     const projection = projectionOf(file, all, reading);
-    const [chosen, used] = [new Set(projection.named), new Set(projection.used)];
-    const columns = all.map((name, at) => [name, at] as const).filter(([name]) => used.has(name));
+    const chosen = new Set(projection.named);
+    const columns = all.map((name, at) => [name, at] as const).filter(([name]) => chosen.has(name));
     const repeated = all
       .filter((name) => chosen.has(name))
       .sort()

@@ -179,9 +179,15 @@ function mapValues<From, To>(object: Readonly<Record<string, From>>, map: (value
   return Object.fromEntries(Object.entries(object).map(([name, value]) => [name, map(value)]));
 }
 
-/** Reports whether a job seems to emit whole columns for a reducer that folds them. Only the job's speed depends on the answer. */
-export function foldsColumns({ mapBatch, reduce }: JobDefinition): boolean {
-  return typeof reduce === 'string' && reduce !== 'distinct' && String(mapBatch).includes('emitColumns');
+/**
+ * Reports whether a job takes named columns in batches, for a reducer that folds them. Such a job gets long batches and large splits.
+ * Only the job's speed depends on the answer.
+ */
+export function foldsColumns(job: JobDefinition): boolean {
+  const { mapBatch, reduce, input } = job;
+  if (mapBatch === undefined || typeof reduce !== 'string' || reduce === 'distinct') return false;
+  const { inputs = { input } } = job as Partial<NamedInputsDefinition>;
+  return Object.values(inputs).every((each) => each?.columns !== undefined);
 }
 
 function isAsynchronous(job: JobDefinition): boolean {

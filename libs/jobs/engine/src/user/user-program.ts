@@ -14,7 +14,6 @@ import { mapBatches, mapRecords, type MapRun } from './map';
 import { resultOutbox, ShuffleOutbox } from './outboxes';
 import { combinerOf, reduceAll } from './reduce';
 import { Stage } from './stage';
-import { usedColumns } from './used-columns';
 
 /** Number of Parquet rows in a batch that is emitted by columns. The more rows share a key, the fewer pairs remain. */
 const COLUMN_BATCH_ROWS = 65_536;
@@ -29,10 +28,7 @@ export function userProgram(exported: unknown, sideFiles: readonly PackedFile[] 
   const strictness = isDefined(exported) ? 'strict' : 'lenient';
   const { combine, reduce } = job;
   const context: NonNullable<Program['context']> = (order, ports) => jobContext(job, sideFiles, order, ports);
-  const demand: Demand = {
-    usedColumns: usedColumns(job.map ?? job.mapBatch),
-    batchRows: foldsColumns(job) ? COLUMN_BATCH_ROWS : undefined,
-  };
+  const demand: Demand = { batchRows: foldsColumns(job) ? COLUMN_BATCH_ROWS : undefined };
   if (reduce === undefined) {
     return {
       context,

@@ -1,4 +1,4 @@
-// A Parquet file is read in batches of rows, and only in the columns that the job uses:
+// A Parquet file is read in batches of rows, and only in the columns that the job names, or else in all:
 //
 //   chunks.ts     fetches a window of each column, and verifies its pages
 //   pages.ts      keeps one page of a column, and decodes some entries at a time (encodings.ts)
@@ -42,7 +42,7 @@ export class ParquetFile {
   private readonly projection: Projection;
   private readonly shapes: readonly Shape[];
   private readonly leaves: readonly Leaf[];
-  /** Names of the file's columns that the job uses, followed by those of the constants. */
+  /** Names of the file's columns that the job reads, followed by those of the constants. */
   private readonly names: readonly string[];
   private readonly make: RowMaker<readonly Vector[]>;
   private readonly batchRows: number;
@@ -74,7 +74,7 @@ export class ParquetFile {
   ) {
     const { children } = library.parquetSchema(metadata);
     const present = children.map(({ element }) => element.name);
-    const { named, used, constants } = (this.projection = projectionOf(document.name, present, reading));
+    const { named, constants } = (this.projection = projectionOf(document.name, present, reading));
     const repeated = named.find((column) => present.indexOf(column) !== present.lastIndexOf(column));
     if (repeated !== undefined)
       throw badInput(`in ${document.name}, the column ${JSON.stringify(repeated)} occurs twice`);
@@ -82,11 +82,9 @@ export class ParquetFile {
       typeOf: (element: Hyparquet.SchemaElement) => annotated(leafType(library, element, reading.invalidUtf8), reading),
       refuse: ({ path }: Hyparquet.SchemaTree, problem: string) => this.refuse(path, problem),
     };
-    // Unused columns are checked too, so that a task accepts the same files as the planner.
-    const shapes = new Map(named.map((name) => [name, shapeOf(children[present.indexOf(name)]!, tools)]));
-    this.shapes = used.map((name) => shapes.get(name)!);
+    this.shapes = named.map((name) => shapeOf(children[present.indexOf(name)]!, tools));
     this.leaves = this.shapes.flatMap(({ leaves }) => leaves);
-    this.names = [...used, ...constants.map(([name]) => name)];
+    this.names = [...named, ...constants.map(([name]) => name)];
     this.make = rowMaker(this.names.map((name, at) => [name, cellCode(`values[${at}]`)]));
     this.batchRows = Math.min(reading.batchRows ?? BATCH_ROWS, Math.ceil(BATCH_CELLS_MAX / this.leaves.length));
     const paths = children.flatMap(leafPaths);
@@ -129,7 +127,7 @@ export class ParquetFile {
       at = columns.findIndex(({ ready }) => ready > 0);
       if (at >= 0) throw new Error('it has more values than rows');
     } catch (error) {
-      throw blamed(error, document.name, this.projection.used[at]);
+      throw blamed(error, document.name, this.projection.named[at]);
     }
   }
 
@@ -188,5 +186,7 @@ function blamed(error: unknown, file: string, column?: string): unknown {
   if (error instanceof ReadError) return error.cause;
   if (error instanceof AttemptError) return error;
   const place = column === undefined ? '' : `in the column ${JSON.stringify(column)}, `;
-  return badInput(`cannot read ${file} as Parquet: ${place}${(error as Error).message}`);
+  const remedy =
+    column === undefined ? '' : '; a job that does not need this column can name the others in input.columns';
+  return badInput(`cannot read ${file} as Parquet: ${place}${(error as Error).message}${remedy}`);
 }
