@@ -115,7 +115,7 @@ export function createClient(ports: Ports, options: ClientOptions): Client {
     },
     dispatch,
     {
-      run: (program, options) => jobs.run(program, options),
+      run: (program, options) => jobs.runDue(program, options),
       get: (id, options) => jobs.get(id, options),
       check: (program, options) => checkJob(calls, program, options),
     },

@@ -8,11 +8,11 @@ export { checkName, groupKeyOf as storedGroupKey, ID_BYTES_MAX, keysOf as queueK
 export { type Found as FoundMessage, messageOf, scan as scanMessages } from './queues/found';
 export { locate, type LocatedNode, type Location } from './locate';
 export { checkDroppable, dropNamespaceKeys, listNamespaces } from './namespaces';
-export { resultsOf } from './jobs/job-results';
+export { type JobOutput, outputOf, resultsOf } from './jobs/job-results';
 export { lastOf, Masters } from './jobs/masters';
 export { isPipeline, type JobRequest, loadProgram } from './jobs/job-request';
 export { checkTimeIsUsed } from './jobs/job-time';
-export type { JobProgress, JobState, JobWorker, TaskCounts, TaskStatus } from './jobs/job-progress';
+export type { JobProgress, JobState, JobWorker, StageStatus, TaskCounts, TaskStatus } from './jobs/job-progress';
 
 // Parts of a coordinator's service `Store`.
 export type { RecordEntry } from './api/collections';

@@ -181,6 +181,7 @@ export type {
   JobOptions,
   JobQuery,
   JobProgress,
+  StageProgress,
   Jobs,
   JobState,
   ListedJob,

@@ -1,4 +1,4 @@
-import { type JobProgress, openClient, resultsOf } from '@synod/client';
+import { type JobOutput, type JobProgress, openClient, outputOf, resultsOf } from '@synod/client';
 import { stringifyRecord } from '@synod/records';
 import { SynodError } from '@synod/runtime';
 import type { Synod } from '@synod/sdk';
@@ -10,9 +10,11 @@ const NEWLINE = 0x0a;
 
 /**
  * Prints the output of a job: the bytes of its files, or the present content of its prefix or collection.
+ * @param stage stage of a pipeline whose output is wanted
  * @throws {SynodError} `failed-precondition` if the job has not succeeded
  */
-export async function printResults(job: JobProgress, target: Target): Promise<void> {
+export async function printResults(whole: JobProgress, target: Target, stage?: string): Promise<void> {
+  const job = outputOf(whole, stage);
   const [, place, name = ''] = /^(store|collection):(.*)$/s.exec(job.output) ?? [];
   if (place === undefined) return printFiles(job);
   if (job.state !== 'succeeded')
@@ -24,7 +26,7 @@ export async function printResults(job: JobProgress, target: Target): Promise<vo
       `the prefix of job ${job.jobId} is no text; list its keys with the SDK`,
     );
   // The id of a job works in every namespace, so the job's namespace may differ from the command's.
-  const client = await openClient({ ...target, namespace: job.namespace || undefined });
+  const client = await openClient({ ...target, namespace: whole.namespace || undefined });
   await (place === 'store' ? printKeys(client, name) : printRecords(client, name)).finally(() => client.close());
 }
 
@@ -40,7 +42,7 @@ async function printRecords(synod: Synod, name: string): Promise<void> {
   for await (const { record } of collection.find('key').entries()) await print(`${stringifyRecord(record)}\n`);
 }
 
-async function printFiles(job: JobProgress): Promise<void> {
+async function printFiles(job: JobOutput): Promise<void> {
   const files = await resultsOf(job);
   const { isTTY } = process.stdout;
   const binary = files.find(({ name }) => /\.(gz|parquet)$/.test(name));

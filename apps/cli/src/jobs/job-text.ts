@@ -1,7 +1,10 @@
-import type { JobProgress, JobState } from '@synod/client';
+import type { JobProgress, StageStatus } from '@synod/client';
 import { table } from '../format';
 import { colorsOf, SYNOD } from '../terminal';
 import { countText, durationText } from '../units';
+
+/** Number of running stages that fit into the line of a progress bar. */
+const NAMED_STAGES_MAX = 3;
 
 /** Formats a value as one line of JSON. */
 export function jsonLine(value: unknown): string {
@@ -10,21 +13,28 @@ export function jsonLine(value: unknown): string {
 
 /** Formats a running job's progress as one line, including the time left and the most recent machine fault. */
 export function statusText(job: JobProgress): string {
-  const { state, progress, documents, maps, reduces, remainingMs, skipped, lastFault } = job;
+  const { state, progress, documents, maps, reduces, remainingMs, skipped, lastFault, stages } = job;
   const work =
     state === 'planning' && documents > 0
       ? `${countText(documents, 'file')} listed`
       : `maps ${maps.completed}/${maps.total}`;
-  const parts = [`${Math.floor(progress * 100)}% ${state}: ${work}`];
-  if (reduces.total > 0) parts.push(`reduces ${reduces.completed}/${reduces.total}`);
+  const parts = [`${percentText(progress)} ${stages.length > 0 ? stagesText(stages) : `${state}: ${work}`}`];
+  if (reduces.total > 0 && stages.length === 0) parts.push(`reduces ${reduces.completed}/${reduces.total}`);
   if (remainingMs !== undefined) parts.push(`${durationText(Math.ceil(remainingMs / 1_000) * 1_000)} left`);
   if (skipped > 0) parts.push(`${skipped} skipped`);
   if (lastFault !== '') parts.push(`last fault: ${lastFault}`);
   return parts.join(', ');
 }
 
+function stagesText(stages: readonly StageStatus[]): string {
+  const running = stages.filter(({ state }) => state !== 'waiting' && !hasEnded(state));
+  const named = running.slice(0, NAMED_STAGES_MAX).map(({ name, progress }) => `${name} ${percentText(progress)}`);
+  const others = running.length > named.length ? [`${running.length - named.length} more running`] : [];
+  return [`stages ${finishedText(stages)}`, ...named, ...others].join(', ');
+}
+
 /** Returns a message with the location of a successful job's results and the numbers of all that it has left out. */
-export function resultText({ jobId, output, reduces, skipped, counters }: JobProgress): string {
+export function resultText({ jobId, output, reduces, skipped, counters, stages }: JobProgress): string {
   const results =
     /^(store|collection):/.test(output) || reduces.total === 0 ? 'results' : countText(reduces.total, 'part');
   const omissions = [
@@ -35,16 +45,20 @@ export function resultText({ jobId, output, reduces, skipped, counters }: JobPro
   const notes = omissions.map(([count, noun, fate, command]) =>
     count === 0 ? '' : `${countText(count, noun)} ${fate}; see "${SYNOD} mr ${command} ${jobId}"\n`,
   );
-  return `${results} in ${output}\n${notes.join('')}`;
+  const places = stages
+    .filter((stage) => stage.output !== '')
+    .map((stage) => `${countText(stage.rows, 'row')} of stage ${stage.name} in ${stage.output}\n`);
+  const own = output === '' ? 'the rows go to later stages\n' : `${results} in ${output}\n`;
+  return [...(stages.length > 0 ? places : [own]), ...notes].join('');
 }
 
-/** Formats the state, the faults and the counters of a job. */
+/** Formats the state, the faults, the counters and the stages of a job. */
 export function jobDetails(job: JobProgress): string {
-  const ended = job.state === 'succeeded' || job.state === 'failed' || job.state === 'cancelled';
   const rows = [
     ['job', job.jobId],
     ['program', job.program],
-    ['state', ended ? job.state : statusText({ ...job, lastFault: '' })],
+    ['pipeline', job.parent],
+    ['state', hasEnded(job.state) ? job.state : statusText({ ...job, lastFault: '' })],
     ['reason', job.reason],
     ['output', job.output],
     ['time', secondsText(job.elapsedMs)],
@@ -55,18 +69,36 @@ export function jobDetails(job: JobProgress): string {
       .sort()
       .map((name) => [name, String(job.counters[name])]),
   ];
-  return table(rows.filter(([, value]) => value !== ''));
+  const details = table(rows.filter(([, value]) => value !== ''));
+  return job.stages.length === 0 ? details : `${details}\n${stageTable(job)}`;
+}
+
+function stageTable(job: JobProgress): string {
+  const { bold } = colorsOf(process.stdout);
+  const rows = job.stages.map(({ name, state, progress, rows: count, elapsedMs, jobId, after, inputs, output }) => [
+    name,
+    ...(state === 'waiting'
+      ? [hasEnded(job.state) ? 'not run' : state, '', '']
+      : [
+          stateText(state) + (hasEnded(state) ? '' : ` ${percentText(progress)}`),
+          String(count),
+          secondsText(elapsedMs),
+        ]),
+    jobId,
+    [...after, ...inputs].join(', '),
+    output,
+  ]);
+  return table([['stage', 'state', 'rows', 'time', 'job', 'reads', 'output'].map(bold), ...rows]);
 }
 
 export function jobTable(jobs: readonly JobProgress[]): string {
-  const { bold, green, red, yellow } = colorsOf(process.stdout);
-  const colors: Partial<Record<JobState, (text: string) => string>> = { succeeded: green, failed: red, cancelled: red };
+  const { bold } = colorsOf(process.stdout);
   // Jobs have owners only in a secure cluster.
   const ownerHeading = jobs.some(({ owner }) => owner) ? bold('owner') : '';
-  const rows = jobs.map(({ jobId, owner, state, program, maps, reduces, elapsedMs, output }) => [
+  const rows = jobs.map(({ jobId, owner, state, program, maps, reduces, elapsedMs, output, stages }) => [
     jobId,
-    (colors[state] ?? yellow)(state),
-    program,
+    stateText(state),
+    stages.length === 0 ? program : `${program} (stages ${finishedText(stages)})`,
     `${maps.completed}/${maps.total}`,
     `${reduces.completed}/${reduces.total}`,
     secondsText(elapsedMs),
@@ -77,6 +109,23 @@ export function jobTable(jobs: readonly JobProgress[]): string {
     [...['job', 'state', 'program', 'maps', 'reduces', 'time', 'output'].map(bold), ownerHeading],
     ...rows,
   ]);
+}
+
+function stateText(state: JobProgress['state']): string {
+  const { green, red, yellow } = colorsOf(process.stdout);
+  return (state === 'succeeded' ? green : hasEnded(state) ? red : yellow)(state);
+}
+
+function hasEnded(state: StageStatus['state']): boolean {
+  return state === 'succeeded' || state === 'failed' || state === 'cancelled';
+}
+
+function finishedText(stages: readonly StageStatus[]): string {
+  return `${stages.filter(({ state }) => state === 'succeeded').length}/${stages.length}`;
+}
+
+function percentText(share: number): string {
+  return `${Math.floor(share * 100)}%`;
 }
 
 function secondsText(ms: number): string {

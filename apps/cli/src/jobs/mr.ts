@@ -11,6 +11,7 @@ import { jobDetails, jobTable, jsonLine, resultText, statusText } from './job-te
 
 interface Options extends EndpointOptions {
   readonly json?: boolean;
+  readonly stage?: string;
 }
 
 type JobAction = (client: Masters, jobId: string, options: Options, target: Target) => Promise<void>;
@@ -19,18 +20,25 @@ const JOB_AS_JSON = ['--json', 'print the job as one JSON object'] as const;
 
 export function mrCommand(): Command {
   const commands = [
-    withTrace(withJobArguments(command('run', 'Run a job and wait for its end. Ctrl-C cancels the job.')))
+    withTrace(
+      withJobArguments(command('run', 'Run a job or a pipeline, and wait for its end. Ctrl-C cancels the job.')),
+    )
       .option(...JOB_AS_JSON)
       .action(run),
-    withJobArguments(command('submit', 'Start a job and print its id.')).action(submit),
+    withJobArguments(command('submit', 'Start a job or a pipeline, and print its id.')).action(submit),
     command('list', 'Show the running jobs and the latest finished ones, oldest first.')
       .option('--json', 'one JSON object for each job')
       .action(list),
     jobCommand('watch', 'Wait for the end of a job. Ctrl-C leaves the job running.', (client, jobId, options) =>
       watch(client, jobId, options),
     ).option(...JOB_AS_JSON),
-    jobCommand('show', 'Show the state, the faults and the counters of a job.', show).option(...JOB_AS_JSON),
-    jobCommand('results', 'Print the output of a job: its files, its keys or its records.', results),
+    jobCommand('show', 'Show the state, the faults, the counters and the stages of a job.', show).option(
+      ...JOB_AS_JSON,
+    ),
+    jobCommand('results', 'Print the output of a job: its files, its keys or its records.', results).option(
+      '--stage <name>',
+      'stage whose output to print, if a pipeline has several outputs',
+    ),
     jobCommand('logs', 'Print the console output of the tasks of a job.', logs),
     jobCommand('skipped', 'List the records that a job has skipped.', skipped).option(
       '--json',
@@ -111,8 +119,8 @@ async function show(client: Masters, jobId: string, { json }: Options): Promise<
   process.stdout.write(json === true ? jsonLine(job) : jobDetails(job));
 }
 
-async function results(client: Masters, jobId: string, _: Options, target: Target): Promise<void> {
-  await printResults(await client.job(jobId), target);
+async function results(client: Masters, jobId: string, { stage }: Options, target: Target): Promise<void> {
+  await printResults(await client.job(jobId), target, stage);
 }
 
 async function logs(client: Masters, jobId: string): Promise<void> {

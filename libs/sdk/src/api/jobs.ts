@@ -55,7 +55,10 @@ export interface JobOptions extends CallOptions {
    * stands for this time, also in a job.
    */
   readonly time?: Date;
-  /** Id against duplicates, of at most 128 characters. A repeated call returns the same job, while the masters remember that job. */
+  /**
+   * Id against duplicates, of at most 128 characters. While the masters remember the job, a repeated call returns it. A call with other code
+   * or other options fails with the reason `request-id-reused`, and has the job's id in `details.hint`.
+   */
   readonly requestId?: string;
 }
 
@@ -81,6 +84,30 @@ export interface JobProgress {
   readonly badRecord: BadRecord | undefined;
   /** Cause of the latest machine fault, such as a full disk; empty if there was none. Machine faults delay a job, but do not fail it. */
   readonly lastFault: string;
+  /** Stages of a pipeline, each after those that it reads. Absent in any other job. A pipeline is `mapping` while its stages run. */
+  readonly stages?: readonly StageProgress[];
+  /** Id of the pipeline, if the job is one of its stages. */
+  readonly parent?: string;
+}
+
+/** State of one stage of a pipeline. */
+export interface StageProgress {
+  /** Name that is unique in the pipeline, such as `2-join`. */
+  readonly name: string;
+  /** State of the stage's job, or `waiting` if the stage has not started. */
+  readonly state: JobState | 'waiting';
+  /** Id of the stage's job, for `jobs.get`; empty if the stage has not started. */
+  readonly jobId: string;
+  /** Names of the stages whose rows this stage reads. */
+  readonly after: readonly string[];
+  /** Other inputs: paths, `store:PREFIX` or `collection:NAME`. */
+  readonly inputs: readonly string[];
+  /** Place of the rows; empty if they go to later stages. */
+  readonly output: string;
+  readonly percent: number;
+  /** Number of rows that the stage has written so far. */
+  readonly rows: number;
+  readonly elapsedMs: number;
 }
 
 /** Record or key on which the code of a job failed. */
@@ -140,10 +167,10 @@ export interface Job {
   logs(options?: Pick<CallOptions, 'signal'>): AsyncIterable<JobLog>;
   /**
    * Returns the files of a job that has succeeded, in order. This process reads them itself, from the output folder or with its own keys
-   * for S3.
+   * for S3. If a pipeline has several outputs, `stage` names the stage that has written the wanted one.
    * @throws {SynodError} `failed-precondition` if the job has not succeeded, or has written to the store
    */
-  results(options?: CallOptions): Promise<readonly ResultFile[]>;
+  results(options?: CallOptions & { readonly stage?: string }): Promise<readonly ResultFile[]>;
   /**
    * Returns the records and keys that the job has skipped under `onError: 'skip'`. For a job that rewrites its input, also returns the keys
    * that it has left alone, each as `document`.
@@ -181,6 +208,6 @@ export interface Jobs {
    * @throws {SynodError} `not-found` if there is no such job
    */
   get(id: string, options?: CallOptions): Promise<ListedJob>;
-  /** Lists the running and recently finished jobs of all clients, oldest first. */
+  /** Lists the running and recently finished jobs of all clients, oldest first. A pipeline is one entry. */
   list(options?: CallOptions): Promise<readonly ListedJob[]>;
 }

@@ -161,7 +161,7 @@ export interface ScheduleTimes extends CallOptions {
   readonly overlap?: 'allow' | 'skip' | undefined;
 }
 
-/** Schedule that enqueues `data` in `queue`, or that starts a job. `{time}` in the job's output stands for the due time. */
+/** Schedule that enqueues `data` in `queue`, or that starts a job or a pipeline. Each run has its due time as the option `time` of `jobs.run`. */
 export type ScheduleOptions = ScheduleTimes &
   (
     | { readonly queue: string; readonly data?: unknown; readonly group?: string | undefined }

@@ -55,7 +55,18 @@ export interface JobProgress {
   readonly epoch: number;
   /** Time of submission, in milliseconds since 1970. */
   readonly submittedAtMs: number;
+  /** Stages of a pipeline, each after those that it reads; empty for any other job. */
+  readonly stages: readonly StageStatus[];
+  /** Id of the pipeline if the job is one of its stages; otherwise empty. */
+  readonly parent: string;
 }
+
+/** State of one stage of a pipeline. A stage that has not started is `waiting`, and has no job id. */
+export type StageStatus = Omit<mapreduceV1.StageStatus__Output, 'state' | 'rows' | 'elapsedMs'> & {
+  readonly state: JobState | 'waiting';
+  readonly rows: number;
+  readonly elapsedMs: number;
+};
 
 /** Record or key on which user code failed. */
 export type BadRecord = Omit<mapreduceV1.BadRecord__Output, 'offset'> & { readonly offset: number };
@@ -119,7 +130,14 @@ export function progressOf(job: mapreduceV1.Job__Output | null): JobProgress {
     badRecord: job.badRecord === null ? undefined : badRecordOf(job.badRecord),
     epoch: Number(job.epoch),
     submittedAtMs: Number(job.submittedAtMs),
+    stages: job.stages.map(stageOf),
+    parent: job.parent,
   };
+}
+
+function stageOf(stage: mapreduceV1.StageStatus__Output): StageStatus {
+  const state = stage.state === 'JOB_STATE_UNSPECIFIED' ? 'waiting' : STATES[stage.state];
+  return { ...stage, state, rows: Number(stage.rows), elapsedMs: Number(stage.elapsedMs) };
 }
 
 export function badRecordOf(record: mapreduceV1.BadRecord__Output): BadRecord {

@@ -2,11 +2,37 @@ import { resultFiles } from '@synod/engine';
 import { filesOf } from '@synod/files';
 import { SynodError } from '@synod/runtime';
 import type { ResultFile } from '../api/jobs';
+import { invalid } from '../arguments';
 import { endable, type Ending } from '../iteration';
-import type { JobProgress } from './job-progress';
+import type { JobProgress, StageStatus } from './job-progress';
+
+/** One output of a job, with the state of the job or stage that writes it. */
+export type JobOutput = Pick<StageStatus, 'jobId' | 'state' | 'output'>;
+
+/**
+ * Returns a job's only output, or that of the named stage.
+ * @throws {SynodError} `invalid-argument` unless this leaves exactly one output
+ */
+export function outputOf(job: JobProgress, stage?: string): JobOutput {
+  const { jobId, state, stages, parent } = job;
+  if (stages.length === 0) {
+    if (stage !== undefined) throw invalid(`job ${jobId} is no pipeline, and has no stages`);
+    if (parent !== '' && job.output === '')
+      throw invalid(`job ${jobId} only passes rows to later stages; ask for the results of its pipeline ${parent}`);
+    return job;
+  }
+  const writers = stages.filter(({ output }) => output !== '');
+  const [chosen, other] = writers.filter(({ name }) => stage === undefined || name === stage);
+  // A stage may have written its output although another has failed.
+  if (chosen !== undefined && other === undefined)
+    return { jobId, state: stage === undefined ? state : chosen.state, output: chosen.output };
+  const problem = stage === undefined ? `has ${writers.length} outputs` : `has no output in a stage ${stage}`;
+  const choices = writers.map(({ name, output }) => `${name} for ${output}`).join(', ');
+  throw invalid(`pipeline ${jobId} ${problem}; choose with --stage, or the option stage: ${choices}`);
+}
 
 /** Returns the files of a job's output. @throws {SynodError} `failed-precondition` if the job has written none */
-export async function resultsOf({ jobId, state, output }: JobProgress, signal?: AbortSignal): Promise<ResultFile[]> {
+export async function resultsOf({ jobId, state, output }: JobOutput, signal?: AbortSignal): Promise<ResultFile[]> {
   if (output.startsWith('store:'))
     throw new SynodError('failed-precondition', `job ${jobId} writes to ${output}; list these keys instead`);
   if (output.startsWith('collection:'))

@@ -1,7 +1,7 @@
 import path from 'node:path';
 import { parseSettings } from '@synod/engine';
 import { collectionPrefix, Namespace } from '@synod/messages';
-import { aPipeline } from '../testing/made-up-pipeline';
+import { aPipeline } from '../testing/made-up-jobs';
 import type { JobRequest } from './job-request';
 import { jobSpec } from './job-spec';
 import { checkTimeIsUsed } from './job-time';

@@ -2,7 +2,7 @@ import { isDate } from 'node:util/types';
 import { inputCondition, SETTING_RULES } from '@synod/engine';
 import { isPlain } from '@synod/records';
 import { type Call, type Clock, type Timers, UNLIMITED, waitFor } from '@synod/runtime';
-import type { Job, JobOptions, JobProgress, Jobs, ListedJob } from '../api/jobs';
+import type { Job, JobOptions, JobProgress, Jobs, ListedJob, StageProgress } from '../api/jobs';
 import type { CallOptions } from '../api/options';
 import { checkInteger, checkObject, checkText, wrong } from '../arguments';
 import type { Calls } from '../calls';
@@ -11,7 +11,7 @@ import { checkOptions, guard } from '../signatures/guard';
 import { JOB, JOB_ITERATION_OPTIONS, RESULT_FILE, SCHEDULED_JOB_OPTIONS } from '../signatures/signatures';
 import type { JobProgress as JobState } from './job-progress';
 import { isPipeline, type JobRequest, loadProgram } from './job-request';
-import { resultsOf } from './job-results';
+import { outputOf, resultsOf } from './job-results';
 import { jobSpec } from './job-spec';
 import { checkTimeIsUsed } from './job-time';
 import { lastOf, type Masters } from './masters';
@@ -33,6 +33,13 @@ export class ClusterJobs implements Jobs {
     checkText(name, 'the program');
     const request = await waitFor(this.ports, call, requestOf(name, options), `the bundle of ${name}`);
     checkTimeIsUsed(request);
+    return this.job(await this.masters.submit(request, call, options.requestId));
+  }
+
+  /** Starts the job of a schedule. Unlike `run`, it lets the job ignore its time. */
+  async runDue(name: string, options: JobOptions = {}): Promise<Job> {
+    const call = this.calls.begin(options);
+    const request = await waitFor(this.ports, call, requestOf(name, options), `the bundle of ${name}`);
     return this.job(await this.masters.submit(request, call, options.requestId));
   }
 
@@ -74,10 +81,11 @@ export class ClusterJobs implements Jobs {
       retry: async (options) => this.job((await masters.retry(id, calls.begin(options))).jobId),
       results: async (options) => {
         const call = calls.begin(options);
+        if (options?.stage !== undefined) checkText(options.stage, 'stage');
         const files = await waitFor(
           this.ports,
           call,
-          resultsOf(await masters.job(id, call), call.signal),
+          resultsOf(outputOf(await masters.job(id, call), options?.stage), call.signal),
           `the results of job ${id}`,
         );
         return files.map((file) => guard(calls, RESULT_FILE, file));
@@ -143,6 +151,18 @@ function checkJobOptions(options: unknown): void {
 
 function progressOf(job: JobState): JobProgress {
   const { state, progress, reason, counters, remainingMs, skipped, badRecord, lastFault } = job;
-  const percent = state === 'succeeded' ? 100 : Math.min(99, Math.floor(progress * 100));
-  return { state, percent, files: job.documents, reason, counters, remainingMs, skipped, badRecord, lastFault };
+  const stages = job.stages.map(({ progress: share, ...stage }) => ({
+    ...stage,
+    percent: percentOf(stage.state, share),
+  }));
+  return {
+    ...{ state, percent: percentOf(state, progress), files: job.documents, reason, counters },
+    ...{ remainingMs, skipped, badRecord, lastFault },
+    ...(stages.length > 0 && { stages }),
+    ...(job.parent !== '' && { parent: job.parent }),
+  };
+}
+
+function percentOf(state: StageProgress['state'], share: number): number {
+  return state === 'succeeded' ? 100 : Math.min(99, Math.floor(share * 100));
 }

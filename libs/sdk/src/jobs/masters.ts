@@ -18,6 +18,7 @@ import {
   UNLIMITED,
   waitFor,
 } from '@synod/runtime';
+import { fingerprintOf } from './fingerprint';
 import {
   type AttemptLog,
   type AttemptSpan,
@@ -84,10 +85,15 @@ export class Masters {
   /**
    * Submits a job, and returns the job's id.
    * @throws {SynodError} `already-exists` if the output folder exists; `not-found` if there is no input; `unavailable` if no master
-   * answers; `outcome-unknown` if the job may be running
+   * answers; `outcome-unknown` if the job may be running; the reason `request-id-reused` if the id belongs to another request
    */
   async submit(request: JobRequest, call = UNLIMITED, requestId = this.requestId()): Promise<string> {
-    const submission = { requestId: jobRequestIdIn(this.namespace, requestId), spec: jobSpec(request, this.namespace) };
+    const spec = jobSpec(request, this.namespace);
+    const submission = {
+      requestId: jobRequestIdIn(this.namespace, requestId),
+      spec,
+      fingerprint: fingerprintOf(request, spec),
+    };
     const { jobId, leader } = await this.ask(this.methods.SubmitJob, submission, CHANGE, call);
     // An unknown address may be out of this client's reach.
     if (this.target.candidates().includes(leader)) this.target.leader = leader;
@@ -126,9 +132,11 @@ export class Masters {
     return { job: progressOf(job), skipped: skipped.map(badRecordOf), timeline: timeline.map(attemptSpanOf) };
   }
 
-  /** Returns the jobs of this client's namespace. */
+  /** Returns the jobs of this client's namespace. The jobs of a pipeline's stages appear only in its `stages`. */
   async list(call = UNLIMITED): Promise<JobProgress[]> {
-    return (await this.listAll(call)).filter(({ namespace }) => namespace === this.namespace.name);
+    return (await this.listAll(call)).filter(
+      ({ namespace, parent }) => namespace === this.namespace.name && parent === '',
+    );
   }
 
   /** Counts the unfinished jobs of all users in this client's namespace. `jobId` is one of them, or empty if the user may see none. */

@@ -21,12 +21,11 @@ export interface JobStarter extends Pick<Jobs, 'run' | 'get'> {
  */
 export function jobHandler(jobs: JobStarter, queue: string, { program, ...options }: ScheduledJob): Handler {
   const start = async ({ id, enqueuedAtMs, signal, transaction }: Message): Promise<void> => {
-    const time = new Date(enqueuedAtMs).toISOString().replace(/[-:]|\.\d+/g, '');
-    const output = typeof options.output === 'string' ? options.output.replaceAll('{time}', time) : options.output;
-    const job = await jobs.run(program, { ...options, ...(output !== undefined && { output }), requestId: id, signal });
+    const due = { ...options, time: new Date(enqueuedAtMs), requestId: id, signal };
+    const jobId = await jobs.run(program, due).then((job) => job.id, startedEarlier);
     // Its own `attemptsMax` also keeps the message from a worker of an earlier release, which would take it for a start.
     const following = { id, replace: true, delayMs: POLL_MS, attemptsMax: POLL_ATTEMPTS_MAX };
-    await transaction((tx) => tx.enqueue(queue, { program, jobId: job.id }, following));
+    await transaction((tx) => tx.enqueue(queue, { program, jobId }, following));
   };
   const follow = async (jobId: string, signal: AbortSignal): Promise<void> => {
     const { latest } = await jobs.get(jobId, { signal }).catch((cause: unknown) => {
@@ -41,4 +40,11 @@ export function jobHandler(jobs: JobStarter, queue: string, { program, ...option
     const jobId = (message.data as { jobId?: unknown } | null)?.jobId;
     return typeof jobId === 'string' ? follow(jobId, message.signal) : start(message);
   };
+}
+
+/** Returns the job that an earlier delivery of a start has submitted, before a deploy changed the program or its options. */
+function startedEarlier(error: unknown): string {
+  const { reason, hint } = error instanceof SynodError ? error.details : {};
+  if (reason !== 'request-id-reused' || hint === undefined) throw error;
+  return hint;
 }

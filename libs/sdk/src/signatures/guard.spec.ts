@@ -1,5 +1,5 @@
 import type { SpanTracer } from '@synod/tracing';
-import type { JobProgress } from '../jobs/job-progress';
+import { aJob } from '../testing/made-up-jobs';
 import { type Collection, connect, type Message } from '../sdk';
 import { collect } from '../testing/memory-client';
 import { aQueue } from '../testing/memory-queues';
@@ -22,7 +22,7 @@ async function walk(
   visit: (surface: all.Surface, owner: object) => Promise<void>,
 ): Promise<void> {
   const synod = mode === 'traced' ? traced(plain, TRACING) : plain;
-  jest.spyOn(plain.masters, 'job').mockResolvedValue({ jobId: 'j' } as JobProgress);
+  jest.spyOn(plain.masters, 'job').mockResolvedValue(aJob());
   const run = async (): Promise<void> => {
     const things: Collection = await synod.collection('things', { key: ['id'] });
     await visit(all.KV, synod.kv);

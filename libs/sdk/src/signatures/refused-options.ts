@@ -105,12 +105,16 @@ export const NOT_FOR_CONNECT = refusing({
   'connectTimeout dialTimeout connectionTimeoutMillis': 'use timeoutMs',
 });
 
-export const NOT_FOR_JOBS = refusing({
+const JOBS = {
   'ttlMs at': 'a job reads its input at its start, and its output does not expire',
   'partitions numPartitions numReduceTasks': 'use reducers',
   'jobId idempotencyKey': 'use requestId',
   'delayMs runAt cron': 'use queues.schedule, or start the job in the handler of a message',
   overwrite: 'name a new output',
+};
+export const NOT_FOR_JOBS = refusing(JOBS);
+export const NOT_FOR_SCHEDULED_JOBS = refusing(JOBS, {
+  time: 'each run gets its due time; for a backfill, use jobs.run',
 });
 
 const POLICY = {

@@ -91,7 +91,7 @@ const JOB_NAMES = 'input inputs params sideFiles output reducers splitBytes patt
 export const ENTRIES_OPTIONS = timed(LIST, refuse.NOT_FOR_ENTRIES);
 export const TRANSACTION_ENTRIES_OPTIONS = only(LIST, refuse.NOT_FOR_ENTRIES);
 export const WATCH_OPTIONS = timed('after snapshot keysOnly progress', refuse.NOT_FOR_WATCHES);
-export const SCHEDULED_JOB_OPTIONS = only(`${JOB_NAMES} timeoutMs`, refuse.NOT_FOR_JOBS);
+export const SCHEDULED_JOB_OPTIONS = only(`${JOB_NAMES} timeoutMs`, refuse.NOT_FOR_SCHEDULED_JOBS);
 export const JOB_ITERATION_OPTIONS = only('signal');
 const WRITE_OPTIONS = timed('ttlMs expiresAt', refuse.NOT_FOR_WRITES);
 const TRANSACTION_OPTIONS = timed('attemptsMax', refuse.NOT_FOR_TRANSACTIONS);
@@ -230,7 +230,7 @@ export const JOB = surface<Job>('job', {
   done: lenient('options', timed()),
   cancel: lenient('options', timed()),
   retry: strict('options', timed()),
-  results: lenient('options', timed()),
+  results: lenient('options', timed('stage')),
   skipped: lenient('options', timed()),
 });
 export const JOBS = surface<Jobs>('jobs', {

@@ -1,4 +1,5 @@
 import { type JobSettings, parseSettings, type PreparedProgram } from '@synod/engine';
+import type { JobProgress, StageStatus } from '../jobs/job-progress';
 
 /** Returns a prepared pipeline of three stages, with the required parameter `day`. It has no code. */
 export function aPipeline(time: Date): PreparedProgram {
@@ -16,4 +17,14 @@ export function aPipeline(time: Date): PreparedProgram {
       { name: '3-write', settings: { ...settings, mapOnly: true }, inputs: grouped, output: { collection: 'report' } },
     ],
   };
+}
+
+/** Returns the state of the job `j`, with only the given fields and those that every caller reads. */
+export function aJob(fields: Partial<JobProgress> = {}): JobProgress {
+  return { jobId: 'j', output: '', stages: [], parent: '', ...fields } as JobProgress;
+}
+
+export function aStage(name: string, fields: Partial<StageStatus> = {}): StageStatus {
+  const nothing = { after: [], inputs: [], output: '', jobId: '', progress: 0, rows: 0, elapsedMs: 0 };
+  return { name, state: 'waiting', ...nothing, ...fields };
 }
