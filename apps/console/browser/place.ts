@@ -26,6 +26,11 @@ export function linkTo(page: PageName, query: Place['query'] = {}): string {
   return given.length === 0 ? `#${page}` : `#${page}?${new URLSearchParams(given)}`;
 }
 
+/** Returns a link that may scroll out of the window. Without the slash, accessibility tools take it for a hidden jump within the page. */
+export function scrollingLinkTo(page: PageName, query: Place['query']): string {
+  return linkTo(page, query).replace('#', '#/');
+}
+
 export function usePlace(): Place {
   const [hash, setHash] = useState(location.hash);
   useEffect(() => {
@@ -34,7 +39,7 @@ export function usePlace(): Place {
     follow();
     return () => removeEventListener('hashchange', follow);
   }, []);
-  const [, name, query] = /^#(\w*)\??(.*)$/.exec(hash) ?? [];
+  const [, name, query] = /^#\/?(\w*)\??(.*)$/.exec(hash) ?? [];
   return {
     page: PAGES.find((page) => page === name) ?? 'overview',
     query: Object.fromEntries(new URLSearchParams(query)),

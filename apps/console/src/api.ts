@@ -502,7 +502,8 @@ export type JobFilter = (typeof JOB_FILTERS)[number];
 
 export interface Job {
   id: string;
-  state: 'planning' | 'mapping' | 'reducing' | 'committing' | 'succeeded' | 'failed' | 'cancelled';
+  /** A pipeline is `running` instead of `mapping`. */
+  state: 'planning' | 'running' | 'mapping' | 'reducing' | 'committing' | 'succeeded' | 'failed' | 'cancelled';
   program: string;
   owner: string;
   progress: number;
@@ -539,6 +540,20 @@ export interface JobDetails extends Job {
   badRecords: Group<BadRecord>[];
   skippedCount: number;
   timeline: Attempt[];
+  /** Stages of a pipeline, each after those that it reads. */
+  stages: Stage[];
+  /** Id of the pipeline if the job is one of its stages; otherwise empty. */
+  parent: string;
+}
+
+/** mapreduce.proto explains the fields. A stage is `unstarted` if its pipeline has ended without it. */
+export interface Stage extends Pick<JobDetails, 'output' | 'progress' | 'elapsedMs'> {
+  name: string;
+  state: Job['state'] | 'waiting' | 'unstarted';
+  jobId: string;
+  after: string[];
+  inputs: string[];
+  rows: number;
 }
 
 /** Steps of a request, each below its cause; trace.proto explains the fields. */

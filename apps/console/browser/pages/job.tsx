@@ -1,20 +1,15 @@
 import { useState } from 'preact/hooks';
-import type { Failure, Job, JobDetails } from '../../src/api';
+import type { Failure, JobDetails } from '../../src/api';
 import { useWords } from '../context';
 import { bytesText, durationText, numberText, timeText } from '../format';
 import { Examples } from '../parts/examples';
+import { ENDED, JobState } from '../parts/job-state';
 import { Loaded, Notice, Panel } from '../parts/panel';
+import { Stages } from '../parts/stages';
 import { Progress, Table } from '../parts/table';
 import { Timeline } from '../parts/timeline';
 import { linkTo } from '../place';
 import { call, useLive } from '../server';
-
-/** Classes of the tags for the states in which a job has ended. */
-const ENDED: Partial<Record<Job['state'], string>> = { succeeded: 'up', failed: 'silent', cancelled: 'unknown' };
-
-export function JobState({ job: { state } }: { job: Job }) {
-  return <b class={`tag ${ENDED[state] ?? 'leads'}`}>{useWords().job.states[state]}</b>;
-}
 
 export function JobPage({ id }: { id: string }) {
   const words = useWords().job;
@@ -27,9 +22,23 @@ export function JobPage({ id }: { id: string }) {
       </Panel>
       {job && (
         <>
-          <Panel name="timeline" title={words.timeline}>
-            <Timeline attempts={job.timeline} />
-          </Panel>
+          {job.stages.length > 0 ? (
+            <Panel
+              name="stages"
+              title={words.stages}
+              aside={
+                <span class="faint">
+                  {words.finished(job.stages.filter(({ state }) => state === 'succeeded').length, job.stages.length)}
+                </span>
+              }
+            >
+              <Stages stages={job.stages} />
+            </Panel>
+          ) : (
+            <Panel name="timeline" title={words.timeline}>
+              <Timeline attempts={job.timeline} />
+            </Panel>
+          )}
           <div class="grid halves">
             <div>
               <BadRecords job={job} />
@@ -70,11 +79,19 @@ function Summary({ job }: { job: JobDetails }) {
   const facts = [
     [words.state, <JobState job={job} />],
     [words.program, job.program],
+    [
+      words.pipeline,
+      job.parent && (
+        <a href={linkTo('jobs', { job: job.parent })}>
+          <code>{job.parent}</code>
+        </a>
+      ),
+    ],
     [words.owner, job.owner],
     [words.submitted, timeText(job.submittedMs)],
     [words.elapsed, durationText(job.elapsedMs)],
     [words.input, bytesText(job.inputBytes)],
-    [words.output, <code>{job.output}</code>],
+    [words.output, job.output && <code>{job.output}</code>],
   ] as const;
   return (
     <>
@@ -89,14 +106,20 @@ function Summary({ job }: { job: JobDetails }) {
           ))}
       </dl>
       <ol class="phases">
-        {phases.map(([phase, { share, note }]) => (
-          <li aria-current={phase === state && 'step'}>
-            <span>
-              {words.phases[phase]} <span class="faint">{note}</span>
-            </span>
-            <Progress share={share} label={words.phases[phase]} />
+        {job.stages.length > 0 && (
+          <li>
+            <Progress share={job.progress} label={words.progress} />
           </li>
-        ))}
+        )}
+        {job.stages.length === 0 &&
+          phases.map(([phase, { share, note }]) => (
+            <li aria-current={phase === state && 'step'}>
+              <span>
+                {words.phases[phase]} <span class="faint">{note}</span>
+              </span>
+              <Progress share={share} label={words.phases[phase]} />
+            </li>
+          ))}
       </ol>
       {job.reason && (
         <p class="notice" lang="en">

@@ -2,11 +2,12 @@ import { JOB_FILTERS, PAGE_ROWS } from '../../src/api';
 import { type PageProps, useWords } from '../context';
 import { durationText, numberText, timeText } from '../format';
 import { Choices, Pager } from '../parts/browse';
+import { JobState } from '../parts/job-state';
 import { Loaded, Panel } from '../parts/panel';
 import { Progress, Table } from '../parts/table';
 import { linkTo, type Place } from '../place';
 import { useLive } from '../server';
-import { JobPage, JobState } from './job';
+import { JobPage } from './job';
 
 export function Jobs({ query }: PageProps) {
   return query['job'] === undefined ? <JobList query={query} /> : <JobPage key={query['job']} id={query['job']} />;

@@ -4,6 +4,7 @@ import { listJobs, readJob } from './jobs';
 const JOBS = Array.from({ length: 10_000 }, (_, index) => ({
   jobId: `j${index}`,
   state: index % 100 === 0 ? 'mapping' : 'succeeded',
+  stages: [] as JobProgress['stages'],
 }));
 const master = { list: () => Promise.resolve(JOBS as JobProgress[]) };
 
@@ -26,7 +27,7 @@ it('records with an equal error form one group, whatever their text and position
     { document: '', message: 'reduce failed on the key "k": Error: no' },
     { document: '', message: 'another form' },
   ];
-  const masters = { details: () => Promise.resolve({ job: {}, skipped, timeline: [] }) };
+  const masters = { details: () => Promise.resolve({ job: { stages: [] }, skipped, timeline: [] }) };
   const { badRecords } = await readJob(masters as never, 'j');
   expect(badRecords.map(({ count, name }) => [count, name])).toEqual([
     [2, 'map failed: Error: no (j.ts:6:1)'],
@@ -34,4 +35,13 @@ it('records with an equal error form one group, whatever their text and position
     [1, 'reduce failed: Error: no'],
     [1, 'another form'],
   ]);
+});
+
+it.each([
+  ['mapping', 'waiting'],
+  ['failed', 'unstarted'],
+])('in a pipeline that is %s, a stage without a job is %s', async (state, shown) => {
+  const job = { state, stages: [{ state: 'succeeded' }, { state: 'waiting' }] };
+  const masters = { details: () => Promise.resolve({ job, skipped: [], timeline: [] }) };
+  expect((await readJob(masters as never, 'j')).stages).toEqual([{ state: 'succeeded' }, { state: shown }]);
 });

@@ -28,10 +28,13 @@ export async function listJobs(
 
 export async function readJob(client: Masters, id: string): Promise<JobDetails> {
   const { job, skipped, timeline } = await client.details(id);
-  const { output, reason, inputBytes, maps, reduces, counters, badRecord } = job;
+  const { output, reason, inputBytes, maps, reduces, counters, badRecord, parent } = job;
   return {
     ...summaryOf(job),
-    ...{ output, reason, inputBytes, maps, reduces, counters },
+    ...{ output, reason, inputBytes, maps, reduces, counters, parent },
+    stages: job.stages.map((stage) =>
+      stage.state === 'waiting' && ENDED.includes(job.state) ? { ...stage, state: 'unstarted' } : stage,
+    ),
     badRecords: [badRecord === undefined ? [] : [badRecord], skipped].flatMap((records) =>
       groupsOf(records, errorOf, EXAMPLES_MAX),
     ),
@@ -62,6 +65,8 @@ function errorOf({ message, document }: BadRecord): string {
   return `${stage} failed${rest.startsWith(`${document}: `) ? rest.slice(document.length) : rest}`;
 }
 
-function summaryOf({ jobId: id, state, program, owner, progress, submittedAtMs, elapsedMs }: JobProgress): Job {
+function summaryOf(job: JobProgress): Job {
+  const { jobId: id, program, owner, progress, submittedAtMs, elapsedMs } = job;
+  const state = job.state === 'mapping' && job.stages.length > 0 ? 'running' : job.state;
   return { id, state, program, owner, progress, submittedMs: submittedAtMs, elapsedMs };
 }

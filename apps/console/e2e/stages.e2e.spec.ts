@@ -1,0 +1,73 @@
+import { installedChromium, whereInstalled } from '@synod/harness';
+import { type Browser, chromium } from 'playwright-core';
+import type { JobDetails, Stage } from '../src/api';
+import { ShownCluster } from './shown-cluster';
+import { Visitor } from './visitor';
+
+const SMALL = ['--consensus', '1', '--storage', '1', '--coordinators', '1', '--masters', '1', '--workers', '1'];
+const MARKUP = `/a/long/path/to/the/reports/of/this/year/<img src=x>/*.csv`;
+
+/** Returns a pipeline that has failed after two thirds of its stages. Every third stage also reads the first. */
+function madeUp(count: number): JobDetails {
+  const stages = Array.from({ length: count }, (_, at): Stage => {
+    const states = ['succeeded', 'reducing', 'failed', 'unstarted'] as const;
+    const state = states[Math.max(0, Math.min(3, at - Math.floor((count * 2) / 3) + 2))]!;
+    return {
+      ...{ name: `${at + 1}-join`, state, rows: 1_234_567, elapsedMs: 2_500 },
+      progress: state === 'succeeded' ? 1 : state === 'unstarted' ? 0 : 0.4,
+      jobId: state === 'unstarted' ? '' : `stage-${at}`,
+      after: at === 0 ? [] : [`${at % 4 === 2 ? at - 1 : at}-join`, ...(at % 3 === 0 ? ['1-join'] : [])],
+      inputs: at % 4 === 0 ? [MARKUP, 'store:a/', 'collection:b', 'collection:c'].slice(0, 1 + at) : [],
+      output: at % 4 === 1 || at === count - 1 ? 'collection:report' : '',
+    };
+  });
+  const tasks = { total: 2, completed: 1 };
+  return {
+    ...{ id: 'p', state: 'failed', program: 'report.ts', owner: '', progress: 0.6, submittedMs: 0, elapsedMs: 9_000 },
+    ...{ output: 'collection:report', reason: '', inputBytes: 0, maps: tasks, reduces: tasks, counters: {} },
+    ...{ badRecords: [], skippedCount: 0, timeline: [], parent: '', stages },
+  };
+}
+
+whereInstalled('chromium', 'the graph of a pipeline', () => {
+  let cluster: ShownCluster;
+  let browser: Browser;
+
+  beforeAll(async () => {
+    cluster = await ShownCluster.start(SMALL);
+    browser = await chromium.launch(installedChromium());
+  });
+
+  afterAll(() => Promise.all([cluster.stop(), browser?.close()]));
+
+  it.each([
+    [1, 'light', 1400],
+    [12, 'light', 1400],
+    [12, 'dark', 380],
+    [100, 'dark', 1400],
+  ] as const)('is readable with %i stages, in %s, at a width of %i', async (count, colorScheme, width) => {
+    const visitor = await Visitor.arrive(browser, cluster.ready.console, {
+      colorScheme,
+      viewport: { width, height: 900 },
+    });
+    await using page = visitor.page;
+    await page.route('**/api/job', (route) => route.fulfill({ json: { result: madeUp(count) } }));
+    await page.route('**/api/jobLogs', (route) => route.fulfill({ json: { result: { logs: [], cut: false } } }));
+    await visitor.open('jobs?job=p');
+    await visitor.sees('.stage-place', MARKUP);
+    expect(await page.locator('.stage-frame li').count()).toBe(count);
+    await page.waitForFunction(`(() => {
+      const [box, frame] = ['li.failed', ''].map((it) => document.querySelector('.stage-frame ' + it).getBoundingClientRect());
+      return box.left >= frame.left && box.right <= frame.right;
+    })()`);
+    const overfull = `[...document.querySelectorAll('.stage-frame li')].filter((it) => it.scrollHeight > it.clientHeight).length`;
+    expect(await page.evaluate(overfull)).toBe(0);
+    expect(await visitor.overflow()).toBeLessThanOrEqual(0);
+    expect(await visitor.inaccessible()).toEqual([]);
+    await page.locator('.stage-frame').focus();
+    await page.keyboard.press('Tab');
+    await page.keyboard.press('Enter');
+    await visitor.sees('.job h2', 'Job stage-0');
+    expect(visitor.complaints).toEqual([]);
+  });
+});
