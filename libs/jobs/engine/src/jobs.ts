@@ -5,4 +5,6 @@ export type * from './api/pipeline';
 export type * from './api/job';
 export type * from './api/context';
 export type * from './api/table';
-export { type LocalInput, type LocalOptions, type LocalResult, runLocal } from './local/run-local';
+export type { LocalInput } from './local/local-records';
+export type { LocalPipelineOptions, LocalPipelineResult } from './local/run-pipeline';
+export { type LocalOptions, type LocalResult, runLocal } from './local/run-local';

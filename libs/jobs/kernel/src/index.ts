@@ -9,3 +9,4 @@ export { Xxh64 } from './checksum';
 export { MemoryLimitError } from './instance';
 export { isoDays, isoTimes } from './times';
 export { narrowIntegers, sumByCode } from './columns';
+export { exactTotal } from './exact-sum';

@@ -87,13 +87,18 @@ export interface Aggregators<T, None = never> {
 interface InputValues {
   string: string;
   integer: number;
+  bigint: bigint;
   number: number;
   boolean: boolean;
   date: Date;
   timestamp: Date;
+  'utc-timestamp': Date;
 }
 
-/** Type to which a column of an input is converted. With a question mark, an empty or missing cell is null; otherwise it is a bad record. */
+/**
+ * Type to which a column of an input is converted. A `timestamp` must have a zone, and a `utc-timestamp` without one counts as UTC.
+ * With a question mark, a cell without a value is null; otherwise it is a bad record.
+ */
 export type InputColumnType = keyof InputValues | `${keyof InputValues}?`;
 
 /** Row that has the given columns. */

@@ -13,6 +13,7 @@ import { NO_ADDONS } from '../values/errors';
  */
 const JOBS_MODULE = `
 export const defineJob = (job) => ({ ...job, [Symbol.for('synod.job')]: true });
+export const definePipeline = (first, second) => ({ ...(second && first), build: second ?? first, [Symbol.for('synod.pipeline')]: true });
 export const runLocal = () => { throw new Error('runLocal is for tests, and cannot run inside a job'); };
 class Operator { constructor(...call) { this['synod.operator'] = () => call; } }
 ${OPERATOR_NAMES.map((name) => `export const ${name} = (...operands) => new Operator('${name}', operands);`).join('\n')}

@@ -1,9 +1,20 @@
 import path from 'node:path';
 import { SynodError } from '@synod/runtime';
+import {
+  aTime,
+  checkedPipeline,
+  isPipeline,
+  pipelineSettings,
+  sharedSettings,
+  stepsOf,
+} from '../pipeline/plan/definition';
+import { planStages } from '../pipeline/plan/planner';
+import { paramTexts, paramValues } from '../settings/params';
 import { describeJob, type JobDescription } from '../settings/definition';
 import type { StageDescription } from '../settings/stages';
 import { bundleProgram } from './bundle';
-import { outlineOf } from './outline';
+import { loadInThread } from './loader';
+import { outlineOf, replayOf } from './outline';
 
 /** Time limit for the top-level code of a program. */
 const LOAD_TIMEOUT_MS = 20_000;
@@ -34,7 +45,7 @@ export interface PipelineArguments {
  */
 export async function prepareProgram(
   file: string,
-  _given: PipelineArguments = {},
+  given: PipelineArguments = {},
   loadTimeoutMs = LOAD_TIMEOUT_MS,
 ): Promise<PreparedProgram> {
   const whole = Buffer.from(await bundleProgram(file));
@@ -48,8 +59,32 @@ export async function prepareProgram(
     );
   }
   try {
-    return { name: path.basename(file), bundle, ...describeJob(await outlineOf(bundle, loadTimeoutMs)) };
+    const outline = outlineOf(await loadInThread(bundle, loadTimeoutMs));
+    const description = isPipeline(outline)
+      ? await describePipeline(outline, bundle, given, loadTimeoutMs)
+      : describeJob(outline);
+    return { name: path.basename(file), bundle, ...description };
   } catch (error) {
     throw error instanceof SynodError ? new SynodError(error.kind, `${file}: ${error.message}`) : error;
   }
+}
+
+/** Runs a pipeline's `build` with the submitter's choices, and plans the stages. */
+async function describePipeline(
+  outline: unknown,
+  bundle: Uint8Array,
+  { params: given = {}, time = new Date() }: PipelineArguments,
+  timeoutMs: number,
+): Promise<Omit<PreparedProgram, 'name' | 'bundle'>> {
+  const pipeline = checkedPipeline(outline);
+  const { params = {} } = pipeline;
+  const texts = paramTexts(params, given);
+  aTime(time, 'time');
+  const { calls } = await loadInThread(bundle, timeoutMs, { params: paramValues(params, texts), time });
+  const steps = stepsOf({ ...pipeline, build: replayOf(calls) }, texts, time.getTime());
+  return {
+    settings: pipelineSettings(pipeline),
+    params,
+    stages: planStages(steps, sharedSettings(pipeline), time.getTime()),
+  };
 }

@@ -1,33 +1,27 @@
 import path from 'node:path';
-import { types } from 'node:util';
 import { filesOf, LASTING } from '@synod/files';
 import { addCounters } from '@synod/mapreduce';
-import { parseStored, standInRows } from '@synod/records';
+import { parseStored } from '@synod/records';
 import type { Params, ParamValues } from '../api/context';
 import type { JobDefinition, NamedInputsDefinition, PlainJob, Value } from '../api/job';
+import type { Pipeline } from '../api/pipeline';
+import { isPipeline } from '../pipeline/plan/definition';
 import { readSideFiles } from '../bundle/side-files';
-import { passes } from '../input/folder-columns';
 import { lineFormat } from '../output/line-formats';
 import type { ResultSink } from '../attempt/result-sink';
 import { describeJob, type JobDescription } from '../settings/definition';
 import { paramTexts } from '../settings/params';
-import { namedFormat, TABLE_OPTIONS } from '../settings/reading';
-import { anObject, aString, byName, fields, rule } from '../settings/rules';
+import { anObject, aString, byName, fields } from '../settings/rules';
 import type { JobSettings } from '../settings/settings';
 import { settingsFor } from '../settings/sources';
 import type { SplitOrder } from '../attempt/orders';
 import type { StorePort } from '../attempt/store-port';
-import { asTextOrBytes, toBuffer } from '../values/encoding';
 import { userProgram } from '../user/user-program';
-import { ALL_ROWS, type Documents, INTO_STORE, lookupsIn, pagesOf, writeFiles } from '../input/local-input';
+import { ALL_ROWS, INTO_STORE, lookupsIn, pagesOf, writeFiles } from '../input/local-input';
+import { asDocuments, documentsOf, type LocalInput, someRecords } from './local-records';
 import { inTemporaryFolder, type LocalPlan, runTasks } from './local-tasks';
 import { intoNamedFolder, namedSplits } from './named-files';
-
-/**
- * Input of `runLocal`. An array lists the lines of one file, or values of the store. An object maps file names or keys to their contents.
- * Anything other than a string or bytes becomes JSON text.
- */
-export type LocalInput = readonly Value[] | Readonly<Record<string, Value>>;
+import { type LocalPipelineOptions, type LocalPipelineResult, runPipeline } from './run-pipeline';
 
 /** Outcome of `runLocal`. */
 export interface LocalResult {
@@ -54,6 +48,16 @@ export interface LocalOptions<P = Params> {
 }
 
 /**
+ * Runs a pipeline in this process. With `records`, touches none of its inputs and outputs. Without, reads its own files and writes its own folders.
+ * @param records records of each input, by its collection, prefix or `files` as the pipeline writes it
+ * @throws {Error} if the pipeline is invalid or fails; the message names the record
+ */
+export function runLocal<P>(
+  pipeline: Pipeline<P>,
+  records?: Readonly<Record<string, LocalInput>>,
+  options?: LocalPipelineOptions<NoInference<P>>,
+): Promise<LocalPipelineResult>;
+/**
  * Runs a job with named inputs in this process.
  * @param records records of each input, by its name
  */
@@ -72,7 +76,16 @@ export function runLocal<Data, P = Params>(
   records?: LocalInput,
   options?: LocalOptions<NoInference<P>>,
 ): Promise<LocalResult>;
-export async function runLocal(job: object, records?: LocalInput, options: LocalOptions = {}): Promise<LocalResult> {
+export function runLocal(
+  program: object,
+  records?: LocalInput,
+  options: object = {},
+): Promise<LocalResult | LocalPipelineResult> {
+  if (!isPipeline(program)) return runJob(program, records, options);
+  return runPipeline(program, records as Record<string, LocalInput> | undefined, options);
+}
+
+async function runJob(job: object, records: LocalInput | undefined, options: LocalOptions): Promise<LocalResult> {
   fields({ params: byName(() => undefined), sideFiles: byName(aString), store: anObject })(options, 'options');
   const description = describeJob(job);
   const { output } = description;
@@ -126,8 +139,6 @@ export async function runLocal(job: object, records?: LocalInput, options: Local
 /** Makes the compiler infer a type from the other arguments. */
 type NoInference<T> = [T][T extends unknown ? 0 : never];
 
-type Place = NonNullable<JobDescription['input']>;
-
 /** Returns the documents of each input of a job. */
 function localInputs(records: LocalInput, { input = { files: '' }, inputs, settings }: JobDescription) {
   if (inputs === undefined) return [{ source: '', place: input, ...documentsOf(records, input, settings) }];
@@ -137,57 +148,6 @@ function localInputs(records: LocalInput, { input = { files: '' }, inputs, setti
     someRecords(given[source], `records.${source}`);
     return { source, place, ...documentsOf(given[source] as LocalInput, place, settingsFor(settings, source)) };
   });
-}
-
-const someRecords = rule('an array of records, or an object of files', (it) => typeof it === 'object' && it !== null);
-
-function asDocuments(records: LocalInput): Documents {
-  return Object.entries(records).map(([name, value]) => [name, toBuffer(asTextOrBytes(value))] as const);
-}
-
-/** Returns the documents that stand for some records, and the settings with which to read them. */
-function documentsOf(
-  records: LocalInput,
-  input: Place,
-  settings: JobSettings,
-): { documents: Documents; reading: JobSettings } {
-  const rows = 'store' in input ? standInRows(input.store, Object.values(records), settings.condition) : undefined;
-  if (rows !== undefined) return { documents: rows, reading: settings };
-  const { columns, optionalColumns = [], encoding, where = {} } = settings;
-  // The job's encoding applies only to bytes. A byte order mark overrides it.
-  const markOf = (value: unknown): Buffer =>
-    Buffer.from(encoding === undefined || types.isUint8Array(value) ? '' : '\ufeff');
-  const bytesOf = (value: Value): Buffer => toBuffer(asTextOrBytes(value));
-  if (!Array.isArray(records) || 'store' in input) {
-    const prefix = Array.isArray(records) && 'store' in input ? input.store : '';
-    const documents = Object.entries(records)
-      .filter(([name]) => passes(name, where))
-      .map(([name, value]) => [prefix + name, Buffer.concat([markOf(value), bytesOf(value)])] as const);
-    return { documents, reading: settings };
-  }
-  const fileOf = (format: string, lines: readonly Value[]): Documents => [
-    [
-      `records.${format}`,
-      Buffer.concat([markOf(lines[0]), ...lines.flatMap((line) => [bytesOf(line), Buffer.from('\n')])]),
-    ],
-  ];
-  const values = records as readonly Value[];
-  if (!values.some((it) => typeof it === 'object' && !types.isUint8Array(it))) {
-    return { documents: fileOf(namedFormat([input.files].flat()[0] ?? '', settings), values), reading: settings };
-  }
-  // Objects are parsed rows, whatever the format of the job's own input.
-  const project = (row: Value): Value =>
-    Object.fromEntries([
-      ...optionalColumns.map((name) => [name, null] as const),
-      ...Object.entries(row ?? {}).filter(
-        ([name]) => (columns?.includes(name) ?? true) || optionalColumns.includes(name),
-      ),
-    ]);
-  const unset = Object.fromEntries(TABLE_OPTIONS.map((option) => [option, undefined]));
-  return {
-    documents: fileOf('jsonl', columns || optionalColumns.length > 0 ? values.map(project) : values),
-    reading: { ...settings, ...unset, format: 'jsonl' },
-  };
 }
 
 /**

@@ -4,6 +4,8 @@ import { MemoryLimitError } from '@synod/kernel';
 import { type ErrorKind, SynodError } from '@synod/runtime';
 import type { JobLimits } from '../api/job';
 import { type PackedFile, sideFilesIn } from '../bundle/side-files';
+import { isPipeline } from '../pipeline/plan/definition';
+import { pipelineProgram } from '../pipeline/stage/stage-program';
 import { builtInProgram } from '../programs/built-in-programs';
 import type { Program } from '../programs/program';
 import { FetchFailedError } from './fetch-outputs';
@@ -46,7 +48,8 @@ export class Executor {
     const { path } = program;
     if (this.packed?.path !== path)
       this.packed = { path, files: settings.sideFiles === true ? sideFilesIn(readFileSync(path)) : [] };
-    return userProgram(loadBundle(path), this.packed.files);
+    const exported = loadBundle(path);
+    return isPipeline(exported) ? pipelineProgram(exported, settings) : userProgram(exported, this.packed.files);
   }
 }
 

@@ -1,0 +1,183 @@
+// Runs the stages of a pipeline one after another in this process, with the programs that the workers run.
+import { mkdirSync, readFileSync, statSync } from 'node:fs';
+import path from 'node:path';
+import { types } from 'node:util';
+import { type AllFiles, filesOf, LASTING } from '@synod/files';
+import { addCounters } from '@synod/mapreduce';
+import type { Params, ParamValues } from '../api/context';
+import type { Finished, SplitOrder } from '../attempt/orders';
+import type { StorePort } from '../attempt/store-port';
+import { ALL_ROWS, type Documents, lookupsIn, pagesOf, writeFiles } from '../input/local-input';
+import { aTime, checkedPipeline, sharedSettings, stepsOf } from '../pipeline/plan/definition';
+import { planStages } from '../pipeline/plan/planner';
+import type { ReadStep, Step, WriteStep } from '../pipeline/plan/steps';
+import { decodeRow, encodeRow } from '../pipeline/rows/row-json';
+import { stageProgram } from '../pipeline/stage/stage-program';
+import { paramTexts } from '../settings/params';
+import { byName, fields } from '../settings/rules';
+import type { JobSettings } from '../settings/settings';
+import { settingsFor } from '../settings/sources';
+import type { StageDescription } from '../settings/stages';
+import { documentsOf, type LocalInput, someRecords } from './local-records';
+import { inTemporaryFolder, type LocalPlan, runTasks } from './local-tasks';
+import { intoNamedFolder, namedSplits } from './named-files';
+
+/** Outcome of `runLocal` for a pipeline. */
+export interface LocalPipelineResult {
+  /** Rows of each output, by its collection, folder or prefix as the pipeline writes it. A folder that was really written is absent. */
+  readonly outputs: Record<string, unknown[]>;
+  /** Counters of all stages together. */
+  readonly counters: Record<string, number>;
+  /** Error message of each skipped row. */
+  readonly skipped: string[];
+}
+
+/** Choices of the submitter, for `runLocal` with a pipeline. */
+export interface LocalPipelineOptions<P = Params> {
+  /** Values of parameters. A string is read as the parameter's type. */
+  readonly params?: { readonly [Name in keyof P]?: ParamValues<P>[Name] | string };
+  /** Time of the pipeline. The default is now. */
+  readonly time?: Date;
+}
+
+/** Input of a stage in a local run. */
+interface LocalFeed {
+  readonly splits: readonly SplitOrder[];
+  /** Settings that replace the input's own. */
+  readonly reading?: Partial<JobSettings>;
+  /** Rows of the store, for a split of that kind. */
+  readonly documents?: Documents;
+  /** Whether the splits hold scratch data, although the step reads something else. */
+  readonly standsIn?: true;
+}
+
+const AS_SCRATCH = { outputFormat: 'text', outputGzip: false, outputTable: undefined };
+
+export async function runPipeline(
+  exported: unknown,
+  records: Readonly<Record<string, LocalInput>> | undefined,
+  options: LocalPipelineOptions,
+): Promise<LocalPipelineResult> {
+  fields({ params: byName(() => undefined), time: aTime })(options, 'options');
+  const pipeline = checkedPipeline(exported);
+  const timeMs = options.time?.getTime() ?? Date.now();
+  const steps = stepsOf(pipeline, paramTexts(pipeline.params ?? {}, options.params ?? {}), timeMs);
+  const stages = planStages(steps, sharedSettings(pipeline), timeMs);
+  if (records !== undefined) {
+    const names = steps.flatMap((step) => (step.kind === 'read' ? [step.name] : []));
+    fields(Object.fromEntries(names.map((name) => [name, someRecords])))(records, 'records');
+  }
+  return inTemporaryFolder(async (folder) => {
+    const run = new LocalRun(steps, records, folder);
+    for (const stage of stages) await run.stage(stage);
+    return run.result;
+  });
+}
+
+class LocalRun {
+  readonly result: LocalPipelineResult = { outputs: {}, counters: {}, skipped: [] };
+  private readonly fileSystem: AllFiles = filesOf(process.env, LASTING);
+  /** Paths of the files that each finished stage has written. */
+  private readonly scratch = new Map<string, string[]>();
+
+  constructor(
+    private readonly steps: readonly Step[],
+    private readonly records: Readonly<Record<string, LocalInput>> | undefined,
+    private readonly folder: string,
+  ) {}
+
+  async stage(description: StageDescription): Promise<void> {
+    const { name, output, settings } = description;
+    const writeId = settings.stage!.write;
+    const ownFolder = this.records === undefined && output && 'folder' in output ? output.folder : undefined;
+    if (ownFolder !== undefined)
+      return intoNamedFolder(this.fileSystem, ownFolder, settings, (outputOf) =>
+        this.run(description, 'own', outputOf),
+      );
+    const parts: string[] = [];
+    this.scratch.set(name, parts);
+    await this.run(description, 'scratch', (index) => ({
+      kind: 'file',
+      path: (parts[index] = path.join(this.folder, name, `part-${index}`)),
+    }));
+    if (writeId === undefined) return;
+    const { outputs } = this.result;
+    const { name: place } = this.steps[writeId] as WriteStep;
+    const rows = parts.flatMap((part) => readFileSync(part, 'utf8').split('\n').slice(0, -1).map(decodeRow));
+    outputs[place] = [...(Object.hasOwn(outputs, place) ? outputs[place]! : []), ...rows];
+  }
+
+  private async run(
+    description: StageDescription,
+    output: 'own' | 'scratch',
+    outputOf: LocalPlan['outputOf'],
+  ): Promise<void> {
+    const stage = description.settings.stage!;
+    const folder = path.join(this.folder, description.name);
+    mkdirSync(folder);
+    const feeds = new Map<string, LocalFeed>();
+    for (const source of Object.keys(stage.feeds))
+      feeds.set(source, await this.feedOf(description, source, path.join(folder, source)));
+    const all = [...feeds];
+    const reads = new Set(all.flatMap(([source, { standsIn }]) => (standsIn ? [stage.feeds[source]!.read!] : [])));
+    const inputs = Object.fromEntries(
+      all.map(([source, { reading }]) => [source, reading ?? description.settings.inputs![source]!]),
+    );
+    const settings = { ...description.settings, inputs, ...(output === 'scratch' && AS_SCRATCH) } as JobSettings;
+    const store: StorePort = {
+      ...lookupsIn([]),
+      pages: ({ source = '' }: SplitOrder & { source?: string }) => pagesOf(feeds.get(source)?.documents ?? []),
+      openSink: () => Promise.reject(new Error('a local pipeline writes only files')),
+    };
+    const splits = all.flatMap(([source, feed]) => feed.splits.map((split) => ({ ...split, source })));
+    const plan = {
+      program: stageProgram(this.steps, stage, { reads, output }),
+      settings,
+      splits,
+      partitions: 1,
+      folder,
+      outputOf,
+    };
+    this.count(await runTasks(plan, { store, fileSystem: this.fileSystem, report: () => undefined }));
+  }
+
+  private async feedOf({ inputs, settings }: StageDescription, source: string, folder: string): Promise<LocalFeed> {
+    const input = inputs[source]!;
+    if ('stage' in input) return { splits: this.scratch.get(input.stage)!.map(wholeFile) };
+    const { name, place, row } = this.steps[settings.stage!.feeds[source]!.read!] as ReadStep;
+    if (this.records === undefined && 'files' in place)
+      return { splits: await namedSplits(this.fileSystem, { inputs: { [source]: place }, settings }) };
+    const given = this.records?.[name];
+    someRecords(
+      given,
+      `runLocal has no ${'files' in place ? 'files' : 'store'} here, so records[${JSON.stringify(name)}]`,
+    );
+    if (
+      'files' in place &&
+      row === 'data' &&
+      Array.isArray(given) &&
+      !given.some((it) => typeof it === 'string' || types.isUint8Array(it))
+    ) {
+      const lines = Buffer.from(given.map((record) => `${encodeRow(record)}\n`).join(''));
+      return { splits: [writeFiles(folder, [['records', lines]])], reading: { format: 'text' }, standsIn: true };
+    }
+    const { documents, reading } = documentsOf(given!, place, settingsFor(settings, source));
+    const { format } = reading;
+    if ('files' in place)
+      return { splits: [writeFiles(folder, documents)], reading: { ...settings.inputs![source], format } };
+    const isRead = ([key]: Documents[number]): boolean => key.startsWith(place.store);
+    return { splits: [ALL_ROWS], documents: documents.filter(isRead) };
+  }
+
+  private count(reports: readonly Finished[]): void {
+    for (const { counters, skipped } of reports) {
+      addCounters(this.result.counters, counters);
+      this.result.skipped.push(...skipped.map(({ message }) => message));
+    }
+  }
+}
+
+function wholeFile(file: string): SplitOrder {
+  const range = { document: Buffer.from(path.basename(file)), start: 0, end: statSync(file).size };
+  return { kind: 'files', folder: Buffer.from(path.dirname(file) + path.sep), ranges: range.end > 0 ? [range] : [] };
+}

@@ -1,0 +1,214 @@
+// Implements the objects that a pipeline's `build` calls. They check their arguments and add steps; they touch no row.
+import { types } from 'node:util';
+import { SynodError } from '@synod/runtime';
+import type { Params } from '../../api/context';
+import type { Aggregators, Groups, KeyPart, PipelineContext, Rows } from '../../api/pipeline';
+import { aFunction, anObject, rule, wholeNumber } from '../../settings/rules';
+import { isKeyPart } from '../rows/keys';
+import { readStep, writeStep } from './places';
+import type { AggregateField, AggregateStep, RowFunction, SortedStep, Step } from './steps';
+
+/** Maximum number of steps. It ends an endless loop in `build`, and keeps the settings of a stage small. */
+export const STEPS_MAX = 2_000;
+
+/** Step without the fields that `Graph.add` fills in. */
+type NewStep = { [S in Step as S['kind']]: Omit<S, 'id' | 'from' | 'origin'> }[Step['kind']];
+/** Methods of a public interface, without their types. The arguments come from users, and may be anything. */
+type Methods<T> = Record<keyof T, unknown>;
+
+const aTopCount = wholeNumber(0, Number.MAX_SAFE_INTEGER);
+const aQuery = rule('the text of a query', (it) => typeof it === 'string' && it.trim() !== '');
+const aValue = rule('text, a number, a bigint, a boolean, a Date, bytes or null', isKeyPart);
+
+/** Steps of one run of `build`. */
+export class Graph {
+  readonly steps: Step[] = [];
+  readonly context: PipelineContext;
+  private isOpen = true;
+
+  constructor(
+    params: Params,
+    readonly timeMs: number,
+  ) {
+    const read = (input: unknown): StepRows => this.add(readStep(input), []);
+    const sql = (tables: unknown, query: unknown, values: unknown = {}): StepRows => this.sql(tables, query, values);
+    this.context = { read, sql, params, time: new Date(timeMs) } as unknown as PipelineContext;
+  }
+
+  add(parts: NewStep, from: readonly StepRows[]): StepRows {
+    if (!this.isOpen) refuse(`${parts.kind} was called inside a function that gets rows; use a join instead`);
+    if (this.steps.length === STEPS_MAX) refuse(`a pipeline may have at most ${STEPS_MAX} steps; end the loop sooner`);
+    const step = { ...parts, id: this.steps.length, from: from.map((rows) => rows.step), origin: new Error() };
+    this.steps.push(step);
+    return new StepRows(this, step);
+  }
+
+  close(): void {
+    this.isOpen = false;
+  }
+
+  private sql(tables: unknown, query: unknown, values: unknown): StepRows {
+    if (tables instanceof StepRows) refuse("sql needs a name for each table, as in sql({ orders }, 'SELECT …')");
+    anObject(tables, 'the tables of sql');
+    aQuery(query, 'the second argument of sql');
+    anObject(values, 'the values of sql');
+    for (const [name, value] of Object.entries(values as object)) aValue(value, `the value ${name} of sql`);
+    const from = Object.entries(tables as object).map(([name, rows]) => rowsIn(rows, `the table ${name} of sql`));
+    if (from.length === 0) refuse('sql needs at least one table');
+    const names = Object.keys(tables as object);
+    return this.add(
+      { kind: 'sql', tables: names, query: query as string, values: values as Record<string, KeyPart> },
+      from,
+    );
+  }
+}
+
+class StepRows implements Methods<Rows<unknown>> {
+  constructor(
+    readonly graph: Graph,
+    readonly step: Step,
+  ) {}
+
+  map(convert: unknown): StepRows {
+    return this.graph.add({ kind: 'map', run: functionIn(convert, 'map') }, [this]);
+  }
+
+  filter(keeps: unknown): StepRows {
+    return this.graph.add({ kind: 'filter', run: functionIn(keeps, 'filter') }, [this]);
+  }
+
+  flatMap(expand: unknown): StepRows {
+    return this.graph.add({ kind: 'flatMap', run: producerIn(expand, 'flatMap') }, [this]);
+  }
+
+  groupBy(key: unknown): StepGroups {
+    return new StepGroups(this, functionIn(key, 'groupBy'));
+  }
+
+  aggregate(choose: unknown): StepRows {
+    return this.graph.add({ kind: 'aggregate', key: undefined, fields: fieldsOf(choose) }, [this]);
+  }
+
+  top(count: unknown, by: unknown): StepRows {
+    return this.graph.add({ kind: 'top', key: undefined, ...ranking(count, by) }, [this]);
+  }
+
+  join(right: unknown, leftKey: unknown, rightKey: unknown): StepRows {
+    return this.joined('join', right, [leftKey, rightKey]);
+  }
+
+  leftJoin(right: unknown, leftKey: unknown, rightKey: unknown): StepRows {
+    return this.joined('leftJoin', right, [leftKey, rightKey]);
+  }
+
+  union(...others: unknown[]): StepRows {
+    return this.graph.add({ kind: 'union' }, [this, ...others.map((rows) => rowsIn(rows, 'each argument of union'))]);
+  }
+
+  distinct(...none: unknown[]): StepRows {
+    if (none.length > 0) refuse('distinct compares whole rows; for one row of each key, use groupBy(key).top(1, by)');
+    return this.graph.add({ kind: 'distinct' }, [this]);
+  }
+
+  write(output: unknown): void {
+    this.graph.add(writeStep(output, new Date(this.graph.timeMs)), [this]);
+  }
+
+  private joined(kind: 'join' | 'leftJoin', right: unknown, [leftKey, rightKey]: unknown[]): StepRows {
+    const from = [this, rowsIn(right, `the first argument of ${kind}`)];
+    const keys = [
+      functionIn(leftKey, `the left key of ${kind}`),
+      functionIn(rightKey, `the right key of ${kind}`),
+    ] as const;
+    return this.graph.add({ kind, keys }, from);
+  }
+}
+
+class StepGroups implements Methods<Groups<unknown, unknown>> {
+  constructor(
+    private readonly rows: StepRows,
+    private readonly key: RowFunction,
+  ) {}
+
+  aggregate(choose: unknown): StepRows {
+    const fields = fieldsOf(choose);
+    if (fields.some(([name]) => name === 'key'))
+      refuse("the field key of aggregate holds the group's key; choose another name");
+    return this.rows.graph.add({ kind: 'aggregate', key: this.key, fields }, [this.rows]);
+  }
+
+  top(count: unknown, by: unknown): StepRows {
+    return this.rows.graph.add({ kind: 'top', key: this.key, ...ranking(count, by) }, [this.rows]);
+  }
+
+  sorted(by: unknown, process: unknown): StepRows {
+    const order = functionIn(by, 'the order of sorted');
+    const run: SortedStep['process'] = producerIn(process, 'the second argument of sorted');
+    return this.rows.graph.add({ kind: 'sorted', key: this.key, by: order, process: run }, [this.rows]);
+  }
+}
+
+/** Names of the methods of rows and of groups. */
+export const METHOD_NAMES: readonly string[] = [
+  ...['map', 'filter', 'flatMap', 'groupBy', 'aggregate', 'top', 'join', 'leftJoin', 'union', 'distinct', 'write'],
+  'sorted',
+];
+
+class Field implements AggregateField {
+  readonly value: RowFunction | undefined;
+
+  constructor(
+    readonly kind: AggregateField['kind'],
+    value: unknown,
+  ) {
+    this.value = kind === 'count' && value === undefined ? undefined : functionIn(value, kind);
+  }
+}
+
+export const AGGREGATORS: Readonly<Record<keyof Aggregators<unknown>, (value?: unknown) => AggregateField>> = {
+  count: (value) => new Field('count', value),
+  sum: (value) => new Field('sum', value),
+  avg: (value) => new Field('avg', value),
+  min: (value) => new Field('min', value),
+  max: (value) => new Field('max', value),
+};
+
+function fieldsOf(choose: unknown): AggregateStep['fields'] {
+  const chosen = functionIn(choose, 'aggregate')(AGGREGATORS);
+  const example = 'as in aggregate(({ count }) => ({ rows: count() }))';
+  if (typeof chosen !== 'object' || chosen === null || chosen instanceof Field || Array.isArray(chosen))
+    refuse(`the function of aggregate must return an object of fields, ${example}`);
+  return Object.entries(chosen).map(([name, field]) => {
+    if (field instanceof Field) return [name, field];
+    return refuse(
+      `the field ${name} of aggregate must be a result of count, sum, avg, min or max; compute other fields in a later map`,
+    );
+  });
+}
+
+function ranking(count: unknown, by: unknown): { count: number; by: RowFunction } {
+  aTopCount(count, 'the count of top');
+  return { count: count as number, by: functionIn(by, 'the order of top') };
+}
+
+function rowsIn(value: unknown, role: string): StepRows {
+  if (value instanceof StepGroups) refuse(`${role} must be rows, not groups; call aggregate, top or sorted first`);
+  rule('rows of the pipeline, such as a result of read', (it) => it instanceof StepRows)(value, role);
+  return value as StepRows;
+}
+
+/** Checks a function that returns many rows, and so may be a generator. */
+function producerIn(value: unknown, role: string): RowFunction {
+  aFunction(value, role.includes(' ') ? role : `the argument of ${role}`);
+  if (types.isAsyncFunction(value)) refuse(`${role} cannot be async; to call a service for each record, use defineJob`);
+  return value as RowFunction;
+}
+
+function functionIn(value: unknown, role: string): RowFunction {
+  if (types.isGeneratorFunction(value)) refuse(`${role} cannot be a generator; only flatMap and sorted yield rows`);
+  return producerIn(value, role);
+}
+
+function refuse(message: string): never {
+  throw new SynodError('invalid-argument', message);
+}

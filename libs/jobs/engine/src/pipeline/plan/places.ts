@@ -1,0 +1,100 @@
+// Checks the arguments of `read` and `write`, and converts them into the places and settings of a job.
+import { isS3, resolvePlace } from '@synod/files';
+import { isPlain } from '@synod/records';
+import { SynodError } from '@synod/runtime';
+import type { JobInput } from '../../api/job';
+import type { InputColumnType } from '../../api/pipeline';
+import { anInput, anOutput, placeOf, readingSettings } from '../../settings/definition';
+import { anObject, aString, fields, oneOf, rule } from '../../settings/rules';
+import { type JobSettings, parseSettings } from '../../settings/settings';
+import { tableOf } from '../../settings/table';
+import { COLUMN_TYPE_NAMES } from '../rows/typed-columns';
+import type { ReadStep, Step, WriteStep } from './steps';
+
+type Parts<S extends Step> = Omit<S, 'id' | 'from' | 'origin'>;
+
+const aColumnType = oneOf(...COLUMN_TYPE_NAMES.flatMap((name) => [name, `${name}?`]));
+
+/** @throws {SynodError} `invalid-argument` */
+export function readStep(input: unknown): Parts<ReadStep> {
+  anObject(input, 'the input');
+  const { columns, ...others } = input as Record<string, unknown>;
+  if (others['store'] !== undefined) {
+    fields({ store: aString, format: oneOf('text') })(input, 'input');
+    const store = others['store'] as string;
+    const row = others['format'] === 'text' ? 'text entry' : 'entry';
+    return { kind: 'read', name: store, place: { store }, reading: readingSettings({ store }), row, types: undefined };
+  }
+  const types = isPlain(columns) && others['files'] !== undefined ? checkedTypes(columns) : undefined;
+  const plain = (types === undefined ? input : others) as JobInput & { readonly files?: string | string[] };
+  anInput(plain, 'input');
+  if (types !== undefined && plain.format === 'text') refuse("input.columns is for rows, not for the format 'text'");
+  return {
+    kind: 'read',
+    name: plain.collection ?? [plain.files].flat().join(),
+    place: placeOf(plain),
+    reading: { ...readingSettings(plain), ...(types && { tableColumns: Object.keys(types) }) },
+    row: plain.format === 'text' ? 'line' : 'data',
+    types,
+  };
+}
+
+function checkedTypes(columns: Record<string, unknown>): Record<string, InputColumnType> {
+  rule('one or more columns', (it) => Object.keys(it as object).length > 0)(columns, 'input.columns');
+  for (const [name, type] of Object.entries(columns)) aColumnType(type, `input.columns.${name}`);
+  return columns as Record<string, InputColumnType>;
+}
+
+/** @throws {SynodError} `invalid-argument` */
+export function writeStep(output: unknown, time: Date): Parts<WriteStep> {
+  anObject(output, 'the output');
+  anOutput(output, 'output');
+  const given = output as { folder?: string; store?: string; collection?: string; format?: string; gzip?: boolean };
+  const { folder, store, collection, format = 'jsonl', gzip = false } = given;
+  const timed = (name: string): string => name.replaceAll('{time}', time.toISOString().replace(/[-:]|\.\d+/g, ''));
+  if (collection !== undefined) {
+    fields({ collection: aString })(output, 'output');
+    return { kind: 'write', name: collection, place: { collection }, writing: {} };
+  }
+  if (store === '') refuse('output.store is empty, so the pipeline could overwrite any key; name a prefix');
+  if (store !== undefined) return { kind: 'write', name: store, place: { store: timed(store) }, writing: {} };
+  // Rows are no pairs, so every format but text is a table.
+  const outputTable = tableOf({ ...(format !== 'text' && { columns: '*' }), ...given });
+  const writing = { outputFormat: format, outputGzip: gzip, ...(outputTable && { outputTable }) };
+  parseSettings(JSON.stringify(writing));
+  return { kind: 'write', name: folder!, place: { folder: timed(folder!) }, writing: writing as Partial<JobSettings> };
+}
+
+/**
+ * Refuses a pipeline that expects to read its own output. A read before the write is allowed in the store, where it sees the snapshot.
+ * @throws {SynodError} `invalid-argument`
+ */
+export function checkPlaces(steps: readonly Step[]): void {
+  const writes = steps.filter((step) => step.kind === 'write');
+  for (const write of writes) {
+    const { place, name } = write;
+    if (steps.some((step) => step.kind === 'read' && readsOutput(step, write)))
+      refuse(
+        `the pipeline has a cycle: it reads ${name}, which it also writes. All inputs are read as they were at the start, so go on with the rows that you have written`,
+      );
+    const isRival = (other: WriteStep): boolean =>
+      other !== write && 'folder' in place && 'folder' in other.place && isWithin(other.place.folder, place.folder);
+    if (writes.some(isRival)) refuse(`two outputs are in the folder ${name}; give each its own, or use union`);
+  }
+}
+
+function readsOutput({ id, place: input }: ReadStep, { id: writeId, place: output }: WriteStep): boolean {
+  if ('folder' in output) return 'files' in input && [input.files].flat().some((it) => isWithin(it, output.folder));
+  if (id < writeId || 'files' in input) return false;
+  const { store } = 'store' in output ? output : (placeOf(output) as { store: string });
+  return input.store.startsWith(store) || ('store' in output && store.startsWith(input.store));
+}
+
+function isWithin(file: string, folder: string): boolean {
+  const [inner, outer] = [file, folder].map((it) => `${(isS3(it) ? it : resolvePlace(it)).replace(/\/+$/, '')}/`);
+  return inner!.startsWith(outer!);
+}
+
+function refuse(message: string): never {
+  throw new SynodError('invalid-argument', message);
+}

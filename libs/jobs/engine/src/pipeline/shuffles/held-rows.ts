@@ -1,0 +1,72 @@
+import { closeSync, openSync, readSync, rmSync, writeSync } from 'node:fs';
+import { decodeRow } from '../rows/row-json';
+
+/** Length of the text of the rows that a join holds in memory for one side of a key. Parsed, they take several times as much. */
+export const BLOCK_LENGTH = 2 ** 20;
+
+/** Rows that can be read many times, in blocks. Beyond one block, they go to a temporary file. */
+export class HeldRows {
+  private texts: string[] = [];
+  private length = 0;
+  /** Parsed form of `texts`. */
+  private rows: unknown[] | undefined;
+  private file: number | undefined;
+  /** Size of each block in the file. */
+  private sizes: number[] = [];
+  private fileBytes = 0;
+
+  constructor(private readonly path: string) {}
+
+  get isEmpty(): boolean {
+    return this.texts.length === 0;
+  }
+
+  get isSpilled(): boolean {
+    return this.fileBytes > 0;
+  }
+
+  /** Returns the rows that are not in the file. No row may be added afterwards. */
+  get lastBlock(): readonly unknown[] {
+    return (this.rows ??= this.texts.map(decodeRow));
+  }
+
+  add(text: string): void {
+    if (this.length >= BLOCK_LENGTH) this.spill();
+    this.texts.push(text);
+    this.length += text.length + 1;
+  }
+
+  *blocks(): Generator<readonly unknown[]> {
+    let position = 0;
+    for (const size of this.sizes) {
+      const bytes = Buffer.allocUnsafe(size);
+      if (readSync(this.file!, bytes, 0, size, position) < size) throw new Error(`${this.path} ends early`);
+      position += size;
+      yield bytes.toString().split('\n').map(decodeRow);
+    }
+    yield this.lastBlock;
+  }
+
+  clear(): void {
+    this.texts = [];
+    this.length = 0;
+    this.rows = undefined;
+    if (this.file === undefined) return;
+    closeSync(this.file);
+    rmSync(this.path, { force: true });
+    this.file = undefined;
+    this.sizes = [];
+    this.fileBytes = 0;
+  }
+
+  private spill(): void {
+    const bytes = Buffer.from(this.texts.join('\n'));
+    this.file ??= openSync(this.path, 'w+');
+    for (let done = 0; done < bytes.length;)
+      done += writeSync(this.file, bytes, done, undefined, this.fileBytes + done);
+    this.sizes.push(bytes.length);
+    this.fileBytes += bytes.length;
+    this.texts = [];
+    this.length = 0;
+  }
+}

@@ -1,0 +1,156 @@
+import { LINE_SEPARATORS } from '@synod/mapreduce';
+import type { JobRecord } from '../../api/job';
+import type { Attempt } from '../../attempt/attempt';
+import { badInput } from '../../attempt/failure';
+import type { Results } from '../../output/results';
+import type { Program } from '../../programs/program';
+import type { JobSettings } from '../../settings/settings';
+import type { StageSettings, StepId } from '../../settings/stages';
+import { queryShuffle } from '../../sql/query-shuffle';
+import { ShuffleOutbox } from '../../user/outboxes';
+import { Stage } from '../../user/stage';
+import { describeThrown } from '../../values/errors';
+import { checkedPipeline, stepsOf } from '../plan/definition';
+import { graphHash, type ReadStep, type RowStep, type ShuffleStep, type Step, type WriteStep } from '../plan/steps';
+import { decodeRow } from '../rows/row-json';
+import { fused } from '../rows/row-steps';
+import { typedRows } from '../rows/typed-columns';
+import { aggregateShuffle } from '../shuffles/aggregate';
+import { distinctShuffle } from '../shuffles/distinct';
+import { joinShuffle } from '../shuffles/join';
+import { NO_SUBJECT, type Reduction, type Shuffle } from '../shuffles/shuffle';
+import { sortedShuffle } from '../shuffles/sorted';
+import { topShuffle } from '../shuffles/top';
+import { mapRows, type RowFlow } from './map-rows';
+import { checkedOutput, finalOutput, type RowOutput, scratchOutput } from './row-output';
+
+/** Places that `runLocal` replaces with scratch data. */
+export interface StandIns {
+  /** Steps that read scratch data instead of their input. */
+  readonly reads: ReadonlySet<StepId>;
+  readonly output: 'own' | 'scratch';
+}
+
+const NO_STAND_INS: StandIns = { reads: new Set(), output: 'own' };
+
+/**
+ * Returns the program for one stage of a pipeline.
+ * @param exported default export of the pipeline's file
+ * @throws {AttemptError} if `build` fails, or describes other steps than it did at the submitter
+ */
+export function pipelineProgram(exported: unknown, { stage, params = {} }: JobSettings): Program {
+  if (stage === undefined) throw badInput('the program is a pipeline, but was submitted without stages');
+  let steps: readonly Step[];
+  try {
+    steps = stepsOf(checkedPipeline(exported), params, stage.timeMs);
+  } catch (error) {
+    const { text, source } = describeThrown(error);
+    throw badInput(`the pipeline cannot be built on a worker: ${text}${source === undefined ? '' : ` (${source})`}`);
+  }
+  if (graphHash(steps) !== stage.graph)
+    throw badInput(
+      'the pipeline has other steps on a worker than at its submission; let them depend only on params and time',
+    );
+  return stageProgram(steps, stage, NO_STAND_INS);
+}
+
+/** Returns the program that runs the steps of one stage. */
+export function stageProgram(steps: readonly Step[], stage: StageSettings, standIns: StandIns): Program {
+  const rowSteps = (ids: readonly StepId[]): RowStep[] => ids.map((id) => steps[id] as RowStep);
+  const feedOf = ({ source }: Attempt) => {
+    const { read: id, steps: ids, side } = stage.feeds[source]!;
+    const read = id === undefined ? undefined : (steps[id] as ReadStep);
+    const isScratch = id === undefined || standIns.reads.has(id);
+    const flow: Omit<RowFlow, 'senderTo'> = { rowOf: readerOf(read, isScratch), steps: rowSteps(ids) };
+    return { flow, side, plainRead: isScratch || ids.length > 0 ? undefined : read };
+  };
+  const outputTo = (results: Results): RowOutput => {
+    if (stage.write === undefined) return scratchOutput(results);
+    return (standIns.output === 'own' ? finalOutput : checkedOutput)(steps[stage.write] as WriteStep, results);
+  };
+
+  if (stage.shuffle === undefined) {
+    return {
+      kind: 'map-only',
+      separators: LINE_SEPARATORS,
+      async map(input, results, attempt) {
+        const output = outputTo(results);
+        // The outbox can take a row back, so a row is sent when it is prepared.
+        const senderTo: RowFlow['senderTo'] = (emit) => ({ prepare: (row) => output.send(row, emit), add() {} });
+        await mapRows(
+          { ...feedOf(attempt).flow, senderTo },
+          { input, results, stage: new Stage(attempt, output.outbox, 'lenient') },
+        );
+        output.finish();
+      },
+    };
+  }
+  const step = steps[stage.shuffle] as ShuffleStep;
+  return {
+    kind: 'map-reduce',
+    separators: LINE_SEPARATORS,
+    fold: 'list',
+    async map(input, collector, attempt) {
+      const shuffle = shuffleOf(step);
+      const { flow, side, plainRead } = feedOf(attempt);
+      const calls = new Stage(attempt, new ShuffleOutbox(collector, 'list'), 'lenient');
+      const pairs = plainRead && (await shuffle.splitPairs?.(side, plainRead, attempt));
+      if (pairs === undefined)
+        await mapRows({ ...flow, senderTo: (emit) => shuffle.sender(side, emit) }, { input, stage: calls });
+      else calls.settle(calls.call(NO_SUBJECT, (_, { emit }) => pairs.forEach(([key, value]) => emit(key, value))));
+    },
+    async reduce(sorter, results, attempt) {
+      const output = outputTo(results);
+      const groups = sorter.groups();
+      await shuffleOf(step).reduce({ groups, attempt, produce: producer(rowSteps(stage.steps), output, attempt) });
+      output.finish();
+      attempt.counters['reduce-groups'] = groups.keys;
+      attempt.counters['reduce-input-pairs'] = groups.pairs;
+    },
+  };
+}
+
+function shuffleOf(step: ShuffleStep): Shuffle {
+  switch (step.kind) {
+    case 'aggregate':
+      return aggregateShuffle(step);
+    case 'top':
+      return topShuffle(step);
+    case 'sorted':
+      return sortedShuffle(step);
+    case 'distinct':
+      return distinctShuffle(step);
+    case 'join':
+    case 'leftJoin':
+      return joinShuffle(step);
+    case 'sql':
+      return queryShuffle(step);
+  }
+}
+
+/** Returns the function that makes a row of a record. */
+function readerOf(read: ReadStep | undefined, isScratch: boolean): RowFlow['rowOf'] {
+  const readers: Record<ReadStep['row'], RowFlow['rowOf']> = {
+    data: ({ data }) => data,
+    line: ({ value }) => value,
+    entry: ({ key, data }) => ({ key, value: data }),
+    'text entry': ({ key, value }) => ({ key, value }),
+  };
+  const plain = isScratch ? ({ value }: JobRecord): unknown => decodeRow(value) : readers[read!.row];
+  const typed = read?.types && typedRows(read.types);
+  return typed === undefined ? plain : (record) => typed(plain(record));
+}
+
+function producer(steps: readonly RowStep[], output: RowOutput, attempt: Attempt): Reduction['produce'] {
+  const calls = new Stage(attempt, output.outbox, 'lenient');
+  let emit: Parameters<RowOutput['send']>[1];
+  const take = fused(steps, (row) => output.send(row, emit));
+  return (subject, work) => {
+    if (!calls.admits(subject)) return;
+    const call = calls.call(subject, (_, own) => {
+      ({ emit } = own);
+      work(take);
+    });
+    calls.settle(call);
+  };
+}
