@@ -1,4 +1,11 @@
-import { CALL_RESULTS_MAX, type Checkpoint, type JobSettings, type LeftAlone, type ResultSink } from '@synod/engine';
+import {
+  CALL_RESULTS_MAX,
+  type Checkpoint,
+  type Divide,
+  type JobSettings,
+  type LeftAlone,
+  type StoreSink,
+} from '@synod/engine';
 import { invariant } from '@synod/invariant';
 import type { AttemptId } from '@synod/mapreduce';
 import type { Row } from '@synod/messages';
@@ -15,7 +22,7 @@ import {
 } from '@synod/records';
 import { type Clock, SynodError } from '@synod/runtime';
 import { type BufferedTransaction, type StoreClient, TransactionRows } from '@synod/store-client';
-import { BATCH_US, CURSOR_BYTES_MAX } from './fenced-sink';
+import { BATCH_US } from './fenced-sink';
 import { Rewrite } from './rewrite';
 import { TaskFence } from './task-fence';
 
@@ -26,18 +33,22 @@ const BATCH = { records: 500, bytes: 1 << 20 } as const;
 interface Step {
   readonly drafts: readonly Draft[];
   readonly checkpoint: Checkpoint;
+  readonly divide: Divide | undefined;
 }
 
 /**
  * Writes the results of an attempt into a collection. Records, their entries and the checkpoint commit together.
  * The size of a batch is unknown before its transaction, which deletes the entries of the former records and may meet a new index. The sink
- * therefore takes a checkpoint after each call, and can divide a batch at any of them.
+ * therefore takes a checkpoint after each call, and can divide a batch at any of them. Only a call that alone is too large is divided further.
  */
-export class CollectionSink implements ResultSink {
+export class CollectionSink implements StoreSink {
   readonly format = 'store';
   private steps: Step[] = [];
   /** Records since the last step. */
   private drafts: Draft[] = [];
+  private draftBytes = 0;
+  /** Last value that was parsed. The engine asks for the identity of a record just before it adds the record. */
+  private parsed: { readonly value: Buffer; readonly draft: Draft } | undefined;
   private size = { records: 0, bytes: 0 };
   private savedUs: number;
 
@@ -87,6 +98,15 @@ export class CollectionSink implements ResultSink {
     return this.drafts.length > 0 || this.isBatchDue;
   }
 
+  get isFull(): boolean {
+    return this.drafts.length >= this.callPairsMax || this.draftBytes >= CALL_RESULTS_MAX.bytes;
+  }
+
+  identityOf(_key: Buffer, value: Buffer): Buffer {
+    this.parsed = { value, draft: this.draftOf(value) };
+    return this.collection.layout.keyAt(this.parsed.draft.place);
+  }
+
   refusal(_key: Buffer, value: Buffer): string | undefined {
     try {
       const draft = this.draftOf(value);
@@ -99,24 +119,26 @@ export class CollectionSink implements ResultSink {
   }
 
   add(_key: Buffer, value: Buffer): void {
-    this.drafts.push(this.draftOf(value));
+    this.drafts.push(this.parsed?.value === value ? this.parsed.draft : this.draftOf(value));
+    this.parsed = undefined;
+    this.draftBytes += value.length;
     this.size.records++;
     this.size.bytes += value.length;
   }
 
-  async save(checkpoint: Checkpoint): Promise<void> {
-    // A giant reduce key does not fit into the fence row. Its records join those of the next key.
-    if (checkpoint.cursor.length > CURSOR_BYTES_MAX) return;
+  async save(checkpoint: Checkpoint, divide?: Divide): Promise<void> {
+    this.draftBytes = 0;
     this.size.bytes += checkpoint.cursor.length;
     // An attempt that is about to fail saves without new records, so that the next one does not repeat its calls.
-    if (this.isBatchDue || this.drafts.length === 0) return this.finish(checkpoint);
-    this.steps.push({ drafts: this.drafts.splice(0), checkpoint });
+    if (this.isBatchDue || this.drafts.length === 0) return this.finish(checkpoint, divide);
+    this.steps.push({ drafts: this.drafts.splice(0), checkpoint, divide });
   }
 
-  async finish(checkpoint: Checkpoint): Promise<void> {
-    await this.write([...this.steps, { drafts: this.drafts, checkpoint }]);
+  async finish(checkpoint: Checkpoint, divide?: Divide): Promise<void> {
+    await this.write([...this.steps, { drafts: this.drafts, checkpoint, divide }]);
     this.steps = [];
     this.drafts = [];
+    this.draftBytes = 0;
     this.size = { records: 0, bytes: 0 };
     this.savedUs = this.clock.monotonicUs();
   }
@@ -142,19 +164,20 @@ export class CollectionSink implements ResultSink {
     return { place: layout.recordPlace(declared.key, record), json, record };
   }
 
-  /** Commits steps in their order. Halves a refused batch, until it fits or the guilty call stands alone. */
-  private async write(steps: readonly Step[]): Promise<void> {
+  /** Commits steps in their order. Halves a refused batch, until it fits or the guilty record stands alone. */
+  private async write(steps: Step[]): Promise<void> {
     for (let done = 0, count = steps.length; done < steps.length;) {
       const part = steps.slice(done, done + count);
       const drafts = part.flatMap((step) => step.drafts);
       try {
         await this.fence.write((transaction) => this.put(transaction, drafts), (part.at(-1) as Step).checkpoint);
         // A larger part whose outcome was unknown may have committed in the place of this one.
-        done = 1 + steps.findLastIndex(({ checkpoint }) => checkpoint.cursor === this.fence.cursor);
+        done = 1 + steps.findLastIndex(({ checkpoint }) => this.fence.isAt(checkpoint));
         invariant(done > 0, 'results-are-written-once');
       } catch (error) {
-        if (!isRefusal(error) || part.length === 1) throw error;
-        count = part.length >> 1;
+        if (!isRefusal(error)) throw error;
+        if (part.length === 1) steps.splice(done, 1, ...halvesOf(part[0] as Step, error));
+        count = Math.max(1, part.length >> 1);
       }
     }
   }
@@ -187,6 +210,16 @@ export class CollectionSink implements ResultSink {
       throw permanent(`cannot write the record ${layout.keyText(declared.key, place)}`, cause);
     }
   }
+}
+
+/** Divides a step that the store has refused. Throws the refusal if the step cannot be divided. */
+function halvesOf({ drafts, checkpoint, divide }: Step, refusal: SynodError): Step[] {
+  const half = drafts.length >> 1;
+  if (half === 0 || divide === undefined) throw refusal;
+  return [
+    { drafts: drafts.slice(0, half), checkpoint: divide(half), divide },
+    { drafts: drafts.slice(half), checkpoint, divide: (count) => divide(half + count) },
+  ];
 }
 
 function definitionIn(reader: CollectionReader, row: Row | undefined): Definition {

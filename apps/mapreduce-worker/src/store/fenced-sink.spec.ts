@@ -75,10 +75,30 @@ it('a checkpoint may exceed the size of a value', async () => {
   );
   const sink = await open('1.1');
   await write(sink, 'a', { ...at('a'), skipped: skipped.slice(0, 1) });
-  await write(sink, 'b', at('b'.repeat(2 ** 21)));
   await write(sink, 'c', { ...at('c'), skipped });
   expect((await open('1.2')).resumed).toEqual({ ...at('c'), skipped });
-  expect(await stored()).toEqual(['out/a', 'out/b', 'out/c']);
+  expect(await stored()).toEqual(['out/a', 'out/c']);
+});
+
+describe('a checkpoint inside a call', () => {
+  const checkpoint = { ...at('a'), ahead: { count: 3, keysSum: 4, valuesSum: 5 } };
+  /** Frozen sample of format 2. A worker of format 1 fails on it only as long as it has no `counters` beside the cursor. */
+  const SAMPLE =
+    '{"holder":{"epoch":1,"counter":1},"batches":1,"checkpoint":{"cursor":"a","format":2,"inside":{"counters":{"seen":1},"ahead":{"count":3,"keysSum":4,"valuesSum":5}},"skippedCount":0}}';
+  const KEY = jobRowKey('job', 'm00000');
+
+  it('is stored as the frozen sample, and read from it', async () => {
+    const { time, other, open, write } = await bench();
+    await write(await open('1.1'), 'a', checkpoint);
+    expect(String((await time.until(other.transactions.run((it) => it.getMany([KEY])))).value[0])).toBe(SAMPLE);
+    expect((await open('1.2')).resumed).toEqual(checkpoint);
+  });
+
+  it('of a later format sends the task to another worker', async () => {
+    const { time, other, open } = await bench();
+    await time.until(other.kv.put(KEY, SAMPLE.replace('"format":2', '"format":3')));
+    await expect(open('1.2')).rejects.toMatchObject({ kind: 'unavailable' });
+  });
 });
 
 it('a batch is due by age or by size', async () => {

@@ -1,4 +1,4 @@
-import type { Checkpoint, JobSettings, LeftAlone, ResultSink } from '@synod/engine';
+import { CALL_RESULTS_MAX, type Checkpoint, type JobSettings, type LeftAlone, type StoreSink } from '@synod/engine';
 import type { AttemptId } from '@synod/mapreduce';
 import { isJobRowKey, isNamespacedKey, KEY_BYTES_MAX, VALUE_BYTES_MAX } from '@synod/messages';
 import type { Clock, Entry } from '@synod/runtime';
@@ -16,10 +16,9 @@ const BATCH = { pairs: 3_000, rewrites: 500, bytes: 1 << 20 } as const;
  * repeated after a crash.
  */
 export const BATCH_US = 1_000_000;
-export const CURSOR_BYTES_MAX = VALUE_BYTES_MAX / 2;
 
 /** Collects the results of an attempt, and writes them into the store in batches. */
-export class FencedSink implements ResultSink {
+export class FencedSink implements StoreSink {
   readonly format = 'store';
   private batch: Entry[] = [];
   private batchBytes = 0;
@@ -52,9 +51,17 @@ export class FencedSink implements ResultSink {
   }
 
   get due(): boolean {
-    const pairsMax = this.rewrite ? BATCH.rewrites : BATCH.pairs;
-    if (this.batch.length >= pairsMax || this.batchBytes >= BATCH.bytes) return true;
+    if (this.batch.length >= this.duePairs || this.batchBytes >= BATCH.bytes) return true;
     return this.clock.monotonicUs() - this.savedUs >= BATCH_US;
+  }
+
+  get isFull(): boolean {
+    const { pairs, bytes } = CALL_RESULTS_MAX;
+    return this.batch.length >= this.duePairs + pairs || this.batchBytes >= BATCH.bytes + bytes;
+  }
+
+  identityOf(key: Buffer): Buffer {
+    return key;
   }
 
   refusal(key: Buffer, value: Buffer): string | undefined {
@@ -72,9 +79,8 @@ export class FencedSink implements ResultSink {
     this.batchBytes += this.prefix.length + key.length + value.length;
   }
 
-  async save(checkpoint: Checkpoint): Promise<void> {
-    // A giant reduce key does not fit into the fence row. The batch waits for the next key.
-    if (checkpoint.cursor.length <= CURSOR_BYTES_MAX) await this.finish(checkpoint);
+  save(checkpoint: Checkpoint): Promise<void> {
+    return this.finish(checkpoint);
   }
 
   async finish(checkpoint: Checkpoint): Promise<void> {
@@ -86,6 +92,10 @@ export class FencedSink implements ResultSink {
 
   close(): Promise<void> {
     return Promise.resolve();
+  }
+
+  private get duePairs(): number {
+    return this.rewrite ? BATCH.rewrites : BATCH.pairs;
   }
 
   private async put(transaction: Transaction): Promise<Buffer[] | undefined> {

@@ -19,10 +19,20 @@ import type { BufferedTransaction, StoreClient } from '@synod/store-client';
  * Stored form of a checkpoint. It is kept in the task's fence row, the row that names the only attempt that may write. The list of skipped
  * records is stored in separate rows, because it may not fit into one value.
  */
-type Saved = Omit<Checkpoint, 'skipped'> & {
+type Saved = Progress & {
+  readonly cursor: string;
   readonly skippedCount: number;
   readonly leftAlone?: LeftAlone | undefined;
 };
+
+/**
+ * Part of a checkpoint that has two formats. Format 1 carries no number, and lies between two calls. Format 2 lies inside a call.
+ * A worker that knows only format 1 would write the first results of that call again. Format 2 therefore has no field `counters`, without
+ * which such a worker fails before it calls user code. That counts as a fault of its machine, so the task moves to another worker.
+ */
+type Progress =
+  | { readonly format?: undefined; readonly counters: Checkpoint['counters'] }
+  | { readonly format: 2; readonly inside: Pick<Checkpoint, 'counters' | 'ahead'> };
 
 /** Puts a batch of results into a transaction. In a job that rewrites its input, returns the keys that it has left alone. */
 type PutResults = (transaction: BufferedTransaction) => Promise<readonly Buffer[] | undefined>;
@@ -54,9 +64,10 @@ export class TaskFence {
     this.attempt = attempt;
   }
 
-  /** Cursor of the last checkpoint that has committed. */
-  get cursor(): string | undefined {
-    return this.last?.checkpoint?.cursor;
+  /** Reports whether a checkpoint is the last that has committed. */
+  isAt({ cursor, ahead }: Checkpoint): boolean {
+    const saved = this.last?.checkpoint;
+    return saved?.cursor === cursor && progressIn(saved).ahead?.count === ahead?.count;
   }
 
   get leftAlone(): LeftAlone | undefined {
@@ -79,8 +90,12 @@ export class TaskFence {
     });
     this.last = row;
     if (row.checkpoint === undefined) return undefined;
-    const { cursor, counters } = row.checkpoint;
-    return { cursor, counters, skipped: skipped.map((json) => JSON.parse(String(json)) as BadRecord) };
+    const { cursor } = row.checkpoint;
+    return {
+      cursor,
+      ...progressIn(row.checkpoint),
+      skipped: skipped.map((json) => JSON.parse(String(json)) as BadRecord),
+    };
   }
 
   /** Returns the present row of a key. */
@@ -92,11 +107,12 @@ export class TaskFence {
    * Writes results and a checkpoint atomically.
    * @throws {SynodError} `failed-precondition` if the job has ended or a newer attempt holds the task
    */
-  async write(put: PutResults, { skipped, ...progress }: Checkpoint): Promise<void> {
+  async write(put: PutResults, { cursor, counters, ahead, skipped }: Checkpoint): Promise<void> {
     const { last } = this;
+    const progress: Progress = ahead === undefined ? { counters } : { format: 2, inside: { counters, ahead } };
     invariant(last !== undefined, 'results-are-written-once');
     this.last = await this.transact(async (transaction, fence) => {
-      const saved = { ...progress, skippedCount: skipped.length };
+      const saved = { cursor, ...progress, skippedCount: skipped.length };
       const verdict = advanceFence(fence, last, saved);
       if (verdict.kind === 'refused') throw fencedOut(fence);
       invariant(verdict.row.batches === last.batches + 1, 'results-are-written-once');
@@ -140,6 +156,12 @@ export class TaskFence {
     const { job, kind, index } = this.attempt;
     return jobRowKey(job, taskName(kind, index) + suffix);
   }
+}
+
+function progressIn(saved: Progress): Pick<Checkpoint, 'counters' | 'ahead'> {
+  if (saved.format === undefined) return { counters: saved.counters };
+  if (saved.format === 2) return saved.inside;
+  throw new SynodError('unavailable', 'a newer worker has saved the progress of the task; upgrade this worker');
 }
 
 function withKeys(earlier: LeftAlone | undefined, added: readonly Buffer[]): LeftAlone {

@@ -38,7 +38,7 @@ export { readPlace } from './attempt/place-file';
 export type { FetchedPiece, LocalFile, PartitionRange, ShuffleClient } from './shuffle/shuffle-client';
 // Ports to the store.
 export type { RowPage, StorePort } from './attempt/store-port';
-export { CALL_RESULTS_MAX, type Checkpoint, type LeftAlone, type ResultSink } from './attempt/result-sink';
+export { CALL_RESULTS_MAX, type Checkpoint, type Divide, type LeftAlone, type StoreSink } from './attempt/result-sink';
 // Bundling of a user's program, for the client.
 export { type PackedFile, readSideFiles, withSideFiles } from './bundle/side-files';
 export {

@@ -26,9 +26,11 @@ export class Groups {
   private valueStart = 0;
   private repeats = 0;
 
+  /** @param progress callback for each value that `texts` or `values` yields, so that the reader of a huge group does not look stuck */
   constructor(
     blocks: Iterable<Uint8Array>,
     private readonly fold: Fold,
+    private readonly progress?: () => void,
   ) {
     this.blocks = blocks[Symbol.iterator]();
   }
@@ -60,7 +62,10 @@ export class Groups {
           due = this.repeats;
         }
         const done = due === 0;
-        if (!done) due--;
+        if (!done) {
+          due--;
+          this.progress?.();
+        }
         return { done, value: done ? undefined : text } as IteratorResult<string>;
       },
       [Symbol.iterator]() {
@@ -95,8 +100,12 @@ export class Groups {
 
   /** Yields the values of the current key in byte order, as bytes. */
   *values(): Generator<Buffer> {
-    while (this.nextValue())
-      for (let due = this.repeats; due > 0; due--) yield this.block.subarray(this.valueStart, this.at);
+    while (this.nextValue()) {
+      for (let due = this.repeats; due > 0; due--) {
+        this.progress?.();
+        yield this.block.subarray(this.valueStart, this.at);
+      }
+    }
   }
 
   private nextValue(): boolean {

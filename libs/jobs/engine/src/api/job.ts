@@ -208,7 +208,7 @@ export type JobOutput =
 
 /** Limits for each task of a job. A worker applies its own limits where the job sets none. */
 export interface JobLimits {
-  /** Longest time that user code may spend on one record or key. */
+  /** Longest time that user code may spend on one record, or between two values of a key. */
   readonly recordSeconds?: number;
   /** Longest duration of a task. */
   readonly taskSeconds?: number;

@@ -9,12 +9,14 @@ import { AttemptError, type BadRecord } from './failure';
 import type { Finished, Order, SplitOrder } from './orders';
 import { PlaceFile } from './place-file';
 import { Progress } from './progress';
+import { Warnings } from './warnings';
 
 /** State of one running attempt that all its stages share: counters, skipped records and progress. */
 export class Attempt {
   readonly settings: JobSettings;
   readonly scratchPrefix: string;
   readonly progress: Progress;
+  readonly warnings: Warnings;
   /** Name of the input that a map attempt reads; empty unless the job has named inputs. */
   readonly source: string;
   /** Input of a map attempt. */
@@ -51,9 +53,11 @@ export class Attempt {
 
   constructor(
     order: Order,
-    { report, store, pulse }: Pick<ExecutorPorts, 'report' | 'store' | 'pulse'>,
+    ports: Pick<ExecutorPorts, 'report' | 'store' | 'pulse'>,
     readonly context: JobContext = { params: {}, sideFiles: {} },
   ) {
+    const { report, store, pulse } = ports;
+    this.warnings = new Warnings(ports);
     this.settings = order.settings;
     this.scratchPrefix = order.scratchPrefix;
     this.progress = new Progress(report, pulse);

@@ -1,4 +1,4 @@
-import type { ResultSink } from './result-sink';
+import type { ResultSink, StoreSink } from './result-sink';
 import type { Order, OutputOrder, SplitOrder } from './orders';
 
 /** Rows of the store in one buffer. */
@@ -20,5 +20,5 @@ export interface StorePort {
     after: Buffer | undefined,
     readTs: bigint,
   ): Promise<{ readonly rows: readonly { readonly key: Buffer; readonly value: Buffer }[]; readonly more: boolean }>;
-  openSink(order: Order, output: OutputOrder & { kind: 'store' }): Promise<ResultSink>;
+  openSink(order: Order, output: OutputOrder & { kind: 'store' }): Promise<ResultSink | StoreSink>;
 }

@@ -100,18 +100,6 @@ describe('a task that writes into the store', () => {
     });
   });
 
-  it.each([
-    [5_001, 0],
-    [5, 2 ** 20],
-  ])('blames a record with %i results of %i bytes, which exceed a transaction', async (count, size) => {
-    const job = defineJob({
-      map: ({ emit }) => Array.from({ length: count }).forEach((_, key) => emit(key, Buffer.alloc(size))),
-    });
-    await expect(runJob(job, { f: 'x' }, { openSink: () => new StoreDouble().open() })).rejects.toThrow(
-      /byte 0 of f: .*at most 5000 pairs and 4 MiB/,
-    );
-  });
-
   it('runs a batch record by record if its results exceed a transaction', async () => {
     const job = defineJob({ mapBatch: ({ bytes, offset, emit }) => bytes.forEach((_, at) => emit(offset + at, '')) });
     const store = new StoreDouble();

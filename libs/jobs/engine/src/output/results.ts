@@ -5,9 +5,10 @@ import type { Attempt } from '../attempt/attempt';
 import { badInput } from '../attempt/failure';
 import type { Order, OutputOrder } from '../attempt/orders';
 import type { StorePort } from '../attempt/store-port';
+import { DividingSink } from './dividing-sink';
 import { ParquetFile } from './parquet-file';
 import { createPart, PartFile } from './part-file';
-import type { ResultSink } from '../attempt/result-sink';
+import { CALL_RESULTS_MAX, type ResultSink, type StoreSink } from '../attempt/result-sink';
 
 /**
  * Sentinel value of a checkpoint's cursor, meaning that the task has saved all its results. It cannot collide with a real cursor, which is
@@ -41,10 +42,6 @@ export class Results {
     return this.attempt.settings.outputCollection;
   }
 
-  get callPairsMax(): number | undefined {
-    return this.sink.callPairsMax;
-  }
-
   /** True if the output is a text file, and therefore accepts `addLines`. */
   get takesLines(): boolean {
     return this.sink instanceof PartFile && this.format === 'text';
@@ -60,8 +57,10 @@ export class Results {
     return this.sink.due;
   }
 
-  get transactional(): boolean {
-    return this.format === 'store';
+  /** Reports whether the results of one call would have to be written in several transactions. */
+  exceedsTransaction(pairs: number, bytes: number): boolean {
+    if (this.format !== 'store') return false;
+    return pairs > (this.sink.callPairsMax ?? CALL_RESULTS_MAX.pairs) || bytes > CALL_RESULTS_MAX.bytes;
   }
 
   /** Returns the reason why the output cannot hold a pair, or undefined. */
@@ -110,6 +109,10 @@ async function fileSink(create: () => Sink, settings: JobSettings): Promise<Resu
   return new ParquetFile(library, create(), settings.outputTable?.columns ?? []);
 }
 
+function dividing(sink: ResultSink | StoreSink, attempt: Attempt): ResultSink {
+  return 'isFull' in sink ? new DividingSink(sink, attempt) : sink;
+}
+
 /** Opens an attempt's output, lets `produce` fill it, and makes it durable. Skips `produce` if an earlier attempt saved all results. */
 export async function writeResults(
   order: Order,
@@ -124,7 +127,7 @@ export async function writeResults(
   const sink: ResultSink =
     output.kind === 'file'
       ? await fileSink(() => createPart(fileSystem, output.path, order.scratchPrefix), order.settings)
-      : await attempt.progress.during(store.openSink(order, output));
+      : dividing(await attempt.progress.during(store.openSink(order, output)), attempt);
   try {
     if (sink.resumed !== undefined) attempt.resume(sink.resumed);
     if (sink.resumed?.cursor !== FINISHED) {

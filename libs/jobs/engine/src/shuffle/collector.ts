@@ -88,7 +88,7 @@ export class Collector extends SpillingTable<CollectorOptions> {
   }
 
   private *combineAll(blocks: Iterable<Uint8Array>, combine: Combiner): Generator<Uint8Array> {
-    const groups = new Groups(blocks, this.options.fold);
+    const groups = new Groups(blocks, this.options.fold, this.options.progress);
     const emit = (value: string | Uint8Array): void => {
       this.combined.add(groups.key, value);
       this.combinedPairs++;

@@ -24,7 +24,7 @@ export class Sorter extends SpillingTable<SpillOptions> {
 
   /** Ends the input, and returns a cursor over the keys. */
   groups(): Groups {
-    return new Groups(this.sorted(), this.options.fold);
+    return new Groups(this.sorted(), this.options.fold, this.options.progress);
   }
 
   /** Ends the input, and returns the text of an output file. */

@@ -1,9 +1,9 @@
 import type { MapCall } from '../api/job';
 import { PROGRESS_MS } from '../attempt/progress';
+import { PairSpool } from '../output/pair-spool';
 import { Call } from './call';
 import type { Encoded } from '../values/encoding';
 import { type MapRun, settleMap } from './map';
-import { type Outbox, PAIR_OVERHEAD_BYTES } from './outboxes';
 import { Pacer } from './pacer';
 import { LazyRecord } from './record';
 import { STRAY_WAIT_MS } from './stray-work';
@@ -46,6 +46,7 @@ export class AsyncMap {
       await this.mapAll();
     } finally {
       if (this.running > 0) await this.context.stage.attempt.progress.during(this.drain());
+      for (const call of this.window) call.pairs.clear();
     }
   }
 
@@ -101,7 +102,7 @@ export class AsyncMap {
     }
     call.open = false;
     this.running--;
-    this.windowBytes += call.pairBytes;
+    this.windowBytes += call.pairs.bytes;
     this.wake?.();
   }
 
@@ -129,11 +130,13 @@ export class AsyncMap {
   private async settle(call: WaitingCall): Promise<void> {
     const { stage, results } = this.context;
     const span = call.subject;
-    this.windowBytes -= span.end - span.start + call.pairBytes;
+    this.windowBytes -= span.end - span.start + call.pairs.bytes;
+    const hasFailed = call.thrown !== undefined;
+    if (!hasFailed) call.deliver();
+    call.pairs.clear();
     stage.leave(call);
-    if (call.thrown === undefined) call.deliver(stage.outbox);
     // Save the work before the failed record, so that the next attempt does not repeat those calls.
-    else if (this.failing) await results?.save(String(span.block.position + span.start));
+    if (hasFailed && this.failing) await results?.save(String(span.block.position + span.start));
     if (settleMap(stage, span, call)) stage.attempt.counters['map-input-records']++;
     if (results?.due) await results.save(String(span.endPosition));
   }
@@ -142,25 +145,24 @@ export class AsyncMap {
 /** Call that buffers its pairs until the results of all earlier calls are applied. */
 class WaitingCall extends Call {
   declare readonly subject: RecordSpan;
-  pairBytes = 0;
-  private readonly pairs: [string | Uint8Array, Encoded][] = [];
+  readonly pairs = new PairSpool<string | Uint8Array, Encoded>(
+    () => `${this.attempt.scratchPrefix}.call-${this.subject.endPosition}`,
+  );
 
   /** Moves the call's buffered pairs into the outbox. If the outbox rejects a pair, the call fails. */
-  deliver(outbox: Outbox): void {
-    try {
-      for (const [key, value] of this.pairs) outbox.add(key, value);
-    } catch (error) {
-      this.thrown = { error };
+  deliver(): void {
+    for (const pairs of this.pairs.groups()) {
+      try {
+        for (const [key, value] of pairs) super.add(key, value);
+      } catch (error) {
+        this.thrown = { error };
+        return;
+      }
+      this.attempt.progress.report();
     }
   }
 
   protected override add(key: string | Uint8Array, value: Encoded): void {
-    this.pairs.push([copied(key), copied(value)]);
-    this.pairBytes +=
-      key.length + (typeof value === 'string' || typeof value === 'object' ? value.length : 0) + PAIR_OVERHEAD_BYTES;
+    this.pairs.add(key, value);
   }
-}
-
-function copied<T extends Encoded>(data: T): T | Buffer {
-  return typeof data === 'object' ? Buffer.from(data) : data;
 }

@@ -51,7 +51,9 @@ export async function mapBatches(map: (batch: BatchCall) => unknown, { input, st
     for (const block of blocks) {
       const whole = new BatchSpan(block);
       const call = singly ? undefined : stage.call(whole, run);
-      if (call === undefined || (call.thrown !== undefined && stage.undo(call))) {
+      // Records with few results each should commit whole, so that they need not emit the same keys after a crash.
+      const isLarge = call !== undefined && results?.exceedsTransaction(call.pairCount, stage.outbox.size) === true;
+      if (call === undefined || ((call.thrown !== undefined || isLarge) && !call.overflowed && stage.undo(call))) {
         // A function that sums within each batch emits different pairs for smaller batches.
         stage.attempt.comparable = false;
         const records = new Records(block);

@@ -1,7 +1,7 @@
 import type { Fold } from '@synod/kernel';
 import { naming, stringifyRecord } from '@synod/records';
 import type { Vector } from '../api/job';
-import { CALL_RESULTS_MAX } from '../attempt/result-sink';
+import { PAIR_OVERHEAD_BYTES } from '../output/pair-spool';
 import type { Results } from '../output/results';
 import { rowEncoder } from '../output/table-rows';
 import type { Collector } from '../shuffle/collector';
@@ -24,9 +24,6 @@ export interface Outbox {
   /** Drops the buffered pairs. */
   rollback(): void;
 }
-
-/** Estimated memory of a pair on the heap, without the bytes of its key and value. */
-export const PAIR_OVERHEAD_BYTES = 200;
 
 const ENCODERS: Readonly<Record<Fold, Encoder>> = {
   list: asText,
@@ -77,9 +74,6 @@ export class ShuffleOutbox implements Outbox {
 
 /** Receiver of the pairs that a `ListOutbox` commits. */
 export interface PairReceiver {
-  /** True if all pairs from one call of user code must fit into a single store transaction. */
-  readonly transactional?: boolean;
-  readonly callPairsMax?: number | undefined;
   /** Returns the reason why the receiver cannot take a pair, or undefined. */
   refusal(key: Buffer, value: Buffer): string | undefined;
   add(key: Buffer, value: Buffer): void;
@@ -97,7 +91,7 @@ export class ListOutbox implements Outbox {
 
   add(key: string | Uint8Array, value: Encoded): void {
     const pair = { key: toBuffer(key), value: toBuffer(value) };
-    const refusal = this.receiver.refusal(pair.key, pair.value) ?? this.excess(pair.key.length + pair.value.length);
+    const refusal = this.receiver.refusal(pair.key, pair.value);
     if (refusal !== undefined) throw new RangeError(refusal);
     this.pairs.push(pair);
     this.size += pair.key.length + pair.value.length + PAIR_OVERHEAD_BYTES;
@@ -119,16 +113,6 @@ export class ListOutbox implements Outbox {
   rollback(): void {
     this.pairs = [];
     this.size = 0;
-  }
-
-  /** Returns the reason why the call cannot emit another pair of the given size, or undefined. */
-  private excess(pairBytes: number): string | undefined {
-    const { bytes } = CALL_RESULTS_MAX;
-    const pairs = this.receiver.callPairsMax ?? CALL_RESULTS_MAX.pairs;
-    const heldBytes = this.size - this.pairs.length * PAIR_OVERHEAD_BYTES;
-    if (this.receiver.transactional !== true || (this.pairs.length < pairs && heldBytes + pairBytes <= bytes))
-      return undefined;
-    return `one call may write at most ${pairs} pairs and ${bytes / 2 ** 20} MiB into the store; emit less, or write to a folder`;
   }
 }
 
