@@ -1,10 +1,13 @@
 import type { JobContext, JobStore, ParamDeclarations, Params } from './context';
 import type { TableOutput } from './table';
 
-/** Key of a pair. A number becomes its decimal text. */
+/** Key of a pair. A number becomes its decimal text, and sorts as text: 10 comes before 9. */
 export type Key = string | number | bigint | Uint8Array;
 
-/** Value of a pair. Strings and bytes stay unchanged, and all other values become JSON text, in which a bigint keeps all its digits. */
+/**
+ * Value of a pair. Strings and bytes stay unchanged, and all other values become JSON text, in which a bigint keeps all its digits.
+ * A reducer therefore gets a Date as text, and the job warns about it. A pipeline keeps the types.
+ */
 export type Value = string | number | bigint | boolean | object | null;
 
 /** Emits a key-value pair. Bytes are copied immediately. */
@@ -89,7 +92,7 @@ export type ReducerName = 'sum' | 'count' | 'min' | 'max' | 'distinct';
 /** Processes all values of one key. The values are sorted by their bytes, and can be read only once. */
 export type Reduce = (key: string, values: Iterable<string>, emit: Emit, count: Count) => void;
 
-/** Values of one key as text, sorted by their bytes. They can be read only once. */
+/** Values of one key as text, sorted by their bytes: 10 comes before 9. They can be read only once, before the function returns. */
 export interface Values extends Iterable<string> {
   /** Yields the values parsed as JSON instead. Unlike `JSON.parse`, it keeps a large integer exact, as a bigint. */
   json<T = unknown>(): Iterable<T>;

@@ -41,6 +41,7 @@ export class Attempt {
     'output-bytes': 0,
     'skipped-title-lines': 0,
     'keys-left-alone': 0,
+    'changed-values': 0,
   };
   readonly userCounters = new Map<string, number>();
   /**

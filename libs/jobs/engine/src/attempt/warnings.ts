@@ -1,3 +1,6 @@
+import { oneLine } from '../values/errors';
+
+const TEXT_CHARACTERS_MAX = 500;
 /** Kinds of warning that each executor has printed. An executor serves one job, whose tasks would all say the same. */
 const printed = new WeakMap<object, Set<string>>();
 
@@ -19,6 +22,6 @@ export class Warnings {
   once(kind: string, text: string): void {
     if (this.has(kind)) return;
     this.kinds.add(kind);
-    process.stderr.write(`synod: warning: ${text}\n`);
+    process.stderr.write(`synod: warning: ${oneLine(text, TEXT_CHARACTERS_MAX)}\n`);
   }
 }

@@ -22,7 +22,7 @@ export class Results {
 
   constructor(
     private readonly sink: ResultSink,
-    private readonly attempt: Attempt,
+    readonly attempt: Attempt,
   ) {
     this.bytesMax = (attempt.settings.limits.outputMb ?? Infinity) * 2 ** 20;
   }

@@ -95,7 +95,7 @@ export class AsyncMap {
   private async perform(call: WaitingCall): Promise<void> {
     const { settings } = this.context.stage.attempt;
     try {
-      await this.map(new LazyRecord(call.subject, call, settings));
+      this.context.stage.noteReturned(call, await this.map(new LazyRecord(call.subject, call, settings)));
     } catch (error) {
       call.thrown = { error };
       if (settings.skippedMax === 0 || call.attempt.lookups.fault !== undefined) this.failing = true;

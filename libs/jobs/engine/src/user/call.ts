@@ -15,6 +15,8 @@ const HELD_BYTES_MAX = 16 * 1024 * 1024;
 export interface Subject {
   readonly id: string;
   place(): Place;
+  /** Returns a fact that may explain an error of user code, such as the columns of a row. */
+  hint?(error: string): string | undefined;
   /** Error that the engine raised while user code was running, such as a failed read of a key's values. */
   readonly fault?: Error | undefined;
 }
@@ -54,7 +56,7 @@ export class Call {
 
   readonly emit: Emit = (key, value) => {
     if (!this.open) return this.context.late(this.subject);
-    this.add(asKey(key), this.context.encode(value));
+    this.add(typeof key === 'string' ? key : this.keyOf(key), this.context.encode(value));
     this.pairCount++;
   };
 
@@ -75,6 +77,7 @@ export class Call {
     if (keys.length !== values.length)
       throw new RangeError(`emitColumns got ${keys.length} keys, but ${values.length} values`);
     if (this.context.outbox.addFolded?.(keys, values) === true) {
+      if (keys.length > 0) this.keyOf(cellOf(keys, 0));
       this.limitMemory();
       this.pairCount += keys.length;
     } else {
@@ -97,6 +100,11 @@ export class Call {
   protected add(key: string | Uint8Array, value: Encoded): void {
     this.context.outbox.add(key, value);
     this.limitMemory();
+  }
+
+  private keyOf(key: unknown): string | Uint8Array {
+    if (typeof key === 'number' || typeof key === 'bigint') this.context.outbox.onNumberKey?.();
+    return asKey(key);
   }
 
   private limitMemory(): void {

@@ -5,6 +5,8 @@ import { PAIR_OVERHEAD_BYTES } from '../output/pair-spool';
 import type { Results } from '../output/results';
 import { rowEncoder } from '../output/table-rows';
 import type { Collector } from '../shuffle/collector';
+import type { Attempt } from '../attempt/attempt';
+import { numberKeyWarner, textForReducer, watchingResults } from './watched-encoders';
 import { addFolded } from './column-pairs';
 import { asJson, asNumber, asText, asTextOrBytes, type Encoded, type Encoder, toBuffer } from '../values/encoding';
 
@@ -19,6 +21,8 @@ export interface Outbox {
   addSlice(bytes: Uint8Array, start: number, end: number, value: Encoded): void;
   /** Buffers the pairs of two columns in a shorter form. Returns false if they must be added one by one. */
   addFolded?(keys: Vector, values: Vector): boolean;
+  /** Callback for a key that was a number before it became text. */
+  readonly onNumberKey?: (() => void) | undefined;
   /** Passes the buffered pairs to the next stage. */
   commit(): void;
   /** Drops the buffered pairs. */
@@ -38,12 +42,17 @@ const ENCODERS: Readonly<Record<Fold, Encoder>> = {
 /** Buffer for emitted pairs that go to the reducers. Makes no per-pair allocations. */
 export class ShuffleOutbox implements Outbox {
   readonly encode: Encoder;
+  readonly onNumberKey: (() => void) | undefined;
 
+  /** @param watcher attempt to warn about keys and values that change their type. Without it, the caller must keep their types. */
   constructor(
     private readonly collector: Collector,
     private readonly fold: Fold,
+    watcher?: Attempt,
   ) {
-    this.encode = ENCODERS[fold];
+    const keepsText = fold === 'list' || fold === 'distinct';
+    this.encode = watcher !== undefined && keepsText ? textForReducer(watcher, 'map') : ENCODERS[fold];
+    this.onNumberKey = watcher !== undefined && fold !== 'list' ? numberKeyWarner(watcher) : undefined;
   }
 
   get size(): number {
@@ -121,7 +130,7 @@ export function resultOutbox(results: Results, receiver: PairReceiver = results)
   const { format, table, collection } = results;
   if (collection !== undefined)
     return new ListOutbox((value) => naming(collection.collection, () => stringifyRecord(value)), receiver);
-  if (table !== undefined && format !== 'store') return new ListOutbox(rowEncoder(format, table), receiver);
-  if (format === 'jsonl') return new ListOutbox(asJson, receiver);
-  return new ListOutbox(format === 'csv' ? asText : asTextOrBytes, receiver);
+  const forPairs = format === 'jsonl' ? asJson : format === 'csv' ? asText : asTextOrBytes;
+  const encode = table !== undefined && format !== 'store' ? rowEncoder(format, table) : forPairs;
+  return new ListOutbox(watchingResults(results.attempt, encode), receiver);
 }

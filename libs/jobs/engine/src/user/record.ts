@@ -100,9 +100,23 @@ export class LazyRecord implements MapCall {
     if (document.table !== undefined) return document.table.parse(this.value, this.span);
     if (document.isTagged) return parseStored(this.value);
     const mayBePair = document.format === 'text' && this.settings.format === 'auto';
-    const data = (mayBePair ? pairIn(this.value, document.name) : undefined) ?? parseJson(this.value);
+    const data = (mayBePair ? pairIn(this.value, document.name) : undefined) ?? this.parseJson();
     const { folders } = document;
     if (!folders?.length || typeof data !== 'object' || data === null || Array.isArray(data)) return data;
     return { ...data, ...Object.fromEntries(folders.filter(([name]) => !Object.hasOwn(data, name))) };
+  }
+
+  private parseJson(): unknown {
+    const { value } = this;
+    try {
+      return parseJson(value);
+    } catch (error) {
+      const { format } = this.span.block.document;
+      // A file that is meant to be JSON has a broken record, and the parser's message says so.
+      if (format !== 'text' && format !== 'value') throw error;
+      throw new SyntaxError(
+        `data is the record as JSON, but this record is not JSON (${(error as Error).message}); use value for its text, or set input.format`,
+      );
+    }
   }
 }

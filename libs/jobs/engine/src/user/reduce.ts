@@ -1,16 +1,17 @@
 import type { Params } from '../api/context';
 import type { CombineWith, ReducerName, ReduceWith, Values } from '../api/job';
-import { parseJson } from '../values/exact-json';
 import type { Results } from '../output/results';
 import { reduceKeys } from '../programs/reduce-keys';
 import type { Combiner } from '../shuffle/collector';
 import { Sorter } from '../shuffle/sorter';
 import type { Attempt } from '../attempt/attempt';
 import type { Call } from './call';
-import { asText, shown, strictText } from '../values/encoding';
+import { shown, strictText } from '../values/encoding';
 import { ListOutbox, type PairReceiver, resultOutbox } from './outboxes';
 import { Stage, type Strictness } from './stage';
 import { KeyGroup } from './subjects';
+import { ReadableOnce, TextCursor } from './values';
+import { textForReducer } from './watched-encoders';
 
 /** Size of the position of a pair among the pairs that a reducer has emitted. */
 const POSITION_BYTES = 6;
@@ -54,43 +55,20 @@ function named(reduce: ReducerName, { table, collection }: Results): GroupFuncti
 /** Wraps a user's `reduce` or `combine`, and throws on mistakes that would otherwise lose data silently. */
 function guarded(reduce: Reduce, strictness: Strictness): GroupFunction {
   // A program without `defineJob` knows its values only as an iterator.
-  if (strictness === 'lenient')
-    return ({ key, groups }, call) =>
-      reduce(
-        strictText(key),
-        groups.texts() as Iterable<string> as Values,
-        call.emit,
-        call.count,
-        call.attempt.context,
-      );
-  return ({ stage, key, groups }, call) => {
-    const returned: unknown = reduce(
-      strictText(key),
-      new ReadableOnce(groups.texts()),
-      call.emit,
-      call.count,
-      call.attempt.context,
-    );
+  if (strictness === 'lenient') {
+    return (group, call) => {
+      const values = new TextCursor(group, call, strictness) as Iterable<string> as Values;
+      return reduce(strictText(group.key), values, call.emit, call.count, call.attempt.context);
+    };
+  }
+  return (group, call) => {
+    const { stage, key } = group;
+    const values = new ReadableOnce(group, call);
+    const returned: unknown = reduce(strictText(key), values, call.emit, call.count, call.attempt.context);
     // `condition && emit(…)` returns false, and the stage refuses a promise.
     if (call.pairCount > 0 || (returned ?? false) === false || returned instanceof Promise) return returned;
     throw new TypeError(`${stage} returned ${shown(returned)} and emitted nothing; call emit(key, result)`);
   };
-}
-
-class ReadableOnce implements Values {
-  private read = false;
-
-  constructor(private readonly texts: Iterator<string>) {}
-
-  [Symbol.iterator](): Iterator<string> {
-    if (this.read) throw new TypeError('the values of a key can be read only once; copy them with [...values]');
-    this.read = true;
-    return this.texts;
-  }
-
-  *json<T>(): Iterable<T> {
-    for (const text of this) yield parseJson(text) as T;
-  }
 }
 
 /** Sorts the pairs that `produce` emits by their keys, and then adds them to the results. Pairs with the same key keep their order. */
@@ -127,7 +105,7 @@ async function sorted(
 /** Wraps a user's `combine` function as the `Combiner` that the collector of map output calls. */
 export function combinerOf(combine: CombineWith<Params>, attempt: Attempt, strictness: Strictness): Combiner {
   let current: { readonly key: Buffer; readonly emit: Parameters<Combiner>[1] };
-  const outbox = new ListOutbox(asText, {
+  const outbox = new ListOutbox(textForReducer(attempt, 'combine'), {
     refusal: (key) =>
       key.equals(current.key) ? undefined : `combine must emit under the key it was given, not ${shown(String(key))}`,
     add: (_key, value) => current.emit(value),

@@ -29,6 +29,8 @@ export class Stage implements CallContext {
   /** Tracker of the timers and I/O started since user code was first called. */
   private strayWork: StrayWork | undefined = undefined;
   private emitted = false;
+  /** Warning about the first value that a call has returned. It is printed if no call emits anything. */
+  private unusedReturn: string | undefined = undefined;
 
   constructor(
     readonly attempt: Attempt,
@@ -51,12 +53,22 @@ export class Stage implements CallContext {
     this.enter(call);
     try {
       const returned = run(subject, call);
-      if (returned !== undefined) refusePromise(returned);
+      if (returned !== undefined) {
+        refusePromise(returned);
+        this.noteReturned(call, returned);
+      }
     } catch (error) {
       call.thrown = { error };
     }
     this.leave(call);
     return call;
+  }
+
+  /** Remembers that a call has returned a value, which its author may have meant as a result. */
+  noteReturned(call: Call, returned: unknown): void {
+    // `condition && emit(…)` and `condition || emit(…)` return the condition.
+    if (this.emitted || !returned || returned === true) return;
+    this.unusedReturn ??= `${call.subject.place().stage} returned ${shown(returned)}, and its task emitted nothing; a returned value is dropped, so call emit(key, value)`;
   }
 
   /** Marks the start of user code. */
@@ -103,6 +115,7 @@ export class Stage implements CallContext {
       await this.strayWork?.wait(() => this.attempt.progress.report());
     }
     if (this.fault !== undefined) throw this.fault;
+    if (!this.emitted && this.unusedReturn !== undefined) this.attempt.warnings.once('returned', this.unusedReturn);
   }
 
   /** Drops the effects of a call. Returns false if some pairs have already reached the next stage. */
@@ -149,7 +162,8 @@ export class Stage implements CallContext {
     // The record is not to blame for a bad side file either.
     if (error instanceof AttemptError && error.failure.kind === 'input') throw error;
     const { text, source } = describeThrown(error);
-    const record = badRecord(call.subject.place(), text, source);
+    const hint = call.subject.hint?.(text);
+    const record = badRecord(call.subject.place(), hint === undefined ? text : `${text}; ${hint}`, source);
     // If the call cannot be undone, the master skips the record in a new attempt.
     if (!this.undo(call) || record.place.id === '') throw new AttemptError(record);
     this.attempt.skipOrFail(record);

@@ -5,6 +5,7 @@ import { type InputBlock, sizeOf } from '../input/block';
 import { BlockText } from '../input/block-text';
 import { csvFields, CsvScanner, type Dialect } from '../input/csv';
 import { stringifyJson } from '../values/exact-json';
+import { oneLine } from '../values/errors';
 import type { Table } from '../input/table';
 import { badInput, type Place } from '../attempt/failure';
 import type { Subject } from './call';
@@ -14,6 +15,9 @@ const RETURN = 0x0d;
 const SPACE = 0x20;
 const TAB = 0x09;
 const PREVIEW_CHARACTERS = 80;
+const COLUMNS_CHARACTERS = 200;
+/** Number of values from which a call such as `Math.max(...values)` may overflow the stack. */
+const MANY_VALUES = 50_000;
 
 /** One record within a block. */
 export class RecordSpan implements Subject {
@@ -54,6 +58,14 @@ export class RecordSpan implements Subject {
     const place = { id, stage: 'map', document: block.document.name, offset } as const;
     if (block.rows === undefined) return { ...place, preview: preview(block.bytes, start, end) };
     return { ...place, unit: 'row', preview: preview(Buffer.from(stringifyJson(block.rows.at(offset))!), 0, Infinity) };
+  }
+
+  /** Lists the columns of a row if a value was missing, because a wrong name gives `undefined`. */
+  hint(error: string): string | undefined {
+    if (!/\b(undefined|NaN)\b/.test(error)) return undefined;
+    const { rows, document } = this.block;
+    const names = rows === undefined ? document.table?.names : Object.keys(rows.at(this.offset));
+    return names && `the row has the columns ${oneLine(JSON.stringify(names), COLUMNS_CHARACTERS)}`;
   }
 }
 
@@ -152,12 +164,14 @@ function refuseRunawayQuote({ block, start, end, offset }: RecordSpan, dialect: 
 /** Current key of a cursor, as the input of `combine` or `reduce`. */
 export class KeyGroup implements Subject {
   readonly key: Buffer;
+  private readonly pairsBefore: number;
 
   constructor(
     readonly stage: 'combine' | 'reduce',
     readonly groups: Groups,
   ) {
     this.key = groups.key;
+    this.pairsBefore = groups.pairs;
   }
 
   /**
@@ -174,6 +188,13 @@ export class KeyGroup implements Subject {
 
   place(): Place {
     return { id: this.id, stage: this.stage, document: '', offset: 0, preview: preview(this.key, 0, this.key.length) };
+  }
+
+  /** Names the size of a large group if a limit of the runtime was reached, such as that of the stack or of a string. */
+  hint(error: string): string | undefined {
+    const count = this.groups.pairs - this.pairsBefore;
+    if (count < MANY_VALUES || !error.startsWith('RangeError')) return undefined;
+    return `the key has at least ${count} values, so loop over them instead of spreading or joining them`;
   }
 }
 

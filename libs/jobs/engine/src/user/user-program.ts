@@ -48,7 +48,7 @@ export function userProgram(exported: unknown, sideFiles: readonly PackedFile[] 
     fold,
     combiner: (attempt) => combine && combinerOf(combine, attempt, strictness),
     map: (input, collector, attempt) =>
-      mapAll(job, { input, stage: new Stage(attempt, new ShuffleOutbox(collector, fold), strictness) }),
+      mapAll(job, { input, stage: new Stage(attempt, new ShuffleOutbox(collector, fold, attempt), strictness) }),
     reduce: (sorter, results, attempt) => reduceAll(reduce, { sorter, results, attempt, strictness }),
   };
 }

@@ -15,12 +15,17 @@ export function asKey(key: unknown): string | Uint8Array {
   if (typeof key === 'string') return key;
   if (typeof key === 'number' || typeof key === 'bigint') return String(key);
   if (types.isUint8Array(key)) return key;
-  throw new TypeError(`emit needs a string, a number or bytes as key, not ${shown(key)}`);
+  const remedy =
+    typeof key === 'object' && key !== null
+      ? '; convert it to text, or use a pipeline, which groups by Dates and tuples'
+      : '';
+  throw new TypeError(`emit needs a string, a number or bytes as key, not ${shown(key)}${remedy}`);
 }
 
 export function asNumber(value: unknown): number | bigint {
   if (typeof value === 'number' || typeof value === 'bigint') return value;
-  throw new TypeError(`sum, min and max need a number as value, not ${shown(value)}`);
+  const remedy = typeof value === 'string' ? '; convert text, such as a cell of CSV, with Number(…)' : '';
+  throw new TypeError(`sum, min and max need a number as value, not ${shown(value)}${remedy}`);
 }
 
 export function asText(value: unknown): string {

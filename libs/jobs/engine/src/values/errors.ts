@@ -2,6 +2,8 @@ import { inspect } from 'node:util';
 
 /** Maximum length of an error text. Failures are journaled, so they must stay small. */
 const TEXT_CHARACTERS_MAX = 300;
+/** Maximum number of errors that a text names: the thrown one and its causes. */
+const CHAIN_LENGTH_MAX = 5;
 const FRAME = /^\s*at (?:async )?(?:.*? \()?(?:file:\/\/)?(.+):(\d+:\d+)\)?$/gm;
 /** Pattern that matches the paths of the engine's own source files in a source-mapped stack trace. */
 const ENGINE_SOURCE = /\/(libs\/jobs\/(engine|kernel)|apps\/mapreduce-worker)\/src\/(?!.*\.spec\.ts$)/;
@@ -22,11 +24,41 @@ export function userSource(stack: string): string | undefined {
 /** Describes a value that user code threw. `text` is one line. */
 export function describeThrown(thrown: unknown): { text: string; source: string | undefined } {
   if (!isError(thrown)) return { text: oneLine(inspect(thrown, { depth: 1 })), source: undefined };
-  // `fetch` says only "fetch failed", and keeps the reason in the cause.
-  const cause = isError(thrown.cause) ? `: ${thrown.cause.message}` : '';
-  const text = oneLine(`${thrown.name}: ${thrown.message}${cause}`);
-  const remedy = ADDON_FAILURE.test(thrown.message) ? `; ${NO_ADDONS}` : '';
-  return { text: text + remedy, source: userSource(String(thrown.stack)) };
+  const chain = causeChain(thrown);
+  // Each message gets its share, so that a long one does not push out its cause.
+  const share = Math.floor(TEXT_CHARACTERS_MAX / Math.min(chain.length, 3));
+  const messages = chain.map((error, at) => (at === 0 ? `${thrown.name}: ` : '') + messageOf(error));
+  const text = messages.map((message) => oneLine(message, share)).join(': ');
+  const errors = chain.filter(isError);
+  const remedy = errors.some(({ message }) => ADDON_FAILURE.test(message)) ? `; ${NO_ADDONS}` : '';
+  // An error that the runtime has gathered, as `Promise.any` does, has no frame of user code.
+  const source = errors.map(({ stack }) => userSource(String(stack))).find((position) => position !== undefined);
+  return { text: text + remedy, source };
+}
+
+/** Returns an error, its cause, and so on. `fetch` says only "fetch failed". The cause of an `AggregateError` is its first error. */
+function causeChain(thrown: Error): unknown[] {
+  const chain: unknown[] = [thrown];
+  for (let last: unknown = thrown; isError(last) && chain.length < CHAIN_LENGTH_MAX; chain.push(last)) {
+    last = last.cause ?? gathered(last)[0];
+    if (last === undefined || chain.includes(last)) break;
+  }
+  // Many wrappers already quote their cause.
+  return chain.filter((error, at) => at === 0 || !messageOf(chain[at - 1]).endsWith(`: ${messageOf(error)}`));
+}
+
+function messageOf(error: unknown): string {
+  if (!isError(error)) return typeof error === 'string' ? error : inspect(error, { depth: 1 });
+  const { length } = gathered(error);
+  const message = typeof error.message === 'string' ? error.message : inspect(error.message, { depth: 1 });
+  return length > 1 && error.cause === undefined
+    ? `${message && `${message}, `}first of ${length} errors`
+    : message || error.name;
+}
+
+function gathered(error: Error): readonly unknown[] {
+  const { errors } = error as Partial<AggregateError>;
+  return Array.isArray(errors) ? errors : [];
 }
 
 /** Reports whether user code threw because a disk is full. */
@@ -39,7 +71,8 @@ function isError(value: unknown): value is Error {
   return typeof value === 'object' && value !== null && 'stack' in value && 'message' in value;
 }
 
-function oneLine(text: string): string {
-  const line = text.slice(0, TEXT_CHARACTERS_MAX).replace(/[\s\p{Cc}\p{Cs}]+/gu, ' ');
-  return text.length > TEXT_CHARACTERS_MAX ? `${line}…` : line;
+/** Shortens a text, and replaces its line ends and control characters. */
+export function oneLine(text: string, charactersMax = TEXT_CHARACTERS_MAX): string {
+  const line = text.slice(0, charactersMax).replace(/[\s\p{Cc}\p{Cs}]+/gu, ' ');
+  return text.length > charactersMax ? `${line}…` : line;
 }
