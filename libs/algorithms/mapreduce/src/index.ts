@@ -31,6 +31,20 @@ export {
   type WorkerView,
 } from './scheduler/views';
 export { addCounters, type Counters } from './counters';
+// Pipelines, as a state machine that runs its stages through the scheduler.
+export { Pipelines, type PipelinesOptions } from './pipeline/pipelines';
+export type {
+  PipelineEffect,
+  PipelineEntry,
+  PipelineEvent,
+  PipelineGraph,
+  PipelinePayloads,
+  PipelineView,
+  PipelineWrite,
+  StageJobs,
+  StageNode,
+  StageView,
+} from './pipeline/model';
 // Rules for workers: which master to obey, and how to write each result into the store once.
 export { WorkerLedger, type Inventory } from './worker/ledger';
 export { advanceFence, claimFence, type Fence, type FenceRow, type FenceVerdict } from './worker/fence';

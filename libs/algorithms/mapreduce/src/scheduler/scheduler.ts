@@ -83,6 +83,11 @@ export class Scheduler<P extends Payloads = Payloads> {
     return job === undefined ? this.history.jobs.get(id)?.view : jobView(job);
   }
 
+  /** Returns the ids of all jobs, running or finished. */
+  ids(): JobId[] {
+    return [...this.history.jobs.keys(), ...this.jobs.keys()];
+  }
+
   /** Returns the states of all jobs, oldest first. */
   views(): JobView<P>[] {
     const ended = [...this.history.jobs.values()].map(({ view }) => view);
