@@ -165,7 +165,7 @@ describe('named inputs', () => {
   it.each([
     [['--input', 'one.txt'], 'write --input NAME=one.txt'],
     [['--input', 'lfet=one.txt'], 'its inputs are left, right'],
-    [['--input', 'left=one.txt', '--input', 'right=store:nothing/'], 'no key of the store begins with "nothing/"'],
+    [['--input', 'left=one.txt', '--input', 'right=nothing.txt'], 'no file matches'],
     [['--param', 'top=many'], 'top must be a number'],
     [['--param', 'top=1', '--param', 'top=2'], '--param names top twice'],
     [['--side-file', 'rates=one.txt'], 'no side file rates'],

@@ -1,5 +1,6 @@
 import { homedir, tmpdir } from 'node:os';
 import * as z from 'zod';
+import { resolveOutput } from '@synod/engine';
 import { resolvePlace } from '@synod/files';
 import { credentialsSetting } from '@synod/metadata';
 import {
@@ -28,6 +29,10 @@ const SETTINGS = {
     .transform((given) => (typeof given === 'string' ? given.split(',') : given).filter((folder) => folder !== ''))
     .optional()
     .describe('folders and s3:// buckets for the input and output of jobs; {user} stands for the submitter'),
+  scratch: z
+    .string({ error: 'a folder or an s3:// URL is wanted' })
+    .optional()
+    .describe('folder or s3:// URL for the rows between the stages of pipelines; all masters and workers share it'),
   sessionTimeoutMs: countSetting('a worker that is not heard for so long is given up', {
     min: 1_000,
     max: 600_000,
@@ -59,6 +64,15 @@ export function readConfig(sources: ConfigSources) {
     jobFolders:
       config.jobFolders ??
       (config.certsDir === undefined ? [...new Set([process.cwd(), homedir(), tmpdir(), '/tmp'])] : []),
+    scratch: scratchOf(config.scratch),
     httpListen: config.httpListen ?? defaultHttpAddress(config.listen),
   };
+}
+
+function scratchOf(given: string | undefined): string | undefined {
+  try {
+    return given === undefined || given === '' ? undefined : resolveOutput(given);
+  } catch (error) {
+    throw new UsageError(`--scratch: ${(error as Error).message}`);
+  }
 }

@@ -1,4 +1,5 @@
 import { type JobSettings, settingsFor } from '@synod/engine';
+import type { JobId } from '@synod/mapreduce';
 import type { mapreduceV1 } from '@synod/messages';
 
 /** Bytes encoded as base64, so that they can be stored in JSON. The protobuf encoder accepts the same form. */
@@ -21,8 +22,15 @@ interface StorePrefix {
   readonly prefix: Base64;
 }
 
+interface Files {
+  readonly kind: 'files';
+  readonly glob: string | readonly string[];
+  /** Mark of an earlier stage's output. The master has chosen the path, so the job folders do not apply. */
+  readonly isScratch?: true;
+}
+
 /** Place of one input. */
-export type Place = { readonly kind: 'files'; readonly glob: string | readonly string[] } | StorePrefix;
+export type Place = Files | StorePrefix;
 
 /** A client's validated description of a job. All paths are absolute. */
 export interface JobSpec {
@@ -36,19 +44,38 @@ export interface JobSpec {
   readonly splitBytes?: number | undefined;
 }
 
-/** A job's spec, plus the values that the master determined when it accepted the job. */
-export interface AcceptedJob extends JobSpec {
+/** Fields that tell a repeated request from another request with the same id. */
+export interface RequestIdentity {
+  readonly requestId: string;
+  /** Digest of the request as the master has received it. Absent in the jobs of release 0.4.0, and in stages. */
+  readonly digest?: string | undefined;
+  /** Digest that the client has sent, if any. */
+  readonly fingerprint?: string | undefined;
+}
+
+/** Values that the master determines when it accepts a job or a pipeline. */
+export interface Acceptance extends RequestIdentity {
   /** User who submitted the job; empty unless the cluster is secure. */
   readonly owner: string;
-  readonly requestId: string;
   /** Secret token that gives the job its owner's permissions; present only in a secure cluster. */
   readonly token: string | undefined;
   /** Timestamp at which the job reads the store, in decimal; absent if the job reads only files. */
   readonly readTs: string | undefined;
-  /** Number of input files; 0 if the search had not ended. The job's plan has the final number. */
-  readonly documents: number;
   /** Trace context of the submit call, if it was traced. A later leader continues the same trace. */
   readonly traceparent?: string | undefined;
+}
+
+export interface AcceptedJob extends JobSpec, Acceptance {
+  /** Number of input files; 0 if the search had not ended. The job's plan has the final number. */
+  readonly documents: number;
+  /** Present if the job is a stage of a pipeline. */
+  readonly parent?: {
+    readonly pipeline: JobId;
+    /** Inputs of any stage that this stage's output in the store may overwrite. */
+    readonly overwritten: readonly Base64[];
+    /** Output folders of all stages. They did not exist at the submission, so a glob of this stage must not find their files. */
+    readonly outputFolders: readonly string[];
+  };
 }
 
 /** Input of one map task, in the form of the message to the worker. Bytes are `Base64`. */
@@ -76,25 +103,33 @@ export interface Source {
   readonly settings: JobSettings;
 }
 
-export function sourcesOf({ input, settings }: JobSpec): Source[] {
+/** Part of a spec that says what a job reads. */
+export type Inputs = Pick<JobSpec, 'input' | 'settings'>;
+
+export function sourcesOf({ input, settings }: Inputs): Source[] {
   const places = input.kind === 'named' ? Object.entries(input.places) : [['', input] as const];
   return places.map(([name, place]) => ({ name, input: place, settings: settingsFor(settings, name) }));
 }
 
 /** Returns the prefixes of a job's inputs in the store. */
-export function inputPrefixes(spec: JobSpec): Buffer[] {
+export function inputPrefixes(spec: Inputs): Buffer[] {
   return sourcesOf(spec).flatMap(({ input }) => (input.kind === 'store' ? [bytesOf(input.prefix)] : []));
 }
 
 /** Returns the inputs that a job's output in the store may overwrite, with the job's snapshot; undefined if there are none. */
 export function rewriteOf(job: AcceptedJob): JobSettings['rewrite'] {
-  if (job.output.kind !== 'store' || job.readTs === undefined) return undefined;
-  const output = bytesOf(job.output.prefix);
-  const overlapping = inputPrefixes(job).filter((input) =>
-    input.subarray(0, output.length).equals(output.subarray(0, input.length)),
+  const prefixes = job.parent?.overwritten ?? overwrittenBy(job.output, inputPrefixes(job));
+  return job.readTs === undefined || prefixes.length === 0 ? undefined : { snapshotTs: job.readTs, prefixes };
+}
+
+/** Returns those prefixes of inputs that share keys with an output. */
+export function overwrittenBy(output: JobSpec['output'], inputs: readonly Buffer[]): Base64[] {
+  if (output.kind !== 'store') return [];
+  const prefix = bytesOf(output.prefix);
+  const overlapping = inputs.filter((input) =>
+    input.subarray(0, prefix.length).equals(prefix.subarray(0, input.length)),
   );
-  if (overlapping.length === 0) return undefined;
-  return { snapshotTs: job.readTs, prefixes: overlapping.map((prefix) => prefix.toString('base64')) };
+  return [...new Set(overlapping.map((input) => input.toString('base64')))];
 }
 
 export function bytesOf(text: Base64): Buffer {

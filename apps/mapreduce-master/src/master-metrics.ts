@@ -1,5 +1,6 @@
 import type { JobView } from '@synod/mapreduce';
 import type { Metrics } from '@synod/service-kit';
+import { submittedViews } from './clients/job-directory';
 import type { Master } from './master';
 
 /** Registers the metrics of the master. A standby reports no workers and no jobs. */
@@ -25,7 +26,10 @@ export function exposeMaster(metrics: Metrics, master: Master): void {
     ];
   });
   metrics.gauge('synod_mapreduce_jobs', 'Jobs remembered, by how they ended.', ['state'], () => {
-    const states = jobs().map(({ outcome }) => outcome?.kind ?? 'running');
+    // A pipeline counts once, and not once for each stage.
+    const states = (master.leader ? submittedViews(master.leader) : []).map(
+      ({ outcome }) => outcome?.kind ?? 'running',
+    );
     return [...new Set(states)].map((state) => ({
       labels: { state },
       value: states.filter((each) => each === state).length,

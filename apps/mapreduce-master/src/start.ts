@@ -45,7 +45,7 @@ export async function startMapReduceMaster(context: ServiceContext): Promise<Run
       ...ports,
       guard,
       sessions,
-      folders: new JobFolders(config.jobFolders, certsDir),
+      folders: new JobFolders(config.jobFolders, certsDir, config.scratch),
       fileSystem: filesOf(context.env),
       store: cluster?.store ?? noStore,
     };

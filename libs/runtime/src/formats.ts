@@ -137,7 +137,15 @@ export const STORE_VERSIONS = [
   {
     version: 7,
     peerProtocol: 9,
-    features: ['compressed-tables', 'newest-queries', 'relations', 'reports', 'words-and-orders', 'quotas'],
+    features: [
+      'compressed-tables',
+      'newest-queries',
+      'relations',
+      'reports',
+      'words-and-orders',
+      'quotas',
+      'pipelines',
+    ],
   },
 ] as const;
 

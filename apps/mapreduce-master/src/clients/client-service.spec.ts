@@ -35,6 +35,7 @@ describe('a job as it was asked for', () => {
     storeOutput: null,
     settings: '',
     inputs: [] as never[],
+    stages: [] as never[],
   } as const;
 
   it('has its defaults', () => {

@@ -1,14 +1,18 @@
 import type { Permit } from '@synod/access';
-import type { JobId, JobView } from '@synod/mapreduce';
+import type { JobId } from '@synod/mapreduce';
 import { collectionPrefix, type mapreduceV1, Namespace } from '@synod/messages';
 import { type Call, prefixEnd, type Random, SynodError, type Turnstile } from '@synod/runtime';
 import type { JobFolders } from '../files/job-folders';
-import { bytesOf, inputPrefixes, type JobPayloads, type JobSpec } from '../job';
+import { bytesOf, inputPrefixes, type Inputs, type JobSpec, type RequestIdentity } from '../job';
 import { deposed } from '../journal/fenced-writer';
 import type { Leader } from '../leader/leader';
+import { digestOf } from '../leader/request-ids';
+import { isPipeline, type PipelineSpec, type StageSpec, withoutScratch } from '../pipelines/pipeline';
 import type { WorkerSessions } from '../workers/worker-sessions';
+import { idOf, JobDirectory, jobsOf, parentOf, submittedViews, type View } from './job-directory';
 import { bundleOf, jobSpecOf } from './job-spec';
-import { jobMessage, taskMessage } from './job-view';
+import { taskMessage } from './job-view';
+import { pipelineSpecOf } from './pipeline-spec';
 
 const REQUEST_ID_LENGTH_MAX = 128;
 /** Minimum time between two updates to a client that watches a job. */
@@ -20,8 +24,8 @@ const WATCH_INTERVAL_US = 100_000;
 const QUIET_INTERVALS_MAX = 10;
 /** Maximum time for which a cancel request waits for the job to stop. */
 const CANCEL_US = 5_000_000;
-
-type View = JobView<JobPayloads>;
+/** Maximum number of attempts in the time line of a pipeline, as in that of a job. */
+const TIMELINE_SPANS_MAX = 2_000;
 
 export interface RequestParts {
   readonly nodeId: string;
@@ -32,27 +36,39 @@ export interface RequestParts {
 
 /** Handles one client call on the leading master, and enforces the caller's permissions. */
 export class JobRequests {
+  private readonly directory: JobDirectory;
+
   constructor(
     private readonly parts: RequestParts,
     private readonly leader: Leader,
     private readonly submissions: Turnstile,
     private readonly permit: Permit,
     private readonly call: Call & { readonly signal: AbortSignal },
-  ) {}
+  ) {
+    this.directory = new JobDirectory(leader, parts.nodeId);
+  }
 
-  async submit({ requestId, spec }: mapreduceV1.SubmitJobRequest__Output): Promise<mapreduceV1.SubmitJobResponse> {
+  async submit(request: mapreduceV1.SubmitJobRequest__Output): Promise<mapreduceV1.SubmitJobResponse> {
+    const { requestId, fingerprint, spec: given } = request;
+    if (fingerprint.length > REQUEST_ID_LENGTH_MAX)
+      throw new SynodError('invalid-argument', `fingerprint is longer than ${REQUEST_ID_LENGTH_MAX} characters`);
     const jobId = await this.start(() => {
-      const bundle = bundleOf(spec?.user);
-      return this.accept(requestId, jobSpecOf(spec, bundle), bundle);
+      const bundle = bundleOf(given?.user);
+      const spec = given?.stages.length ? pipelineSpecOf(given, bundle) : jobSpecOf(given, bundle);
+      return this.accept({ requestId, digest: digestOf(spec), fingerprint: fingerprint || undefined }, spec, bundle);
     });
     return { jobId };
   }
 
   async retry({ requestId, jobId }: mapreduceV1.RetryJobRequest__Output): Promise<mapreduceV1.RetryJobResponse> {
-    const { spec, outcome, owner } = await this.find(jobId);
+    const view = await this.find(jobId);
+    const { spec, outcome, owner } = view;
     // The new job acts as the caller, so the code of another user would gain the caller's rights.
     if (this.permit.user !== undefined && owner !== this.permit.user.name)
       this.permit.deny('retry the job of another user');
+    const parent = parentOf(view);
+    if (parent !== undefined)
+      throw new SynodError('failed-precondition', `job ${jobId} is a stage of a pipeline; retry ${parent} instead`);
     if (outcome === undefined || outcome.kind === 'succeeded') {
       const state = outcome === undefined ? 'is still running' : 'has succeeded';
       throw new SynodError(
@@ -64,33 +80,41 @@ export class JobRequests {
     if (spec.program.kind === 'user' && bundle === undefined) {
       throw new SynodError('failed-precondition', `the code of job ${jobId} is no longer kept; submit the job again`);
     }
-    const writes = spec.output.kind === 'store' ? ', and writes all results again' : '';
-    const repeats = `The new job runs the same code over the whole input as it is now${writes}.`;
-    return { jobId: await this.start(() => this.accept(requestId, spec, bundle)), repeats };
+    const outputs = partsOf(spec).map(({ output }) => output);
+    const writes = outputs.some((output) => output?.kind === 'store') ? ', and writes all results again' : '';
+    const what = isPipeline(spec) ? 'pipeline runs all stages with' : 'job runs';
+    const repeats = `The new ${what} the same code over the whole input as it is now${writes}.`;
+    const request = { requestId, digest: digestOf({ retry: jobId }) };
+    return { jobId: await this.start(() => this.accept(request, spec, bundle)), repeats };
   }
 
   async get(request: mapreduceV1.GetJobRequest__Output): Promise<mapreduceV1.GetJobResponse> {
     const { jobId, withTasks, withSkipped, withTimeline } = request;
     const { state, timelines } = this.leader;
+    const view = await this.find(jobId);
+    const spans = withTimeline ? jobsOf(view).flatMap((job) => timelines.of(job)) : [];
     return {
-      job: this.describe(await this.find(jobId)),
-      tasks: withTasks ? state.tasks(jobId).map(taskMessage) : [],
-      skipped: withSkipped ? [...state.skipped(jobId)] : [],
-      timeline: (withTimeline ? timelines.of(jobId) : []).map((span) => ({
-        ...span,
-        startedMs: Math.round(span.startedMs),
-        endedMs: Math.round(span.endedMs ?? this.leader.nowMs),
-      })),
+      job: this.directory.describe(view),
+      tasks: withTasks ? jobsOf(view).flatMap((job) => state.tasks(job).map(taskMessage)) : [],
+      skipped: withSkipped ? this.directory.skipped(view) : [],
+      timeline: spans
+        .sort((a, b) => a.startedMs - b.startedMs)
+        .slice(-TIMELINE_SPANS_MAX)
+        .map((span) => ({
+          ...span,
+          startedMs: Math.round(span.startedMs),
+          endedMs: Math.round(span.endedMs ?? this.leader.nowMs),
+        })),
     };
   }
 
   list({ limit, fromMs }: mapreduceV1.ListJobsRequest__Output): mapreduceV1.ListJobsResponse {
     const msOf = (view: View): number => Math.round(view.submittedMs);
-    const views = this.leader.state.views().filter((view) => this.sees(view) && msOf(view) >= Number(fromMs));
+    const views = submittedViews(this.leader).filter((view) => this.sees(view) && msOf(view) >= Number(fromMs));
     const last = views[limit - 1];
     const page = last === undefined ? views : views.filter((view) => msOf(view) <= msOf(last));
     const next = views[page.length];
-    return { jobs: page.map((view) => this.describe(view)), nextMs: next === undefined ? 0 : msOf(next) };
+    return { jobs: page.map((view) => this.directory.describe(view)), nextMs: next === undefined ? 0 : msOf(next) };
   }
 
   async countRunning(
@@ -99,19 +123,22 @@ export class JobRequests {
     const namespace = Namespace.of(request.namespace, 'namespace');
     this.permit.checkKey('write', namespace.keys.bytes);
     await this.leader.term.confirm(); // A later leader may have accepted more jobs.
-    const running = this.leader.state
-      .views()
-      .filter(({ outcome, spec }) => outcome === undefined && uses(spec, namespace));
-    return { count: running.length, jobId: running.find((view) => this.sees(view))?.job ?? '' };
+    const running = submittedViews(this.leader).filter(
+      ({ outcome, spec }) => outcome === undefined && partsOf(spec).some((part) => uses(part, namespace)),
+    );
+    const oldest = running.find((view) => this.sees(view));
+    return { count: running.length, jobId: oldest === undefined ? '' : idOf(oldest) };
   }
 
   async cancel({ jobId }: mapreduceV1.CancelJobRequest__Output): Promise<mapreduceV1.CancelJobResponse> {
     const { user } = this.permit;
-    await this.find(jobId);
-    this.leader.cancel(jobId, user === undefined ? 'cancelled by a client' : `cancelled by user ${user.name}`);
-    await this.leader.awaitEnd(jobId, CANCEL_US, this.call.signal);
+    const found = await this.find(jobId);
+    // A pipeline cannot succeed without one of its stages.
+    const whole = (found.outcome === undefined ? parentOf(found) : undefined) ?? jobId;
+    this.leader.cancel(whole, user === undefined ? 'cancelled by a client' : `cancelled by user ${user.name}`);
+    await this.leader.awaitEnd(whole, CANCEL_US, this.call.signal);
     const view = await this.find(jobId);
-    if (view.outcome !== undefined || view.phase === 'committing') return { job: this.describe(view) };
+    if (view.outcome !== undefined || view.phase === 'committing') return { job: this.directory.describe(view) };
     throw new SynodError('outcome-unknown', `job ${jobId} has not ended yet; cancel the job again`);
   }
 
@@ -121,8 +148,8 @@ export class JobRequests {
     let shown = '';
     for (let interval = 0; !this.call.signal.aborted; interval++) {
       const view = await this.find(jobId);
-      const job = this.describe(view);
-      const news = JSON.stringify({ ...job, elapsedMs: 0 });
+      const job = this.directory.describe(view);
+      const news = JSON.stringify(job, (field, value: unknown) => (field === 'elapsedMs' ? 0 : value));
       if (news !== shown || interval % QUIET_INTERVALS_MAX === 0) yield { job };
       if (view.outcome !== undefined) return;
       shown = news;
@@ -131,32 +158,35 @@ export class JobRequests {
   }
 
   async *logs(jobId: JobId): AsyncGenerator<mapreduceV1.GetJobLogsResponse> {
-    this.checkViewer(await this.find(jobId));
-    for await (const log of this.parts.sessions.logsOf(jobId)) yield { log };
+    const view = await this.find(jobId);
+    this.checkViewer(view);
+    for (const job of jobsOf(view)) for await (const log of this.parts.sessions.logsOf(job)) yield { log };
     if (this.leader.term.ended.aborted) throw deposed(); // Some workers may not have answered.
   }
 
   /** Accepts a job in its turn. The wait for the job's plan comes afterwards, so that a slow store delays no other submission. */
   private async start(accept: () => Promise<JobId>): Promise<JobId> {
     const id = await this.submissions.run(this.call, accept);
-    await this.leader.refuseEmptyInput(id, this.call);
+    await this.leader.refuseMissingInput(id, this.call);
     return id;
   }
 
-  private async accept(requestId: string, spec: JobSpec, bundle: Buffer | undefined): Promise<JobId> {
+  private async accept(
+    request: RequestIdentity,
+    spec: JobSpec | PipelineSpec,
+    bundle: Buffer | undefined,
+  ): Promise<JobId> {
+    const { requestId } = request;
     if (requestId.length > REQUEST_ID_LENGTH_MAX) {
       throw new SynodError('invalid-argument', `request_id is longer than ${REQUEST_ID_LENGTH_MAX} characters`);
     }
     const { permit, parts } = this;
-    for (const prefix of inputPrefixes(spec)) permit.checkScan(prefix, prefixEnd(prefix) ?? Buffer.alloc(0));
-    if (spec.output.kind === 'store') permit.checkKey('write', bytesOf(spec.output.prefix));
-    // A write of a record reads the definition and the former record.
-    const { outputCollection } = spec.settings;
-    if (outputCollection !== undefined) permit.checkKey('read', collectionPrefix(outputCollection.collection));
+    for (const part of partsOf(spec)) this.checkKeys(part);
     const owner = permit.user?.name ?? '';
     const checkPath = await parts.folders.checkFor(owner, permit.user && permit);
     return this.leader.submit(
       {
+        ...request,
         spec,
         bundle,
         owner,
@@ -167,9 +197,18 @@ export class JobRequests {
     );
   }
 
+  private checkKeys(part: Part): void {
+    const { permit } = this;
+    for (const prefix of inputPrefixes(part)) permit.checkScan(prefix, prefixEnd(prefix) ?? Buffer.alloc(0));
+    if (part.output?.kind === 'store') permit.checkKey('write', bytesOf(part.output.prefix));
+    // A write of a record reads the definition and the former record.
+    const { outputCollection } = part.settings;
+    if (outputCollection !== undefined) permit.checkKey('read', collectionPrefix(outputCollection.collection));
+  }
+
   /** @throws {SynodError} `not-found`, with the same text for an unknown job and for a job that the caller may not see */
   private async find(jobId: JobId): Promise<View> {
-    const view = this.leader.state.view(jobId);
+    const view = this.directory.view(jobId);
     if (view !== undefined && this.sees(view)) return view;
     await this.leader.term.confirm(); // A later leader may know the job.
     throw new SynodError('not-found', `there is no job ${JSON.stringify(jobId)} among the running and recent jobs`, {
@@ -186,24 +225,18 @@ export class JobRequests {
     const { user } = this.permit;
     return user === undefined || user.rights.operate || owner === user.name;
   }
+}
 
-  private describe(view: View): mapreduceV1.Job {
-    const master = this.parts.nodeId;
-    const lacksWorkers = (view.phase === 'mapping' || view.phase === 'reducing') && this.leader.slots === 0;
-    const obstacle = this.leader.obstacleOf(view.job) ?? (lacksWorkers ? 'no worker is connected' : undefined);
-    return {
-      ...jobMessage(view),
-      ...(view.phase === 'planning' && { documents: view.spec.documents || this.leader.filesListed(view.job) }),
-      master,
-      epoch: this.leader.term.epoch,
-      ...(obstacle !== undefined && { lastFault: `${master}: ${obstacle}` }),
-    };
-  }
+/** Job, or stage of a pipeline without its scratch data. */
+type Part = Inputs & Pick<StageSpec, 'output'>;
+
+function partsOf(spec: JobSpec | PipelineSpec): Part[] {
+  return isPipeline(spec) ? spec.stages.map(withoutScratch) : [spec];
 }
 
 /** Reports whether a job runs in a namespace, or reaches it from the default namespace through the stored prefix of its output. */
-function uses({ settings, output }: JobSpec, { name }: Namespace): boolean {
+function uses({ settings, output }: Part, { name }: Namespace): boolean {
   if (settings.namespace === name) return true;
   const parts = ['keys', 'collections'] as const;
-  return output.kind === 'store' && parts.some((part) => Namespace.ofKey(bytesOf(output.prefix), part).name === name);
+  return output?.kind === 'store' && parts.some((part) => Namespace.ofKey(bytesOf(output.prefix), part).name === name);
 }

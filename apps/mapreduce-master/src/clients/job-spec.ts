@@ -46,23 +46,31 @@ const PATH_LENGTH_MAX = 4_096;
  */
 export function jobSpecOf(spec: mapreduceV1.JobSpec__Output | null, bundle = bundleOf(spec?.user)): JobSpec {
   if (spec === null) throw invalid('spec is missing');
-  const splitBytes = Number(spec.splitBytes);
-  if (splitBytes > 2 ** 40) throw invalid(`the split size of ${spec.splitBytes} bytes is above 1 TiB`);
-  if (spec.reducers > PARTITIONS_MAX) throw invalid(`reducers ${spec.reducers} is above ${PARTITIONS_MAX}`);
+  const sizes = sizesOf(spec);
   const program = programOf(spec, bundle);
   const given = givenSettings(spec);
-  const input = inputsOf(spec, Namespace.of(given.namespace));
-  const settings = settingsOf(spec, given, program, input);
+  if (given.pipeline !== undefined) throw invalid('settings.pipeline is set, but stages is empty');
+  const input: JobSpec['input'] =
+    spec.inputs.length === 0
+      ? inputOf(spec, given)
+      : { kind: 'named', places: namedInputsOf(spec, (each) => inputOf(each, given)) };
+  const settings = settingsOf(spec, given, program, input.kind === 'named' ? Object.keys(input.places) : []);
   const job: JobSpec = {
     program,
     input,
     output: outputOf(spec, settings),
     settings: { ...settings, ...(isS3(spec.output) && { outputInS3: true }) },
-    reducers: spec.reducers === 0 ? undefined : spec.reducers,
-    splitBytes: splitBytes === 0 ? undefined : splitBytes,
+    ...sizes,
   };
   for (const source of sourcesOf(job)) checkCondition(source);
   return job;
+}
+
+export function sizesOf(spec: mapreduceV1.JobSpec__Output): Pick<JobSpec, 'reducers' | 'splitBytes'> {
+  const splitBytes = Number(spec.splitBytes);
+  if (splitBytes > 2 ** 40) throw invalid(`the split size of ${spec.splitBytes} bytes is above 1 TiB`);
+  if (spec.reducers > PARTITIONS_MAX) throw invalid(`reducers ${spec.reducers} is above ${PARTITIONS_MAX}`);
+  return { reducers: spec.reducers || undefined, splitBytes: splitBytes || undefined };
 }
 
 /**
@@ -83,10 +91,11 @@ export function specIn(namespace: Namespace, spec: mapreduceV1.JobSpec__Output):
   const collection = settings.outputCollection && Namespace.split(settings.outputCollection.collection);
   if (collection && collection.namespace.name !== name)
     throw outside('settings.outputCollection', `name the collection ${namespace.qualify(collection.name)}`);
-  return { ...spec, settings: JSON.stringify({ ...settings, namespace: name }) };
+  const stages = spec.stages.map((stage) => ({ ...stage, spec: stage.spec && specIn(namespace, stage.spec) }));
+  return { ...spec, stages, settings: JSON.stringify({ ...settings, namespace: name }) };
 }
 
-function checkCondition({ name, input, settings }: Source): void {
+export function checkCondition({ name, input, settings }: Source): void {
   if (settings.condition === undefined) return;
   const prefix = input.kind === 'store' ? bytesOf(input.prefix) : Buffer.alloc(0);
   const collection = collectionOf(prefix);
@@ -111,7 +120,7 @@ export function bundleOf(user: mapreduceV1.UserProgram__Output | null | undefine
   return withSideFiles(bundle, sideFiles);
 }
 
-function givenSettings(spec: mapreduceV1.JobSpec__Output): JobSettings {
+export function givenSettings(spec: mapreduceV1.JobSpec__Output): JobSettings {
   if (spec.settings.length > SETTINGS_LENGTH_MAX)
     throw invalid(
       `settings is longer than ${SETTINGS_LENGTH_MAX} characters; put a large parameter into a side file, or shorten the condition`,
@@ -122,13 +131,13 @@ function givenSettings(spec: mapreduceV1.JobSpec__Output): JobSettings {
   return settings;
 }
 
-function settingsOf(
+/** @param names names of the job's inputs */
+export function settingsOf(
   spec: mapreduceV1.JobSpec__Output,
   settings: JobSettings,
   program: Program,
-  input: JobSpec['input'],
+  names: readonly string[],
 ): JobSettings {
-  const names = input.kind === 'named' ? Object.keys(input.places) : [];
   const unknown = Object.keys(settings.inputs ?? {}).find((name) => !names.includes(name));
   if (unknown !== undefined) throw unknownSource(unknown, names);
   if (program.kind === 'user') {
@@ -145,7 +154,7 @@ function settingsOf(
   return { ...settings, mapOnly: program.name === 'grep' };
 }
 
-function programOf(spec: mapreduceV1.JobSpec__Output, bundle: Buffer | undefined): Program {
+export function programOf(spec: mapreduceV1.JobSpec__Output, bundle: Buffer | undefined): Program {
   if (spec.program === 'user' && spec.user && bundle) {
     const { name } = spec.user;
     return {
@@ -160,22 +169,26 @@ function programOf(spec: mapreduceV1.JobSpec__Output, bundle: Buffer | undefined
   throw invalid('program is missing: built_in or user');
 }
 
-function inputsOf(spec: mapreduceV1.JobSpec__Output, namespace: Namespace): JobSpec['input'] {
+export function namedInputsOf<T>(
+  spec: mapreduceV1.JobSpec__Output,
+  convert: (input: mapreduceV1.NamedInput__Output) => T,
+): Record<string, T> {
   const { inputs } = spec;
-  if (inputs.length === 0) return inputOf(spec, namespace);
   if (spec.inputPrefix !== undefined) throw invalid('inputs and input_prefix are both set; choose one');
   if (spec.input !== undefined) throw invalid(`inputs and ${spec.input} are both set; choose one`);
   if (inputs.length > INPUTS_MAX) throw invalid(`a job may have at most ${INPUTS_MAX} inputs`);
-  const places = Object.fromEntries(inputs.map((input) => [input.name, inputOf(input, namespace)]));
+  const places = Object.fromEntries(inputs.map((input) => [input.name, convert(input)]));
   if (Object.keys(places).length < inputs.length) throw invalid('two inputs have the same name');
-  return { kind: 'named', places };
+  return places;
 }
 
-function inputOf(spec: Omit<mapreduceV1.NamedInput__Output, 'name'>, namespace: Namespace): Place {
+export function inputOf(spec: Omit<mapreduceV1.NamedInput__Output, 'name'>, settings: JobSettings): Place {
+  const namespace = Namespace.of(settings.namespace);
   if (spec.inputPrefix !== undefined) {
     if (spec.input !== undefined) throw invalid(`input_prefix and ${spec.input} are both set; choose one`);
     return { kind: 'store', prefix: prefixOf('input_prefix', namespace.keys.add(Buffer.from(spec.inputPrefix))) };
   }
+  if (spec.input === 'stage') throw invalid('only a stage of a pipeline can read a stage');
   if (spec.input === 'store' && spec.store)
     return { kind: 'store', prefix: prefixOf('store.prefix', spec.store.prefix) };
   if (spec.input !== 'files' || !spec.files) throw invalid('input is missing: input_prefix, files or store');
@@ -191,7 +204,7 @@ function globOf({ glob, globs }: mapreduceV1.FileInput__Output): string | string
   return globs.length === 0 ? glob : globs;
 }
 
-function outputOf(
+export function outputOf(
   { output, storeOutput, outputPrefix }: mapreduceV1.JobSpec__Output,
   { outputCollection, namespace }: JobSettings,
 ): JobSpec['output'] {
@@ -228,6 +241,6 @@ function checkPath(field: string, text: string): void {
   if (!path.isAbsolute(text) && !isS3(text)) throw invalid(`${field} ${JSON.stringify(text)} is not an absolute path`);
 }
 
-function invalid(message: string): SynodError {
+export function invalid(message: string): SynodError {
   return new SynodError('invalid-argument', message);
 }

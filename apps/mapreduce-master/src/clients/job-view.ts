@@ -1,19 +1,19 @@
-import type { JobView, TaskView } from '@synod/mapreduce';
+import type { JobOutcome, JobView, TaskView } from '@synod/mapreduce';
 import { type mapreduceV1, Namespace } from '@synod/messages';
-import { bytesOf, type JobPayloads, type JobSpec } from '../job';
+import { type Base64, bytesOf, type JobPayloads, type JobSpec } from '../job';
 
 /** Causes of job failure that the scheduler itself detects. All other causes are `SynodError` kinds. */
 const TASK_CAUSES = ['user', 'input', 'nondeterministic', 'too-many-skips'];
 
 /** Counters that every job shows. Workers report only the counters above 0. */
-const NO_COUNTS = Object.fromEntries(
+export const NO_COUNTS = Object.fromEntries(
   [
     ...['map-input-bytes', 'map-input-records', 'map-output-pairs', 'map-written-pairs', 'map-written-bytes', 'spills'],
     ...['shuffle-bytes', 'reduce-input-pairs', 'reduce-groups', 'output-lines', 'output-bytes'],
   ].map((name) => [name, 0]),
 );
 
-const FINAL_STATES = {
+export const FINAL_STATES = {
   succeeded: 'JOB_STATE_SUCCEEDED',
   failed: 'JOB_STATE_FAILED',
   cancelled: 'JOB_STATE_CANCELLED',
@@ -36,11 +36,8 @@ export function jobMessage(view: JobView<JobPayloads>): mapreduceV1.Job {
     program: spec.program.name,
     namespace: spec.settings.namespace ?? '',
     output: outputText(spec),
-    reason: outcome !== undefined && 'reason' in outcome ? outcome.reason : '',
-    ...(outcome?.kind === 'failed' && {
-      failureKind: TASK_CAUSES.includes(outcome.cause) ? 'failed-precondition' : outcome.cause,
-      badRecord: outcome.record ?? null,
-    }),
+    parent: spec.parent?.pipeline ?? '',
+    ...outcomeFields(outcome),
     documents: view.documents ?? spec.documents,
     inputBytes: Math.round(view.inputBytes),
     snapshotTs: spec.readTs ?? 0,
@@ -57,6 +54,16 @@ export function jobMessage(view: JobView<JobPayloads>): mapreduceV1.Job {
     machineFaults: view.faultCount,
     lastFault: fault === undefined ? '' : `${fault.node}: ${fault.reason}`,
     backups: view.backupCount,
+  };
+}
+
+export function outcomeFields(outcome: JobOutcome<JobPayloads> | undefined): mapreduceV1.Job {
+  return {
+    reason: outcome !== undefined && 'reason' in outcome ? outcome.reason : '',
+    ...(outcome?.kind === 'failed' && {
+      failureKind: TASK_CAUSES.includes(outcome.cause) ? 'failed-precondition' : outcome.cause,
+      badRecord: outcome.record ?? null,
+    }),
   };
 }
 
@@ -79,9 +86,12 @@ function stateOf({ outcome, phase, maps, reduces }: JobView): mapreduceV1.JobSta
   return reduces.total > 0 ? 'JOB_STATE_REDUCING' : 'JOB_STATE_COMMITTING';
 }
 
-function outputText({ output, settings: { outputCollection } }: JobSpec): string {
+export function outputText({ output, settings: { outputCollection } }: Pick<JobSpec, 'output' | 'settings'>): string {
   if (outputCollection !== undefined) return `collection:${Namespace.split(outputCollection.collection).name}`;
-  if (output.kind === 'folder') return output.path;
-  const prefix = bytesOf(output.prefix);
+  return output.kind === 'folder' ? output.path : prefixText(output.prefix);
+}
+
+export function prefixText(stored: Base64): string {
+  const prefix = bytesOf(stored);
   return `store:${Namespace.ofKey(prefix).keys.remove(prefix).toString()}`;
 }

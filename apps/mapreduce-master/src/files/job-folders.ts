@@ -26,10 +26,12 @@ export class JobFolders {
   /**
    * @param folders values of `--job-folders`: paths, and URLs of buckets or of folders in buckets
    * @param certsDir folder with private keys. Jobs may use neither this folder nor the data folder of any node.
+   * @param scratch value of `--scratch`, resolved. No path that a user names may lie in it.
    */
   constructor(
     private readonly folders: readonly string[],
     private readonly certsDir: string | undefined,
+    readonly scratch?: string,
   ) {}
 
   /**
@@ -40,7 +42,12 @@ export class JobFolders {
     const open = await Promise.all(
       folders.filter((folder) => !isS3(folder)).map((folder) => realPathOf(Buffer.from(folder))),
     );
-    const certs = this.certsDir && (await realPathOf(Buffer.from(path.resolve(this.certsDir))));
+    const { certsDir, scratch } = this;
+    const closed = await Promise.all(
+      [certsDir, scratch].flatMap((folder) =>
+        folder === undefined || isS3(folder) ? [] : [realPathOf(Buffer.from(path.resolve(folder)))],
+      ),
+    );
     const advice =
       folders.length === 0
         ? 'start the master with --job-folders'
@@ -55,9 +62,15 @@ export class JobFolders {
     const mayUse = async (file: Buffer): Promise<boolean> => {
       // A path that leaves a job folder and returns would reveal which folders exist outside.
       if (file.toString().split('/').includes('..')) return false;
-      if (isS3(file)) return folders.some((folder) => isS3(folder) && `${file.toString()}/`.startsWith(`${folder}/`));
+      if (isS3(file)) {
+        const holds = (folder: string): boolean => isS3(folder) && `${file.toString()}/`.startsWith(`${folder}/`);
+        // Some servers take two slashes for one.
+        const isScratch = `${path.normalize(file.toString())}/`.startsWith(`${path.normalize(scratch ?? '')}/`);
+        return folders.some(holds) && !isScratch;
+      }
       const lineage = lineageOf(await realPathOf(file));
-      if (!open.some((folder) => lineage.includes(folder)) || lineage.some((folder) => folder === certs)) return false;
+      if (!open.some((folder) => lineage.includes(folder)) || closed.some((folder) => lineage.includes(folder)))
+        return false;
       return !(await Promise.all(lineage.map(holdsData))).includes(true);
     };
     return async (file) => {

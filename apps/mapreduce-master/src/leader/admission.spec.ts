@@ -8,12 +8,12 @@ const JOB = { owner: '', output: { kind: 'store', prefix: '' }, settings: DEFAUL
 
 function withJobs(count: number): Admission {
   const admission = new Admission({} as ResourcePorts, { bytes: 0 } as Bundles, new AbortController().signal);
-  for (let at = 0; at < count; at++) admission.inherit(`job-${at}`, JOB, undefined);
+  for (let at = 0; at < count; at++) admission.inherit(`job-${at}`, '', []);
   return admission;
 }
 
 it('a submission beyond 2,000 unfinished jobs is refused', async () => {
-  const submission: Submission = {
+  const submission: Submission<AcceptedJob> = {
     spec: JOB,
     bundle: undefined,
     owner: '',

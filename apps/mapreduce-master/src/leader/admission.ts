@@ -1,51 +1,38 @@
-import { createHash } from 'node:crypto';
 import path from 'node:path';
 import { jobOutput, type PathCheck } from '@synod/engine';
 import { S3Error } from '@synod/files';
 import type { JobId } from '@synod/mapreduce';
 import { createJobToken } from '@synod/metadata';
-import { SynodError } from '@synod/runtime';
-import { type AcceptedJob, inputPrefixes, type JobSpec } from '../job';
+import { SynodError, type Timers } from '@synod/runtime';
+import { type Acceptance, type AcceptedJob, inputPrefixes, type JobSpec, type RequestIdentity } from '../job';
+import type { PipelineSpec } from '../pipelines/pipeline';
 import { fileCount, findInputs, isQuickToPlan, journalBytes, type Plan, planJob } from '../planning/job-plan';
+import type { Ports } from '../ports';
 import { either, pause } from '../waiting';
 import type { Bundles } from './bundles';
 import { jobError } from './job-error';
 import type { ResourcePorts } from './job-resources';
 
 /** Limits on all unfinished jobs together. They bound a master's memory use and the duration of a failover. */
-const JOBS_MAX = 2_000;
+export const JOBS_MAX = 2_000;
 const JOURNAL_BYTES_MAX = 256 * 2 ** 20;
 /** Time for which a submission looks at its input, to refuse a mistake at once. A longer search belongs to the accepted job. */
 const SEARCH_US = 1_000_000;
 
-/** A client's request to run a job. */
-export interface Submission {
-  readonly spec: JobSpec;
+/** A client's request to run a job or a pipeline. */
+export interface Submission<Spec = JobSpec | PipelineSpec> extends RequestIdentity {
+  readonly spec: Spec;
   /** Code of a user program. */
   readonly bundle: Buffer | undefined;
   readonly owner: string;
-  readonly requestId: string;
   readonly checkPath: PathCheck;
-}
-
-/** Returns the id of a submitted job. The id is derived from the request, so every master gives a retried request the same id. */
-export function jobIdOf({ spec, owner, requestId }: Submission): JobId {
-  const name = spec.program.name
-    .toLowerCase()
-    .replace(/\.[a-z]+$/, '')
-    .replace(/[^a-z0-9]/g, '')
-    .slice(0, 20);
-  const hash = createHash('sha256')
-    .update(JSON.stringify([owner, requestId]))
-    .digest('hex');
-  return `${name === '' ? 'job' : name}-${hash.slice(0, 10)}`;
 }
 
 /** Validates submitted jobs before they start. For each job, reserves the output folder and some journal space. */
 export class Admission {
   private readonly reserved = new Map<
     JobId,
-    { readonly owner: string; readonly output: JobSpec['output']; bytes: number }
+    { readonly owner: string; readonly folders: readonly string[]; bytes: number }
   >();
 
   constructor(
@@ -59,32 +46,45 @@ export class Admission {
    * @throws {SynodError} `not-found` if there is no input; `already-exists` if the output is taken; `overloaded` if too many jobs are
    * running or waiting
    */
-  async admit(id: JobId, submission: Submission, slots: number): Promise<{ job: AcceptedJob; plan: Plan | undefined }> {
+  async admit(
+    id: JobId,
+    submission: Submission<JobSpec>,
+    slots: number,
+  ): Promise<{ job: AcceptedJob; plan: Plan | undefined }> {
     const { spec, owner, bundle, checkPath } = submission;
-    const { output } = spec;
-    if (output.kind === 'folder') {
-      // The staging folder lies beside the output, so the parent folder must be allowed too.
-      for (const folder of [output.path, path.dirname(output.path)]) await checkPath(Buffer.from(folder));
-      this.refuseRival(output.path, owner);
-    }
-    if (this.reserved.size >= JOBS_MAX)
-      throw new SynodError('overloaded', `${JOBS_MAX} jobs are running or waiting; try again later`);
-    this.reserved.set(id, { owner, output, bytes: 0 });
+    await this.claim(id, owner, foldersOf(spec), checkPath);
     try {
       this.reserve(id, bundle?.length ?? 0);
       return await this.prepare(id, submission, slots);
     } catch (cause) {
       this.release(id);
-      // The client would take `unavailable` for a fault of this master, and try the others in vain.
-      if (cause instanceof S3Error && cause.kind === 'unavailable')
-        throw new SynodError('failed-precondition', cause.message);
-      throw jobError(this.ports.log, id, 'read the input', cause);
+      throw refusalOf(this.ports, id, cause);
     }
   }
 
-  /** Takes over a job from a previous leader: reserves the job's output and journal space again. */
-  inherit(id: JobId, { owner, output }: AcceptedJob, plan: Plan | undefined): void {
-    this.reserved.set(id, { owner, output, bytes: plan === undefined ? 0 : journalBytes(plan) });
+  /** Admits the job of a stage, unless too many jobs run. The stage's pipeline has checked and reserved the output. */
+  admitStage(id: JobId, owner: string): boolean {
+    if (this.reserved.size >= JOBS_MAX) return false;
+    this.reserved.set(id, { owner, folders: [], bytes: 0 });
+    return true;
+  }
+
+  /**
+   * Reserves output folders, and a place among the unfinished jobs.
+   * @throws {SynodError} `permission-denied`, `already-exists` or `overloaded`
+   */
+  async claim(id: JobId, owner: string, folders: readonly string[], checkPath: PathCheck): Promise<void> {
+    // The staging folder lies beside the output, so the parent folder must be allowed too.
+    for (const folder of folders.flatMap((each) => [each, path.dirname(each)])) await checkPath(Buffer.from(folder));
+    for (const folder of folders) this.refuseRival(folder, owner);
+    if (this.reserved.size >= JOBS_MAX)
+      throw new SynodError('overloaded', `${JOBS_MAX} jobs are running or waiting; try again later`);
+    this.reserved.set(id, { owner, folders, bytes: 0 });
+  }
+
+  /** Takes over a job or a pipeline from a previous leader: reserves its output folders and journal space again. */
+  inherit(id: JobId, owner: string, folders: readonly string[], plan?: Plan): void {
+    this.reserved.set(id, { owner, folders, bytes: plan === undefined ? 0 : journalBytes(plan) });
   }
 
   /**
@@ -110,50 +110,72 @@ export class Admission {
     this.reserved.delete(id);
   }
 
-  private async prepare(id: JobId, { spec, owner, requestId, checkPath }: Submission, slots: number) {
-    const { output } = spec;
-    const readsStore = inputPrefixes(spec).length > 0 || spec.settings.lookups === true;
-    const readTs = readsStore ? String(await this.ports.store.openSnapshot()) : undefined;
-    const { plan, documents = 0 } = await this.planBriefly(spec, checkPath, slots);
-    if (plan !== undefined) this.reserve(id, journalBytes(plan));
-    if (output.kind === 'folder') await jobOutput(this.ports.fileSystem, output.path, id).probe();
-    const token = owner === '' ? undefined : createJobToken(this.ports.random);
-    const traceparent = this.ports.tracer?.active()?.traceparent;
-    return { job: { ...spec, owner, requestId, token, readTs, documents, traceparent }, plan };
-  }
-
-  /** Returns as much as is known about the input after `SEARCH_US`. */
-  private async planBriefly(
-    spec: JobSpec,
-    checkPath: PathCheck,
-    slots: number,
-  ): Promise<{ plan?: Plan; documents?: number }> {
+  private async prepare(id: JobId, submission: Submission<JobSpec>, slots: number) {
+    const { spec, checkPath } = submission;
     const { fileSystem, store, timers } = this.ports;
-    const over = new AbortController();
-    const { signal, unlink } = either(over.signal, this.termEnded);
-    const search = async (): Promise<{ plan?: Plan; documents: number }> => {
+    const readsStore = inputPrefixes(spec).length > 0 || spec.settings.lookups === true;
+    const readTs = readsStore ? String(await store.openSnapshot()) : undefined;
+    const found = await briefly(timers, this.termEnded, async (signal) => {
       const inputs = await findInputs(spec, fileSystem, checkPath, { signal });
-      const documents = fileCount(inputs);
-      return isQuickToPlan(spec, inputs, slots)
-        ? { documents, plan: await planJob(spec, inputs, { slots, store, signal }) }
-        : { documents };
-    };
-    try {
-      return await Promise.race([search(), pause(timers, SEARCH_US, signal).then(() => ({}))]);
-    } finally {
-      over.abort();
-      unlink();
-    }
+      const isQuick = isQuickToPlan(spec, inputs, slots);
+      const plan = isQuick ? await planJob(spec, inputs, { slots, store, signal }) : undefined;
+      return { documents: fileCount(inputs), plan };
+    });
+    const { plan, documents = 0 } = found ?? {};
+    if (plan !== undefined) this.reserve(id, journalBytes(plan));
+    if (spec.output.kind === 'folder') await jobOutput(fileSystem, spec.output.path, id).probe();
+    return { job: { ...spec, ...acceptanceOf(this.ports, submission, readTs), documents }, plan };
   }
 
   private refuseRival(folder: string, submitter: string): void {
-    for (const [id, { owner, output }] of this.reserved) {
-      // A staging folder below the rival's output would create that output too early.
-      if (output.kind !== 'folder' || !`${folder}/`.startsWith(`${output.path}/`)) continue;
+    for (const [id, { owner, folders }] of this.reserved) {
+      const rival = folders.find((other) => areNested(folder, other));
+      if (rival === undefined) continue;
       const writer = owner === submitter ? `job ${id}` : 'another job';
-      throw new SynodError('already-exists', `${writer} is writing ${output.path}; choose another output`, {
+      // The name of a folder below the submitter's output is another user's affair.
+      const place = owner === submitter || rival.length <= folder.length ? rival : `below ${folder}`;
+      throw new SynodError('already-exists', `${writer} is writing ${place}; choose another output`, {
         reason: 'output-exists',
       });
     }
+  }
+}
+
+/** Reports whether one folder is, or lies in, the other. The staging folder of the inner one would create the outer one too early. */
+export function areNested(a: string, b: string): boolean {
+  return `${a}/`.startsWith(`${b}/`) || `${b}/`.startsWith(`${a}/`);
+}
+
+export function foldersOf({ output }: JobSpec): string[] {
+  return output.kind === 'folder' ? [output.path] : [];
+}
+
+export function acceptanceOf(ports: Ports, submission: Submission, readTs: string | undefined): Acceptance {
+  const { owner, requestId, digest, fingerprint } = submission;
+  const token = owner === '' ? undefined : createJobToken(ports.random);
+  return { owner, requestId, digest, fingerprint, token, readTs, traceparent: ports.tracer?.active()?.traceparent };
+}
+
+/** Converts an error of the admission into an error for the client. */
+export function refusalOf({ log }: Ports, id: JobId, cause: unknown): SynodError {
+  // The client would take `unavailable` for a fault of this master, and try the others in vain.
+  if (cause instanceof S3Error && cause.kind === 'unavailable')
+    return new SynodError('failed-precondition', cause.message);
+  return jobError(log, id, 'read the input', cause);
+}
+
+/** Returns the result of a search, or stops the search and returns undefined after `SEARCH_US`. */
+export async function briefly<T>(
+  timers: Timers,
+  termEnded: AbortSignal,
+  search: (signal: AbortSignal) => Promise<T>,
+): Promise<T | undefined> {
+  const over = new AbortController();
+  const { signal, unlink } = either(over.signal, termEnded);
+  try {
+    return await Promise.race([search(signal), pause(timers, SEARCH_US, signal).then(() => undefined)]);
+  } finally {
+    over.abort();
+    unlink();
   }
 }

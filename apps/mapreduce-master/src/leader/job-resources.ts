@@ -1,4 +1,4 @@
-import { type AllFiles, isDiskFault, isS3, isTransient } from '@synod/files';
+import { type AllFiles, isS3 } from '@synod/files';
 import { jobOutput, type FileOutput, partExtension } from '@synod/engine';
 import type { AttemptId, JobId, SchedulerEvent } from '@synod/mapreduce';
 import { SynodError } from '@synod/runtime';
@@ -8,9 +8,10 @@ import type { Term } from '../leadership/term';
 import { findInputs, type Plan, planJob } from '../planning/job-plan';
 import type { Ports } from '../ports';
 import type { JobStore } from '../store/job-store';
-import { pause, RETRY_US, sharedController } from '../waiting';
+import { pause, sharedController } from '../waiting';
 import { jobError } from './job-error';
 import type { JobTokens } from './job-tokens';
+import { isPassingAtTheEnd, Retries } from './retries';
 import type { StoreTurns } from './store-turns';
 
 type Answer = Promise<SchedulerEvent<JobPayloads>>;
@@ -26,8 +27,7 @@ export interface ResourcePorts extends Ports {
 
 /** Input, output, snapshot and token of a running job. Carries out the scheduler's effects `plan`, `open`, `commit` and `release`. */
 export class JobResources {
-  /** Error that currently blocks this job. Cleared when a retry succeeds. */
-  obstacle: string | undefined;
+  readonly retries: Retries;
   /** Number of files that the search for the input has listed so far. */
   filesListed = 0;
   /** Controller that is aborted when the job's planning finishes or is delayed. The abort ends the submit call's wait for the plan. */
@@ -44,14 +44,15 @@ export class JobResources {
     private readonly turns: StoreTurns,
   ) {
     this.hold = job.readTs === undefined ? undefined : ports.store.hold(BigInt(job.readTs));
+    this.retries = new Retries(ports, id, () => this.underway.abort());
   }
 
   /** Divides the input. @param reserve throws if the journal has no room for the plan */
   async plan(slots: number, reserve: (plan: Plan) => void): Answer {
     const { signal } = this.planning;
     try {
-      const plan = await this.persist(signal, () => this.divide(slots));
-      await this.persist(signal, () => reserve(plan));
+      const plan = await this.retries.persist(signal, () => this.divide(slots));
+      await this.retries.persist(signal, () => reserve(plan));
       this.underway.abort();
       return { kind: 'planned', job: this.id, plan };
     } catch (error) {
@@ -63,7 +64,7 @@ export class JobResources {
     const { id, job, term } = this;
     const store = this.turns.stepsOf(job.owner, this.planning.signal);
     try {
-      await (this.opening = this.persist(
+      await (this.opening = this.retries.persist(
         this.planning.signal,
         () => this.folder()?.prepare() ?? store.openOutput(id, job, () => term.confirm()),
       ));
@@ -78,11 +79,13 @@ export class JobResources {
     const folder = this.folder();
     const extension = partExtension(job.settings);
     try {
-      await this.persist(term.ended, () => folder?.commit(parts, extension));
+      await this.retries.persist(term.ended, () => folder?.commit(parts, extension));
     } catch (error) {
       const failure = this.failure('commit the output', error);
       // Invariant `only-success-has-files`.
-      const published = await this.persist(term.ended, () => folder?.published(parts, extension)).catch(() => false);
+      const published = await this.retries
+        .persist(term.ended, () => folder?.published(parts, extension))
+        .catch(() => false);
       if (published !== true) return { kind: 'commit-failed', ...failure };
       ports.log.warn('the output of a job is visible, but could not be synced', failure);
     }
@@ -115,9 +118,11 @@ export class JobResources {
   private async closeOutput(): Promise<void> {
     const { id, job, ports, term } = this;
     try {
-      // A job on a broken disk must still be able to end.
-      const passing = (error: unknown): error is Error => isTransient(error) && !isDiskFault(error);
-      await this.persist(term.ended, () => this.folder()?.release() ?? ports.store.closeOutput(id, job), passing);
+      await this.retries.persist(
+        term.ended,
+        () => this.folder()?.release() ?? ports.store.closeOutput(id, job),
+        isPassingAtTheEnd,
+      );
     } catch (error) {
       ports.log.warn('the output of a job could not be cleaned up', this.failure('close the output', error));
     }
@@ -135,25 +140,6 @@ export class JobResources {
     const seen = (files: number): void => void (this.filesListed += files);
     const inputs = await findInputs(job, ports.fileSystem, await ports.folders.checkFor(job.owner), { signal, seen });
     return planJob(job, inputs, { slots, store: this.turns.stepsOf(job.owner, signal), signal });
-  }
-
-  /** Repeats an action after transient errors, because a fault of a machine must not fail a job. */
-  private async persist<T>(signal: AbortSignal, action: () => T | Promise<T>, passing = isTransient): Promise<T> {
-    while (!signal.aborted) {
-      try {
-        const result = await action();
-        this.obstacle = undefined;
-        return result;
-      } catch (error) {
-        if (!passing(error)) throw error;
-        if (this.obstacle === undefined)
-          this.ports.log.warn('a job has to wait', { job: this.id, error: error.message });
-        this.obstacle = error.message;
-        this.underway.abort();
-        await pause(this.ports.timers, RETRY_US, signal);
-      }
-    }
-    throw new SynodError('unavailable', 'this master no longer works on the job');
   }
 
   private failure(action: string, error: unknown): { job: JobId; cause: string; reason: string } {

@@ -2,7 +2,7 @@ import type { Guard } from '@synod/access';
 import type { JobId } from '@synod/mapreduce';
 import { jobTokenCodec, jobTokenKey } from '@synod/metadata';
 import { SynodError } from '@synod/runtime';
-import type { AcceptedJob } from '../job';
+import type { Acceptance } from '../job';
 import type { Term } from '../leadership/term';
 import type { Ports } from '../ports';
 import { pause } from '../waiting';
@@ -16,7 +16,7 @@ const CHECK_US = 2_000_000;
  * deposed leader. A deposed leader therefore cannot restore a revoked token. Like the journal, a token survives any outage.
  */
 export class JobTokens {
-  private readonly watched = new Map<JobId, AcceptedJob>();
+  private readonly watched = new Map<JobId, Acceptance>();
 
   /** @param lost called if the cluster no longer accepts the token of a job */
   constructor(
@@ -28,7 +28,7 @@ export class JobTokens {
   }
 
   /** Queues a write that stores a job's token. Once the next journal entry is durable, the token is guaranteed to be valid. */
-  grant(job: JobId, { owner: user, token }: AcceptedJob): void {
+  grant(job: JobId, { owner: user, token }: Acceptance): void {
     if (token !== undefined)
       this.term.writer?.write({ kind: 'put', key: jobTokenKey(token), value: jobTokenCodec.encode({ user, job }) });
   }
@@ -37,11 +37,11 @@ export class JobTokens {
    * Starts to check periodically that a job's token is still accepted, which requires that the job's owner still exists. The token must
    * already be valid.
    */
-  watch(id: JobId, job: AcceptedJob): void {
+  watch(id: JobId, job: Acceptance): void {
     if (job.token !== undefined) this.watched.set(id, job);
   }
 
-  async revoke(id: JobId, { token }: AcceptedJob): Promise<void> {
+  async revoke(id: JobId, { token }: Acceptance): Promise<void> {
     if (token === undefined) return;
     this.watched.delete(id);
     this.term.writer?.write({ kind: 'delete', key: jobTokenKey(token) });

@@ -12,24 +12,27 @@ import {
   TICK_MS,
 } from '@synod/mapreduce';
 import { type Call, SynodError, Ticker } from '@synod/runtime';
-import { type AcceptedJob, inputPrefixes, type JobPayloads, type Program } from '../job';
+import { type AcceptedJob, inputPrefixes, type JobPayloads, type JobSpec, type Program } from '../job';
 import { deposed } from '../journal/fenced-writer';
 import type { Term } from '../leadership/term';
-import { describeSplit, journalBytes } from '../planning/job-plan';
+import { isPipeline } from '../pipelines/pipeline';
+import { type JobHost, PipelineHost } from '../pipelines/pipeline-host';
+import { describeSplit, journalBytes, type Plan } from '../planning/job-plan';
 import { Deferred, pause, sharedController } from '../waiting';
 import { messageOf } from '../workers/task-messages';
 import type { WorkerSessions } from '../workers/worker-sessions';
-import { Admission, jobIdOf, type Submission } from './admission';
+import { Admission, foldersOf, type Submission } from './admission';
 import { Bundles } from './bundles';
 import { JobResources, type ResourcePorts } from './job-resources';
 import { JobSpan } from './job-span';
 import { JobTokens } from './job-tokens';
+import { RequestIds } from './request-ids';
 import { StoreTurns } from './store-turns';
 import { Timelines } from './timelines';
 
 /** Prefix of the scheduler's entries in the journal. */
 const SCHEDULER = 'scheduler/';
-/** Maximum time for which a submit call waits to find out whether the job's input in the store is empty. */
+/** Maximum time for which a submit call waits to find out whether the job's input in the store exists. */
 const SURVEY_US = 2_000_000;
 /** Interval between two ticks while no job runs. These ticks only find the workers that have fallen silent. */
 const IDLE_TICK_MS = 500;
@@ -54,6 +57,7 @@ interface RunningJob {
 /** Host of the scheduler for one term. Passes events to the scheduler and carries out its effects. */
 export class Leader {
   readonly bundles: Bundles;
+  readonly pipelines: PipelineHost;
   readonly timelines = new Timelines(({ attempt, outcome }) =>
     this.running.get(parseAttemptId(attempt)?.job ?? '')?.trace?.attemptEnded(attempt, outcome),
   );
@@ -63,8 +67,7 @@ export class Leader {
   private readonly admission: Admission;
   private readonly tokens: JobTokens;
   private readonly storeTurns: StoreTurns;
-  /** Submissions in progress, each with the signals of the calls that wait for it. */
-  private readonly submitting = new Map<JobId, { readonly done: Promise<void>; readonly callers: AbortSignal[] }>();
+  private readonly requests: RequestIds;
   private readonly running = new Map<JobId, RunningJob>();
   /** Programs of the failed and cancelled jobs in the history. */
   private readonly retryable = new Map<JobId, Program>();
@@ -100,6 +103,11 @@ export class Leader {
     this.tokens = new JobTokens(parts, term, (job, reason) => this.cancel(job, reason));
     this.storeTurns = new StoreTurns(parts);
     this.ticker = new Ticker(parts, { busyUs: TICK_MS * 1_000, idleUs: IDLE_TICK_MS * 1_000 }, () => this.tick());
+    this.pipelines = this.hostPipelines(entries);
+    this.requests = new RequestIds({
+      ids: () => [...this.scheduler.ids(), ...this.pipelines.state.ids()],
+      acceptanceOf: (id) => this.scheduler.spec(id) ?? this.pipelines.state.graph(id)?.spec,
+    });
     this.inheritJobs();
     term.ended.addEventListener('abort', () => this.stop());
     parts.sessions.open(term.epoch, (event) => this.step(event));
@@ -117,32 +125,21 @@ export class Leader {
    * @param caller signal that aborts when the caller has left. A job is not accepted after all its callers have left.
    * @throws {SynodError} the reason for refusing the job; `outcome-unknown` if the term ends first
    */
-  async submit(submission: Submission, caller: AbortSignal): Promise<JobId> {
-    const id = jobIdOf(submission);
-    if (!this.submitting.has(id) && this.scheduler.spec(id) === undefined) {
-      const callers: AbortSignal[] = [];
-      const done = this.start(id, submission, callers).finally(() => this.submitting.delete(id));
-      this.submitting.set(id, { done, callers });
-    }
-    const pending = this.submitting.get(id);
-    pending?.callers.push(caller);
-    await pending?.done;
-    const job = this.scheduler.spec(id);
-    if (job?.owner !== submission.owner || job.requestId !== submission.requestId)
-      throw new SynodError('conflict', `another job has the id ${id}; submit the job with a new request_id`);
-    return id;
+  submit(submission: Submission, caller: AbortSignal): Promise<JobId> {
+    return this.requests.once(submission, caller, (id, callers) => this.start(id, submission, callers));
   }
 
   /**
-   * Waits briefly for a job's plan, and throws if the job's input in the store is empty. The check cannot run before the job is accepted:
+   * Waits briefly for a job's plan, and throws if the job's input in the store is missing. The check cannot run before the job is accepted:
    * reading the store requires the job's token, and the token is valid only once the job is durable.
    */
-  async refuseEmptyInput(id: JobId, { deadlineUs, timeoutUs }: Call): Promise<void> {
-    const job = this.scheduler.spec(id);
-    if (job === undefined || inputPrefixes(job).length === 0) return;
-    const running = this.running.get(id);
+  async refuseMissingInput(id: JobId, { deadlineUs, timeoutUs }: Call): Promise<void> {
     // The job runs in any case, so its caller must learn the id. The second half of the time limit is left for the answer.
     const spareUs = timeoutUs === Infinity ? Infinity : deadlineUs - timeoutUs / 2 - this.parts.clock.monotonicUs();
+    const job = this.scheduler.spec(id);
+    if (job === undefined) return this.pipelines.refuseMistake(id, Math.min(SURVEY_US, spareUs));
+    if (inputPrefixes(job).length === 0) return;
+    const running = this.running.get(id);
     if (running !== undefined && this.scheduler.plan(id) === undefined && spareUs > 0)
       await pause(
         this.parts.timers,
@@ -154,13 +151,15 @@ export class Leader {
     if (outcome?.kind === 'failed' && outcome.cause === 'not-found') throw new SynodError('not-found', outcome.reason);
   }
 
+  /** Cancels a job or a pipeline. */
   cancel(job: JobId, reason: string): void {
-    this.step({ kind: 'cancel', job, reason });
+    if (this.pipelines.running.has(job)) this.pipelines.cancel(job, reason);
+    else this.step({ kind: 'cancel', job, reason });
   }
 
   /** Waits until a job ends, but at most `timeoutUs`. @throws {SynodError} `unavailable` if the term has ended */
   async awaitEnd(id: JobId, timeoutUs: number, signal: AbortSignal): Promise<void> {
-    const over = this.running.get(id)?.over.signal;
+    const over = (this.running.get(id) ?? this.pipelines.running.get(id))?.over.signal;
     if (over !== undefined) await pause(this.parts.timers, timeoutUs, over, signal);
     if (this.term.ended.aborted) throw deposed();
   }
@@ -179,8 +178,8 @@ export class Leader {
 
   /** Returns the error that currently blocks a job. */
   obstacleOf(id: JobId): string | undefined {
-    const running = this.running.get(id);
-    return running && (this.term.writer?.obstacle ?? running.resources.obstacle);
+    const running = this.running.get(id) ?? this.pipelines.running.get(id);
+    return running && (this.term.writer?.obstacle ?? running.resources.retries.obstacle);
   }
 
   /** Returns the number of files that the search for a job's input has listed so far. */
@@ -200,33 +199,61 @@ export class Leader {
     for (const { job: id, spec: job, outcome } of this.scheduler.views()) {
       if (outcome === undefined) {
         this.track(id, job);
-        this.admission.inherit(id, job, this.scheduler.plan(id));
+        this.admission.inherit(id, job.owner, foldersOf(job), this.scheduler.plan(id));
         this.tokens.watch(id, job);
-      } else if (outcome.kind !== 'succeeded') this.retryable.set(id, job.program);
+      } else if (outcome.kind !== 'succeeded' && job.parent === undefined) this.retryable.set(id, job.program);
     }
     this.collectBundles();
     this.tokens.revokeOrphans().catch((error: unknown) => this.fail(error));
   }
 
   private async start(id: JobId, submission: Submission, callers: readonly AbortSignal[]): Promise<void> {
-    const { job, plan } = await this.admission.admit(id, submission, this.slots).catch(async (refusal: unknown) => {
+    const { spec, bundle, owner } = submission;
+    const admitting = isPipeline(spec)
+      ? this.pipelines.admit(id, { ...submission, spec })
+      : this.admit(id, { ...submission, spec });
+    const { start, drop } = await admitting.catch(async (refusal: unknown) => {
       await this.term.confirm(); // A later leader may have accepted the same request.
       throw refusal;
     });
     if (this.term.ended.aborted) throw deposed();
     if (callers.every(({ aborted }) => aborted)) {
-      this.admission.release(id);
+      drop();
       throw new SynodError('unavailable', 'the caller left before the job was accepted');
     }
-    const { program, owner } = job;
-    if (program.kind === 'user' && submission.bundle !== undefined) this.bundles.add(program.sha256, submission.bundle);
+    if (spec.program.kind === 'user' && bundle !== undefined) this.bundles.add(spec.program.sha256, bundle);
+    await start();
+    this.parts.log.info('a job was submitted', { job: id, user: owner });
+  }
+
+  private async admit(id: JobId, submission: Submission<JobSpec>) {
+    const { job, plan } = await this.admission.admit(id, submission, this.slots);
+    return { start: () => this.launch(id, job, plan), drop: () => this.admission.release(id) };
+  }
+
+  /** Passes an admitted job to the scheduler. The result settles once the job is durable. */
+  private launch(id: JobId, job: AcceptedJob, plan?: Plan): Promise<void> {
     this.tokens.grant(id, job);
     const { accepted, trace } = this.track(id, job);
     if (plan !== undefined) trace?.planned(plan);
-    this.step({ kind: 'submit', job: id, owner, spec: job, plan });
-    await accepted.promise;
-    this.tokens.watch(id, job);
-    this.parts.log.info('a job was submitted', { job: id, user: owner });
+    this.step({ kind: 'submit', job: id, owner: job.owner, spec: job, plan });
+    return accepted.promise;
+  }
+
+  private hostPipelines(entries: ReadonlyMap<string, string>): PipelineHost {
+    const { term, scheduler: jobs, admission, bundles, tokens } = this;
+    const host: JobHost = {
+      ...{ term, jobs, admission, bundles, tokens },
+      nowMs: () => this.nowMs,
+      launch: (id, job) => void this.launch(id, job),
+      cancel: (job, reason) => this.step({ kind: 'cancel', job, reason }),
+      changed: () => {
+        this.ticker.wake();
+        this.collectBundles();
+      },
+      fail: (error) => this.fail(error),
+    };
+    return new PipelineHost(this.parts, host, entries);
   }
 
   private track(id: JobId, job: AcceptedJob): RunningJob {
@@ -256,9 +283,10 @@ export class Leader {
     this.tickedMs = this.nowMs;
     this.checkForWorkers(elapsedMs);
     this.step({ kind: 'tick', graceMs: sessions.graceMs });
+    this.pipelines.tick();
     this.timelines.sweep((attempt) => this.fateOf(attempt), this.nowMs);
     this.flush();
-    return this.running.size > 0;
+    return this.running.size + this.pipelines.running.size > 0;
   }
 
   private checkForWorkers(elapsedMs: number): void {
@@ -298,6 +326,7 @@ export class Leader {
     const id = effect.job;
     switch (effect.kind) {
       case 'accepted':
+        this.tokens.watch(id, this.job(id).job);
         return this.job(id).accepted.resolve();
       case 'plan':
         return this.perform(effect, (resources) =>
@@ -374,16 +403,16 @@ export class Leader {
     trace?.end(outcome === 'succeeded' ? undefined : outcome);
     this.running.delete(id);
     this.admission.release(id);
-    if (outcome !== 'succeeded') this.retryable.set(id, job.program);
+    if (outcome !== 'succeeded' && job.parent === undefined) this.retryable.set(id, job.program);
+    this.pipelines.jobEnded(id);
     this.collectBundles();
     over.abort();
   }
 
   private collectBundles(): void {
-    this.bundles.collect(
-      [...this.running.values()].map(({ job }) => job.program),
-      this.retryable.values(),
-    );
+    const jobs = [...this.running.values()].map(({ job }) => job.program);
+    const pipelines = [...this.pipelines.running.values()].map(({ graph }) => graph.spec.program);
+    this.bundles.collect([...jobs, ...pipelines], [...this.retryable.values(), ...this.pipelines.retryable.values()]);
   }
 
   private stop(): void {
@@ -391,6 +420,7 @@ export class Leader {
     this.parts.sessions.close();
     const cause = this.term.writer?.obstacle ?? 'this master stopped leading';
     const unknown = new SynodError('outcome-unknown', `${cause}; send the same request again`);
+    this.pipelines.stop(unknown);
     for (const { resources, accepted, over, trace } of this.running.values()) {
       trace?.end('not-leader');
       resources.abandon();

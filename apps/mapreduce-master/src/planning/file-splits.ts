@@ -28,10 +28,12 @@ export async function fileSplitBytes(
   const inputBytes = totalBytes(input);
   const usual = splitBytesFor(job, inputBytes, slots);
   const folds = settings.foldsColumns === true;
-  if (job.splitBytes !== undefined || isS3(input.folder) || (!folds && settings.columns === undefined)) return usual;
+  const columns = settings.columns ?? settings.tableColumns;
+  if (job.splitBytes !== undefined || isS3(input.folder) || inputBytes === 0 || (!folds && columns === undefined))
+    return usual;
   const largest = input.files.reduce((a, b) => (b.size > a.size ? b : a));
   // `splitFiles` or a task reports a file that cannot be read.
-  const sizes = await parquetSizes(input, largest, settings).catch(() => undefined);
+  const sizes = await parquetSizes(input, largest, { ...settings, ...(columns && { columns }) }).catch(() => undefined);
   if (sizes === undefined) return usual;
   if (!folds) return splitBytesFor(job, inputBytes, slots, sizes.readShare);
   return Math.max(usual, evenShare(inputBytes, Math.min(COLUMN_TASK.bytesMax, COLUMN_TASK.rows * sizes.rowBytes)));

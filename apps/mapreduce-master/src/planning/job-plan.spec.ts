@@ -82,8 +82,8 @@ describe('the plan of a job', () => {
     expect([splitBytes, describeSplit(input, 0)]).toEqual([[24], 'bytes 0 to 24 of rows.csv.gz']);
   });
 
-  it('has no task for an empty file', async () => {
-    expect((await plan('empty', '', {})).splitBytes).toEqual([]);
+  it('has one task for an empty file, so that the output has its parts', async () => {
+    expect((await plan('empty', '', {})).splitBytes).toEqual([0]);
   });
 
   it.each([

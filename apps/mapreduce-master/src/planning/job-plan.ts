@@ -4,6 +4,7 @@ import { SynodError } from '@synod/runtime';
 import {
   type AcceptedJob,
   bytesOf,
+  type Inputs,
   type JobPayloads,
   type JobSpec,
   type SizedSplit,
@@ -35,23 +36,33 @@ export interface Planning {
   readonly signal: AbortSignal;
 }
 
-/** Lists the files of every input. @throws {SynodError} `not-found` if an input has no file */
+/** Lists the files of every input. @throws {SynodError} `not-found` if a glob matches nothing */
 export async function findInputs(
-  spec: JobSpec,
+  job: Inputs & Pick<AcceptedJob, 'parent'>,
   fileSystem: Parameters<typeof findFiles>[0],
   check: PathCheck,
   options: Omit<SearchOptions, 'where'>,
 ): Promise<FoundInput[]> {
   const inputs: FoundInput[] = [];
-  for (const { input, ...source } of sourcesOf(spec)) {
-    if (input.kind === 'store') inputs.push({ ...source, prefix: bytesOf(input.prefix) });
-    else
-      inputs.push({
-        ...source,
-        found: await findFiles(fileSystem, input.glob, check, { ...options, where: source.settings.where }),
-      });
+  for (const { input, ...source } of sourcesOf(job)) {
+    if (input.kind === 'store') {
+      inputs.push({ ...source, prefix: bytesOf(input.prefix) });
+      continue;
+    }
+    const found = input.isScratch
+      ? await findFiles(fileSystem, input.glob, () => Promise.resolve(), options)
+      : await findFiles(fileSystem, input.glob, check, { ...options, where: source.settings.where });
+    inputs.push({ ...source, found: withoutFolders(found, job.parent?.outputFolders ?? []) });
   }
   return inputs;
+}
+
+function withoutFolders(found: InputFiles, folders: readonly string[]): InputFiles {
+  const base = found.folder.toString();
+  const inner = folders.filter((folder) => folder.startsWith(base)).map((folder) => `${folder.slice(base.length)}/`);
+  if (inner.length === 0) return found;
+  const files = found.files.filter(({ document }) => !inner.some((folder) => document.toString().startsWith(folder)));
+  return { ...found, files };
 }
 
 /**
@@ -69,28 +80,37 @@ export function isQuickToPlan(spec: JobSpec, inputs: readonly FoundInput[], slot
 
 /**
  * Divides a job into tasks. Each task reads from one input.
- * @throws {SynodError} `invalid-argument` if the job is too large; `not-found` if no key has the prefix of an input
+ * @throws {SynodError} `invalid-argument` if the job is too large; `not-found` if an input in the store is missing
  */
 export async function planJob(
-  job: JobSpec & Partial<Pick<AcceptedJob, 'readTs' | 'token'>>,
+  job: JobSpec & Partial<Pick<AcceptedJob, 'readTs' | 'token' | 'parent'>>,
   inputs: readonly FoundInput[],
   { slots, store, signal }: Planning,
 ): Promise<Plan> {
   const splitBytes = (inputBytes: number): number => splitBytesFor(job, inputBytes, slots);
   const rowsOf = (prefix: Buffer): InputRows => ({ prefix, readTs: BigInt(job.readTs ?? 0), token: job.token });
+  // A job whose only input is a prefix without keys most likely has a typing error.
+  const needsKeys = inputs.length === 1 && job.parent === undefined;
   const splits: SizedSplit[] = [];
   for (const { name, settings, ...input } of inputs) {
     const own = await ('found' in input
       ? splitFiles(input.found, settings, await fileSplitBytes(job, input.found, settings, slots), signal)
-      : store.split({ ...rowsOf(input.prefix), condition: settings.condition }, splitBytes));
+      : store.split({ ...rowsOf(input.prefix), condition: settings.condition, needsKeys }, splitBytes));
     for (const { split, bytes } of own) splits.push({ split: name === '' ? split : { ...split, source: name }, bytes });
   }
-  // Only the built-in `sort` needs a sample, and it has one input.
   const first = inputs[0] as FoundInput;
+  // A job without data still runs its tasks: a total over no rows is a row, and a CSV file has its header.
+  if (splits.length === 0) splits.push(emptySplit(first.name));
+  // Only the built-in `sort` needs a sample, and it has one input.
   const plan = await planOf(job, splits, () =>
     'found' in first ? sampleLines(first.found, first.settings) : store.sample(rowsOf(first.prefix)),
   );
   return { ...plan, documents: fileCount(inputs) };
+}
+
+function emptySplit(source: string): SizedSplit {
+  const files = { folder: Buffer.from('/').toString('base64'), ranges: [] };
+  return { split: source === '' ? { files } : { files, source }, bytes: 0 };
 }
 
 export function fileCount(inputs: readonly FoundInput[]): number {
@@ -109,6 +129,7 @@ export function describeSplit({ splits }: Plan['input'], index: number): string 
   if (store?.query) return `a part of the query of the collection ${store.query.collection}`;
   const [first, ...others] = files?.ranges ?? [];
   if (first === undefined) {
+    if (files) return 'the empty input';
     const [from, to] = [store?.ranges?.[0], store?.ranges?.at(-1)];
     return `the keys from ${JSON.stringify(text(from?.start))} in shard ${from?.shard} to ${JSON.stringify(text(to?.end))} in shard ${to?.shard}`;
   }

@@ -49,9 +49,11 @@ describe('the splits of an input', () => {
     expect((await time.until(store.split(rows, () => 50))).flatMap(keysOf).sort()).toEqual(KEYS);
   });
 
-  it('are refused if no key has the prefix', async () => {
+  it('are refused if no key has a prefix that needs keys', async () => {
     const { time, store, rows } = await bench({ keys: ['other'] });
-    await expect(time.until(store.split(rows, () => 50))).rejects.toMatchObject({ kind: 'not-found' });
+    const refused = store.split({ ...rows, needsKeys: true }, () => 50);
+    await expect(time.until(refused)).rejects.toMatchObject({ kind: 'not-found' });
+    expect(await time.until(store.split(rows, () => 50))).toMatchObject([{ bytes: 0 }]);
   });
 });
 

@@ -20,6 +20,15 @@ export function clusterStore(client: StoreClient, connect: (token: string) => St
   const { routing } = client;
   const surveyOf = ({ router }: StoreClient, rows: InputRows) => new InputSurvey(router, routing, rows);
   return {
+    allowPipelines() {
+      if (!routing.store.supports('pipelines'))
+        throw new SynodError('failed-precondition', 'pipelines need a finished upgrade; run "synod upgrade finalize"');
+    },
+    checkInput: (rows) => asJob(rows.token, (job) => surveyOf(job, rows).check()),
+    async checkOutput({ token, settings: { outputCollection } }) {
+      if (outputCollection !== undefined)
+        await asJob(token, (job) => checkCollection(job, outputCollection.collection));
+    },
     openSnapshot: () => client.timestamps.next(),
     hold: (ts) => client.holds.hold(ts),
     split: (rows, splitBytesFor) => asJob(rows.token, (job) => surveyOf(job, rows).splits(splitBytesFor)),

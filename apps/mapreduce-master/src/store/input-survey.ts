@@ -51,19 +51,31 @@ export class InputSurvey {
 
   /**
    * Divides the input into splits. A large shard is cut into several splits, and small shards share a split.
-   * @throws {SynodError} `not-found` if there are no rows; with a condition, only if there is no collection
+   * @throws {SynodError} `not-found` if there is no such collection, or if no key has a prefix that needs keys
    */
   async splits(splitBytesFor: (inputBytes: number) => number): Promise<SizedSplit[]> {
     const limit = splitBytesFor(0) < SMALL_SPLIT_BYTES ? SCAN_ROWS_MAX : COUNTED_ROWS;
     if (this.rows.condition !== undefined) return this.querySplits(this.rows.condition, limit, splitBytesFor);
     const shards = await this.wholeShards(limit);
-    await this.checkNotEmpty(shards);
+    await this.checkExists(shards);
     await this.checkWhole();
     const splitBytes = splitBytesFor(totalBytes(shards));
     const pieces: Piece[] = [];
     for (const shard of shards)
       pieces.push(...(shard.bytes > 1.5 * splitBytes ? await this.divide(shard, limit, splitBytes) : [shard]));
     return grouped(pieces, splitBytes).map((group) => this.splitOf(group));
+  }
+
+  /** Refuses a collection that cannot be read, or a condition that cannot be planned. Reads no records. */
+  async check(): Promise<void> {
+    const { prefix, condition } = this.rows;
+    const collection = collectionOf(prefix);
+    if (collection === undefined) return;
+    const layout = new Layout(collection);
+    const row = await this.definitionRow(collection);
+    if (row === undefined) throw layout.error('not-found', 'it does not exist', { reason: 'collection-not-found' });
+    const definition = new CollectionReader(layout).definitionIn(row);
+    if (condition !== undefined) planJobQuery(layout, definition, condition);
   }
 
   /**
@@ -137,15 +149,13 @@ export class InputSurvey {
     return pieces.map((piece) => ({ ...piece, shard: whole.shard }));
   }
 
-  private async checkNotEmpty(shards: readonly Piece[]): Promise<void> {
+  /** Refuses a mistaken input. A declared collection may be empty, and so may a prefix, unless it needs keys. */
+  private async checkExists(shards: readonly Piece[]): Promise<void> {
+    const collection = collectionOf(this.rows.prefix);
+    if (collection === undefined && this.rows.needsKeys !== true) return;
     for (const shard of shards.toSorted((a, b) => b.bytes - a.bytes))
       if ((await this.firstRows(shard, 1)).length > 0) return;
-    const collection = collectionOf(this.rows.prefix);
-    if (collection !== undefined)
-      throw new SynodError(
-        'not-found',
-        `the collection ${Namespace.split(collection).name} is empty, or does not exist`,
-      );
+    if (collection !== undefined) return this.check();
     const { keys, name, isDefault } = Namespace.ofKey(this.rows.prefix);
     const prefix = JSON.stringify(keys.remove(this.rows.prefix).toString());
     throw new SynodError(

@@ -7,6 +7,8 @@ export interface InputRows {
   readonly prefix: Buffer;
   /** Condition on the records of a collection, as JSON. */
   readonly condition?: string | undefined;
+  /** True if a prefix without keys is a mistake. */
+  readonly needsKeys?: boolean;
   readonly readTs: bigint;
   /** Token of the job. In a secure cluster, the master's own certificate gives no access to the store. */
   readonly token: string | undefined;
@@ -14,6 +16,8 @@ export interface InputRows {
 
 /** Store operations that the master needs. The master may repeat any call, either after a transient error or after a leader change. */
 export interface JobStore {
+  /** @throws {SynodError} `failed-precondition` while a master of an earlier release could take over, and would ignore pipelines */
+  allowPipelines(): void;
   /** Returns the timestamp of a new snapshot. The snapshot contains all writes that were acknowledged before this call. */
   openSnapshot(): Promise<bigint>;
   /** Protects a snapshot from garbage collection until the caller calls `release` on the result. */
@@ -21,13 +25,17 @@ export interface JobStore {
   /**
    * Divides rows into splits.
    * @param splitBytesFor returns the size of a split for an estimated size of the input
-   * @throws {SynodError} `not-found` if there are no rows
+   * @throws {SynodError} `not-found` if there is no such collection, or if no key has a prefix that must have keys
    */
   split(rows: InputRows, splitBytesFor: (inputBytes: number) => number): Promise<SizedSplit[]>;
   /**
    * Samples the input values, and returns the first bytes of each. The master uses the sample to choose the boundaries of range partitions.
    */
   sample(rows: InputRows): Promise<Buffer[]>;
+  /** Refuses an input that is a missing collection, or whose condition cannot be planned. */
+  checkInput(rows: InputRows): Promise<void>;
+  /** Refuses an output in the store that cannot take results. */
+  checkOutput(job: Pick<AcceptedJob, 'token' | 'settings'>): Promise<void>;
   /** Allows the attempts of a job to write their results. @param confirm throws if another master has taken over */
   openOutput(id: JobId, job: AcceptedJob, confirm: () => Promise<void>): Promise<void>;
   /** Closes a job's output in the store. All later writes by the job's task attempts fail. */
@@ -36,6 +44,9 @@ export interface JobStore {
 
 /** Placeholder for a master that runs without a cluster. */
 export const noStore: JobStore = {
+  allowPipelines: () => undefined,
+  checkInput: refuse,
+  checkOutput: refuse,
   openSnapshot: refuse,
   hold: refuse,
   split: refuse,

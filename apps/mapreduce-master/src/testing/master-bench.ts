@@ -23,7 +23,7 @@ const SPEC = messageCodec('synod.mapreduce.v1.JobSpec');
 export const SECOND_US = 1_000_000;
 
 /** Encodes and decodes a job spec, which gives the form in which the master receives the spec. */
-const wireSpec = (spec: mapreduceV1.JobSpec) => SPEC.decode(SPEC.encode(spec));
+export const wireSpec = (spec: mapreduceV1.JobSpec) => SPEC.decode(SPEC.encode(spec));
 export const callerNamed = (commonName?: string): CallContext => {
   const ending = new AbortController();
   return {
@@ -49,7 +49,12 @@ export class MasterBench {
   connectsHang = false;
   readonly holds = new Set<{ ts: bigint }>();
   guard: Guard = openGuard;
+  /** Value of `--scratch` for the masters that are added from now on. */
+  scratch: string | undefined = this.at('scratch');
   readonly store: JobStore = {
+    allowPipelines: () => undefined,
+    checkInput: () => Promise.resolve(),
+    checkOutput: () => Promise.resolve(),
     openSnapshot: () => Promise.resolve(42n),
     hold: (ts) => {
       const hold = { ts, release: () => void this.holds.delete(hold) };
@@ -137,7 +142,7 @@ export class BenchMaster {
   watching = true;
 
   constructor(
-    private readonly bench: MasterBench,
+    readonly bench: MasterBench,
     name: string,
   ) {
     const { time, guard, store, workers } = bench;
@@ -156,7 +161,7 @@ export class BenchMaster {
       store,
       sessions: this.sessions,
       fileSystem: filesOf({}),
-      folders: new JobFolders([bench.folder, '/proc'], undefined),
+      folders: new JobFolders([bench.folder, '/proc'], undefined, bench.scratch),
     };
     this.master = new Master(parts);
     const call = (address: string, method: { path: string }, request: never) =>
@@ -217,7 +222,8 @@ export class BenchMaster {
   async runToEnd(jobId: string, work: () => void = () => undefined): Promise<void> {
     await this.bench.until(() => {
       work();
-      return this.master.leader?.state.view(jobId)?.outcome !== undefined;
+      const { state, pipelines } = this.master.leader ?? {};
+      return (state?.view(jobId) ?? pipelines?.state.view(jobId))?.outcome !== undefined;
     });
   }
 

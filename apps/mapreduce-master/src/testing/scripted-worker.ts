@@ -45,17 +45,22 @@ export class ScriptedWorker {
   }
 
   /** Finishes all running attempts, or only the oldest `count`. Writes the worker's node id into each output file. */
-  finish(count = Infinity): void {
-    for (const { attempt, outputFile, program } of [...this.running.values()].slice(0, count)) {
+  finish(count = Infinity, counters: Record<string, number> = { tasks: 1 }, job = ''): void {
+    for (const { attempt, outputFile, program } of this.attemptsOf(job).slice(0, count)) {
       if (outputFile === '') this.outputs.push(attempt);
       else writeFileSync(outputFile, this.nodeId);
       const outputBytes = Array.from({ length: program?.partitions ?? 0 }, () => 10);
-      this.report(attempt, { finished: { counters: { tasks: 1 }, outputBytes } });
+      this.report(attempt, { finished: { counters, outputBytes } });
     }
   }
 
-  fail(outcome: mapreduceV1.AttemptReport): void {
-    for (const attempt of [...this.running.keys()]) this.report(attempt, outcome);
+  fail(outcome: mapreduceV1.AttemptReport, job = ''): void {
+    for (const { attempt } of this.attemptsOf(job)) this.report(attempt, outcome);
+  }
+
+  /** Returns the running attempts of a job; of all jobs for an empty id. */
+  private attemptsOf(job: string): Order[] {
+    return [...this.running.values()].filter(({ attempt }) => attempt.startsWith(job));
   }
 
   private report(attempt: string, outcome: mapreduceV1.AttemptReport): void {

@@ -1,3 +1,4 @@
+import path from 'node:path';
 import { type InitialShards, type Service, SERVICES } from '@synod/metadata';
 import { formatAddress, isLoopback, isWildcard, localAddress, loopbackHost } from '@synod/rpc';
 
@@ -67,6 +68,11 @@ export interface ClusterPlan {
    * their own default.
    */
   readonly jobFolders?: readonly string[] | undefined;
+  /**
+   * Place for the rows between the stages of pipelines. This field is not saved with the plan. A cluster on loopback has the default
+   * `scratch`, beside the data folders.
+   */
+  readonly scratch?: string | undefined;
   /** Settings of secure mode, from `securePlan`. Absent for a cluster without TLS and users. */
   readonly security?: {
     readonly certsDir: string;
@@ -201,6 +207,9 @@ export function flagsOf(plan: ClusterPlan, process: ProcessPlan, dataFolder: str
   const { jobFolders = [] } = plan.security ?? plan;
   if (process.service === 'mapreduce-master' && jobFolders.length > 0)
     flags.push(['--job-folders', jobFolders.join(',')]);
+  // The machines of a larger cluster share no folder that the launcher could know.
+  const scratch = plan.scratch ?? (host === undefined ? path.join(path.dirname(dataFolder), 'scratch') : undefined);
+  if (process.service === 'mapreduce-master' && scratch !== undefined) flags.push(['--scratch', scratch]);
   return flags.flat();
 }
 

@@ -14,7 +14,7 @@ import { type FolderFilter, passes, undecidedColumn } from '../input/folder-colu
 import { refuseTable, refuseTableAround } from './lake-tables';
 import { Listings } from './listings';
 import { isStagingFolder } from './output-folder';
-import { isPartName } from './output-manifest';
+import { isPartName, MANIFEST } from './output-manifest';
 
 /** Function that rejects with `permission-denied` if a job may not use an absolute path. The path need not exist. */
 export type PathCheck = (file: Buffer) => Promise<void>;
@@ -57,9 +57,12 @@ const STATS_AT_ONCE = 32;
  * one extra read.
  */
 const GROWING_FILES_MAX = 100;
+/** Files with which Synod and Hadoop mark a finished output. */
+const END_MARKS = [MANIFEST, '_SUCCESS', '._SUCCESS.crc'];
 
 /**
  * Returns the regular files that match some globs. Follows symlinked folders, except when expanding `**`. Skips the staging folders of jobs.
+ * An empty folder has no files, and neither has an input of which `where` skips all folders.
  * @param check called for each folder and symbolic link, before the search looks inside
  * @throws {SynodError} `not-found` if a glob or a choice in its braces matches nothing; `failed-precondition` if a folder cannot be read;
  * `invalid-argument` for the files of a Delta, Iceberg or Hudi table
@@ -90,8 +93,10 @@ export async function findFiles(
         `${file} lies in no folder "${column}=…"; input.where chooses folders, so filter other columns in map`,
       );
   }
-  if (all.length === 0)
-    throw new SynodError('not-found', `no file of ${[patterns].flat().join(', ')} meets input.where`);
+  // The filter skips a folder without a look, but a mistyped path must not pass for an input without data.
+  for (const { folder: skipped, matches } of all.length === 0 ? searches : [])
+    if (matches === 0 && !(await isFolder(fileSystem, skipped)))
+      throw new SynodError('not-found', `there is no folder ${skipped.toString()}`);
   const sorted = all.sort((a, b) => a.document.compare(b.document));
   const distinct = sorted.filter(({ document }, at) => at === 0 || !document.equals(sorted[at - 1]!.document));
   const files = await stampFiles(fileSystem, folder, distinct);
@@ -119,6 +124,7 @@ async function searchGlob(scope: Scope, pattern: string): Promise<Search> {
     await walk(search, Buffer.alloc(0), segments, new Set([0]));
     if (search.matches > before) for (const choice of choices) unmatched.delete(choice);
   }
+  if (search.matches === 0 && glob.isFolder && (await isEmptyOutput(search))) return search;
   if (search.matches === 0) throw new SynodError('not-found', `no file matches ${pattern}`);
   if (!glob.plain && [...search.found.keys()].some((name) => name.endsWith('.parquet')))
     await refuseTableAround(fileSystem, glob.prefix, check, (inner) => entriesOf(search, inner));
@@ -128,6 +134,11 @@ async function searchGlob(scope: Scope, pattern: string): Promise<Search> {
     'not-found',
     `no file matches the choice ${JSON.stringify(choice.replace(/^\d+ /, ''))} of ${pattern}`,
   );
+}
+
+/** Reports whether a folder has nothing but the marks of a finished job. Hidden or uncommitted data does not count as no data. */
+async function isEmptyOutput({ fileSystem, folder, signal }: Search): Promise<boolean> {
+  return (await fileSystem.list(folder, signal)).every(({ name }) => END_MARKS.includes(name.toString()));
 }
 
 /** Returns the deepest folder that holds two folders. It is empty for a local folder and a bucket. */
@@ -153,14 +164,14 @@ async function stampFiles(fileSystem: FileSystem, folder: Buffer, found: readonl
 }
 
 /** Parses a glob pattern. If the pattern is the path of a folder, the result matches all files below the folder. */
-async function globOf(fileSystem: FileSystem, given: string, check: PathCheck): Promise<Glob> {
+async function globOf(fileSystem: FileSystem, given: string, check: PathCheck): Promise<Glob & { isFolder?: true }> {
   const pattern = await withExistingPathEscaped(fileSystem, given, check);
   try {
     const glob = parseGlob(pattern);
     const root = glob.plain ? unescapeGlob(pattern) : glob.prefix;
     await check(Buffer.from(root));
     if (!glob.plain || !(await isFolder(fileSystem, Buffer.from(root)))) return glob;
-    return everythingBelow(root);
+    return { ...everythingBelow(root), isFolder: true };
   } catch (error) {
     if (error instanceof SyntaxError)
       throw new SynodError('invalid-argument', `${pattern} is not a glob: ${error.message}`);

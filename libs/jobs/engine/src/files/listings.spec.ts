@@ -75,10 +75,18 @@ it.each(['t', 't/o/part-*'])('%s leaves out the parts of an unfinished commit', 
 
 it.each<[string, FolderFilter, string]>([
   ['t', { dya: 1 }, 'lies in no folder "dya=…"'],
-  ['t', { day: 2 }, 'meets input.where'],
-  ['t/day=1', { day: 2 }, 'meets input.where'],
+  ['typo/day=1/*', { day: 2 }, 'there is no folder'],
 ])('%s where %j is refused', async (glob, where, message) => {
   await expect(find(['t/day=1/a'], glob, where)).rejects.toThrow(message);
+});
+
+it.each(['t', 't/day=1'])('%s has no files if where skips all its folders', async (glob) => {
+  expect(await find(['t/day=1/a'], glob, { day: 2 })).toEqual([]);
+});
+
+it('a finished output without parts has no files, but an unfinished one is refused', async () => {
+  expect(await find(['t/_SUCCESS'], 't')).toEqual([]);
+  await expect(find(['t/_synod-commit', 't/part-00000'], 't')).rejects.toThrow('no file matches');
 });
 
 it.each([

@@ -1,0 +1,65 @@
+import { jobOutput, type PathCheck } from '@synod/engine';
+import { S3Error } from '@synod/files';
+import type { JobId } from '@synod/mapreduce';
+import { SynodError } from '@synod/runtime';
+import { bytesOf, sourcesOf } from '../job';
+import { jobError } from '../leader/job-error';
+import type { ResourcePorts } from '../leader/job-resources';
+import { findInputs } from '../planning/job-plan';
+import { type AcceptedPipeline, type PipelineSpec, type StageSpec, withoutScratch } from './pipeline';
+
+/** Looks for mistakes in all stages of a pipeline before any stage runs. Each error names its stage. */
+export class PipelineChecks {
+  constructor(
+    private readonly ports: ResourcePorts,
+    private readonly id: JobId,
+  ) {}
+
+  /** @throws {SynodError} `already-exists` if an output folder exists; `failed-precondition` if it cannot be created */
+  outputFolders({ stages }: PipelineSpec): Promise<void> {
+    return this.each(stages, 'create the output', async ({ output }) => {
+      if (output?.kind === 'folder') await jobOutput(this.ports.fileSystem, output.path, this.id).probe();
+    });
+  }
+
+  /** @throws {SynodError} `not-found` if a glob matches nothing; `permission-denied` */
+  inputFiles(stages: readonly StageSpec[], checkPath: PathCheck, signal: AbortSignal): Promise<void> {
+    return this.each(stages, 'read the input', async (stage) => {
+      await findInputs(withoutScratch(stage), this.ports.fileSystem, checkPath, { signal });
+    });
+  }
+
+  /** Checks the collections that the stages read and write. Needs the token of an accepted pipeline. */
+  collections({ stages, readTs = '0', token }: AcceptedPipeline): Promise<void> {
+    const { store } = this.ports;
+    return this.each(stages, 'read the store', async (stage) => {
+      for (const { input, settings } of sourcesOf(withoutScratch(stage))) {
+        if (input.kind !== 'store') continue;
+        const { condition } = settings;
+        await store.checkInput({ prefix: bytesOf(input.prefix), condition, readTs: BigInt(readTs), token });
+      }
+      if (stage.output?.kind === 'store') await store.checkOutput({ token, settings: stage.settings });
+    });
+  }
+
+  private async each(
+    stages: readonly StageSpec[],
+    action: string,
+    check: (stage: StageSpec) => Promise<void>,
+  ): Promise<void> {
+    for (const stage of stages) {
+      try {
+        await check(stage);
+      } catch (cause) {
+        const error = jobError(this.ports.log, this.id, action, cause);
+        // The caller tells a fault of S3 from a fault of this master by the class.
+        throw error instanceof S3Error && error.kind === 'unavailable' ? error : inStage(stage.name, error);
+      }
+    }
+  }
+}
+
+/** Returns an error with the name of a stage before its message. */
+export function inStage(name: string, { kind, message, details }: SynodError): SynodError {
+  return new SynodError(kind, `stage ${name}: ${message}`, details);
+}
