@@ -1,6 +1,8 @@
 import { defineJob } from '../api/define-job';
 import type { JobDefinition } from '../api/job';
 import { runLocal } from '../local/run-local';
+import { describeJob } from '../settings/definition';
+import { runJob } from '../testing/local-engine';
 import { sample } from '../testing/read-records';
 import { describeThrown } from '../values/errors';
 
@@ -37,6 +39,25 @@ it.each<[string, JobDefinition<Row>, string[] | Record<string, string | Buffer>]
   ],
 ])('a natural mistake fails with /%s/ and its line', async (message, job, records) => {
   await expect(runLocal(defineJob(job), records)).rejects.toThrow(new RegExp(`${message}.*mistakes\\.spec\\.ts:\\d+`));
+});
+
+it('a named reducer whose record is refused names the option for its fields', async () => {
+  const job = defineJob({ map: ({ emit }) => emit('a', 1), reduce: 'sum' });
+  const settings = { ...describeJob(job).settings, outputCollection: { collection: 'totals' } };
+  const done = (): Promise<void> => Promise.resolve();
+  const sink = {
+    resumed: undefined,
+    format: 'store',
+    due: false,
+    add() {},
+    save: done,
+    finish: done,
+    close: done,
+  } as const;
+  const openSink = () => ({ ...sink, refusal: () => 'the field "id" is missing' });
+  await expect(runJob(job, CSV, { settings, openSink })).rejects.toThrow(
+    `"id" is missing; the reducer 'sum' fills only the fields 'key' and 'value', which output.fields names`,
+  );
 });
 
 describe('the text of a thrown error', () => {

@@ -49,7 +49,18 @@ function named(reduce: ReducerName, { table, collection }: Results): GroupFuncti
   const resultOf = ({ groups }: KeyGroup) => (reduce === 'distinct' ? [...groups.texts()] : groups.number());
   if (table === undefined && collection === undefined) return (group, call) => call.emit(group.key, resultOf(group));
   const [key = 'key', value = 'value'] = collection?.fields ?? table?.columns?.map(({ name }) => name) ?? [];
-  return (group, call) => call.emit(group.key, { [key]: strictText(group.key), [value]: resultOf(group) });
+  const run: GroupFunction = (group, call) =>
+    call.emit(group.key, { [key]: strictText(group.key), [value]: resultOf(group) });
+  if (collection === undefined) return run;
+  return (group, call) => {
+    try {
+      run(group, call);
+    } catch (error) {
+      // The user has not written this record, and may not know its fields.
+      const fields = `the reducer '${reduce}' fills only the fields ${shown(key)} and ${shown(value)}, which output.fields names`;
+      throw error instanceof RangeError ? new RangeError(`${error.message}; ${fields}`) : error;
+    }
+  };
 }
 
 /** Wraps a user's `reduce` or `combine`, and throws on mistakes that would otherwise lose data silently. */

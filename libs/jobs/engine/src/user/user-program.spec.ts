@@ -77,7 +77,7 @@ describe('a job', () => {
   });
 
   it('fails for good at one bad record more than its maximum', async () => {
-    const job = defineJob<number>({ map: ({ data }) => data, onError: 'skip', maxSkipped: 2 });
+    const job = defineJob<number>({ map: ({ data }) => void data, onError: 'skip', maxSkipped: 2 });
     expect((await runLocal(job, ['x', '1', 'y'])).skipped).toHaveLength(2);
     await expect(runLocal(job, ['x', 'y', 'z'])).rejects.toMatchObject({
       failure: { kind: 'input', place: { preview: 'z' } },
