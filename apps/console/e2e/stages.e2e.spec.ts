@@ -1,11 +1,21 @@
+import { writeFileSync } from 'node:fs';
+import path from 'node:path';
 import { installedChromium, whereInstalled } from '@synod/harness';
 import { type Browser, chromium } from 'playwright-core';
 import type { JobDetails, Stage } from '../src/api';
-import { ShownCluster } from './shown-cluster';
+import { persistently, ShownCluster } from './shown-cluster';
 import { Visitor } from './visitor';
 
 const SMALL = ['--consensus', '1', '--storage', '1', '--coordinators', '1', '--masters', '1', '--workers', '1'];
 const MARKUP = `/a/long/path/to/the/reports/of/this/year/<img src=x>/*.csv`;
+
+const PIPELINE = `import { definePipeline } from 'synod/jobs';
+export default definePipeline(({ read }) => {
+  const totals = read({ store: 'orders/' }).groupBy((order) => order.value).aggregate(({ count }) => ({ n: count() }));
+  const named = totals.join(read({ store: 'names/' }), (total) => total.key, (name) => name.value);
+  named.map(([{ n }, { key }]) => ({ key, value: n })).write({ store: 'report/<b>/' });
+  totals.top(1, ({ n }) => -n).map(({ key, n }) => ({ key, value: n })).write({ store: 'top/' });
+});`;
 
 /** Returns a pipeline that has failed after two thirds of its stages. Every third stage also reads the first. */
 function madeUp(count: number): JobDetails {
@@ -39,6 +49,24 @@ whereInstalled('chromium', 'the graph of a pipeline', () => {
   });
 
   afterAll(() => Promise.all([cluster.stop(), browser?.close()]));
+
+  it('links to the job of each stage, which links back', async () => {
+    const file = path.join(cluster.folder, 'report.ts');
+    writeFileSync(file, PIPELINE);
+    for (const key of ['orders/1', 'orders/2', 'names/ada']) await persistently(() => cluster.client.kv.put(key, '7'));
+    const { id } = await cluster.client.jobs.run(file);
+    const visitor = await Visitor.arrive(browser, cluster.ready.console);
+    await using page = visitor.page;
+    await visitor.open(`jobs?job=${id}`);
+    await visitor.sees('.job .tag', 'succeeded');
+    await visitor.sees('.stage-frame li', /succeeded1 row.*writes store:report\/<b>\//);
+    await page.locator('.stage-frame a').first().click();
+    await page.locator('.timeline rect').first().waitFor();
+    expect(await visitor.inaccessible()).toEqual([]);
+    await page.getByRole('link', { name: id, exact: true }).click();
+    await visitor.sees('.stages', /(\d) of \1 finished/);
+    expect(visitor.complaints).toEqual([]);
+  });
 
   it.each([
     [1, 'light', 1400],

@@ -48,8 +48,7 @@ export function resultText({ jobId, output, reduces, skipped, counters, stages }
   const places = stages
     .filter((stage) => stage.output !== '')
     .map((stage) => `${countText(stage.rows, 'row')} of stage ${stage.name} in ${stage.output}\n`);
-  const own = output === '' ? 'the rows go to later stages\n' : `${results} in ${output}\n`;
-  return [...(stages.length > 0 ? places : [own]), ...notes].join('');
+  return [...(stages.length > 0 ? places : [`${results} in ${output}\n`]), ...notes].join('');
 }
 
 /** Formats the state, the faults, the counters and the stages of a job. */

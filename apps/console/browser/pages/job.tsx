@@ -126,7 +126,8 @@ function Summary({ job }: { job: JobDetails }) {
           {job.reason}
         </p>
       )}
-      {ENDED[state] === undefined && state !== 'committing' && <Cancel id={job.id} />}
+      {/* Cancelling a stage would cancel its whole pipeline. */}
+      {ENDED[state] === undefined && state !== 'committing' && job.parent === '' && <Cancel id={job.id} />}
     </>
   );
 }

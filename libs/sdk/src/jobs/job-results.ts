@@ -15,18 +15,18 @@ export type JobOutput = Pick<StageStatus, 'jobId' | 'state' | 'output'>;
  */
 export function outputOf(job: JobProgress, stage?: string): JobOutput {
   const { jobId, state, stages, parent } = job;
+  // The output of a stage's job may be scratch data, and only its pipeline knows.
+  if (parent !== '') throw invalid(`job ${jobId} is a stage; ask for the results of its pipeline ${parent}`);
   if (stages.length === 0) {
     if (stage !== undefined) throw invalid(`job ${jobId} is no pipeline, and has no stages`);
-    if (parent !== '' && job.output === '')
-      throw invalid(`job ${jobId} only passes rows to later stages; ask for the results of its pipeline ${parent}`);
     return job;
   }
   const writers = stages.filter(({ output }) => output !== '');
-  const [chosen, other] = writers.filter(({ name }) => stage === undefined || name === stage);
+  const [chosen, ...others] = writers.filter(({ name }) => stage === undefined || name === stage);
   // A stage may have written its output although another has failed.
-  if (chosen !== undefined && other === undefined)
+  if (chosen !== undefined && others.every(({ output }) => output === chosen.output))
     return { jobId, state: stage === undefined ? state : chosen.state, output: chosen.output };
-  const problem = stage === undefined ? `has ${writers.length} outputs` : `has no output in a stage ${stage}`;
+  const problem = stage === undefined ? 'has several outputs' : `has no output in a stage ${stage}`;
   const choices = writers.map(({ name, output }) => `${name} for ${output}`).join(', ');
   throw invalid(`pipeline ${jobId} ${problem}; choose with --stage, or the option stage: ${choices}`);
 }

@@ -24,7 +24,7 @@ describe('a pipeline', () => {
     ]);
     expect(total).toMatchObject({
       inputs: [{ name: 'a', stage: '1-group' }],
-      output: path.resolve('total/20270131T030000Z'),
+      output: path.resolve(`total/${time.getTime()}`),
     });
     const report = Namespace.of('staging').qualify('report');
     expect(parseSettings(write!.settings!).outputCollection).toEqual({ collection: report });

@@ -19,7 +19,7 @@ import {
   STORE,
 } from './job-places';
 import { BUILT_INS, type JobRequest } from './job-request';
-import { placesAt, withTime } from './job-time';
+import { withTime } from './job-time';
 
 /** Job or stage without its program, after the submitter's choices have been applied. */
 interface Work {
@@ -71,7 +71,7 @@ export function jobSpec(given: JobRequest, namespace: Namespace = Namespace.DEFA
 function workOf({ inputs, output, settings, reducers, splitBytes }: StageDescription, submitted: Work): Work {
   return {
     inputs,
-    output: settings.stage === undefined ? output : placesAt(new Date(settings.stage.timeMs), output),
+    output,
     reducers: reducers ?? (settings.mapOnly ? 0 : submitted.reducers),
     splitBytes: splitBytes ?? submitted.splitBytes,
     settings: { ...settings, ...submitted.settings },

@@ -7,7 +7,7 @@ import type { JobRequest } from './job-request';
 const MARK = '{time}';
 
 /** Fills paths and prefixes with a form that any file system takes, such as `20270101T030000Z`. */
-export function placesAt<T>(time: Date, places: T): T {
+function placesAt<T>(time: Date, places: T): T {
   return filled(places, time.toISOString().replace(/[-:]|\.\d+/g, '')) as T;
 }
 

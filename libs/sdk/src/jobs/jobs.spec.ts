@@ -40,6 +40,8 @@ describe('the results of a pipeline', () => {
 
   it('are those of its only output', async () => {
     expect(await (await jobWith({ stages: written() })).results()).toMatchObject([{ name: 'part-00000' }]);
+    const stages = ['1-write', '2-write'].map((name) => aStage(name, { output: 'collection:c' }));
+    await expect((await jobWith({ stages })).results()).rejects.toThrow('query the collection instead');
   });
 
   it('are chosen by the stage if there are several, also after the failure of another stage', async () => {
@@ -48,13 +50,13 @@ describe('the results of a pipeline', () => {
       stages: [...written(), aStage('3-write', { state: 'failed', output: '/a, b' })],
     });
     const choices = `choose with --stage, or the option stage: 2-top for ${folder}, 3-write for /a, b`;
-    await expect(job.results()).rejects.toThrow(`pipeline j has 2 outputs; ${choices}`);
+    await expect(job.results()).rejects.toThrow(`pipeline j has several outputs; ${choices}`);
     await expect(job.results({ stage: '1-group' })).rejects.toThrow(`has no output in a stage 1-group; ${choices}`);
     await expect(job.results({ stage: '3-write' })).rejects.toThrow('has no results; its state is failed');
     expect(await job.results({ stage: '2-top' })).toHaveLength(1);
   });
 
-  it('are not those of a job, or of a stage that writes scratch data', async () => {
+  it('are not those of a job, or of a stage', async () => {
     await expect((await jobWith({ output: folder })).results({ stage: '2-top' })).rejects.toThrow(
       'job j is no pipeline',
     );
@@ -62,18 +64,17 @@ describe('the results of a pipeline', () => {
   });
 });
 
-it('a list has a pipeline once, with its stages', async () => {
+it('only the progress of a pipeline has stages', async () => {
   const { synod } = new MemoryClient();
   const stages = [aStage('1-group', { state: 'reducing', progress: 1, jobId: 's' }), aStage('2-top')];
-  const all = [{ jobId: 'plain' }, { jobId: 'p', stages }, { jobId: 's', parent: 'p' }];
+  const all = [{ jobId: 'plain' }, { jobId: 'p', stages }];
   jest.spyOn(synod.masters, 'listAll').mockResolvedValue(all.map((fields) => aJob({ namespace: '', ...fields })));
-  const [plain, pipeline, ...others] = await synod.jobs.list();
+  const [plain, pipeline] = await synod.jobs.list();
   expect(plain!.latest).not.toHaveProperty('stages');
   expect(pipeline!.latest.stages).toMatchObject([
     { jobId: 's', percent: 99 },
     { state: 'waiting', percent: 0 },
   ]);
-  expect(others).toEqual([]);
 });
 
 it('a time is a valid Date, and a schedule takes none', async () => {

@@ -132,11 +132,9 @@ export class Masters {
     return { job: progressOf(job), skipped: skipped.map(badRecordOf), timeline: timeline.map(attemptSpanOf) };
   }
 
-  /** Returns the jobs of this client's namespace. The jobs of a pipeline's stages appear only in its `stages`. */
+  /** Returns the jobs of this client's namespace. */
   async list(call = UNLIMITED): Promise<JobProgress[]> {
-    return (await this.listAll(call)).filter(
-      ({ namespace, parent }) => namespace === this.namespace.name && parent === '',
-    );
+    return (await this.listAll(call)).filter(({ namespace }) => namespace === this.namespace.name);
   }
 
   /** Counts the unfinished jobs of all users in this client's namespace. `jobId` is one of them, or empty if the user may see none. */

@@ -13,7 +13,14 @@ export function aPipeline(time: Date): PreparedProgram {
     params: { day: String },
     stages: [
       { name: '1-group', settings, inputs: { a: { files: 'in/*.csv' }, b: { store: 'notes/' } } },
-      { name: '2-total', settings, inputs: grouped, output: { folder: 'total/{time}' }, reducers: 1, splitBytes: 4096 },
+      {
+        name: '2-total',
+        settings,
+        inputs: grouped,
+        output: { folder: `total/${time.getTime()}` },
+        reducers: 1,
+        splitBytes: 4096,
+      },
       { name: '3-write', settings: { ...settings, mapOnly: true }, inputs: grouped, output: { collection: 'report' } },
     ],
   };
