@@ -161,7 +161,7 @@ it.each<[string, object, Value]>([
 ])('the next job reads the rows of a %s table with %j', async (format, output, row) => {
   const rows: unknown[] = [];
   const file = await fileOf({ format, ...output }, [row, row]);
-  await runLocal(defineJob({ map: ({ data }) => rows.push(data) }), { [`part-00000.${format}`]: file });
+  await runLocal(defineJob({ map: ({ data }) => void rows.push(data) }), { [`part-00000.${format}`]: file });
   expect(rows).toEqual([row, row]);
 });
 
