@@ -25,6 +25,13 @@ install_from_conda() {
   export PATH="$PATH:$scratch/$2/bin"
 }
 
+# DuckDB runs SQL, and checks Parquet output. It is too large to be a dependency of the workspace.
+install_duckdb() {
+  npm install --silent --no-audit --no-fund --ignore-scripts --prefix "$scratch/duckdb" @duckdb/node-api@1.5.2-r.1 ||
+    echo 'could not install DuckDB'
+  export NODE_PATH="$scratch/duckdb/node_modules"
+}
+
 install_gate_tools() {
   install_missing curl=curl etcd=etcd-server etcdctl=etcd-client chromium=chromium sqlite3=sqlite3
   install_from_conda grpcurl grpcurl
@@ -36,7 +43,7 @@ install_gate_tools() {
     keyv@5.6.0 keyv-6@npm:keyv@6.2.0 @keyv/test-suite@2.1.2 vitest@4.1.12 \
     express@5.3.0 express-session@1.19.0 express-rate-limit@8.7.6 @types/express@5.0.6 @types/express-session@1.19.0 ||
     echo 'could not install the peers of the adapters'
-  export NODE_PATH="$scratch/peers/node_modules"
+  export NODE_PATH="$scratch/peers/node_modules:${NODE_PATH:-}"
 }
 
 # Installs the compilers and libraries for the stubs of docs/develop/stubs.md.
@@ -50,12 +57,10 @@ install_stub_tools() {
 }
 
 install_campaign_tools() {
+  install_duckdb
   install_gate_tools
   install_missing promtool=prometheus h2load=nghttp2-client script=bsdutils unshare=util-linux ip=iproute2 mount=mount \
     systemd-notify=systemd python3=python3 nft=nftables vde_switch=vde-switch wirefilter=vde-wirefilter faketime=faketime
   install_stub_tools
   install_from_conda weed seaweedfs
-  # DuckDB checks Parquet output. It is too large to be a dependency of the workspace.
-  npm install --silent --no-audit --no-fund --prefix "$scratch/duckdb" @duckdb/node-api@1.5.2-r.1 || echo 'could not install DuckDB'
-  export NODE_PATH="$scratch/duckdb/node_modules:$NODE_PATH"
 }

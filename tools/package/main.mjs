@@ -110,7 +110,8 @@ function manifest() {
       ]),
   );
   // A client that submits the file of a job compiles it with the application's esbuild.
-  const peers = { ...PEERS, ...(flags.client && { esbuild: '*' }) };
+  // DuckDB's versions are prereleases, which no range covers. The engine checks the version when it loads the package.
+  const peers = { ...PEERS, ...(flags.client ? { esbuild: '*' } : { '@duckdb/node-api': '*' }) };
   return {
     name: 'synod',
     version,

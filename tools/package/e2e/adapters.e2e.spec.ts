@@ -51,7 +51,11 @@ where(peersFolder !== undefined, 'the peers of .ci/tools.sh in NODE_PATH', 'adap
     const rangeOf = (name: string): string =>
       `^${(JSON.parse(read(`node_modules/${name}/package.json`)) as { version: string }).version}`;
     const tested = Object.fromEntries(ADAPTERS.map((name) => [name, rangeOf(name)]));
-    expect(peerDependencies).toEqual({ ...tested, keyv: `${rangeOf('keyv')} || ${rangeOf('keyv-6')}` });
+    expect(peerDependencies).toEqual({
+      ...tested,
+      keyv: `${rangeOf('keyv')} || ${rangeOf('keyv-6')}`,
+      '@duckdb/node-api': '*',
+    });
   });
 
   it.each([

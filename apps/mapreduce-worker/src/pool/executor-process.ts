@@ -34,7 +34,7 @@ export interface ProcessOptions {
   /** Returns the worker's current keys for S3. */
   readonly s3Access?: S3AccessSource;
   readonly heapMb: number;
-  /** Variables that user code sees; by default only `PATH`. The worker's other variables may hold its secrets. */
+  /** Variables that user code sees; by default only `PATH` and `NODE_PATH`. The worker's other variables may hold its secrets. */
   readonly environment?: NodeJS.ProcessEnv;
 }
 
@@ -78,12 +78,14 @@ export class ExecutorProcess {
     const mark = randomUUID();
     this.folder = path.join(scratch, `executor.${mark.slice(0, 8)}`);
     mkdirSync(this.folder, { recursive: true });
+    const { PATH, NODE_PATH } = process.env;
     this.child = fork(entry, [consensus.join(','), credentialsFile, certsDir], {
       // This serialization format preserves buffers.
       serialization: 'advanced',
       detached: true,
       stdio: ['ignore', 'pipe', 'pipe', 'pipe', 'pipe', 'ipc'],
-      env: { PATH: process.env['PATH'], ...environment, TMPDIR: this.folder, [FAMILY_VARIABLE]: mark },
+      // With `NODE_PATH`, an executor finds the same optional packages as its worker.
+      env: { PATH, NODE_PATH, ...environment, TMPDIR: this.folder, [FAMILY_VARIABLE]: mark },
       execArgv: [
         `--max-old-space-size=${heapMb}`,
         // With a small old generation, every few megabytes of new buffers would start a full collection.

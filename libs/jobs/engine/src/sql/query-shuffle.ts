@@ -1,7 +1,98 @@
+// A query is a shuffle with one reduce task. The key of a pair is the index of a table, and its value is a message of tables/messages.ts.
+import type { Groups } from '@synod/kernel';
+import type { Attempt } from '../attempt/attempt';
 import { badInput } from '../attempt/failure';
-import type { SqlStep } from '../pipeline/plan/steps';
-import type { Shuffle } from '../pipeline/shuffles/shuffle';
+import type { FileRange } from '../attempt/orders';
+import { type SqlStep, type Step, stepError } from '../pipeline/plan/steps';
+import { type EmitText, NO_SUBJECT, type Reduction, type Sender, type Shuffle } from '../pipeline/shuffles/shuffle';
+import { findDuckDb } from './duckdb';
+import { runQuery } from './query';
+import { folded, identifier } from './sql-text';
+import { fileMessage, type PreparedRow, prepareRow, RowSender } from './tables/messages';
+import { inspectFile } from './tables/passed-file';
+import type { TableSpec } from './tables/table';
 
-export function queryShuffle(_step: SqlStep): Shuffle {
-  throw badInput('this worker cannot run SQL');
+/** Value by which `synod sql` asks for the numbers in CSV files. Its name has a dot, so it is no parameter. */
+const CSV_NUMBERS = 'synod.csvNumbers';
+/** Steps that pass on some of their rows unchanged. */
+const KEEP_COLUMNS: readonly Step['kind'][] = ['filter', 'top', 'distinct'];
+
+/** @throws {AttemptError} if DuckDB is missing. A map task checks that too, before it reads anything. */
+export function queryShuffle(step: SqlStep): Shuffle {
+  findDuckDb();
+  const names = step.tables.map((name) => folded(identifier(name)));
+  const twice = step.tables.find((_, at) => names.indexOf(names[at]!) !== at);
+  if (twice !== undefined) throw badInput(`two tables of a query are named ${twice}, because SQL ignores the case`);
+  return new QueryShuffle(step);
+}
+
+class QueryShuffle implements Shuffle {
+  /** Messages for the files of the split that DuckDB will read. */
+  private readonly passed: string[] = [];
+  private form: 'values' | 'cells' = 'values';
+
+  constructor(private readonly step: SqlStep) {}
+
+  async splitPairs(side: number, read: Step, attempt: Attempt): Promise<[string, string][] | undefined> {
+    const { split, settings: reading } = attempt;
+    // In a union, the types of a file would clash with those of the other rows.
+    if (split?.kind !== 'files' || read.kind !== 'read' || read !== this.step.from[side]) return undefined;
+    const rest: FileRange[] = [];
+    let hasOnlyCells = true;
+    for (const range of split.ranges) {
+      const file = await inspectFile(split.folder, range, { reading, declared: read.types });
+      if (typeof file === 'string') rest.push(range);
+      else if (range.start === 0) this.passed.push(fileMessage(file));
+      if (file === 'rows') hasOnlyCells = false;
+      attempt.progress.report();
+    }
+    if (rest.length === 0) return this.passed.map((message) => [String(side), message]);
+    if (hasOnlyCells && this.step.values[CSV_NUMBERS] === true) this.form = 'cells';
+    // The end of a Parquet file may share a split with other files. Its rows must not arrive a second time.
+    Object.assign(split, { ranges: rest });
+    return undefined;
+  }
+
+  sender(side: number, emit: EmitText): Sender<PreparedRow> {
+    const send = (message: string): void => emit(String(side), message);
+    const rows = new RowSender(send, this.form);
+    return {
+      prepare: (row) => {
+        try {
+          return prepareRow(row);
+        } catch (error) {
+          throw stepError(this.step, (error as Error).message);
+        }
+      },
+      add: (row) => rows.add(row),
+      flush: () => {
+        this.passed.splice(0).forEach(send);
+        rows.flush();
+      },
+    };
+  }
+
+  async reduce({ groups, attempt, produce }: Reduction): Promise<void> {
+    const { query: text, values, tables: names, from } = this.step;
+    const tables = names.map((name, side) => ({ name, ...columnsOf(from[side]!) }));
+    const { scratchPrefix, settings, progress } = attempt;
+    const options = { folder: `${scratchPrefix}.sql`, limits: settings.limits, progress };
+    for await (const rows of runQuery({ text, values, tables }, messagesIn(groups), options))
+      produce(NO_SUBJECT, (take) => rows.forEach((row) => take(row)));
+  }
+}
+
+/** Returns what a `read` says about the columns of a step's rows. */
+function columnsOf(step: Step): Omit<TableSpec, 'name'> {
+  if (KEEP_COLUMNS.includes(step.kind)) return columnsOf(step.from[0]!);
+  if (step.kind !== 'read') return {};
+  const { columns, optionalColumns = [] } = step.reading;
+  return { declared: step.types, columns: columns && [...new Set([...columns, ...optionalColumns])] };
+}
+
+function* messagesIn(groups: Groups): Generator<[table: number, message: Buffer]> {
+  while (groups.nextKey()) {
+    const table = Number(groups.keyText);
+    for (const message of groups.values()) yield [table, message];
+  }
 }

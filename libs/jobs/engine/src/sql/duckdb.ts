@@ -1,0 +1,99 @@
+// The parts of `@duckdb/node-api` that queries use. The package is large, so Synod neither depends on it nor bundles it.
+import { createRequire } from 'node:module';
+import { badPath } from '../attempt/failure';
+
+const PACKAGE = '@duckdb/node-api';
+/** Release that the tests run. The sandbox and the check of a stream's end are not known to work in earlier ones. */
+const RELEASE = '1.5.2-r.1';
+const REMEDY = `run "npm install ${PACKAGE}@${RELEASE}" where synod is installed, on every worker`;
+
+export interface DuckDb {
+  readonly DuckDBInstance: { create(path: string, settings: Record<string, string>): Promise<Instance> };
+  /** Name of each `typeId`. */
+  readonly DuckDBTypeId: Readonly<Record<number, string>>;
+  readonly DuckDBVarCharVector: { readonly prototype: { getItem: (this: unknown, row: number) => string | null } };
+  readonly DuckDBBlobVector: {
+    readonly prototype: { getItem: (this: unknown, row: number) => { readonly bytes: Buffer } | null };
+  };
+  readonly ResultReturnType: { readonly INVALID: number };
+  version(): string;
+}
+
+export interface Instance {
+  connect(): Promise<Connection>;
+  closeSync(): void;
+}
+
+export interface Connection {
+  runAndReadAll(sql: string, values?: readonly string[]): Promise<{ getRows(): unknown[][] }>;
+  prepare(sql: string): Promise<Prepared>;
+  closeSync(): void;
+}
+
+/** Prepared statement. Parameters count from 1. */
+export interface Prepared {
+  readonly parameterCount: number;
+  parameterName(at: number): string;
+  bindNull(at: number): void;
+  bindBoolean(at: number, value: boolean): void;
+  bindInteger(at: number, value: number): void;
+  bindBigInt(at: number, value: bigint): void;
+  bindHugeInt(at: number, value: bigint): void;
+  bindDouble(at: number, value: number): void;
+  bindVarchar(at: number, value: string): void;
+  bindBlob(at: number, value: Uint8Array): void;
+  bindTimestamp(at: number, value: { readonly micros: bigint }): void;
+  run(): Promise<unknown>;
+  stream(): Promise<Result>;
+  destroySync(): void;
+}
+
+export interface Result {
+  readonly returnType: number;
+  columnNames(): string[];
+  columnType(column: number): ValueType;
+  fetchChunk(): Promise<Chunk | null>;
+}
+
+export interface Chunk {
+  readonly rowCount: number;
+  getColumnValues(column: number): unknown[];
+}
+
+/** Type of a value. Each of the other fields exists only in the kinds of type that need it. */
+export interface ValueType {
+  readonly typeId: number;
+  readonly alias?: string | undefined;
+  readonly keyType: ValueType;
+  readonly valueType: ValueType;
+  readonly entryNames: readonly string[];
+  readonly entryTypes: readonly ValueType[];
+  readonly memberTags: readonly string[];
+  readonly memberTypes: readonly ValueType[];
+}
+
+/**
+ * Returns the path of DuckDB's package, without loading it. Node looks beside Synod's own package, and in `NODE_PATH`.
+ * @throws {AttemptError} of the kind `path`, so that the task tries the other workers
+ */
+export function findDuckDb(from: string = __filename): string {
+  try {
+    return createRequire(from).resolve(PACKAGE);
+  } catch {
+    throw badPath(`SQL needs the package ${PACKAGE}; ${REMEDY}`);
+  }
+}
+
+/** @throws {AttemptError} of the kind `path` if DuckDB is missing, too old, or has no binary for this machine */
+export function loadDuckDb(from: string = __filename): DuckDb {
+  const file = findDuckDb(from);
+  let library: DuckDb;
+  try {
+    library = createRequire(from)(file) as DuckDb;
+  } catch (error) {
+    throw badPath(`${PACKAGE} does not load (${(error as Error).message.split('\n', 1)[0]}); ${REMEDY}`);
+  }
+  const version = library.version().replace(/^v/, '');
+  if (version.localeCompare(RELEASE.replace(/-.*/, ''), 'en', { numeric: true }) >= 0) return library;
+  throw badPath(`DuckDB ${version} is too old; ${REMEDY}`);
+}

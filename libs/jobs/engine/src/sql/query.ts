@@ -1,0 +1,91 @@
+// The task that runs a query passes five steps:
+//   1. parse    refuses anything but one SELECT
+//   2. receive  collects rows in files, and the paths of Parquet files
+//   3. load     makes a view of each table
+//   4. lock     takes away all other files, and the network
+//   5. run      streams the result
+// The user's text reaches only DuckDB's parser before step 4.
+import { AttemptError } from '../attempt/failure';
+import { Database, type DatabaseOptions } from './database';
+import { resultRows, type Values } from './result-rows';
+import { folded, identifier } from './sql-text';
+import { Statement } from './statement';
+import { checkUnchanged } from './tables/passed-file';
+import { Table, type TableSpec } from './tables/table';
+
+export interface Query {
+  readonly text: string;
+  readonly values: Values;
+  readonly tables: readonly TableSpec[];
+}
+
+/**
+ * Runs a query, and yields the rows of its result in order, some at a time.
+ * @param messages messages of the map tasks, each with the index of its table
+ * @throws {AttemptError} if the query is wrong, or an input has changed
+ */
+export async function* runQuery(
+  query: Query,
+  messages: Iterable<readonly [table: number, message: Buffer]>,
+  context: DatabaseOptions,
+): AsyncGenerator<object[]> {
+  const database = await Database.open(context);
+  try {
+    const statement = await Statement.parse(database, query.text);
+    const tables = query.tables.map((spec, index) => new Table(database, index, spec));
+    for (const [index, message] of messages) {
+      tables[index]!.receive(message);
+      context.progress.report();
+    }
+    await checkFiles(tables, context);
+    const hints = await createViews(database, statement, tables);
+    await database.lock();
+    let hasRows = false;
+    try {
+      for await (const rows of resultRows(database, query.text, query.values)) {
+        hasRows = true;
+        yield rows;
+      }
+    } catch (error) {
+      await checkFiles(tables, context);
+      throw hasRows ? error : withHints(error, hints);
+    }
+    await checkFiles(tables, context);
+  } finally {
+    database.close();
+  }
+}
+
+async function checkFiles(tables: readonly Table[], { progress }: DatabaseOptions): Promise<void> {
+  for (const file of tables.flatMap(({ files }) => files)) {
+    await checkUnchanged(file);
+    progress.report();
+  }
+}
+
+/** Returns facts about the tables that may explain a failure of the query. */
+async function createViews(database: Database, statement: Statement, tables: readonly Table[]): Promise<string[]> {
+  const views = [];
+  for (const table of tables) views.push(await table.load());
+  const known = [...tables.map(({ spec }) => spec.name), ...views.flatMap((view) => view?.columns ?? [])];
+  const taken = new Set(known.map(folded));
+  const hints: string[] = [];
+  for (const [at, table] of tables.entries()) {
+    const { name } = table.spec;
+    // A day without orders must not fail a nightly report, so such a table gets the columns that the query expects.
+    const view = views[at] ?? table.emptyView(statement.columnsExpectedIn(name, taken));
+    if (views[at] === undefined) {
+      for (const column of view.columns) taken.add(folded(column));
+      hints.push(`the table ${name} has no rows, so its columns are unknown; write ${name}.COLUMN, and cast it`);
+    }
+    for (const [column, problem] of view.problems) if (statement.mentions(column)) hints.push(problem);
+    await database.run(`CREATE VIEW ${identifier(name)} AS ${view.select}`);
+  }
+  return hints;
+}
+
+function withHints(error: unknown, hints: readonly string[]): unknown {
+  if (!(error instanceof AttemptError)) return error;
+  const added = hints.filter((hint) => !error.message.includes(hint)).slice(0, 2);
+  return new AttemptError({ ...error.failure, message: [error.message, ...added].join('; ') });
+}

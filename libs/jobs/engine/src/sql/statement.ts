@@ -1,0 +1,97 @@
+// Checks a query with DuckDB's parser, before anything runs.
+import { badInput } from '../attempt/failure';
+import type { Database } from './database';
+import { folded } from './sql-text';
+
+/**
+ * Table functions that only compute. Locking the database is not enough: `enable_logging` changes settings despite the lock, and `query`
+ * runs text that this check has not seen.
+ */
+const TABLE_FUNCTIONS = ['range', 'generate_series', 'unnest', 'repeat', 'json_each', 'json_tree', 'pg_timezone_names'];
+/** Scalar function that plans a statement from text. */
+const PLANNER = 'json_serialize_plan';
+
+/** Node of DuckDB's syntax tree. Each field exists only in some kinds of node. */
+interface Node {
+  readonly type?: unknown;
+  readonly alias?: string;
+  readonly table_name?: string;
+  readonly column_names?: readonly string[];
+  readonly using_columns?: readonly string[];
+  readonly function_name?: string;
+  readonly function?: Node;
+}
+
+interface Parsed {
+  readonly error_type?: string;
+  readonly statements?: readonly Node[];
+}
+
+/** One query that reads only tables. */
+export class Statement {
+  /** @throws {AttemptError} unless the text is such a query */
+  static async parse(database: Database, text: string): Promise<Statement> {
+    if (text.includes('\0') || /\p{Surrogate}/u.test(text))
+      throw badInput('the query contains NUL or half of a character');
+    const [[tree]] = (await database.run('SELECT json_serialize_sql($1::VARCHAR)', [text])) as [[string]];
+    // The tree has the infinite constants of a query as bare words.
+    const json = tree.replaceAll(/"(?:[^"\\]|\\.)*"|-?Infinity|NaN/g, (token) => (token[0] === '"' ? token : 'null'));
+    const { error_type: errorType, statements } = JSON.parse(json) as Parsed;
+    // Only this call shows the place of a syntax error.
+    if (errorType === 'parser') (await database.wait(database.connection.prepare(text))).destroySync();
+    if (statements?.length !== 1)
+      throw badInput('the query must be exactly one SELECT statement; a PIVOT must list its values with IN');
+    const nodes = nodesOf(statements);
+    for (const { type, function: call, function_name: scalar = '' } of nodes) {
+      const name = folded(type === 'TABLE_FUNCTION' ? (call?.function_name ?? '') : scalar);
+      if (type === 'TABLE_FUNCTION' ? !TABLE_FUNCTIONS.includes(name) : name === PLANNER)
+        throw badInput(
+          `a query may not call ${JSON.stringify(name)}; it reads only its declared tables, and ${TABLE_FUNCTIONS.join(', ')}`,
+        );
+    }
+    return new Statement(text, nodes);
+  }
+
+  private constructor(
+    readonly text: string,
+    private readonly nodes: readonly Node[],
+  ) {}
+
+  /** Reports whether the query has a name, as a column or as a part of one. */
+  mentions(name: string): boolean {
+    return this.nodes.some((node) => namesIn(node).some((each) => folded(each) === folded(name)));
+  }
+
+  /**
+   * Returns the columns that the query expects in a table whose columns are unknown.
+   * @param taken folded names of the tables, and of the columns that other tables have
+   */
+  columnsExpectedIn(table: string, taken: ReadonlySet<string>): string[] {
+    const { nodes } = this;
+    const isTable = ({ type, table_name: name = '' }: Node): boolean =>
+      type === 'BASE_TABLE' && folded(name) === folded(table);
+    const own = new Set(nodes.filter(isTable).map(({ alias }) => folded(alias || table)));
+    if (own.size === 0) return [];
+    // A column would hide an alias of the query. In `sum(cents) AS cents`, though, the name is a column too.
+    const defines = (node: Node, name: string): boolean =>
+      !nodesOf(node).some(({ column_names: [first, ...rest] = [] }) => rest.length === 0 && first === name);
+    const aliases = nodes.flatMap((node) => (node.alias && defines(node, node.alias) ? [folded(node.alias)] : []));
+    const expected = nodes.flatMap(({ column_names: [first, second] = [], using_columns: shared = [] }) => {
+      if (first === undefined) return shared;
+      if (second !== undefined && own.has(folded(first))) return [second];
+      return taken.has(folded(first)) || aliases.includes(folded(first)) ? [] : [first];
+    });
+    return [...new Map(expected.map((name) => [folded(name), name])).values()];
+  }
+}
+
+function namesIn({ column_names: parts = [], using_columns: shared = [] }: Node): readonly string[] {
+  return [...parts, ...shared];
+}
+
+function nodesOf(tree: unknown, found: Node[] = []): Node[] {
+  if (typeof tree !== 'object' || tree === null) return found;
+  if (!Array.isArray(tree)) found.push(tree);
+  for (const child of Object.values(tree)) nodesOf(child, found);
+  return found;
+}
