@@ -20,6 +20,7 @@ import { playCommand } from './commands/play';
 import { queueCommand } from './commands/queue';
 import { serveCommand } from './serve/serve';
 import { snapshotCommand } from './commands/snapshot';
+import { sqlCommand } from './sql/sql';
 import { topCommand } from './top/top';
 import { usageCommand } from './usage/usage';
 import { traceCommand } from './commands/trace';
@@ -69,7 +70,7 @@ export const COMMANDS = {
     ...[kvCommand(), collectionCommand(), txnCommand(), queueCommand(), namespaceCommand()].map(refusingRepeats),
     backupCommand(),
   ],
-  'Run jobs': () => [mrCommand()],
+  'Run jobs': () => [mrCommand(), sqlCommand()],
   'Use the coordination store': () => [lockCommand(), watchCommand(), snapshotCommand()],
   'Operate the coordination service': () => [memberCommand()],
   'Secure a cluster': () => [certsCommand(), userCommand(), roleCommand(), tokenCommand()],

@@ -1,0 +1,81 @@
+import { freePorts } from '@synod/harness';
+import { runProgram } from '../program';
+import { type RowFormat, rowText } from './row-text';
+import { tablesOf, valuesOf } from './sql-arguments';
+
+async function textOf(lines: readonly string[], format: RowFormat): Promise<string> {
+  let text = '';
+  for await (const page of rowText(lines, format)) text += page.toString();
+  return text;
+}
+
+it('--table names a collection, a prefix, or files', () => {
+  const given = ['orders', 'c=collection:customers', 's=store:a/', 'f=year=1/*.csv', 'f=b.csv'];
+  expect(Object.fromEntries(tablesOf(given))).toEqual({
+    orders: { collection: 'orders' },
+    c: { collection: 'customers' },
+    s: { store: 'a/' },
+    f: { files: ['year=1/*.csv', 'b.csv'] },
+  });
+});
+
+it.each<[string, unknown]>([
+  ['9007199254740993', 9007199254740993n],
+  ['-1.5e3', -1_500],
+  ['true', true],
+  ['null', null],
+  ['01067', '01067'],
+  ['"10115"', '10115'],
+  ['2026-01-31', '2026-01-31'],
+  ['a=b', 'a=b'],
+  ['', ''],
+])('--param v=%s has one value', (text, value) => {
+  expect(valuesOf([`v=${text}`]).get('v')).toBe(value);
+});
+
+it.each([
+  ['', 'the query has no table'],
+  ['--table a.csv', 'needs a name and a place'],
+  ['--table data/year=1/a', 'needs a name and a place'],
+  ['--table a --table a=b.csv', 'names a twice'],
+  ['--table a --param b', 'is not NAME=VALUE'],
+  ['--table a --param b=1 --param b=2', 'names b twice'],
+  ['--table a --param b=1e999', 'is no valid JSON'],
+  ['--table a --parquet', 'needs --output'],
+  ['--table a --output collection:b --csv', 'a collection has no format'],
+  ['--table a --output store:b', 'takes a folder or collection:NAME'],
+  ['--table a --via collection:b', 'takes store:PREFIX or a local folder'],
+])('"synod sql QUERY %s" is refused without a cluster', async (flags, message) => {
+  const [port] = await freePorts(1);
+  let errors = '';
+  const output = { stdout: { write: () => undefined }, stderr: { write: (text: string) => (errors += text) } };
+  const args = ['sql', 'SELECT 1', '--endpoints', `127.0.0.1:${port}`, ...flags.split(' ').filter(Boolean)];
+  expect(await runProgram(args, output)).toBe(2);
+  expect(errors).toContain(message);
+});
+
+const ROWS = [
+  String.raw`{"n":9007199254740993,"a,b":"say \"hi\":\n\u001b[2J","list":[{"x":"}"},1]}`,
+  '{"n":null,"a,b":"","list":[]}',
+];
+
+it('CSV keeps all digits and all characters, and tells null from empty text', async () => {
+  expect(await textOf(ROWS, 'csv')).toBe(
+    'n,"a,b",list\n9007199254740993,"say ""hi"":\n\u001b[2J","[{""x"":""}""},1]"\n,"",[]\n',
+  );
+});
+
+it('a table shows control characters as text', async () => {
+  expect((await textOf(ROWS, 'table')).split('\n')).toEqual([
+    'n                 a,b                   list',
+    String.raw`9007199254740993  say "hi":\x0a\x1b[2J  [{"x":"}"},1]`,
+    'NULL                                    []',
+    '',
+  ]);
+});
+
+it('long CSV has one header', async () => {
+  const numbers = Array.from({ length: 2_500 }, (_, n) => n);
+  const lines = numbers.map((n) => `{"n":${n}}`);
+  expect(await textOf(lines, 'csv')).toBe(`n\n${numbers.join('\n')}\n`);
+});

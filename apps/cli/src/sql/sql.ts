@@ -1,0 +1,122 @@
+import { Command, Option } from 'commander';
+import { type Client, type JobProgress, lastOf } from '@synod/client';
+import { UNLIMITED } from '@synod/runtime';
+import { UsageError } from '@synod/service-kit';
+import { resultText, statusText } from '../jobs/job-text';
+import { type EndpointOptions, withClient, withNamespace } from '../session';
+import { print, withProgress } from '../terminal';
+import { parseSize } from '../units';
+import { fetchRows, newPassage, removeRows, VIA } from './passage';
+import { type QueryOutput, queryProgram } from './query-program';
+import { type RowFormat, rowText } from './row-text';
+import { placeOf, tablesOf, valuesOf } from './sql-arguments';
+
+interface Options extends EndpointOptions {
+  readonly table?: readonly string[];
+  readonly param?: readonly string[];
+  readonly json?: boolean;
+  readonly csv?: boolean;
+  readonly parquet?: boolean;
+  readonly output?: string;
+  readonly via?: string;
+  readonly memory?: number;
+}
+
+const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'];
+
+export function sqlCommand(): Command {
+  const collect = (text: string, earlier: readonly string[] = []): string[] => [...earlier, text];
+  return withNamespace(new Command('sql'))
+    .description('Run a query over collections and files, with DuckDB on one worker. Ctrl-C cancels it.')
+    .argument('<query>', 'one SELECT statement')
+    .option(
+      '--table <table>',
+      'a collection, or NAME=FILES, NAME=collection:OTHER or NAME=store:PREFIX; may be repeated',
+      collect,
+    )
+    .option(
+      '--param <name=value>',
+      'value of $name: a number, true, false, null, "text", or else text as it is; may be repeated',
+      collect,
+    )
+    .addOption(new Option('--json', 'one JSON object for each row').conflicts(['csv', 'parquet']))
+    .addOption(new Option('--csv', 'CSV with a header').conflicts('parquet'))
+    .option('--parquet', 'Parquet, in the folder of --output')
+    .option('--output <place>', 'a new folder or collection:NAME, instead of printing the rows')
+    .addOption(
+      new Option(
+        '--via <place>',
+        `store:PREFIX or a shared folder, where the rows wait until they are printed (default: ${VIA})`,
+      ).conflicts('output'),
+    )
+    .option('--memory <size>', "limits.memoryMb of the query, such as 8GiB (default: the worker's)", parseSize)
+    .action(run);
+}
+
+async function run(text: string, options: Options): Promise<void> {
+  const { table = [], param = [], memory } = options;
+  if (options.parquet && options.output === undefined) throw new UsageError('--parquet needs --output FOLDER');
+  const output = options.output === undefined ? newPassage(options.via) : outputOf(options.output, options);
+  const memoryMb = memory === undefined ? undefined : Math.ceil(memory / 2 ** 20);
+  const program = await queryProgram({ text, tables: tablesOf(table), values: valuesOf(param), output, memoryMb });
+  if (options.output !== undefined) {
+    const job = await withClient(options, (client) =>
+      untilSignal(async (signal) => endOf(client, await client.masters.submit({ program }), signal)),
+    );
+    return void process.stdout.write(resultText(job));
+  }
+  const rows = await withClient(options, (client) =>
+    untilSignal(async (signal) => {
+      const jobId = await client.masters.submit({ program });
+      try {
+        return await fetchRows(client, await endOf(client, jobId, signal), output, signal);
+      } finally {
+        await removeRows(client, output);
+      }
+    }),
+  );
+  await printRows(rows, options.json === true ? 'json' : options.csv === true ? 'csv' : 'table');
+}
+
+/** Runs `work` with a signal that Ctrl-C aborts, so that the work can clean up. */
+async function untilSignal<T>(work: (signal: AbortSignal) => Promise<T>): Promise<T> {
+  const stop = new AbortController();
+  const abort = (): void => stop.abort(new Error('the query was cancelled'));
+  for (const name of SIGNALS) process.once(name, abort);
+  try {
+    return await work(stop.signal);
+  } finally {
+    for (const name of SIGNALS) process.off(name, abort);
+  }
+}
+
+function outputOf(place: string, { json, csv, parquet }: Options): QueryOutput {
+  const stored = placeOf(place);
+  if (place === '' || (stored && 'store' in stored)) throw new UsageError('--output takes a folder or collection:NAME');
+  if (stored === undefined) return { folder: place, format: csv ? 'csv' : parquet ? 'parquet' : 'jsonl' };
+  if (json || csv || parquet) throw new UsageError('a collection has no format; leave out --json, --csv and --parquet');
+  return stored;
+}
+
+/** Waits until a job has succeeded. A signal cancels the job, and the wait goes on until it has ended. */
+function endOf({ masters }: Client, jobId: string, signal: AbortSignal): Promise<JobProgress> {
+  const lost = new AbortController();
+  const cancel = (): void =>
+    void masters
+      .cancel(jobId)
+      .catch((error: Error) => lost.abort(new Error(`job ${jobId} may still be running; ${error.message}`)));
+  if (signal.aborted) cancel();
+  signal.addEventListener('abort', cancel);
+  return withProgress('starting', (update) =>
+    lastOf(masters.watch(jobId, { ...UNLIMITED, signal: lost.signal }), (job) => update(job.progress, statusText(job))),
+  ).finally(() => signal.removeEventListener('abort', cancel));
+}
+
+async function printRows(lines: AsyncIterable<string>, format: RowFormat): Promise<void> {
+  let isEmpty = true;
+  for await (const text of rowText(lines, format)) {
+    await print(text);
+    isEmpty = false;
+  }
+  if (isEmpty && format === 'table') process.stderr.write('There are no rows.\n');
+}
