@@ -6,6 +6,7 @@ import { JobWorld, promise } from './job-world';
 import { LastingFault } from './lasting-fault';
 import { SimJob } from './sim-job';
 import { SimJournal, SimMaster } from './sim-master';
+import { PIPELINE_STATES, SimPipeline, type SimScratch } from './sim-pipeline';
 import type { SimSession } from './sim-session';
 import { SimWorker, type Site } from './sim-worker';
 
@@ -30,6 +31,7 @@ export const JOBS_STATES: readonly string[] = [
   'fence-written',
   'task-resumed',
   'lasting-fault-met',
+  ...PIPELINE_STATES,
 ];
 
 /** Time within which all jobs must end after the last fault. */
@@ -41,6 +43,8 @@ const PATIENCE_MS = 60_000;
 const LASTING_DELAYS_MAX = 5;
 /** One seed in this many ends with a fault that stays. */
 const LASTING_EVERY = 4;
+/** Time within which all pipelines must end. Their stages run one after the other. */
+const PIPELINES_PATIENCE_MS = 3 * PATIENCE_MS;
 /** Interval at which a client repeats its request. */
 const RETRY_MS = 300;
 
@@ -53,6 +57,9 @@ class JobsArea implements Site {
   readonly world: JobWorld;
   readonly workers = new Map<string, SimWorker>();
   lasting: LastingFault | undefined;
+  readonly pipelines: SimPipeline[] = [];
+  readonly scratch: SimScratch = new Map();
+  historyJobsMax: number | undefined;
   private readonly jobs: SimJob[];
   private readonly journal = new SimJournal();
   private readonly masters: SimMaster[] = [];
@@ -73,13 +80,18 @@ class JobsArea implements Site {
   }
 
   job(id: string): SimJob {
-    const job = this.jobs.find((other) => other.id === id);
+    const stages = this.pipelines.flatMap(({ stages }) => stages.map(({ job }) => job));
+    const job = [...this.jobs, ...stages].find((other) => other.id === id);
     invariant(job !== undefined, 'job-exists', () => id);
     return job;
   }
 
   committing(job: SimJob): void {
-    if (this.climate === 'harsh' && this.world.strikes(8)) this.world.later(0, () => cancel(job, this.elect()));
+    if (this.climate === 'harsh' && this.world.strikes(8)) this.world.later(0, () => this.cancel(job, this.elect()));
+  }
+
+  depose(): void {
+    this.world.later(this.world.random.below(20), () => this.elect());
   }
 
   /**
@@ -111,12 +123,14 @@ class JobsArea implements Site {
     world.later(1_000, () => this.elect());
     world.runUntil('last-takeover', PATIENCE_MS, () => journal.epoch > epoch);
     if (world.seed % LASTING_EVERY === 0) this.runUnderLastingFault();
+    else if (world.seed % 2 === 1) this.runPipelines();
     return Promise.resolve();
   }
 
   result(fault: SeedFault | undefined, cpuSeconds: number): SeedResult {
     const { world } = this;
-    const ended = this.jobs.filter(({ outcome }) => outcome !== undefined).length;
+    const all = [...this.jobs, ...this.pipelines];
+    const ended = all.filter(({ outcome }) => outcome !== undefined).length;
     return {
       seed: world.seed,
       digest: world.trace.digest(),
@@ -124,7 +138,7 @@ class JobsArea implements Site {
       events: world.events,
       cpuSeconds,
       acknowledged: ended,
-      unknown: this.jobs.length - ended,
+      unknown: all.length - ended,
       leaderChanges: this.masters.length - 1,
       faults: this.faultCounts,
       states: Object.fromEntries(world.probes.counts()),
@@ -168,10 +182,66 @@ class JobsArea implements Site {
     this.awaitCleanup();
   }
 
+  /** Runs one or two pipelines under new faults. The history keeps so few jobs that it evicts the stages of running pipelines. */
+  private runPipelines(): void {
+    const { world, workers, journal, pipelines, scratch } = this;
+    const { random } = world;
+    world.runUntil('jobs-accepted', PATIENCE_MS, () => this.jobs.every(({ accepted }) => accepted));
+    this.historyJobsMax = random.pick([1, 2, 100]);
+    this.leader.process.state = 'dead';
+    this.elect();
+    world.runUntil('workers-joined', PATIENCE_MS, () =>
+      [...workers.values()].every(({ id }) => journal.values.get('roster')?.includes(id) === true),
+    );
+    for (let left = random.between(1, 2); left > 0; left--)
+      pipelines.push(new SimPipeline(world, `p${pipelines.length}`, this.climate, scratch));
+    world.stormy = true;
+    for (const pipeline of pipelines) world.later(random.below(500), () => this.submitPipeline(pipeline));
+    this.scheduleFaults();
+    world.runUntil('pipelines-end', PIPELINES_PATIENCE_MS, () =>
+      pipelines.every(({ outcome }) => outcome !== undefined),
+    );
+    world.stormy = false;
+    // Suspended masters wake up, and calls in flight arrive.
+    const quietMs = world.nowMs + 5_000;
+    world.runUntil('last-takeover', PATIENCE_MS, () => world.nowMs > quietMs);
+    this.leader.process.state = 'dead';
+    this.elect();
+    world.runUntil('no-scratch-outlives-the-end', PATIENCE_MS, () => scratch.size === 0);
+    world.runUntil(
+      'nothing-left-behind',
+      PATIENCE_MS,
+      () =>
+        journal.pipelineValues.size === pipelines.length &&
+        ![...journal.values.keys()].some((key) => key.startsWith('running/')) &&
+        [...workers.values()].every(({ clean }) => clean),
+    );
+  }
+
+  private submitPipeline(pipeline: SimPipeline): void {
+    if (pipeline.accepted) return;
+    this.anyMaster()?.pipelines.step({ kind: 'submit', graph: pipeline.propose() });
+    this.world.later(RETRY_MS, () => this.submitPipeline(pipeline));
+  }
+
+  /** Cancels a job. The job of a stage stands for its pipeline. */
+  private cancel(job: SimJob, master: SimMaster | undefined): void {
+    const reason = 'cancelled by the client';
+    const pipeline = this.pipelines.find(({ stages }) => stages.some((stage) => stage.job === job));
+    (pipeline ?? job).cancelled = true;
+    if (pipeline === undefined) master?.step({ kind: 'cancel', job: job.id, reason });
+    else master?.pipelines.step({ kind: 'cancel', pipeline: pipeline.id, reason });
+  }
+
   private elect(): SimMaster {
     this.leader = new SimMaster(this, this.journal);
     this.masters.push(this.leader);
-    for (const { id, accepted } of this.jobs) {
+    for (const { id, accepted } of this.pipelines) {
+      promise(!accepted || this.leader.pipelines.machine.graph(id) !== undefined, 'accepted-job-is-kept', id);
+      this.leader.pipelines.show(id);
+    }
+    // A short history evicts the earlier jobs.
+    for (const { id, accepted } of this.historyJobsMax === undefined ? this.jobs : []) {
       promise(!accepted || this.leader.scheduler.spec(id) !== undefined, 'accepted-job-is-kept', id);
       this.leader.show(id);
     }
@@ -261,12 +331,7 @@ class JobsArea implements Site {
         anyWorker().ailment = 'cut-off';
       },
       // Only one job is cancelled at random times, so that most jobs run to their end.
-      cancel: () => cancel(this.job('j0'), this.anyMaster()),
+      cancel: () => this.cancel(this.pipelines[0]?.stages[0]?.job ?? this.job('j0'), this.anyMaster()),
     };
   }
-}
-
-function cancel(job: SimJob, master: SimMaster | undefined): void {
-  job.cancelled = true;
-  master?.step({ kind: 'cancel', job: job.id, reason: 'cancelled by the client' });
 }

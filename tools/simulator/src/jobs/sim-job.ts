@@ -68,18 +68,21 @@ export class SimJob {
     private readonly world: JobWorld,
     readonly id: string,
     readonly climate: 'gentle' | 'harsh' | 'lasting',
+    readonly role: 'job' | 'scratch-stage' | 'final-stage' = 'job',
   ) {
     const { random } = world;
     const harsh = climate === 'harsh';
     const lasting = climate === 'lasting';
-    this.target = random.pick(['files', 'store']);
+    // Stages have fewer bugs, so that most pipelines reach their last stage.
+    const rarity = role === 'job' ? 1 : 4;
+    this.target = role === 'scratch-stage' ? 'files' : random.pick(['files', 'store']);
     const tiny = climate === 'gentle' && id === 'j0' && random.chance(1, 2);
     this.recordMsMax = lasting ? random.pick([10, 100, 1_000]) : tiny ? 2 : 100;
     const earlyReduce = !tiny && !lasting && this.target === 'files' && random.chance(1, 4);
     const splits = earlyReduce ? 1 : tiny ? 2 * STUCK_SPLIT : random.between(0, lasting ? LASTING_SPLITS_MAX : 6);
     const partitions = earlyReduce ? 1 : random.pick(lasting ? [0, 2, 4, 8] : [0, 2, 4]);
-    this.nondeterministic = harsh && partitions > 1 && random.chance(1, 5);
-    if (harsh && splits > 0 && random.chance(1, 2)) {
+    this.nondeterministic = harsh && partitions > 1 && random.chance(1, 5 * rarity);
+    if (harsh && splits > 0 && random.chance(1, 2 * rarity)) {
       const task = partitions > 0 && random.chance(1, 3) ? 'reduce' : 'map';
       this.bug = {
         kind: random.pick(['throw', 'crash', 'hiccup']),

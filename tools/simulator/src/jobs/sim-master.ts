@@ -2,41 +2,52 @@ import { invariant, unreachable } from '@synod/invariant';
 import {
   type JournalEntry,
   type JournalWrite,
+  type PipelineWrite,
   Scheduler,
   type SchedulerEffect,
   type SchedulerEvent,
   TICK_MS,
 } from '@synod/mapreduce';
 import { promise, SimProcess } from './job-world';
+import type { SimPayloads } from './sim-pipeline';
+import { SimPipelineHost } from './sim-pipeline-host';
 import { SimSession } from './sim-session';
 import type { SimWorker, Site } from './sim-worker';
+
+/** Write of the scheduler or of the machine of pipelines. Each of them numbers its own writes. */
+type Unwritten = { readonly position: number } & (
+  | { readonly of: 'scheduler'; readonly write: JournalWrite }
+  | { readonly of: 'pipelines'; readonly write: PipelineWrite<SimPayloads> }
+);
 
 /** Model of the job journal, which masters store in the consensus service. */
 export class SimJournal {
   epoch = 0;
   readonly values = new Map<string, string>();
+  readonly pipelineValues = new Map<string, string>();
 
   /** Applies writes to the journal. If a newer master exists, applies nothing and returns false. */
-  append(epoch: number, writes: readonly JournalWrite[]): boolean {
+  append(epoch: number, writes: readonly (JournalWrite | PipelineWrite)[], values = this.values): boolean {
     if (epoch !== this.epoch) return false;
     for (const write of writes) {
-      if (write.kind === 'put') this.values.set(write.key, JSON.stringify(write.entry));
-      else for (const key of this.values.keys()) if (key.startsWith(write.prefix)) this.values.delete(key);
+      if (write.kind === 'put') values.set(write.key, JSON.stringify(write.entry));
+      else for (const key of values.keys()) if (key.startsWith(write.prefix)) values.delete(key);
     }
     return true;
   }
 }
 
 /**
- * Simulated master that runs the production `Scheduler` for one epoch.
+ * Simulated master that runs the production `Scheduler` and `Pipelines` for one epoch.
  * A deposed master keeps working until the journal rejects one of its writes.
  */
 export class SimMaster {
   readonly epoch: number;
   readonly process: SimProcess;
   readonly scheduler: Scheduler;
+  readonly pipelines: SimPipelineHost;
   readonly sessions = new Map<SimWorker, SimSession>();
-  private readonly unwritten: (SchedulerEffect & { kind: 'journal' })[] = [];
+  private readonly unwritten: Unwritten[] = [];
   private writing = false;
 
   constructor(
@@ -46,6 +57,7 @@ export class SimMaster {
     this.epoch = ++journal.epoch;
     this.process = new SimProcess(site.world, `master#${this.epoch}`);
     this.scheduler = this.replay();
+    this.pipelines = new SimPipelineHost(site, this, [...journal.pipelineValues.values()]);
     this.tick();
   }
 
@@ -93,7 +105,14 @@ export class SimMaster {
   private replay(): Scheduler {
     const { random, nowMs } = this.site.world;
     const journal = random.shuffled([...this.journal.values.values()]).map((json) => JSON.parse(json) as JournalEntry);
-    return new Scheduler({ epoch: this.epoch, journal, nowMs, describeSplit: (_, index) => `split ${index}` });
+    const { historyJobsMax } = this.site;
+    return new Scheduler({
+      epoch: this.epoch,
+      journal,
+      nowMs,
+      historyJobsMax,
+      describeSplit: (_, index) => `split ${index}`,
+    });
   }
 
   private tick(): void {
@@ -116,6 +135,7 @@ export class SimMaster {
       session.toWorker(() => worker.welcome(session));
     }
     this.step({ kind: 'tick' });
+    this.pipelines.tick();
     world.later(TICK_MS, () => this.tick(), this.process);
   }
 
@@ -128,44 +148,63 @@ export class SimMaster {
       }
       return;
     }
-    if (effect.kind === 'journal') {
-      this.unwritten.push(effect);
-      return;
-    }
+    if (effect.kind === 'journal') return this.queue({ ...effect, of: 'scheduler' });
     const job = this.site.job(effect.job);
+    const stage = this.pipelines.stageOf(job.id);
+    const answer = (event: SchedulerEvent) => () => this.step(event);
     switch (effect.kind) {
       case 'accepted':
         job.accepted = true;
         return;
       case 'plan':
-        return this.call(() => undefined, { kind: 'planned', job: job.id, plan: job.plan });
+        return this.call(() => undefined, answer({ kind: 'planned', job: job.id, plan: job.plan }));
       case 'open':
         promise(
-          [...this.journal.values.keys()].some((key) => key.includes(`/${job.id}/`)),
+          job.outcome !== undefined || [...this.journal.values.keys()].some((key) => key.includes(`/${job.id}/`)),
           'only-durable-jobs-open-outputs',
           job.id,
         );
-        return this.call(() => (job.prepared = true), { kind: 'opened', job: job.id });
+        if (this.pipelines.hangsInOpen(job.id)) return;
+        return this.call(
+          () => {
+            job.prepared = true;
+            stage?.pipeline.open(stage.index, stage.graph);
+          },
+          answer({ kind: 'opened', job: job.id }),
+        );
       case 'commit':
         this.site.committing(job);
-        return this.call(() => job.commit(effect.parts), { kind: 'committed', job: job.id });
+        return this.call(
+          () => {
+            job.commit(effect.parts);
+            stage?.pipeline.commit(stage.index, stage.graph);
+          },
+          answer({ kind: 'committed', job: job.id }),
+        );
       case 'release':
-        return this.call(() => job.release(), { kind: 'released', job: job.id });
+        return this.call(() => job.release(), answer({ kind: 'released', job: job.id }));
       case 'ended':
-        return this.show(job.id);
+        this.show(job.id);
+        return this.pipelines.step({ kind: 'job-ended', job: job.id });
       case 'evicted':
+        if (stage !== undefined && stage.pipeline.outcome === undefined)
+          this.site.world.probes.sometimes('stage-evicted');
         return;
       default:
         return unreachable(effect);
     }
   }
 
+  queue(write: Unwritten): void {
+    this.unwritten.push(write);
+  }
+
   /** Calls another service. The call takes effect even if this master dies meanwhile. */
-  private call(action: () => void, answer: SchedulerEvent): void {
+  call(action: () => void, answer: () => void): void {
     const { world } = this.site;
     world.later(world.callMs(), () => {
       action();
-      world.later(1, () => this.step(answer), this.process);
+      world.later(1, answer, this.process);
     });
   }
 
@@ -173,24 +212,34 @@ export class SimMaster {
    * Writes the next batch of pending changes to the journal atomically. The batch size is random, so that the simulation can test a crash
    * between any two changes.
    */
-  private write(): void {
+  write(): void {
     const { world } = this.site;
     if (this.writing || this.unwritten.length === 0) return;
     this.writing = true;
     const batch = this.unwritten.splice(0, world.random.between(1, 4));
     world.later(world.callMs(), () => {
-      const written = this.journal.append(
-        this.epoch,
-        batch.map(({ write }) => write),
-      );
+      const written = batch.every((each) => this.append(each));
       if (!written) world.probes.sometimes('journal-write-fenced');
       else if (!this.process.alive) world.probes.sometimes('journal-write-outlived-its-master');
       const answer = (): void => {
         this.writing = false;
-        if (written) this.step({ kind: 'journaled', position: batch.at(-1)?.position ?? 0 });
-        else this.process.state = 'dead';
+        if (!written) return void (this.process.state = 'dead');
+        const [jobs, pipelines] = ['scheduler', 'pipelines'].map((name) => batch.findLast(({ of }) => of === name));
+        if (jobs !== undefined) this.step({ kind: 'journaled', position: jobs.position });
+        if (pipelines !== undefined) this.pipelines.step({ kind: 'journaled', position: pipelines.position });
       };
       world.later(world.callMs(), answer, this.process);
     });
+  }
+
+  private append({ of, write }: Unwritten): boolean {
+    const { journal, site } = this;
+    if (!journal.append(this.epoch, [write], of === 'scheduler' ? journal.values : journal.pipelineValues))
+      return false;
+    if (write.kind !== 'put' || write.entry.kind !== 'submitted') return true;
+    const { entry } = write;
+    if ('graph' in entry) site.pipelines.find(({ id }) => id === entry.pipeline)?.journaled(entry.graph);
+    else this.pipelines.stageOf(entry.job)?.pipeline.stageJournaled(entry.job);
+    return true;
   }
 }

@@ -4,6 +4,7 @@ import { type JobWorld, SimProcess } from './job-world';
 import { GIVE_UP_MS, type LastingFault, type LastingKind } from './lasting-fault';
 import { type Order, type Partitions, SimAttempt } from './sim-attempt';
 import type { SimJob } from './sim-job';
+import type { SimPipeline, SimScratch } from './sim-pipeline';
 import type { SimSession } from './sim-session';
 
 /**
@@ -19,7 +20,13 @@ export interface Site {
   readonly workers: Map<string, SimWorker>;
   /** Fault that stays, if one has begun. */
   readonly lasting: LastingFault | undefined;
+  readonly pipelines: readonly SimPipeline[];
+  readonly scratch: SimScratch;
+  /** Number of finished jobs that a new master keeps; undefined for the product's number. */
+  readonly historyJobsMax: number | undefined;
   job(id: string): SimJob;
+  /** Elects a new master soon, without the knowledge of the present one. */
+  depose(): void;
   /** Notifies the run that a master starts a commit, so that the run can inject a fault at that moment. */
   committing(job: SimJob): void;
   /** Notifies the simulation that a master is about to tell a worker to delete a map output. */

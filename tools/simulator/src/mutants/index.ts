@@ -11,6 +11,7 @@ import { FORGETTING_MUTANTS } from './forgetting';
 import { HEALING_MUTANTS } from './healing';
 import { IDLE_MUTANTS } from './idle';
 import { JOBS_MUTANTS } from './jobs';
+import { PIPELINE_MUTANTS } from './pipelines';
 import { JOINT_MUTANTS } from './joint';
 import { LASTING_MUTANTS } from './lasting';
 import { LIVE_QUERY_MUTANTS } from './live-queries';
@@ -51,6 +52,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...SHARD_CONTENTS_MUTANTS,
   ...FORGETTING_MUTANTS,
   ...JOBS_MUTANTS,
+  ...PIPELINE_MUTANTS,
   ...QUEUE_MUTANTS,
   ...SDK_MUTANTS,
   ...COLLECTION_MUTANTS,

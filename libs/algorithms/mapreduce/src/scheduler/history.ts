@@ -19,7 +19,10 @@ export class History<P extends Payloads> {
   private bytes = 0;
   private taskCount = 0;
 
-  constructor(private readonly effects: EffectQueue<P>) {}
+  constructor(
+    private readonly effects: EffectQueue<P>,
+    private readonly jobsMax = HISTORY_JOBS_MAX,
+  ) {}
 
   /** Adds a finished job to the history, and evicts the oldest jobs. A single journal entry replaces all earlier entries of the job. */
   add(entry: EndedEntry<P>, tasks: readonly TaskView[]): void {
@@ -28,7 +31,7 @@ export class History<P extends Payloads> {
     this.effects.put(entry);
     this.effects.erase(runningPrefix(entry.job));
     for (const { job, bytes } of this.jobs.values()) {
-      if (job === entry.job || (this.jobs.size <= HISTORY_JOBS_MAX && this.bytes <= HISTORY_BYTES_MAX)) return;
+      if (job === entry.job || (this.jobs.size <= this.jobsMax && this.bytes <= HISTORY_BYTES_MAX)) return;
       this.jobs.delete(job);
       this.bytes -= bytes;
       this.dropTasks(job);

@@ -35,6 +35,8 @@ export interface SchedulerOptions<P extends Payloads> {
   readonly nowMs: number;
   /** Returns a description of an input split for use in error messages. */
   readonly describeSplit: (input: P['input'], index: number) => string;
+  /** Number of finished jobs that the history keeps. The simulation lowers it, so that jobs are evicted. */
+  readonly historyJobsMax?: number | undefined;
 }
 
 /**
@@ -45,13 +47,14 @@ export interface SchedulerOptions<P extends Payloads> {
 export class Scheduler<P extends Payloads = Payloads> {
   private readonly effects = new EffectQueue<P>();
   private readonly roster = new Roster(this.effects);
-  private readonly history = new History(this.effects);
+  private readonly history: History<P>;
   private readonly jobs = new Map<JobId, Job<P>>();
   private readonly queue = new FairQueue();
   private readonly context: Context<P>;
 
   /** Replays the journal. The first `step` returns the effects that resume the jobs. */
-  constructor({ epoch, journal, nowMs, describeSplit }: SchedulerOptions<P>) {
+  constructor({ epoch, journal, nowMs, describeSplit, historyJobsMax }: SchedulerOptions<P>) {
+    this.history = new History(this.effects, historyJobsMax);
     this.context = { epoch, effects: this.effects, roster: this.roster, describeSplit, counter: 0, nowMs };
     for (const entry of inReplayOrder(journal)) this.replay(entry);
     for (const job of this.jobs.values()) {

@@ -1,0 +1,111 @@
+import type { Mutant } from './mutant';
+
+const PIPELINE = 'libs/algorithms/mapreduce/src/pipeline/pipeline.ts';
+const PIPELINES = 'libs/algorithms/mapreduce/src/pipeline/pipelines.ts';
+const SPEC = 'libs/algorithms/mapreduce/src/pipeline/pipelines.spec.ts';
+
+/** Mutants (planted bugs) in the machine that runs the stages of pipelines. */
+export const PIPELINE_MUTANTS: readonly Mutant[] = [
+  {
+    name: 'stage-starts-with-one-input',
+    area: 'jobs',
+    breaks: 'A stage starts only after all stages that it reads have succeeded.',
+    file: PIPELINE,
+    find: 'after.every((earlier) => this.stageSucceeded(earlier))',
+    replace: 'after.slice(0, 1).every((earlier) => this.stageSucceeded(earlier))',
+  },
+  {
+    name: 'stage-starts-before-the-check',
+    area: 'jobs',
+    breaks: 'No stage starts before the check of all inputs and outputs has passed.',
+    file: PIPELINE,
+    find: "if (this.check === 'passed') return this.startReadyStages",
+    replace: "if (this.check !== 'due') return this.startReadyStages",
+    test: { file: SPEC, title: 'no stage starts before the check has passed' },
+  },
+  {
+    name: 'evicted-stage-runs-again',
+    area: 'jobs',
+    breaks: 'A finished stage runs once, also after the history has evicted its job.',
+    file: PIPELINE,
+    find: 'return this.results.has(index) || this.context.jobs.spec(',
+    replace: 'return this.context.jobs.spec(',
+  },
+  {
+    name: 'stage-result-not-journaled',
+    area: 'jobs',
+    breaks: 'The journal keeps the result of a stage, because the history evicts jobs.',
+    file: PIPELINE,
+    find: "this.record({ kind: 'stage', pipeline,",
+    replace: "this.apply({ kind: 'stage', pipeline,",
+  },
+  {
+    name: 'stage-end-missed-at-takeover',
+    area: 'jobs',
+    breaks: 'A new master records the stages that have ended without an entry.',
+    file: PIPELINE,
+    find: 'for (const index of this.graph.stages.keys()) this.noteEnd(index);',
+    replace: '',
+    livenessChecks: ['pipelines-end'],
+  },
+  {
+    name: 'pipeline-acts-before-journal',
+    area: 'jobs',
+    breaks: 'A pipeline is accepted, stopped and released only after its entries are durable.',
+    file: PIPELINE,
+    find: 'if (this.written > durable) return;',
+    replace: 'if (this.written > durable + 1) return;',
+  },
+  {
+    name: 'pipeline-decision-not-replayed',
+    area: 'jobs',
+    breaks: 'The next master continues a failure or a cancellation.',
+    file: PIPELINES,
+    find: "if (entry.kind !== 'submitted') return this.running",
+    replace: "if (entry.kind === 'decided') return;\n    if (entry.kind !== 'submitted') return this.running",
+    test: { file: SPEC, title: 'the next master continues a cancellation' },
+  },
+  {
+    name: 'scratch-removed-under-a-stage',
+    area: 'jobs',
+    breaks: 'Scratch data and the snapshot are released only after all stages have ended.',
+    file: PIPELINE,
+    find: 'if (running.length > 0 || this.releasing) return;',
+    replace: 'if (this.releasing) return;',
+  },
+  {
+    name: 'scratch-not-swept',
+    area: 'jobs',
+    breaks: 'Scratch data that a deposed master brings back is removed again.',
+    file: PIPELINES,
+    find: 'flatMap(({ view }) => view.scratch ?? [])',
+    replace: "flatMap(({ view }) => (view.outcome?.kind === 'succeeded' && view.scratch) || [])",
+    livenessChecks: ['no-scratch-outlives-the-end'],
+    test: { file: SPEC, title: 'scratch data counts as abandoned after any end of its pipeline, and not before' },
+  },
+  {
+    name: 'running-scratch-swept',
+    area: 'jobs',
+    breaks: 'A sweep leaves the scratch data of running pipelines alone.',
+    file: PIPELINES,
+    find: 'return [...this.history.values()].flatMap(',
+    replace: 'return this.views().map((view) => ({ view })).flatMap(',
+  },
+  {
+    name: 'repeat-replaces-the-snapshot',
+    area: 'jobs',
+    breaks: 'A repeated submission keeps the first snapshot and scratch folder.',
+    file: PIPELINES,
+    find: 'if (!this.running.has(pipeline)) this.add(',
+    replace: 'this.add(',
+  },
+  {
+    name: 'complete-pipeline-cancelled',
+    area: 'jobs',
+    breaks: 'A pipeline whose stages have all committed has succeeded, even if a cancellation came meanwhile.',
+    file: PIPELINE,
+    find: "this.hasSucceeded() ? ({ kind: 'succeeded' } as const) : this.decision",
+    replace: "this.decision ?? ({ kind: 'succeeded' } as const)",
+    test: { file: SPEC, title: 'a cancellation has no effect if the last stage still commits' },
+  },
+];
