@@ -34,6 +34,7 @@ x-node: &node
     SYNOD_CERTS_DIR: /etc/synod
     SYNOD_CONSENSUS: &members m1:2379,m2:2379,m3:2379
     SYNOD_JOB_FOLDERS: /srv/jobs
+    SYNOD_SCRATCH: /srv/jobs/.scratch
     # Each of the three storage nodes would otherwise plan with the whole machine.
     SYNOD_CACHE_SIZE: 512MiB
 

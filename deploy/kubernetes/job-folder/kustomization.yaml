@@ -14,7 +14,9 @@ patches:
           spec:
             containers:
               - name: node
-                env: [{ name: SYNOD_JOB_FOLDERS, value: /srv/jobs }]
+                env:
+                  - { name: SYNOD_JOB_FOLDERS, value: /srv/jobs }
+                  - { name: SYNOD_SCRATCH, value: /srv/jobs/.scratch }
                 volumeMounts: [{ name: jobs, mountPath: /srv/jobs }]
             volumes: [{ name: jobs, persistentVolumeClaim: { claimName: jobs } }]
   - patch: |

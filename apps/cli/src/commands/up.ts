@@ -60,6 +60,7 @@ interface UpOptions {
   readonly bind?: string;
   readonly insecureListen?: boolean;
   readonly jobFolders?: readonly string[];
+  readonly scratch?: string;
 }
 
 export function upCommand(): Command {
@@ -94,6 +95,7 @@ export function upCommand(): Command {
       'folders and s3:// buckets a,b,… that jobs may use (default: working and temporary folder; without --secure also home)',
       (text) => text.split(',').filter((each) => each !== ''),
     )
+    .option('--scratch <folder>', 'folder or s3:// URL for the rows between stages (default: scratch, in --data)')
     .option('--no-restart', 'do not restart processes that die')
     .option('--json', 'print the ready cluster as one JSON object, as if the output were not a terminal')
     .hook('preAction', checkPlatform)
@@ -103,6 +105,7 @@ export function upCommand(): Command {
 async function up(options: UpOptions, command: Command): Promise<void> {
   const folder = path.resolve(options.data);
   for (const each of options.jobFolders ?? []) resolvePlace(each); // Refuses an unknown URL before anything starts.
+  const scratch = options.scratch && resolvePlace(options.scratch);
   const fresh = freshPlan(options);
   await checkBind(folder, options);
   await checkPorts(folder, SERVICES, fresh, options.bind);
@@ -111,7 +114,7 @@ async function up(options: UpOptions, command: Command): Promise<void> {
     let plan = await loadOrCreatePlan(folder, () => Promise.resolve(fresh));
     if (options.single === true) checkSingle(folder, plan);
     warnOfIgnoredFlags(folder, plan, fresh, command);
-    plan = { ...(await withSecurity(plan, folder, options)), bind: options.bind };
+    plan = { ...(await withSecurity(plan, folder, options)), bind: options.bind, scratch: scratch || undefined };
     const { single = false, json = false } = options;
     if (isSingle(plan)) process.stderr.write(unreplicated(folder));
     if (!single) announceStart(plan, json);

@@ -70,3 +70,10 @@ it.each([
   [`${FILE}consensus: m1:2379`, /host.yaml:4: consensus is a section/],
   [`${FILE}storage-shard:\n  dataDir: /big`, /host.yaml:5: "synod host" sets dataDir itself/],
 ])('the file %j is refused', (file, message) => expect(() => plan(file)).toThrow(message));
+
+it('a cluster of one machine has a place for scratch data, unless the operator names another', () => {
+  const alone = FILE.replace('m1, m2, m3, m4', 'm2');
+  expect(commandLine(plan(alone), 3)).toContain('--scratch /data/scratch');
+  for (const file of [FILE, `${alone}mapreduce-master: { scratch: /shared }`])
+    expect(commandLine(plan(file), 3)).not.toContain('--scratch');
+});

@@ -21,7 +21,7 @@ export interface HostPlan extends ClusterPlan {
  * @param hostname name of this machine, used if `--host` is absent
  * @throws {UsageError} if settings are missing or contradict each other
  */
-export function planHost(options: HostOptions, hostname: string): HostPlan {
+export function planHost(options: HostOptions, hostname: string, env = process.env): HostPlan {
   const { hosts, dataDir, certsDir, insecureListen = false, host: name = hostname } = options;
   if (hosts === undefined) throw new UsageError('--hosts is missing; list all machines, such as m1,m2,m3');
   if (dataDir === undefined) throw new UsageError('--data-dir is missing; see --help');
@@ -42,6 +42,7 @@ export function planHost(options: HostOptions, hostname: string): HostPlan {
     folder: dataDir,
     shards: options.shards,
     backup: backupOf(options),
+    scratch: scratchOf(options, services, env),
     processes: services.map((service) => ({ service, id: `${service}-${number}`, ports: portsOf(service) })),
     ...(certsDir !== undefined && { security: { certsDir, jobFolders: [] } }),
     host: {
@@ -57,6 +58,15 @@ export function planHost(options: HostOptions, hostname: string): HostPlan {
   };
   refuseOverriddenKeys(plan, options);
   return plan;
+}
+
+/** Returns a place for scratch data if the plan has the cluster's only worker, and the operator has named no place. */
+function scratchOf(options: HostOptions, services: readonly Service[], env: NodeJS.ProcessEnv): string | undefined {
+  const { hosts = [], dataDir = '', sections } = options;
+  const settings = sections.find(({ key }) => key === 'mapreduce-master')?.section ?? [];
+  const isNamed = env.SYNOD_SCRATCH !== undefined || settings.some(({ key }) => key === 'scratch');
+  const isAlone = hosts.length === 1 && services.includes('mapreduce-worker');
+  return isAlone && !isNamed ? path.resolve(dataDir, 'scratch') : undefined;
 }
 
 function backupOf({ backup, backupKeep }: HostOptions): HostPlan['backup'] {

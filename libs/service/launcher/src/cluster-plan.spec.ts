@@ -18,3 +18,9 @@ it('a secure plan is bound without --insecure-listen', () => {
   const [member] = flagsIn({ ...PLAN, bind: '0.0.0.0', security: { certsDir: 'certs', jobFolders: [] } });
   expect(member).toContain('--listen 0.0.0.0:2379 --advertise 127.0.0.1:2379 --http-listen');
 });
+
+it('the masters of a cluster on loopback share a scratch folder beside their data folders', () => {
+  const withScratch = (plan: ClusterPlan): string[] =>
+    plan.processes.flatMap((each) => /--scratch (.*)/.exec(flagsOf(plan, each, `/d/${each.id}`).join(' '))?.[1] ?? []);
+  expect([withScratch(PLAN), withScratch({ ...PLAN, scratch: 's3://b/s' })]).toEqual([['/d/scratch'], ['s3://b/s']]);
+});
