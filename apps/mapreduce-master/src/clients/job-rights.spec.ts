@@ -1,8 +1,9 @@
 import { type Right, Rights, SecureGuard, type User } from '@synod/access';
 import { collectionPrefix, Namespace } from '@synod/messages';
-import { jobKeys, jobTokenCodec, jobTokenKey, prefixRange } from '@synod/metadata';
+import { jobKeys, jobTokenCodec, jobTokenKey, jobTokensPrefix, prefixRange } from '@synod/metadata';
 import type { CertifiedNode } from '@synod/runtime';
 import { type BenchMaster, callerNamed, MasterBench, SECOND_US } from '../testing/master-bench';
+import { aStage, submitPipeline } from '../testing/pipeline-specs';
 import { PROTOCOL_VERSION } from '../workers/session-protocol';
 import { acceptCertifiedWorker } from '../worker-service';
 
@@ -214,5 +215,48 @@ describe('the count of running jobs', () => {
     await leader.cancel(jobId, 'ann');
     await bench.time.advance(SECOND_US);
     expect((await bench.coordination.range(key, rangeEnd)).entries).toEqual([]);
+  });
+});
+
+describe('a pipeline in a secure cluster', () => {
+  const docs = { store: { prefix } };
+  const tokens = async (): Promise<number> => {
+    const { key, rangeEnd } = prefixRange(jobTokensPrefix());
+    return (await bench.coordination.range(key, rangeEnd)).entries.length;
+  };
+  const submitAs = (user: string, input = docs, output: object = { output: bench.at('out') }) =>
+    submitPipeline(leader, [aStage('a', [docs]), aStage('b', ['a', input], output)], { user });
+
+  it('is refused if its last stage goes beyond the rights of the submitter', async () => {
+    await expect(submitAs('ann', { store: { prefix: Buffer.from('secret/') } })).rejects.toMatchObject(DENIED);
+    await expect(submitAs('ann', docs, { outputPrefix: 'docs/' })).rejects.toMatchObject(DENIED);
+    expect(await bench.journalKeys()).toEqual([]);
+  });
+
+  it('is hidden from other users with its stages, which act as its owner', async () => {
+    const id = await submitAs('ann');
+    const worker = await bench.addWorker('w1');
+    await bench.until(() => worker.running.size === 1);
+    const stage = (await leader.job(id, 'ann'))!.stages![0]!.jobId!;
+    expect(holderOf(worker.orders[0]?.program?.token)).toMatchObject({ name: 'ann', job: stage });
+    for (const each of [id, stage]) await expect(leader.job(each, 'bob')).rejects.toMatchObject({ kind: 'not-found' });
+    await leader.runToEnd(id, () => worker.finish());
+    expect(await tokens()).toBe(0);
+  });
+
+  it('ends when its owner is removed, also under the next master', async () => {
+    const id = await submitAs('ann');
+    const next = await bench.addMaster('master2');
+    await bench.time.advance(SECOND_US);
+    await leader.kill();
+    await bench.time.advance(5 * SECOND_US);
+    expect([await next.job(id, 'ann'), await tokens()]).toMatchObject([{ state: 'JOB_STATE_MAPPING' }, 2]);
+    users.delete('ann');
+    await bench.time.advance(3 * SECOND_US);
+    await next.runToEnd(id);
+    expect([await next.job(id, 'olga'), await tokens()]).toMatchObject([
+      { state: 'JOB_STATE_CANCELLED', reason: 'the job has lost its rights: user ann was removed' },
+      0,
+    ]);
   });
 });

@@ -17,6 +17,7 @@ import { deposed } from '../journal/fenced-writer';
 import type { Term } from '../leadership/term';
 import { isPipeline } from '../pipelines/pipeline';
 import { type JobHost, PipelineHost } from '../pipelines/pipeline-host';
+import { isPipelineMark } from '../pipelines/pipeline-journal';
 import { describeSplit, journalBytes, type Plan } from '../planning/job-plan';
 import { Deferred, pause, sharedController } from '../waiting';
 import { messageOf } from '../workers/task-messages';
@@ -95,7 +96,7 @@ export class Leader {
     this.tickedMs = this.nowMs;
     this.sinceMs = Math.round(this.nowMs);
     const journal = [...entries]
-      .filter(([key]) => key.startsWith(SCHEDULER))
+      .filter(([key]) => key.startsWith(SCHEDULER) && !isPipelineMark(key))
       .map(([, json]) => JSON.parse(json) as JournalEntry<JobPayloads>);
     this.scheduler = new Scheduler({ epoch: term.epoch, journal, nowMs: this.nowMs, describeSplit });
     this.bundles = new Bundles(term.journal, entries);

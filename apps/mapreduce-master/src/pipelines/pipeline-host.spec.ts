@@ -141,12 +141,15 @@ describe('a pipeline', () => {
     await bench.until(() => first.master.leader?.pipelines.state.view(id)?.jobs[0]?.outcome !== undefined);
     await wait(1_000);
     expect([await states(id), [...bench.holds].map(({ ts }) => ts)]).toEqual([['SUCCEEDED', 'UNSPECIFIED'], [7n]]);
+    const unfinished = async () => (await bench.journalKeys()).filter((key) => key.startsWith('scheduler/running/'));
+    expect(await unfinished()).toEqual([`scheduler/running/${id}/pipeline`]);
     for (let at = 0; at < JOBS_MAX; at++) admission.release(`other-${at}`);
     await wait(1_000);
     await first.runToEnd(id, () => worker.finish());
     expect(maps().flatMap(({ store }) => store?.readTs ?? [])).toEqual(['7', '7']);
     const { rewrite } = JSON.parse(maps().at(-1)!.program!.settings) as JobSettings;
     expect([rewrite, bench.holds.size]).toEqual([{ snapshotTs: '7', prefixes: [btoa('orders/')] }, 0]);
+    expect(await unfinished()).toEqual([]);
   });
 
   it('does not read its own output through the glob of a later stage', async () => {

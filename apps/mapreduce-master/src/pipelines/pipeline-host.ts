@@ -11,7 +11,7 @@ import type { Term } from '../leadership/term';
 import { Deferred, pause, sharedController } from '../waiting';
 import { type Graph, type PipelinePayloads, type PipelineSpec, stageJobOf } from './pipeline';
 import { PipelineAdmission } from './pipeline-admission';
-import { pipelineEntriesIn, writeTo } from './pipeline-journal';
+import { markRunning, pipelineEntriesIn, writeTo } from './pipeline-journal';
 import { PipelineResources } from './pipeline-resources';
 import { Scratch } from './scratch';
 
@@ -131,6 +131,7 @@ export class PipelineHost {
   private inherit(graph: Graph): void {
     this.track(graph, new PipelineResources(this.ports, graph, false));
     this.admission.inherit(graph);
+    markRunning(this.host.term.journal, graph.pipeline);
     this.host.tokens.watch(graph.pipeline, graph.spec);
   }
 

@@ -57,10 +57,11 @@ describe('the splits of an input', () => {
   });
 });
 
-it('during an upgrade, each shard is one split, and an output waits', async () => {
+it('during an upgrade, each shard is one split, an output waits, and pipelines are refused', async () => {
   const { time, store, rows } = await bench({ finalized: false });
   expect(await time.until(store.split(rows, () => 1))).toHaveLength(8);
   await expect(store.openOutput('a', JOB, leading)).rejects.toThrow('synod upgrade finalize');
+  expect(() => store.allowPipelines()).toThrow('synod upgrade finalize');
 });
 
 describe('a closed output', () => {

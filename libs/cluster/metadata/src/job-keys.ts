@@ -15,7 +15,7 @@ export const jobKeys = {
   sequence: reserved('jobs/sequence'),
   /** Prefix of the journal's entries. */
   journal: reserved('jobs/journal/'),
-  /** Prefix of the journal's entries about unfinished jobs. */
+  /** Prefix of the journal's entries about unfinished jobs. Each unfinished pipeline has a mark there too. */
   running: reserved('jobs/journal/scheduler/running/'),
 } as const;
 

@@ -108,6 +108,13 @@ describe('findFiles', () => {
     await expect(find('{top,{a-b,gone}}.md')).rejects.toThrow('no file matches the choice "gone"');
   });
 
+  it('takes an empty folder for no files, but refuses a glob in it and a folder of hidden files', async () => {
+    mkdirSync(path.join(folder, '.empty'));
+    mkdirSync(path.join(folder, '.busy/.out.synod-job-1'), { recursive: true });
+    expect([await find('.empty'), await find('.empty', 'top.md')]).toEqual([[], ['top.md']]);
+    for (const glob of ['.empty/*.csv', '.busy']) await expect(find(glob)).rejects.toThrow('no file matches');
+  });
+
   it('stops at an abort', async () => {
     await expect(findFiles(localFiles, folder, anyPath, { signal: AbortSignal.abort() })).rejects.toMatchObject({
       kind: 'unavailable',
