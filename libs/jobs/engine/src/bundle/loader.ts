@@ -69,12 +69,13 @@ const copy = (value) => {
 const standingFor = (object, form) => (copies.set(object, form), object);
 const functions = (names, make) => Object.fromEntries(names.map((name) => [name, (...values) => make(name, values)]));
 const aggregators = functions(${JSON.stringify(Object.keys(AGGREGATORS))}, (name, values) => standingFor({}, ['aggregator', name, values.map(copy)]));
+const withoutOwnFrames = (error) => Object.assign(error, { stack: error.stack.replace(/^.*\\[worker eval\\].*$/gm, '') });
 const calls = [];
 const recorder = (on) => (method, given) => {
-  if (calls.length > 2 * ${STEPS_MAX}) throw new Error('a pipeline may have at most ${STEPS_MAX} steps; end the loop sooner');
+  if (calls.length > 2 * ${STEPS_MAX}) throw withoutOwnFrames(new Error('a pipeline may have at most ${STEPS_MAX} steps; end the loop sooner'));
   const chooses = method === 'aggregate' && typeof given[0] === 'function';
   const values = chooses ? [['returns', copy(given[0](aggregators))]] : given.map(copy);
-  const call = calls.push({ on, method, values, stack: new Error().stack }) - 1;
+  const call = calls.push({ on, method, values, stack: withoutOwnFrames(new Error()).stack }) - 1;
   return method === 'write' ? undefined : standingFor(functions(${JSON.stringify(METHOD_NAMES)}, recorder(call)), ['result', call]);
 };
 if (build !== undefined) exported.build({ ...build, ...functions(['read', 'sql'], recorder(undefined)) });

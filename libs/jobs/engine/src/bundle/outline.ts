@@ -29,7 +29,7 @@ export function replayOf(calls: readonly BuildCall[]): (context: PipelineContext
         }
         results.push(target[method](...values.map((value) => valueOf(value, results))));
       } catch (error) {
-        const source = userSource(stack.replace(/^.*\[worker eval\].*$/gm, ''));
+        const source = userSource(stack);
         throw error instanceof SynodError && source !== undefined
           ? new SynodError(error.kind, `${error.message} (${source})`)
           : error;

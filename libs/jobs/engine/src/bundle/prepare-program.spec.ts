@@ -106,3 +106,37 @@ describe('prepareProgram', () => {
     await expect(prepare('for (;;);', 100)).rejects.toThrow('its top-level code still ran after 0.1 s');
   });
 });
+
+describe('prepareProgram with a pipeline', () => {
+  const preparePipeline = (body: string, given = {}) =>
+    inTemporaryFolder((folder) => {
+      const start = 'export default definePipeline({ params: { least: 0 } }, ({ read, sql, time, params }) => {';
+      writeFileSync(`${folder}/job.ts`, `import { definePipeline, gte } from 'synod/jobs';\n${start}\n${body}\n});`);
+      return prepareProgram(`${folder}/job.ts`, given);
+    });
+
+  it('plans the stages with the parameters and the time of the submitter', async () => {
+    const { settings, stages } = await preparePipeline(
+      `const totals = read({ collection: 'orders', where: { at: gte(time), n: params.least } })
+         .groupBy((o) => o.id).aggregate(({ sum, count }) => ({ n: sum((o) => o.n), rows: count() }));
+       sql({ totals }, 'FROM totals WHERE n > $n', { n: 1n }).write({ folder: 'out/{time}' });`,
+      { params: { least: '5' }, time: new Date(0) },
+    );
+    expect(settings.pipeline).toBe(1);
+    expect(stages).toMatchObject([
+      { name: '1-aggregate', settings: { inputs: { input1: { condition: expect.stringMatching(/1970-01-01.*5/) } } } },
+      { name: '2-sql', inputs: { input1: { stage: '1-aggregate' } }, output: { folder: 'out/19700101T000000Z' } },
+    ]);
+  });
+
+  it.each([
+    ["read({ file: 'a' })", "input has no field 'file'"],
+    ["read({ files: 'a' }).groupBy(String).map(String)", 'map cannot follow groupBy'],
+    ["read({ files: 'a' }).filter(async () => true)", 'filter cannot be async'],
+    ["read({ files: 'a' }).aggregate(({ sum }) => ({ n: sum('n') }))", 'the argument of sum must be a function'],
+    ["read({ files: 'a' }).reduce(String)", 'reduce is not a function'],
+    ["for (;;) read({ files: 'a' })", 'at most 2000 steps'],
+  ])('names the line of the mistake in %s', async (body, message) => {
+    await expect(preparePipeline(body)).rejects.toThrow(new RegExp(`${message}.*job\\.ts:3:\\d+\\)$`));
+  });
+});

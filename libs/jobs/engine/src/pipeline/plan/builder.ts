@@ -32,7 +32,7 @@ export class Graph {
   ) {
     const read = (input: unknown): StepRows => this.add(readStep(input), []);
     const sql = (tables: unknown, query: unknown, values: unknown = {}): StepRows => this.sql(tables, query, values);
-    this.context = { read, sql, params, time: new Date(timeMs) } as unknown as PipelineContext;
+    this.context = { read, sql, params, time: new Date(timeMs) } as PipelineContext;
   }
 
   add(parts: NewStep, from: readonly StepRows[]): StepRows {

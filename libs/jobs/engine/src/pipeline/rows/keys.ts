@@ -8,6 +8,8 @@ import { shown } from '../../values/encoding';
 /** First character of a part. Parts of different types sort in this order. */
 const TYPE = { null: 'A', boolean: 'B', number: 'D', Date: 'M', text: 'S', bytes: 'Y', tuple: 'Z' } as const;
 const END = '\0';
+/** Character after a double that holds its number exactly. `<` and `>` announce a difference. */
+const EXACT = '=';
 const DOUBLE_LENGTH = 10;
 const SPECIAL = /[\0\x01\ud800-\udfff]/;
 const double = new DataView(new ArrayBuffer(8));
@@ -29,7 +31,7 @@ export function encodeKey(key: unknown): string {
 
 function encodePart(part: unknown): string {
   if (typeof part === 'string') return TYPE.text + (SPECIAL.test(part) ? escaped(part) : part) + END;
-  if (typeof part === 'number' && !Number.isNaN(part)) return `${TYPE.number}${encodeDouble(part)}=`;
+  if (typeof part === 'number' && !Number.isNaN(part)) return encodeDouble(TYPE.number, part, EXACT);
   if (!isKeyPart(part)) {
     const remedy =
       part === undefined
@@ -39,8 +41,8 @@ function encodePart(part: unknown): string {
   }
   if (part === null) return TYPE.null;
   if (typeof part === 'boolean') return TYPE.boolean + Number(part);
-  if (typeof part === 'bigint') return TYPE.number + encodeBigint(part);
-  if (types.isDate(part)) return TYPE.Date + encodeDouble(part.getTime());
+  if (typeof part === 'bigint') return encodeBigint(TYPE.number, part);
+  if (types.isDate(part)) return encodeDouble(TYPE.Date, part.getTime(), EXACT);
   return TYPE.bytes + Buffer.from(part as Uint8Array).toString('hex') + END;
 }
 
@@ -52,22 +54,29 @@ function escaped(text: string): string {
 }
 
 /** Writes the nearest double, and then the difference to it in the same way. */
-function encodeBigint(value: bigint): string {
+function encodeBigint(type: string, value: bigint): string {
   const nearest = Number(value);
   if (!Number.isFinite(nearest)) throw new TypeError('a key is a bigint beyond the range of numbers; use its text');
   const rest = value - BigInt(nearest);
-  return encodeDouble(nearest) + (rest === 0n ? '=' : (rest < 0n ? '<' : '>') + encodeBigint(rest));
+  if (rest === 0n) return encodeDouble(type, nearest, EXACT);
+  return encodeDouble(type, nearest, rest < 0n ? '<' : '>') + encodeBigint(type, rest);
 }
 
-/** Sets the sign bit of a positive number, inverts a negative one, and writes seven bits in each character. -0 equals 0. */
-function encodeDouble(value: number): string {
+/**
+ * Sets the sign bit of a positive number, inverts a negative one, and writes seven bits in each character. -0 equals 0.
+ * Adds a character before and after, because joining strings would cost as much again.
+ */
+function encodeDouble(before: string, value: number, after: string): string {
   double.setFloat64(0, -Math.abs(value));
   const flip = value < 0 ? -1 : 0;
-  const [high, low] = [double.getInt32(0) ^ flip, double.getInt32(4) ^ flip];
+  const high = double.getInt32(0) ^ flip;
+  const low = double.getInt32(4) ^ flip;
   // prettier-ignore
   return String.fromCharCode(
+    before.charCodeAt(0),
     high >>> 28, (high >>> 21) & 127, (high >>> 14) & 127, (high >>> 7) & 127, high & 127,
     low >>> 28, (low >>> 21) & 127, (low >>> 14) & 127, (low >>> 7) & 127, low & 127,
+    after.charCodeAt(0),
   );
 }
 
@@ -78,14 +87,14 @@ export function decodeKey(text: string): unknown {
   const untilEnd = (): string => take(text.indexOf(END, at) + 1 - at).slice(0, -1);
   const number = (): number | bigint => {
     const nearest = decodeDouble(take(DOUBLE_LENGTH));
-    return take(1) === '=' ? nearest : BigInt(nearest) + BigInt(number());
+    return take(1) === EXACT ? nearest : BigInt(nearest) + BigInt(part() as number | bigint);
   };
   const part = (): unknown => {
     const type = take(1);
     if (type === TYPE.null) return null;
     if (type === TYPE.boolean) return take(1) === '1';
     if (type === TYPE.number) return number();
-    if (type === TYPE.Date) return new Date(decodeDouble(take(DOUBLE_LENGTH)));
+    if (type === TYPE.Date) return new Date(Number(number()));
     if (type === TYPE.text)
       return untilEnd().replace(/\x01[\x01\x02]/g, (pair) => (pair === '\x01\x01' ? END : '\x01'));
     if (type === TYPE.bytes) return new Uint8Array(Buffer.from(untilEnd(), 'hex'));

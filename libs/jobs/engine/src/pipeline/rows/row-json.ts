@@ -1,7 +1,9 @@
 // Rows between tasks and between stages have the JSON of a collection's records, in which Dates, bigints and bytes keep their types.
+// A Date may also have its milliseconds in the place of its text, which is much quicker to write and to read.
+import { types } from 'node:util';
 import { FieldError, isPlain, parseStored, stringifyValue } from '@synod/records';
 
-/** Depth up to which `isJson` looks. A deeper or cyclic row takes the slow way. */
+/** Depth up to which `quickJson` looks. A deeper or cyclic row takes the slow way. */
 const QUICK_DEPTH_MAX = 8;
 const DOLLAR = 0x24;
 
@@ -10,7 +12,8 @@ const DOLLAR = 0x24;
  * @throws {TypeError} for a value that would not come back as it is
  */
 export function encodeRow(row: unknown): string {
-  if (isJson(row, 0)) return JSON.stringify(row);
+  const json = quickJson(row, 0);
+  if (json !== undefined) return JSON.stringify(json);
   if (row === undefined)
     throw new TypeError('a row is undefined; a function has returned nothing, or a field is missing');
   try {
@@ -27,7 +30,7 @@ export function decodeRow(text: string): unknown {
 
 /** Returns the same text for equal rows, whatever the order of their fields. */
 export function canonicalRow(row: unknown): string {
-  return encodeRow(canonical(row));
+  return stringifyValue(canonical(row));
 }
 
 function canonical(value: unknown): unknown {
@@ -39,16 +42,31 @@ function canonical(value: unknown): unknown {
   return Object.fromEntries(names.map((name) => [name, canonical(value[name])]));
 }
 
-/** Reports whether `JSON.stringify` gives the same text as `stringifyValue`, which is several times slower. */
-function isJson(value: unknown, depth: number): boolean {
-  if (typeof value === 'string' || typeof value === 'boolean' || value === null) return true;
-  if (typeof value === 'number') return Number.isFinite(value) && !Object.is(value, -0);
-  if (depth === QUICK_DEPTH_MAX) return false;
+/**
+ * Returns data for `JSON.stringify`, which is several times faster than `stringifyValue`. Copies only the objects that hold a Date.
+ * Returns undefined if the value needs anything else.
+ */
+function quickJson(value: unknown, depth: number): unknown {
+  if (typeof value === 'string' || typeof value === 'boolean' || value === null) return value;
+  if (typeof value === 'number') return Number.isFinite(value) && !Object.is(value, -0) ? value : undefined;
+  if (depth === QUICK_DEPTH_MAX) return undefined;
   if (Array.isArray(value)) {
-    for (const item of value) if (!isJson(item, depth + 1)) return false;
-    return true;
+    let items: unknown[] = value;
+    for (let at = 0; at < value.length; at++) {
+      const json = quickJson(value[at], depth + 1);
+      if (json === undefined) return undefined;
+      if (json !== value[at]) (items = items === value ? [...items] : items)[at] = json;
+    }
+    return items;
   }
-  if (!isPlain(value)) return false;
-  for (const name in value) if (name.charCodeAt(0) === DOLLAR || !isJson(value[name], depth + 1)) return false;
-  return true;
+  if (!isPlain(value))
+    return types.isDate(value) && !Number.isNaN(value.getTime()) ? { $date: value.getTime() } : undefined;
+  let fields = value;
+  for (const name in value) {
+    const field = value[name];
+    const json = name.charCodeAt(0) === DOLLAR ? undefined : quickJson(field, depth + 1);
+    if (json === undefined) return undefined;
+    if (json !== field) (fields = fields === value ? { ...value } : fields)[name] = json;
+  }
+  return fields;
 }

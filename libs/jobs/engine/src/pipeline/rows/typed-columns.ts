@@ -4,13 +4,12 @@ import type { InputColumnType } from '../../api/pipeline';
 import { rowMaker } from '../../input/table';
 import { parseNumber } from '../../settings/params';
 import { shown } from '../../values/encoding';
+import { parseDay, parseTime } from './iso-times';
 
 type TypeName = Exclude<InputColumnType, `${string}?`>;
 type Convert = (cell: unknown) => unknown;
 
 const DAY_MS = 86_400_000;
-const DAY = /^\d{4}-\d\d-\d\d$/;
-const TIME = /^\d{4}-\d\d-\d\d(?:[T ]\d\d:\d\d(?::\d\d(?:\.\d{1,3}0*)?)?(Z|[+-]\d\d(?::?\d\d)?)?)?$/;
 const FINER = "for finer digits, read it as 'string'";
 
 /** Description and conversion of each type. A conversion returns undefined for a cell of another type. */
@@ -23,11 +22,11 @@ const TYPES: Readonly<Record<TypeName, { readonly expected: string; readonly con
   date: { expected: 'a day such as 2026-01-31', convert: toDay },
   timestamp: {
     expected: `a time such as 2026-01-31T12:00:00.000Z (without a zone, use 'utc-timestamp'; ${FINER})`,
-    convert: (cell) => toTime(cell, undefined),
+    convert: (cell) => toTime(cell, 'invalid'),
   },
   'utc-timestamp': {
     expected: `a time such as 2026-01-31 12:00:00.000 (${FINER})`,
-    convert: (cell) => toTime(cell, 'Z'),
+    convert: (cell) => toTime(cell, 'utc'),
   },
 };
 
@@ -35,27 +34,34 @@ export const COLUMN_TYPE_NAMES: readonly string[] = Object.keys(TYPES);
 
 /** Returns a function that makes a row with exactly the given columns from a parsed record. */
 export function typedRows(columns: Readonly<Record<string, InputColumnType>>): (record: unknown) => object {
-  const converters = Object.entries(columns).map(([name, type]) => converterOf(name, type));
+  const entries = Object.entries(columns);
+  const converters = entries.flatMap(([name, type]) => [TYPES[baseOf(type)].convert, fallbackOf(name, type)]);
   const cell = (name: string): string => {
     const text = JSON.stringify(name);
     return name in {} ? `Object.hasOwn(values, ${text}) ? values[${text}] : undefined` : `values[${text}]`;
   };
-  const make = rowMaker<object, Convert[]>(Object.keys(columns).map((name, at) => [name, `at[${at}](${cell(name)})`]));
+  // Each column has its own calls in the code, so that V8 can inline its conversion.
+  const make = rowMaker<object, Convert[]>(
+    entries.map(([name], at) => [name, `at[${2 * at}](${cell(name)}) ?? at[${2 * at + 1}](${cell(name)})`]),
+  );
   return (record) => {
     if (typeof record === 'object' && record !== null) return make(record, converters);
     throw new TypeError(`the input has columns, so each record must be an object, not ${shown(record)}`);
   };
 }
 
-function converterOf(name: string, type: InputColumnType): Convert {
-  const { expected, convert } = TYPES[type.replace('?', '') as TypeName];
-  const otherwise = (cell: unknown): null => {
+/** Returns the function for a cell that a column's type has not taken. It returns null for an allowed empty cell, or else throws. */
+function fallbackOf(name: string, type: InputColumnType): Convert {
+  return (cell) => {
     if (cell !== undefined && cell !== null && cell !== '')
-      throw new TypeError(`the column ${shown(name)} needs ${expected}, not ${shown(cell)}`);
+      throw new TypeError(`the column ${shown(name)} needs ${TYPES[baseOf(type)].expected}, not ${shown(cell)}`);
     if (type.endsWith('?')) return null;
     throw new TypeError(`the column ${shown(name)} has no value; if that is right, give it the type '${type}?'`);
   };
-  return (cell) => convert(cell) ?? otherwise(cell);
+}
+
+function baseOf(type: InputColumnType): TypeName {
+  return type.replace('?', '') as TypeName;
 }
 
 function toText(cell: unknown): string | undefined {
@@ -85,26 +91,15 @@ function toBoolean(cell: unknown): boolean | undefined {
 }
 
 function toDay(cell: unknown): Date | undefined {
-  if (typeof cell === 'string') return DAY.test(cell) ? dateOf(cell) : undefined;
+  if (typeof cell === 'string') return dateAt(parseDay(cell));
   return types.isDate(cell) && cell.getTime() % DAY_MS === 0 ? cell : undefined;
 }
 
-/** @param zone zone of a time that has none; undefined to refuse such a time */
-function toTime(cell: unknown, zone: 'Z' | undefined): Date | undefined {
-  if (typeof cell !== 'string') return types.isDate(cell) ? cell : undefined;
-  const match = TIME.exec(cell);
-  if (match === null) return undefined;
-  const [, own] = match;
-  if (own === undefined && zone === undefined) return undefined;
-  if (DAY.test(cell)) return dateOf(cell);
-  // PostgreSQL and DuckDB write a space for the T, and an offset without minutes.
-  return dateOf(cell.replace(' ', 'T') + (own === undefined ? zone! : own.length === 3 ? ':00' : ''));
+function toTime(cell: unknown, withoutZone: 'utc' | 'invalid'): Date | undefined {
+  if (typeof cell === 'string') return dateAt(parseTime(cell, withoutZone));
+  return types.isDate(cell) ? cell : undefined;
 }
 
-/** Parses ISO 8601 text. Refuses the 30th of February, which `Date` would turn into a day in March. */
-function dateOf(text: string): Date | undefined {
-  const date = new Date(text);
-  const day = Number(text.slice(8, 10));
-  const isReal = day <= 28 || new Date(text.slice(0, 10)).getUTCDate() === day;
-  return isReal && !Number.isNaN(date.getTime()) ? date : undefined;
+function dateAt(ms: number): Date | undefined {
+  return Number.isNaN(ms) ? undefined : new Date(ms);
 }

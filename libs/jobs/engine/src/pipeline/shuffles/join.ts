@@ -11,33 +11,34 @@ import type { Take } from '../rows/row-steps';
 import { BLOCK_LENGTH, HeldRows } from './held-rows';
 import { eachGroup, type EmitText, keyIn, type Reduction, rowIn, type Sender, type Shuffle } from './shuffle';
 
-/** First character of a value. */
-const [RIGHT, LEFT] = ['0', '1'];
+/** Character before a right row. It sorts before the first character of any row, so a left row needs no mark. */
+const RIGHT = '!';
 /** Key under which each map task lists the types of its keys. No key of a row is empty, and this one comes first in its reduce task. */
 const TYPES_KEY = '';
 const NULL_KEY = encodeKey(null);
 
 /** Pair of a row, and the type of its key. */
-type Prepared = readonly [key: string, value: string, type: string | undefined] | undefined;
+type Prepared = { readonly key: string; readonly value: string; readonly type: string | undefined } | undefined;
 
 export function joinShuffle(step: JoinStep): Shuffle {
   return { sender: (side, emit) => joinSender(step, side, emit), reduce: (reduction) => joinAll(step, reduction) };
 }
 
 function joinSender(step: JoinStep, side: number, emit: EmitText): Sender<Prepared> {
-  const [keyOf, mark] = [step.keys[side]!, side === 0 ? LEFT : RIGHT];
-  const keepsNulls = step.kind === 'leftJoin' && mark === LEFT;
+  const [keyOf, mark] = [step.keys[side]!, side === 0 ? '' : RIGHT];
+  const keepsNulls = step.kind === 'leftJoin' && side === 0;
   const types = new Set<string>();
   return {
     prepare(row) {
       const value = keyOf(row);
-      const [key, type] = [keyIn(step, value), keyType(value)];
+      const key = keyIn(step, value);
+      const type = keyType(value);
       if (type === undefined && !keepsNulls) return undefined;
-      return [type === undefined ? NULL_KEY : key, mark + rowIn(step, row), type];
+      return { key: type === undefined ? NULL_KEY : key, value: mark + rowIn(step, row), type };
     },
     add(prepared) {
       if (prepared === undefined) return;
-      const [key, value, type] = prepared;
+      const { key, value, type } = prepared;
       emit(key, value);
       if (type === undefined || types.has(type)) return;
       types.add(type);
@@ -78,12 +79,12 @@ function joinKey(step: JoinStep, values: Iterable<string>, rights: HeldRows, pro
   for (const value of values) {
     if (value.startsWith(RIGHT)) rights.add(value.slice(1));
     else if (rights.isEmpty && step.kind === 'join') return;
-    else if (rights.isEmpty) take([decodeRow(value.slice(1)), null]);
+    else if (rights.isEmpty) take([decodeRow(value), null]);
     else if (rights.isSpilled) {
-      lefts.push(decodeRow(value.slice(1)));
+      lefts.push(decodeRow(value));
       if ((leftsLength += value.length) >= BLOCK_LENGTH) pairLefts();
     } else {
-      const left = decodeRow(value.slice(1));
+      const left = decodeRow(value);
       for (const right of rights.lastBlock) take([left, right]);
     }
   }
@@ -93,8 +94,8 @@ function joinKey(step: JoinStep, values: Iterable<string>, rights: HeldRows, pro
 /** Fails the pipeline if both sides have keys, but of no common type. Such a join would match nothing, as when CSV meets numbers. */
 function checkTypes({ kind, origin }: JoinStep, values: Iterable<string>): void {
   const all = [...new Set(values)];
-  const typesOf = (mark: string): string[] => all.filter((it) => it.startsWith(mark)).map((it) => it.slice(1));
-  const [left, right] = [typesOf(LEFT), typesOf(RIGHT)];
+  const left = all.filter((it) => !it.startsWith(RIGHT));
+  const right = all.filter((it) => it.startsWith(RIGHT)).map((it) => it.slice(1));
   if (left.length === 0 || right.length === 0 || left.some((type) => right.includes(type))) return;
   const { source } = describeThrown(origin);
   throw badInput(

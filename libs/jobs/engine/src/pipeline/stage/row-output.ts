@@ -74,7 +74,7 @@ function entryOf(row: unknown): Parameters<Emit> {
   const { key, value, ...others } = isPlain(row) ? row : ({} as Record<string, unknown>);
   if (key === undefined || value === undefined || Object.keys(others).length > 0)
     throw new TypeError(`the store takes rows with exactly the fields key and value, not ${shown(row)}`);
-  return [asKey(key), value as Value];
+  return [asKey(key), value];
 }
 
 function asLine(row: unknown): string {

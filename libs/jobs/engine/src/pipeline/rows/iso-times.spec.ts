@@ -1,0 +1,34 @@
+import fc from 'fast-check';
+import { parseDay, parseTime } from './iso-times';
+
+const two = (max: number) => fc.nat(max).map((it) => String(it).padStart(2, '0'));
+
+it('a day is parsed as Date parses it, unless the calendar lacks it', () => {
+  const aYear = fc
+    .oneof(fc.nat(9_999), fc.constantFrom(0, 1_900, 2_000, 2_024))
+    .map((it) => String(it).padStart(4, '0'));
+  const property = fc.property(
+    aYear,
+    two(13),
+    fc.oneof(two(33), fc.constantFrom('28', '29', '30', '31', '1x', '/1')),
+    (...parts) => {
+      const text = parts.join('-');
+      const isReal = (new Date(text).toJSON() as string | null)?.startsWith(text) === true;
+      expect(parseDay(text)).toBe(isReal ? Date.parse(text) : NaN);
+    },
+  );
+  fc.assert(property, { numRuns: 3_000 });
+});
+
+it('a time is parsed as Date parses it', () => {
+  const aDate = fc.date({ min: new Date('0000-01-01'), max: new Date('9999-12-31'), noInvalidDate: true });
+  const aZone = fc.oneof(
+    fc.constant('Z'),
+    fc.tuple(fc.constantFrom('+', '-'), two(23), fc.constant(':'), two(59)).map((it) => it.join('')),
+  );
+  const property = fc.property(aDate, fc.constantFrom(16, 19, 21, 23), aZone, (date, length, zone) => {
+    const text = date.toISOString().slice(0, length) + zone;
+    expect(parseTime(text, 'invalid')).toBe(Date.parse(text));
+  });
+  fc.assert(property, { numRuns: 2_000 });
+});
