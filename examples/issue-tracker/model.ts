@@ -25,6 +25,16 @@ export const Issue = z.object({
 export type Issue = z.infer<typeof Issue>;
 
 const Vote = z.object({ tenant: Name, issue: z.int(), voter: Email });
+export type Vote = z.infer<typeof Vote>;
+
+/** Result of `nightly-report.ts` for one tenant. */
+export interface Report {
+  tenant: string;
+  time: Date;
+  open: number;
+  opened: number;
+  wanted: { number: number; title: string; votes: number }[];
+}
 
 /** Issue as the first version of the tracker stored it. */
 export type OldIssue = Omit<Issue, 'priority'> & { urgent: boolean };
@@ -52,9 +62,10 @@ export async function openModel(synod: Synod) {
     derive: (_issue, before) => ({ createdAt: before?.createdAt ?? new Date() }),
   });
   const votes = await synod.collection('tracker-votes', { schema: Vote, key: ['tenant', 'issue', 'voter'] });
+  const reports = await synod.collection<Report>('tracker-reports', { key: ['tenant', 'time'] });
   // With an id, the migration resumes after a crash, and later starts skip it. So servers of the first version must have stopped.
   await issues.migrate(withPriority, { id: 'priority' });
-  return { tenants, users, issues, votes };
+  return { tenants, users, issues, votes, reports };
 }
 
 function withPriority(issue: Issue | OldIssue): Issue | undefined {

@@ -10,6 +10,7 @@
 //   GET   /issues?label=web     also status, assignee, priority, text and after
 //   GET   /live?label=web       the same and the counts, as server-sent events
 //   GET   /totals?label=web     the matching issues of each assignee
+//   GET   /report               the latest nightly report
 //   GET   /me
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
@@ -65,6 +66,8 @@ async function answer(request: IncomingMessage, signal: AbortSignal): Promise<ob
       return [tracker.follow(user, Filter.parse(body), { after, signal }), tracker.followCounts(user, signal)];
     case 'GET /totals':
       return { totals: await tracker.totals(user, Filter.parse(body)) };
+    case 'GET /report':
+      return { report: (await tracker.latestReport(user)) ?? null };
     case 'GET /me':
       return user;
     default:
@@ -118,6 +121,7 @@ const server = createServer((request, response) => {
 
 // A real tracker would call its mail service here.
 synod.queues.work<Mail>('tracker-mail', ({ data }) => console.log(`mail to ${data.to}: ${JSON.stringify(data.text)}`));
+await tracker.scheduleReports();
 const port = Number(process.env['PORT'] ?? 8080);
 server.listen(port, '127.0.0.1', () => console.log(`listening at http://127.0.0.1:${port}/`));
 await Promise.race([once(process, 'SIGINT'), once(process, 'SIGTERM')]);

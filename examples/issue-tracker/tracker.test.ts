@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
 import { after, test } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { connect, type RecordPage } from 'synod';
 import { startCluster } from 'synod/testing';
 import { type Issue, type OldIssue, openModel, type User } from './model.js';
@@ -139,4 +140,29 @@ void test('only a change that commits sends a mail', async () => {
     mails.filter(({ text }) => text.includes('changed')),
     [{ to: BOB, text: `${ADA} changed #2: Ugly (open)` }],
   );
+});
+
+void test('the nightly report counts issues, and lists the most wanted ones', async () => {
+  const ada = await signUp();
+  const bob = await tracker.invite(ada, BOB);
+  for (const title of ['A', 'B', 'C', 'D', 'E']) await open(ada, title);
+  for (const [user, number] of [
+    [ada, 4],
+    [bob, 4],
+    [bob, 2],
+    [bob, 5],
+  ] as const)
+    await tracker.vote(user, number);
+  await tracker.change(ada, 5, { status: 'closed' });
+  await tracker.scheduleReports();
+  await synod.queues.trigger('tracker-report');
+  let report;
+  while ((report = await tracker.latestReport(ada)) === undefined) await sleep(100);
+  const wanted = [
+    { number: 4, title: 'D', votes: 2 },
+    { number: 2, title: 'B', votes: 1 },
+    { number: 1, title: 'A', votes: 0 },
+  ];
+  assert.deepEqual(report, { tenant: ada.tenant, time: report.time, open: 4, opened: 5, wanted });
+  assert.ok(report.time instanceof Date);
 });

@@ -1,8 +1,9 @@
 // What the users of the tracker can do. A mail is enqueued in the transaction that it reports, so there is never one without the other.
 import { randomUUID } from 'node:crypto';
+import { fileURLToPath } from 'node:url';
 import { countOf, hasWords, one, type RecordCondition, type Synod, type Transaction } from 'synod';
 import * as z from 'zod';
-import { Email, Issue, type Model, Status, type User } from './model.js';
+import { Email, Issue, type Model, type Report, Status, type User } from './model.js';
 
 export const Draft = Issue.pick({ title: true, priority: true, labels: true });
 export const Change = Issue.pick({
@@ -104,6 +105,16 @@ export class Tracker {
       if (!(await issues.in(tx).get({ tenant, number }))) throw new Refusal(404, 'There is no such issue.');
       return votes.in(tx).put({ tenant, issue: number, voter: email });
     });
+  }
+
+  /** Lets the cluster write the reports every night. Every server calls it, and each night has one run. */
+  async scheduleReports(): Promise<void> {
+    const program = fileURLToPath(new URL('nightly-report.ts', import.meta.url));
+    await this.synod.queues.schedule('tracker-report', { cron: '0 3 * * *', job: { program } });
+  }
+
+  latestReport({ tenant }: User): Promise<Report | undefined> {
+    return this.model.reports.find({ tenant }, { sort: { time: 'desc' } }).first();
   }
 
   /** Closes all open issues with a label, without mails, and returns their number. */

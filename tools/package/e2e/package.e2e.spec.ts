@@ -430,7 +430,7 @@ describe('the examples', () => {
     cpSync(source, path.join(folder, 'examples'), { recursive: true });
     mkdirSync(path.join(folder, 'examples/node_modules'));
     symlinkSync(path.join(WORKSPACE, 'node_modules/zod'), path.join(folder, 'examples/node_modules/zod'));
-    const files = ['ticket-shop', 'issue-tracker', 'scheduled-task']
+    const files = ['ticket-shop', 'issue-tracker', 'scheduled-task', 'pipelines']
       .flatMap((example) => readdirSync(path.join(source, example)).map((name) => `examples/${example}/${name}`))
       .filter((name) => name.endsWith('.ts'));
     await typeCheck(...files);
@@ -471,7 +471,7 @@ describe('the examples', () => {
       '--test-reporter=tap',
       'examples/issue-tracker/tracker.test.js',
     ]);
-    expect(output).toMatch(/^# pass 9\n# fail 0$/m);
+    expect(output).toMatch(/^# pass 10\n# fail 0$/m);
   });
 
   whereInstalled('chromium', 'issue-tracker in a browser', () => {
