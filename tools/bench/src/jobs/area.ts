@@ -5,6 +5,7 @@ import { GrpcChannels } from '@synod/rpc';
 import { table } from '../measure';
 import { startSynod } from '../store/synod-cluster';
 import { Peers } from './peers';
+import { joinMemoryRows, pipelineRows } from './pipeline-rows';
 import { runRace } from './race';
 import { jobRows, memoryRows, S3_ROWS } from './rows';
 import { S3Input } from './s3-input';
@@ -27,7 +28,7 @@ export async function jobsArea(say: (text: string) => void, args: string[]): Pro
     const jobs = new SynodJobs(supervisor, channels, say);
     const setup = { synod, jobs, peers: new Peers(say), folder, bytes, s3 };
     const lines = [['', 'seconds', 'against', 'seconds', 'ratio']];
-    for (const [row, prepare] of Object.entries(jobRows(setup))) {
+    for (const [row, prepare] of Object.entries({ ...pipelineRows(setup), ...jobRows(setup) })) {
       if (!wanted.test(row)) continue;
       say(row);
       const [own, ...peers] = await runRace(await prepare(), { rounds, output: path.join(folder, 'output'), say });
@@ -39,7 +40,7 @@ export async function jobsArea(say: (text: string) => void, args: string[]): Pro
         lines.push([...start, name, seconds.toFixed(3), (ownSeconds / seconds).toFixed(2)]);
     }
     const peaks = [['', 'MB']];
-    for (const [row, measure] of Object.entries(memoryRows(setup))) {
+    for (const [row, measure] of Object.entries({ ...memoryRows(setup), ...joinMemoryRows(setup) })) {
       if (!wanted.test(row)) continue;
       say(row);
       const peakBytes = await measure();

@@ -62,10 +62,17 @@ export class Peers {
     return this.duckDbRunner(`SELECT ${key}, sum(cents) FROM '${file}' GROUP BY 1`, processorSecondsOf);
   }
 
-  /** Converts CSV into Parquet with DuckDB's default settings. Returns false if DuckDB is not installed. */
-  async writeParquet(csv: string, parquet: string): Promise<boolean> {
+  /** Returns a runner that writes the rows of a query as JSON lines. */
+  duckDbRows(query: string): Runner[] {
     const library = this.duckDbLibrary();
-    if (library !== undefined) await runSql(library, `COPY (FROM '${csv}') TO '${parquet}'`, secondsOf);
+    if (library === undefined) return [];
+    return [intoFile('DuckDB', (file) => runSql(library, `COPY (${query}) TO '${file}' (FORMAT json)`, secondsOf))];
+  }
+
+  /** Writes the rows of a query as Parquet, with DuckDB's default settings. Returns false if DuckDB is not installed. */
+  async writeParquet(query: string, parquet: string): Promise<boolean> {
+    const library = this.duckDbLibrary();
+    if (library !== undefined) await runSql(library, `COPY (${query}) TO '${parquet}'`, secondsOf);
     return library !== undefined;
   }
 

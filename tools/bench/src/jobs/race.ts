@@ -19,6 +19,8 @@ export interface Race {
   readonly runners: readonly Runner[];
   /** Whether all systems must also produce their output lines in the same order. */
   readonly ordered?: boolean;
+  /** Returns the part of an output line that must be equal, if systems may differ in the rest. */
+  readonly compared?: (line: string) => string;
   /** Number of runs in each round; 1 by default. */
   readonly repeats?: number;
 }
@@ -28,14 +30,15 @@ export interface Race {
  * @throws if the output of any run differs from the first output
  */
 export async function runRace(
-  { runners, ordered = false, repeats = 1 }: Race,
+  { runners, ordered = false, compared, repeats = 1 }: Race,
   { rounds, output, say }: { readonly rounds: number; readonly output: string; readonly say: (text: string) => void },
 ): Promise<{ name: string; seconds: number }[]> {
   const results = runners.map((runner) => ({ runner, samples: [] as number[] }));
   let expected: string | undefined;
   const checkedRun = async (runner: Runner): Promise<number> => {
     const seconds = await runner.run(output);
-    const digest = await (ordered ? digestBytes : digestSortedLines)(await filesOf(output));
+    const files = await filesOf(output);
+    const digest = await (ordered ? digestBytes(files) : digestSortedLines(files, compared));
     expected ??= digest;
     if (digest !== expected) throw new Error(`the outputs of ${runner.name} and ${runners[0]?.name} differ`);
     await rm(output, { recursive: true });
@@ -66,7 +69,10 @@ async function digestBytes(files: readonly string[]): Promise<string> {
   return hash.digest('hex');
 }
 
-async function digestSortedLines(files: readonly string[]): Promise<string> {
+async function digestSortedLines(files: readonly string[], compared: Race['compared']): Promise<string> {
   const texts = await Promise.all(files.map((file) => readFile(file, 'latin1')));
-  return createHash('sha256').update(texts.join('').split('\n').sort().join('\n')).digest('hex');
+  const lines = texts.join('').split('\n');
+  return createHash('sha256')
+    .update((compared ? lines.map(compared) : lines).sort().join('\n'))
+    .digest('hex');
 }

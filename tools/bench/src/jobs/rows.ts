@@ -18,7 +18,7 @@ const BATCH_REVENUE = path.join(PROGRAMS, 'revenue-batch-job.mjs');
 const DAILY_REVENUE = path.join(PROGRAMS, 'revenue-by-day-job.mjs');
 const REVENUE_COLUMNS = { columns: ['city', 'cents'] };
 
-interface Setup {
+export interface Setup {
   readonly synod: Synod;
   readonly jobs: SynodJobs;
   readonly peers: Peers;
@@ -160,7 +160,7 @@ function inputsOf({ peers, folder, bytes }: Pick<Setup, 'peers' | 'folder' | 'by
   /** Returns undefined if DuckDB is not installed. */
   const parquetOrders = async (): Promise<string | undefined> => {
     const input = path.join(folder, 'orders.parquet');
-    return existsSync(input) || (await peers.writeParquet(await orders(), input)) ? input : undefined;
+    return existsSync(input) || (await peers.writeParquet(`FROM '${await orders()}'`, input)) ? input : undefined;
   };
   return { generated, orders, parquetOrders };
 }

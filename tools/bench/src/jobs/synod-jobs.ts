@@ -31,15 +31,24 @@ export class SynodJobs {
 
   /** Returns a runner that measures the processor time of all nodes and their executors, instead of the time that passes. */
   processorRunner(request: JobRequest, name = 'Synod'): Runner {
+    return { name, run: (output) => this.processorSeconds([{ ...request, output }]) };
+  }
+
+  /** Runs jobs one after another, and returns the processor time of all nodes and their executors. */
+  async processorSeconds(requests: readonly JobRequest[]): Promise<number> {
     const used = (): number => this.supervisor.running().reduce((sum, { pid }) => sum + familyCpuUs(pid), 0);
-    const run = async (output: string): Promise<number> => {
-      const before = used();
-      await this.client.run({ ...request, output });
-      // The executors of the job end, and spare ones start.
-      await sleep(SETTLE_MS);
-      return (used() - before) / 1e6;
-    };
-    return { name, run };
+    const before = used();
+    for (const request of requests) await this.client.run(request);
+    // The executors of the job end, and spare ones start.
+    await sleep(SETTLE_MS);
+    return (used() - before) / 1e6;
+  }
+
+  /** Runs a job, and returns the time that passes. Waits afterwards, so that no executor starts while the next runner works. */
+  async seconds(request: JobRequest): Promise<number> {
+    const seconds = await secondsOf(() => this.client.run(request));
+    await sleep(SETTLE_MS);
+    return seconds;
   }
 
   /** Runs a job, and returns the peak resident memory of its largest executor, in bytes. */
