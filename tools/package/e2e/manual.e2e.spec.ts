@@ -32,6 +32,7 @@ it('no page with TypeScript lacks a test', () => {
     'develop/jobs',
     'develop/live-queries',
     'develop/modelling',
+    'develop/pipelines',
     'develop/queries',
     'develop/queues',
     'develop/reports',
@@ -254,12 +255,11 @@ it('the inputs in "Inputs of a job" compile strictly, and read their rows', asyn
   ]);
 });
 
-it('the commands in "Running jobs" print what their comments say', async () => {
-  // apps/cli/e2e/s3.e2e.spec.ts runs the job on S3.
-  const text = page('develop/jobs').replace(/^## A job on S3$.*?(?=^## )/ms, '');
-  const cwd = path.join(folder, 'running');
+/** Saves the files of a page in a new folder, and expects each command to print what its comment says. Returns the files. */
+async function followCommands(name: string, text: string): Promise<string[]> {
+  const cwd = path.join(folder, name);
   mkdirSync(cwd);
-  for (const job of codeIn(text)) program(`running/${/^\/\/ (.+)/.exec(job)?.[1]}`, job);
+  const files = codeIn(text).map((job) => program(`${name}/${/^\/\/ (.+)/.exec(job)?.[1]}`, job));
   const commands = codeIn(text, 'sh').join('');
   const comment = / +# (.*)$/gm;
   const script = `npx() { ../node_modules/.bin/"$@"; }\n${commands.replaceAll(comment, '; echo @@')}`;
@@ -267,6 +267,19 @@ it('the commands in "Running jobs" print what their comments say', async () => {
   const promised = [...commands.matchAll(comment)].map(([, each = '']): unknown => expect.stringContaining(each));
   expect(promised).not.toEqual([]);
   expect(output.split('@@\n')).toEqual([...promised, '']);
+  return files;
+}
+
+it('the commands in "Running jobs" print what their comments say', async () => {
+  // apps/cli/e2e/s3.e2e.spec.ts runs the job on S3.
+  await followCommands('running', page('develop/jobs').replace(/^## A job on S3$.*?(?=^## )/ms, ''));
+});
+
+it('the examples in "Pipelines" compile strictly, print what their comments say, and pass their test', async () => {
+  const files = await followCommands('pipelines', page('develop/pipelines'));
+  await typeCheck('--noUncheckedIndexedAccess', ...files);
+  await run(path.join(folder, 'node_modules/.bin/esbuild'), [...files, '--outdir=pipelines']);
+  await run(process.execPath, ['pipelines/daily.test.js']);
 });
 
 whereInstalled('curl', 'the guide "Build an application"', () => {
