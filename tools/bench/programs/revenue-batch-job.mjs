@@ -3,6 +3,7 @@
 import { defineJob } from 'synod/jobs';
 
 export default defineJob({
+  input: { files: 'orders.parquet', columns: ['city', 'cents'] },
   mapBatch({ vectors, emitColumns }) {
     const { city, cents } = /** @type {Record<'city' | 'cents', import('synod/jobs').Vector>} */ (vectors);
     emitColumns(city, cents);

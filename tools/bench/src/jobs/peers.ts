@@ -18,6 +18,10 @@ const QUERIES = {
           FROM (SELECT DISTINCT word, filename FROM words) GROUP BY word`,
 };
 
+/** Line with a space for each other character that ends a word in Synod. Of the ways to write that, this is DuckDB's quickest. */
+const SPACED_LINE = `CASE WHEN ${[9, 11, 12, 13].map((code) => `contains(line, chr(${code}))`).join(' OR ')}
+  THEN regexp_replace(line, '[\\t-\\r]', ' ', 'g') ELSE line END`;
+
 /** Types for the parts of `@duckdb/node-api` that the benchmark uses. The package is large, so the workspace does not depend on it. */
 interface DuckDb {
   readonly DuckDBInstance: {
@@ -53,7 +57,7 @@ export class Peers {
 
   duckDb(query: keyof typeof QUERIES, input: string): Runner[] {
     const lines = `read_csv('${input}/*', columns = {line: 'VARCHAR'}, header = false, auto_detect = false, filename = true)`;
-    const words = `FROM (SELECT unnest(string_split(line, ' ')) AS word, filename FROM ${lines}) WHERE word <> ''`;
+    const words = `FROM (SELECT unnest(string_split(${SPACED_LINE}, ' ')) AS word, filename FROM ${lines}) WHERE word <> ''`;
     return this.duckDbRunner(`WITH words AS (${words}) ${QUERIES[query]}`, secondsOf);
   }
 
