@@ -81,7 +81,7 @@ it('a pipeline outlives its client, its master and the cluster, and reads one sn
   await (await collection('names')).put({ id: 1, name: 'after' });
   expect(readdirSync(at('data/scratch'))).toHaveLength(1);
   for (const { pid } of processes.filter(({ service }) => service === 'mapreduce-master')) {
-    process.kill(pid!, 'SIGKILL');
+    process.kill(pid, 'SIGKILL');
     expect((await synod.jobs.get(id)).latest.stages?.[0]?.state).toBe('succeeded');
   }
   await stop();
