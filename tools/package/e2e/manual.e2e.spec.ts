@@ -1,5 +1,5 @@
 // Runs the examples of the manual that the package ships, as its reader would.
-import { cpSync, mkdirSync, readdirSync, symlinkSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, mkdirSync, readdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { eventually, freePorts, IN_CAMPAIGN, where, whereInstalled, WORKSPACE } from '@synod/harness';
@@ -8,6 +8,10 @@ import { codeIn, freeSingleBase, InstalledPackage } from './installed-package';
 
 const installed = new InstalledPackage();
 const { folder, run, install, read, program, typeCheck, runProgram } = installed;
+
+const hasDuckDb = (process.env['NODE_PATH'] ?? '')
+  .split(path.delimiter)
+  .some((modules) => modules !== '' && existsSync(path.join(modules, '@duckdb/node-api')));
 
 const page = (name: string): string => read(`node_modules/synod/docs/${name}.md`);
 const firstProgram = (): string => program('first.ts', codeIn(read('node_modules/synod/README.md'))[0] ?? '');
@@ -40,6 +44,7 @@ it('no page with TypeScript lacks a test', () => {
     'develop/schemas',
     'develop/sdk',
     'develop/search',
+    'develop/sql',
     'develop/transactions',
     'develop/watches',
     'develop/writing-jobs',
@@ -253,6 +258,18 @@ it('the inputs in "Inputs of a job" compile strictly, and read their rows', asyn
     { id: '1', coupon: 'spring', year: '2026', shop: 'web', month: '03' },
     { city: '北京', day: '1', rain: '7' },
   ]);
+});
+
+where(hasDuckDb, '@duckdb/node-api in NODE_PATH', 'the examples in "SQL"', () => {
+  it('the command prints what its comments say, and the pipeline compiles strictly and runs', async () => {
+    const [commands = ''] = codeIn(page('develop/sql'), 'sh');
+    const file = program('sql.ts', codeIn(page('develop/sql')).join(''));
+    await typeCheck(file);
+    const script = `npx() { node_modules/.bin/"$@"; }\n${commands}npx synod mr run ${file} >/dev/null`;
+    const output = await run('bash', ['-ec', script], { env: { SYNOD_ENDPOINTS: installed.endpoints } });
+    expect(output).toBe(commands.match(/(?<=^# ).*\n/gm)?.join(''));
+    expect(read('dollars/part-00000.jsonl')).toBe('{"city":"Lima","dollars":1}\n{"city":"Oslo","dollars":2.5}\n');
+  });
 });
 
 /** Saves the files of a page in a new folder, and expects each command to print what its comment says. Returns the files. */

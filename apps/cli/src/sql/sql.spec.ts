@@ -41,8 +41,7 @@ it.each([
   ['--table a --param b', 'is not NAME=VALUE'],
   ['--table a --param b=1 --param b=2', 'names b twice'],
   ['--table a --param b=1e999', 'is no valid JSON'],
-  ['--table a --parquet', 'needs --output'],
-  ['--table a --output collection:b --csv', 'a collection has no format'],
+  ['--table a --output b --csv', 'cannot be used with'],
   ['--table a --output store:b', 'takes a folder or collection:NAME'],
   ['--table a --via collection:b', 'takes store:PREFIX or a local folder'],
 ])('"synod sql QUERY %s" is refused without a cluster', async (flags, message) => {

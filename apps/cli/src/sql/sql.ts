@@ -16,7 +16,6 @@ interface Options extends EndpointOptions {
   readonly param?: readonly string[];
   readonly json?: boolean;
   readonly csv?: boolean;
-  readonly parquet?: boolean;
   readonly output?: string;
   readonly via?: string;
   readonly memory?: number;
@@ -39,10 +38,9 @@ export function sqlCommand(): Command {
       'value of $name: a number, true, false, null, "text", or else text as it is; may be repeated',
       collect,
     )
-    .addOption(new Option('--json', 'one JSON object for each row').conflicts(['csv', 'parquet']))
-    .addOption(new Option('--csv', 'CSV with a header').conflicts('parquet'))
-    .option('--parquet', 'Parquet, in the folder of --output')
-    .option('--output <place>', 'a new folder or collection:NAME, instead of printing the rows')
+    .addOption(new Option('--json', 'one JSON object for each row').conflicts(['csv', 'output']))
+    .addOption(new Option('--csv', 'CSV with a header').conflicts('output'))
+    .option('--output <place>', 'a new folder of JSON Lines or collection:NAME, instead of printing the rows')
     .addOption(
       new Option(
         '--via <place>',
@@ -55,8 +53,7 @@ export function sqlCommand(): Command {
 
 async function run(text: string, options: Options): Promise<void> {
   const { table = [], param = [], memory } = options;
-  if (options.parquet && options.output === undefined) throw new UsageError('--parquet needs --output FOLDER');
-  const output = options.output === undefined ? newPassage(options.via) : outputOf(options.output, options);
+  const output = options.output === undefined ? newPassage(options.via) : outputOf(options.output);
   const memoryMb = memory === undefined ? undefined : Math.ceil(memory / 2 ** 20);
   const program = await queryProgram({ text, tables: tablesOf(table), values: valuesOf(param), output, memoryMb });
   if (options.output !== undefined) {
@@ -90,12 +87,10 @@ async function untilSignal<T>(work: (signal: AbortSignal) => Promise<T>): Promis
   }
 }
 
-function outputOf(place: string, { json, csv, parquet }: Options): QueryOutput {
+function outputOf(place: string): QueryOutput {
   const stored = placeOf(place);
   if (place === '' || (stored && 'store' in stored)) throw new UsageError('--output takes a folder or collection:NAME');
-  if (stored === undefined) return { folder: place, format: csv ? 'csv' : parquet ? 'parquet' : 'jsonl' };
-  if (json || csv || parquet) throw new UsageError('a collection has no format; leave out --json, --csv and --parquet');
-  return stored;
+  return stored ?? { folder: place, format: 'jsonl' };
 }
 
 /** Waits until a job has succeeded. A signal cancels the job, and the wait goes on until it has ended. */
