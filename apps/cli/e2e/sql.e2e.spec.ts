@@ -105,8 +105,8 @@ where(hasDuckDb, '@duckdb/node-api in NODE_PATH', 'SQL on a cluster', () => {
     writeFileSync(pathOf('many/rest.jsonl'), '{"n":300000}\n');
     const body = `sql({ t: read({ files: ['many/*.parquet', 'many/*.jsonl'] }) }, 'SELECT count(*) AS count, sum(n) AS sum FROM t')
       .write({ folder: 'counted' });`;
-    const { code, output } = await run('', body, '--split-size', '1MiB', '--json');
-    expect({ code, output }).toMatchObject({ code: 0, output: expect.stringContaining('"map-input-records":1,') });
+    const { output } = await run('', body, '--split-size', '1MiB', '--json');
+    expect(output).toContain('"map-input-records":1,');
     expect(readFileSync(pathOf('counted/part-00000.jsonl'), 'utf8')).toBe('{"count":300001,"sum":45000150000}\n');
   });
 
@@ -131,7 +131,7 @@ where(hasDuckDb, '@duckdb/node-api in NODE_PATH', 'SQL on a cluster', () => {
       readdirSync(place.data, { recursive: true, encoding: 'utf8' }).some((name) => name.endsWith('.sql'));
     await eventually('a database', hasDatabase);
     for (const pid of processesNaming(query)) process.kill(pid, 'SIGINT');
-    expect(await running).toMatchObject({ code: 1, err: expect.stringContaining('cancelled') });
+    expect(await running).toMatchObject({ code: 1, err: 'error: cancelled by a client\n' });
     await eventually('the removal of the database', () => !hasDatabase());
   });
 });

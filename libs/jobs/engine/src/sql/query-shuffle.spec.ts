@@ -1,4 +1,4 @@
-import { copyFileSync, mkdirSync, renameSync, statSync, writeFileSync } from 'node:fs';
+import { copyFileSync, mkdirSync, readFileSync, renameSync, statSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { localFiles } from '@synod/files';
 import { definePipeline, type PipelineContext, type PipelineOptions, type Rows } from '../api/pipeline';
@@ -109,6 +109,13 @@ whereDuckDbIs('sql in a pipeline', () => {
       rows: [{ s: 3.5 }],
       read: 0,
     });
+  });
+
+  it('a Parquet file whose columns differ only in case is refused', async () => {
+    await parquet('a.parquet', 'SELECT 1 total, 2 other');
+    const file = pathOf('a.parquet');
+    writeFileSync(file, readFileSync(file, 'latin1').replaceAll('other', 'TOTAL'), 'latin1');
+    await expect(over('SELECT TOTAL FROM t')).rejects.toThrow('differ only in case');
   });
 
   it('a Parquet file that lacks a named column is refused', async () => {

@@ -41,8 +41,8 @@ class QueryShuffle implements Shuffle {
     let hasOnlyCells = true;
     for (const range of split.ranges) {
       const file = await inspectFile(split.folder, range, { reading, declared: read.types });
-      if (typeof file === 'string') rest.push(range);
-      else if (range.start === 0) this.passed.push(fileMessage(file));
+      if (file === 'rows' || file === 'cells') rest.push(range);
+      else if (file !== 'passed') this.passed.push(fileMessage(file));
       if (file === 'rows') hasOnlyCells = false;
       attempt.progress.report();
     }

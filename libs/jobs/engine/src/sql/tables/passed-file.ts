@@ -51,13 +51,13 @@ const HOLDS: Readonly<Record<string, (element: SchemaElement, kind: string) => b
 /**
  * Decides who reads a file. All ranges of a file get the same answer. Synod reads a Parquet file whose declared columns need a
  * conversion or a check, because a row that fails must be a bad record.
- * @returns `cells` for CSV, and `rows` for any other file that Synod must read
+ * @returns `passed` for a later range of a file that DuckDB reads, `cells` for CSV, and `rows` for any other file that Synod must read
  */
 export async function inspectFile(
   folder: Uint8Array,
-  { document, stamp }: FileRange,
+  { document, stamp, start }: FileRange,
   { reading, declared = {} }: FileChoice,
-): Promise<PassedFile | 'cells' | 'rows'> {
+): Promise<PassedFile | 'passed' | 'cells' | 'rows'> {
   const path = Buffer.concat([folder, document]);
   const place = { path: path.toString('latin1'), name: Buffer.from(document).toString(), stamp };
   if (isS3(path)) return ['csv', 'tsv'].includes(namedFormat(place.name, reading)) ? 'cells' : 'rows';
@@ -67,16 +67,21 @@ export async function inspectFile(
     const layout = await file.inspect();
     if (layout !== 'parquet') return layout.document.table === undefined ? 'rows' : 'cells';
     if (reading.invalidUtf8 === 'replace') return 'rows';
+    // The footer of a large file takes 10 ms to parse.
+    if (start > 0 && Object.keys(declared).length === 0) return 'passed';
     const { metadata, elements } = await footerOf(file);
     const present = elements.map(({ name }) => name);
-    // DuckDB would rename such columns.
-    if (present.includes('') || new Set(present.map(folded)).size < present.length) return 'rows';
+    if (present.includes('') || new Set(present.map(folded)).size < present.length)
+      throw badInput(
+        `DuckDB would rename columns of ${place.name} whose names are empty or differ only in case; rename them with map`,
+      );
     const { named: columns, constants } = projectionOf(place.name, present, file.reading);
     const isReady = ([name, type]: [string, InputColumnType]): boolean =>
       present.includes(name)
         ? needsNoConversion(type, elements[present.indexOf(name)]!, metadata)
         : isReadyConstant(type, new Map(constants).get(name) ?? null);
     if (!Object.entries(declared).every(isReady)) return 'rows';
+    if (start > 0) return 'passed';
     const schema = createHash('sha256').update(stringifyJson(metadata.schema)!).digest('base64');
     return { ...place, schema, columns, constants };
   } finally {
