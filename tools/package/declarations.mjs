@@ -30,3 +30,16 @@ export function declarations(sources, names, { keepsPackageImports = false } = {
   // `AsyncDisposable` is part of this library. A program with an older `lib` setting needs the reference.
   return `/// <reference lib="esnext.disposable" />\n${text}`;
 }
+
+/**
+ * Returns the exported types and interfaces of a source file, with their comments.
+ * @param {string} file
+ */
+export function exportedTypes(file) {
+  const source = ts.createSourceFile(file, readFileSync(file, 'utf8'), ts.ScriptTarget.ES2022, true);
+  return source.statements
+    .filter((node) => ts.isTypeAliasDeclaration(node) || ts.isInterfaceDeclaration(node))
+    .filter((node) => ts.getCombinedModifierFlags(node) & ts.ModifierFlags.Export)
+    .map((node) => `${node.getFullText().trim()}\n`)
+    .join('');
+}

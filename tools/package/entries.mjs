@@ -3,7 +3,7 @@
 import { readdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { WORKSPACE } from '../build/workspace.mjs';
-import { declarations } from './declarations.mjs';
+import { declarations, exportedTypes } from './declarations.mjs';
 import { EMBEDDABLE } from './embeddable.mjs';
 
 /**
@@ -12,6 +12,7 @@ import { EMBEDDABLE } from './embeddable.mjs';
  * @property {string} source module in the workspace
  * @property {string[]} names exported values
  * @property {string[]} types files and folders with the declarations
+ * @property {string[]} [onlyTypes] files whose exported types are public, but whose values are not
  */
 
 const PERIODS = ['dayOf', 'weekOf', 'monthOf'];
@@ -58,13 +59,14 @@ export const ENTRIES = {
   jobs: {
     file: 'jobs.cjs',
     source: 'libs/sdk/src/jobs-module.ts',
-    names: ['defineJob', 'runLocal', ...OPERATORS],
+    names: ['defineJob', 'definePipeline', 'runLocal', ...OPERATORS],
     types: [
       'libs/jobs/engine/src/api',
       'libs/jobs/engine/src/local/run-local.ts',
       'libs/sdk/src/api/conditions.ts',
       'libs/sdk/src/collections/operators.ts',
     ],
+    onlyTypes: ['libs/jobs/engine/src/local/local-records.ts', 'libs/jobs/engine/src/local/run-pipeline.ts'],
   },
   testing: {
     // This module starts `main.js` in its own folder.
@@ -95,7 +97,7 @@ export function addBundle(bundler, folder, entry) {
  * @param {string} name
  * @param {Entry} entry
  */
-export function addFacades(folder, name, { file, names, types }) {
+export function addFacades(folder, name, { file, names, types, onlyTypes = [] }) {
   // Node scans an imported CommonJS file for its exports, which takes longer than loading the bundle. So the ES module imports a short file.
   const list = `{ ${names.join(', ')} }`;
   writeFileSync(
@@ -103,7 +105,7 @@ export function addFacades(folder, name, { file, names, types }) {
     `const ${list} = require('./${file}');\nmodule.exports = ${list};\n`,
   );
   writeFileSync(path.join(folder, `${name}.mjs`), `export ${list} from './${name}-names.cjs';\n`);
-  const text = declarations(types.flatMap(sourcesIn), names);
+  const text = declarations(types.flatMap(sourcesIn), names) + onlyTypes.flatMap(sourcesIn).map(exportedTypes).join('');
   for (const extension of ['d.cts', 'd.mts']) writeFileSync(path.join(folder, `${name}.${extension}`), text);
 }
 
