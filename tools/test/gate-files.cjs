@@ -6,7 +6,11 @@ const SUBJECTS = {
   consensus: { 'apps/consensus': ['consensus', 'membership', 'watchers', 'lease-reads', 'etcdctl', 'etcd3-client'] },
   'storage and transactions': { 'apps/cli': ['sdk', 'store', 'collections', 'queues', 'splits'] },
   backups: { 'apps/cli': ['backup-collection'] },
-  jobs: { 'apps/cli': ['job-collections', 'pipelines'], 'apps/mapreduce-master': ['jobs'], 'apps/mapreduce-worker': ['executors'] },
+  jobs: {
+    'apps/cli': ['job-collections', 'pipelines', 'sql'],
+    'apps/mapreduce-master': ['jobs'],
+    'apps/mapreduce-worker': ['executors'],
+  },
   'old data': {
     'apps/consensus': ['data-format', 'snapshot', 'etcd-snapshot'],
     'apps/storage-shard': ['data-format'],

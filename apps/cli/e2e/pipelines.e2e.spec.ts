@@ -86,6 +86,19 @@ it.each(EXAMPLES)('the example %s has at most 20 lines', (name) => {
   expect(lines.filter(({ length }) => length > 120)).toEqual([]);
 });
 
+it("a missing collection is refused, also before the cluster's first collection", async () => {
+  const input = program('no-input', `read({ collection: 'typo' }).write({ store: 'out/' });`);
+  const output = program('no-output', `read({ store: 'in/' }).write({ collection: 'typo' });`);
+  const starts = [
+    synod.jobs.run(input),
+    synod.jobs.run(output),
+    synod.jobs.run('wordcount', { input: 'collection:typo', output: 'store:out/' }),
+  ];
+  await Promise.all(
+    starts.map((start) => expect(start.then((job) => job.done())).rejects.toThrow('typo: it does not exist')),
+  );
+});
+
 it('the examples equal plain programs, although a master and a worker are killed', async () => {
   const started = await Promise.all(EXAMPLES.map(start));
   await killMasterAndWorker(started.at(-1)!.job);

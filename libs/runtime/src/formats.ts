@@ -67,6 +67,8 @@ export const FORMATS = {
   quotaRecords: 1,
   /** File `_manifest.json` of a job's output in S3. */
   jobOutput: 1,
+  /** Checkpoint in the fence row of a job's task. 2: lies inside a call of user code. Any other keeps format 1, and carries no number. */
+  taskCheckpoint: 2,
   /** Settings of the stages of a pipeline, and the rows that pass from one stage to the next. */
   pipelineStages: 1,
   /** Entries of a pipeline in the journal of the masters. */

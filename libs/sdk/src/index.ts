@@ -10,8 +10,7 @@ export { locate, type LocatedNode, type Location } from './locate';
 export { checkDroppable, dropNamespaceKeys, listNamespaces } from './namespaces';
 export { type JobOutput, outputOf, resultsOf } from './jobs/job-results';
 export { lastOf, Masters } from './jobs/masters';
-export { isPipeline, type JobRequest, loadProgram } from './jobs/job-request';
-export { checkTimeIsUsed } from './jobs/job-time';
+export { checkTimeIsUsed, isPipeline, type JobRequest, loadProgram } from './jobs/job-request';
 export type { JobProgress, JobState, JobWorker, StageStatus, TaskCounts, TaskStatus } from './jobs/job-progress';
 
 // Parts of a coordinator's service `Store`.

@@ -15,12 +15,12 @@ const MODULES: Readonly<Record<string, readonly string[] | undefined>> = {
   'synod/keyv': undefined,
   '@synod/sdk': undefined,
   '@synod/client': undefined,
-  '@synod/engine': ['defineJob', 'runLocal'],
+  '@synod/engine': ['defineJob', 'definePipeline', 'runLocal'],
   '@synod/mapreduce': ['Emit', 'MapRecord', 'MapReduceJob'],
 };
 
 /** Files whose names `synod/jobs` has in the package. In a clone, the module also passes on the internal types of the engine. */
-const JOBS_FILE = /\/api\/[^/]+$|\/(run-local|operators)\.ts$/;
+const JOBS_FILE = /\/api\/[^/]+$|\/(run-local|run-pipeline|local-records|operators)\.ts$/;
 
 /** Members and parameters that lead from a public class to the internal parts of the client. */
 const INTERNAL_PATH = new RegExp(

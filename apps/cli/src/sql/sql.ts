@@ -60,7 +60,8 @@ async function run(text: string, options: Options): Promise<void> {
     const job = await withClient(options, (client) =>
       untilSignal(async (signal) => endOf(client, await client.masters.submit({ program }), signal)),
     );
-    return void process.stdout.write(resultText(job));
+    process.stdout.write(resultText(job));
+    return;
   }
   const rows = await withClient(options, (client) =>
     untilSignal(async (signal) => {

@@ -2,7 +2,7 @@ import type { JobId, JobView, PipelineView } from '@synod/mapreduce';
 import type { mapreduceV1 } from '@synod/messages';
 import type { JobPayloads } from '../job';
 import type { Leader } from '../leader/leader';
-import { type PipelinePayloads, stageJobOf } from '../pipelines/pipeline';
+import { type PipelinePayloads, stageJobOf } from '../pipeline';
 import { jobMessage } from './job-view';
 import { pipelineMessage } from './pipeline-view';
 

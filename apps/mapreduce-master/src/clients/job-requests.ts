@@ -7,7 +7,7 @@ import { bytesOf, inputPrefixes, type Inputs, type JobSpec, type RequestIdentity
 import { deposed } from '../journal/fenced-writer';
 import type { Leader } from '../leader/leader';
 import { digestOf } from '../leader/request-ids';
-import { isPipeline, type PipelineSpec, type StageSpec, withoutScratch } from '../pipelines/pipeline';
+import { isPipeline, type PipelineSpec, type StageSpec, withoutScratch } from '../pipeline';
 import type { WorkerSessions } from '../workers/worker-sessions';
 import { idOf, JobDirectory, jobsOf, parentOf, submittedViews, type View } from './job-directory';
 import { bundleOf, jobSpecOf } from './job-spec';

@@ -2,8 +2,8 @@ import type { mapreduceV1 } from '@synod/messages';
 import { SynodError } from '@synod/runtime';
 import { type Program, sourcesOf } from '../job';
 import { areNested } from '../leader/admission';
-import { earlierStagesOf, type PipelineSpec, type StageSpec, withoutScratch } from '../pipelines/pipeline';
-import { inStage } from '../pipelines/pipeline-checks';
+import { earlierStagesOf, type PipelineSpec, type StageSpec, withoutScratch } from '../pipeline';
+import { inStage } from '../leader/pipelines/pipeline-checks';
 import {
   checkCondition,
   givenSettings,

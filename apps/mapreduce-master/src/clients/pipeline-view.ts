@@ -1,7 +1,7 @@
 import type { PipelineView } from '@synod/mapreduce';
 import { collectionOf, type mapreduceV1, Namespace } from '@synod/messages';
 import { bytesOf } from '../job';
-import { earlierStagesOf, type PipelinePayloads, type StageSpec } from '../pipelines/pipeline';
+import { earlierStagesOf, type PipelinePayloads, type StageSpec } from '../pipeline';
 import { FINAL_STATES, NO_COUNTS, outcomeFields, outputText, prefixText } from './job-view';
 
 /** Counters that describe the output of a pipeline, and therefore leave out its scratch data. */

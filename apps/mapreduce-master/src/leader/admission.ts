@@ -5,7 +5,7 @@ import type { JobId } from '@synod/mapreduce';
 import { createJobToken } from '@synod/metadata';
 import { SynodError, type Timers } from '@synod/runtime';
 import { type Acceptance, type AcceptedJob, inputPrefixes, type JobSpec, type RequestIdentity } from '../job';
-import type { PipelineSpec } from '../pipelines/pipeline';
+import type { PipelineSpec } from '../pipeline';
 import { fileCount, findInputs, isQuickToPlan, journalBytes, type Plan, planJob } from '../planning/job-plan';
 import type { Ports } from '../ports';
 import { either, pause } from '../waiting';

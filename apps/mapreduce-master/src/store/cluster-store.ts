@@ -1,6 +1,7 @@
+import { collectionOf } from '@synod/messages';
 import { SynodError } from '@synod/runtime';
 import type { StoreClient } from '@synod/store-client';
-import { InputSurvey } from './input-survey';
+import { InputSurvey, missingCollection } from './input-survey';
 import type { InputRows, JobStore } from './job-store';
 import { checkCollection, closeOutput, openOutput } from './output-gate';
 
@@ -18,21 +19,26 @@ export function clusterStore(client: StoreClient, connect: (token: string) => St
     }
   }
   const { routing } = client;
-  const surveyOf = ({ router }: StoreClient, rows: InputRows) => new InputSurvey(router, routing, rows);
+  async function survey<T>(rows: InputRows, use: (survey: InputSurvey) => Promise<T>): Promise<T> {
+    const collection = collectionOf(rows.prefix);
+    // Before the first collection of a cluster, no shard exists that could say that this one is missing.
+    if (collection !== undefined && !(await client.spans.exists())) throw missingCollection(collection);
+    return asJob(rows.token, ({ router }) => use(new InputSurvey(router, routing, rows)));
+  }
   return {
     allowPipelines() {
       if (!routing.store.supports('pipelines'))
         throw new SynodError('failed-precondition', 'pipelines need a finished upgrade; run "synod upgrade finalize"');
     },
-    checkInput: (rows) => asJob(rows.token, (job) => surveyOf(job, rows).check()),
+    checkInput: (rows) => survey(rows, (input) => input.check()),
     async checkOutput({ token, settings: { outputCollection } }) {
       if (outputCollection !== undefined)
         await asJob(token, (job) => checkCollection(job, outputCollection.collection));
     },
     openSnapshot: () => client.timestamps.next(),
     hold: (ts) => client.holds.hold(ts),
-    split: (rows, splitBytesFor) => asJob(rows.token, (job) => surveyOf(job, rows).splits(splitBytesFor)),
-    sample: (rows) => asJob(rows.token, (job) => surveyOf(job, rows).sample()),
+    split: (rows, splitBytesFor) => survey(rows, (input) => input.splits(splitBytesFor)),
+    sample: (rows) => survey(rows, (input) => input.sample()),
     async openOutput(id, { token, settings: { outputCollection } }, confirm) {
       // Storage nodes of an earlier release would show the job's rows in scans, and deny the job access to the rows.
       if (!routing.store.supports('jobs-on-the-store'))

@@ -73,7 +73,7 @@ export class InputSurvey {
     if (collection === undefined) return;
     const layout = new Layout(collection);
     const row = await this.definitionRow(collection);
-    if (row === undefined) throw layout.error('not-found', 'it does not exist', { reason: 'collection-not-found' });
+    if (row === undefined) throw missingCollection(collection);
     const definition = new CollectionReader(layout).definitionIn(row);
     if (condition !== undefined) planJobQuery(layout, definition, condition);
   }
@@ -192,6 +192,10 @@ export class InputSurvey {
     const bytes = totalBytes(pieces);
     return { split: { store: { readTs: String(this.rows.readTs), ranges, bytes } }, bytes };
   }
+}
+
+export function missingCollection(name: string): SynodError {
+  return new Layout(name).error('not-found', 'it does not exist', { reason: 'collection-not-found' });
 }
 
 /** Joins consecutive key ranges into groups of about `splitBytes` bytes. */

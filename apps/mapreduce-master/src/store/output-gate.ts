@@ -23,7 +23,8 @@ export function openOutput(client: StoreClient, job: JobId, confirm: () => Promi
 /** Refuses a collection that cannot take records, so that the job fails before its maps run. */
 export async function checkCollection(client: StoreClient, name: string): Promise<void> {
   const layout = new Layout(name);
-  const row = await transact(client, (transaction) => transaction.getRow(layout.prefix));
+  const mayExist = await client.spans.exists();
+  const row = mayExist ? await transact(client, (transaction) => transaction.getRow(layout.prefix)) : undefined;
   if (row === undefined)
     throw layout.error('not-found', 'it does not exist; declare it with synod.collection() before a job writes it', {
       reason: 'collection-not-found',

@@ -6,7 +6,7 @@ export { inputCondition } from './settings/definition';
 export { partExtension } from './settings/file-formats';
 export { settingsFor, unknownSource } from './settings/sources';
 export { PASSED_VARIABLES, passedVariables } from './settings/variables';
-export type { StageDescription } from './settings/stages';
+export type { StageDescription } from './pipeline/plan/planner';
 export { paramTexts } from './settings/params';
 // Input files and output folders.
 export {
@@ -40,7 +40,7 @@ export type { FetchedPiece, LocalFile, PartitionRange, ShuffleClient } from './s
 export type { RowPage, StorePort } from './attempt/store-port';
 export { CALL_RESULTS_MAX, type Checkpoint, type Divide, type LeftAlone, type StoreSink } from './attempt/result-sink';
 // Bundling of a user's program, for the client.
-export { type PackedFile, readSideFiles, withSideFiles } from './bundle/side-files';
+export { type PackedFile, readSideFiles, withSideFiles } from './user/packed-files';
 export {
   type PipelineArguments,
   type PreparedProgram,

@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util';
 import {
   type CollectionOutput,
   type JobSettings,
@@ -6,7 +7,8 @@ import {
   prepareProgram,
 } from '@synod/engine';
 import { SynodError } from '@synod/runtime';
-import { valuesAt } from './job-time';
+import { invalid } from '../arguments';
+import { placesAt, valuesAt } from './job-time';
 
 export const BUILT_INS = {
   wordcount: 'BUILT_IN_PROGRAM_WORDCOUNT',
@@ -61,4 +63,30 @@ export async function loadProgram(
 
 export function isPipeline(program: JobRequest['program']): boolean {
   return typeof program !== 'string' && program.stages !== undefined;
+}
+
+/** Fills the submitter's options and the program's own places. Without a time, `{time}` is ordinary text. */
+export function withTime(request: JobRequest): JobRequest {
+  const { time, program, params, conditions } = request;
+  if (time === undefined) return request;
+  return {
+    ...request,
+    program: typeof program === 'string' ? program : { ...program, ...placesAt(time, placesIn(program)) },
+    ...placesAt(time, placesIn(request)),
+    ...(params && { params: valuesAt(time, params) }),
+    ...(conditions && { conditions: valuesAt(time, conditions) }),
+  };
+}
+
+/** Refuses a time that would have no effect, so that nobody takes today's results for those of a backfill. */
+export function checkTimeIsUsed(request: JobRequest): void {
+  const { time, program } = request;
+  if (time === undefined || (typeof program !== 'string' && program.stages !== undefined)) return;
+  if (isDeepStrictEqual(withTime(request), request))
+    throw invalid(`the job does not use its time; write {time} in a parameter, an input or the output`);
+}
+
+function placesIn(options: object): object {
+  const names = ['input', 'inputs', 'output', 'sideFiles'];
+  return Object.fromEntries(Object.entries(options).filter(([name]) => names.includes(name)));
 }

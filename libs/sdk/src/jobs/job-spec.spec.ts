@@ -2,9 +2,8 @@ import path from 'node:path';
 import { parseSettings } from '@synod/engine';
 import { collectionPrefix, Namespace } from '@synod/messages';
 import { aPipeline } from '../testing/made-up-jobs';
-import type { JobRequest } from './job-request';
+import { checkTimeIsUsed, type JobRequest } from './job-request';
 import { jobSpec } from './job-spec';
-import { checkTimeIsUsed } from './job-time';
 
 const time = new Date('2027-01-31T03:00:00Z');
 

@@ -18,8 +18,7 @@ import {
   qualified,
   STORE,
 } from './job-places';
-import { BUILT_INS, type JobRequest } from './job-request';
-import { withTime } from './job-time';
+import { BUILT_INS, type JobRequest, withTime } from './job-request';
 
 /** Job or stage without its program, after the submitter's choices have been applied. */
 interface Work {

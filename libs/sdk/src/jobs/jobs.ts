@@ -10,10 +10,9 @@ import { endable } from '../iteration';
 import { checkOptions, guard } from '../signatures/guard';
 import { JOB, JOB_ITERATION_OPTIONS, RESULT_FILE, SCHEDULED_JOB_OPTIONS } from '../signatures/signatures';
 import type { JobProgress as JobState } from './job-progress';
-import { isPipeline, type JobRequest, loadProgram } from './job-request';
+import { checkTimeIsUsed, isPipeline, type JobRequest, loadProgram } from './job-request';
 import { outputOf, resultsOf } from './job-results';
 import { jobSpec } from './job-spec';
-import { checkTimeIsUsed } from './job-time';
 import { lastOf, type Masters } from './masters';
 
 const TEXT_OPTIONS = ['pattern', 'words', 'requestId'];

@@ -9,16 +9,9 @@ import {
   TICK_MS,
 } from '@synod/mapreduce';
 import { promise, SimProcess } from './job-world';
-import type { SimPayloads } from './sim-pipeline';
-import { SimPipelineHost } from './sim-pipeline-host';
+import { SimPipelineHost, type Unwritten } from './sim-pipeline-host';
 import { SimSession } from './sim-session';
 import type { SimWorker, Site } from './sim-worker';
-
-/** Write of the scheduler or of the machine of pipelines. Each of them numbers its own writes. */
-type Unwritten = { readonly position: number } & (
-  | { readonly of: 'scheduler'; readonly write: JournalWrite }
-  | { readonly of: 'pipelines'; readonly write: PipelineWrite<SimPayloads> }
-);
 
 /** Model of the job journal, which masters store in the consensus service. */
 export class SimJournal {
@@ -223,7 +216,10 @@ export class SimMaster {
       else if (!this.process.alive) world.probes.sometimes('journal-write-outlived-its-master');
       const answer = (): void => {
         this.writing = false;
-        if (!written) return void (this.process.state = 'dead');
+        if (!written) {
+          this.process.state = 'dead';
+          return;
+        }
         const [jobs, pipelines] = ['scheduler', 'pipelines'].map((name) => batch.findLast(({ of }) => of === name));
         if (jobs !== undefined) this.step({ kind: 'journaled', position: jobs.position });
         if (pipelines !== undefined) this.pipelines.step({ kind: 'journaled', position: pipelines.position });

@@ -1,9 +1,33 @@
 import { unreachable } from '@synod/invariant';
-import { type PipelineEffect, type PipelineEntry, type PipelineEvent, Pipelines } from '@synod/mapreduce';
-import { promise } from './job-world';
-import type { SimMaster } from './sim-master';
+import {
+  type PipelineEffect,
+  type PipelineEntry,
+  type PipelineEvent,
+  Pipelines,
+  type PipelineWrite,
+  type Scheduler,
+  type SchedulerEvent,
+  type JournalWrite,
+} from '@synod/mapreduce';
+import { promise, type SimProcess } from './job-world';
 import type { SimGraph, SimPayloads, SimPipeline } from './sim-pipeline';
 import type { Site } from './sim-worker';
+
+/** Write of the scheduler or of the machine of pipelines. Each of them numbers its own writes. */
+export type Unwritten = { readonly position: number } & (
+  | { readonly of: 'scheduler'; readonly write: JournalWrite }
+  | { readonly of: 'pipelines'; readonly write: PipelineWrite<SimPayloads> }
+);
+
+/** Parts of a simulated master that its pipelines use. */
+interface JobHost {
+  readonly process: SimProcess;
+  readonly scheduler: Scheduler;
+  step(event: SchedulerEvent): void;
+  queue(write: Unwritten): void;
+  write(): void;
+  call(action: () => void, answer: () => void): void;
+}
 
 /** Model of the host around the production `Pipelines`, for one epoch of a simulated master. */
 export class SimPipelineHost {
@@ -12,7 +36,7 @@ export class SimPipelineHost {
   /** @param entries entries of pipelines in the journal, as JSON */
   constructor(
     private readonly site: Site,
-    private readonly master: SimMaster,
+    private readonly master: JobHost,
     entries: readonly string[],
   ) {
     const { world } = site;

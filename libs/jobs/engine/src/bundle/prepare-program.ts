@@ -8,10 +8,9 @@ import {
   sharedSettings,
   stepsOf,
 } from '../pipeline/plan/definition';
-import { planStages } from '../pipeline/plan/planner';
+import { planStages, type StageDescription } from '../pipeline/plan/planner';
 import { paramTexts, paramValues } from '../settings/params';
 import { describeJob, type JobDescription } from '../settings/definition';
-import type { StageDescription } from '../settings/stages';
 import { bundleProgram } from './bundle';
 import { loadInThread } from './loader';
 import { outlineOf, replayOf } from './outline';

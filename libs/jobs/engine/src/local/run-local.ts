@@ -6,7 +6,7 @@ import type { Params, ParamValues } from '../api/context';
 import type { JobDefinition, NamedInputsDefinition, PlainJob, Value } from '../api/job';
 import type { Pipeline } from '../api/pipeline';
 import { isPipeline } from '../pipeline/plan/definition';
-import { readSideFiles } from '../bundle/side-files';
+import { readSideFiles } from '../user/packed-files';
 import { lineFormat } from '../output/line-formats';
 import type { ResultSink } from '../attempt/result-sink';
 import { describeJob, type JobDescription } from '../settings/definition';

@@ -1,6 +1,4 @@
-import type { JobDescription } from './definition';
 import { anObject, aString, byName, fields, rule, type Rule, wholeNumber } from './rules';
-import type { JobSettings } from './settings';
 
 /** Position of a step among the calls that the pipeline's `build` makes, from 0. */
 export type StepId = number;
@@ -28,21 +26,6 @@ export interface StageSettings {
   readonly steps: readonly StepId[];
   /** Step that writes an output of the pipeline. Absent if the rows go to later stages. */
   readonly write?: StepId;
-}
-
-/** One stage of a pipeline: a job that shares the pipeline's program. Paths appear exactly as the user wrote them. */
-export interface StageDescription {
-  /** Name that is unique in the pipeline, such as `2-join`. */
-  readonly name: string;
-  /** Settings without those that the submitter adds to any job: `params`, `namespace` and `outputCollection`. */
-  readonly settings: JobSettings;
-  readonly inputs: Readonly<Record<string, NonNullable<JobDescription['input']> | { readonly stage: string }>>;
-  /** Absent if the rows go to later stages. */
-  readonly output?: NonNullable<JobDescription['output']>;
-  /** Number of reduce tasks, if the stage needs a certain number. It overrides the submitter's choice. */
-  readonly reducers?: number;
-  /** Size of a split, if the stage needs a certain size. It overrides the submitter's choice. */
-  readonly splitBytes?: number;
 }
 
 const anId = wholeNumber(0, 2 ** 31);

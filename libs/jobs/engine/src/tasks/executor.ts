@@ -3,7 +3,7 @@ import { S3Error } from '@synod/files';
 import { MemoryLimitError } from '@synod/kernel';
 import { type ErrorKind, SynodError } from '@synod/runtime';
 import type { JobLimits } from '../api/job';
-import { type PackedFile, sideFilesIn } from '../bundle/side-files';
+import { type PackedFile, sideFilesIn } from '../user/packed-files';
 import { isPipeline } from '../pipeline/plan/definition';
 import { pipelineProgram } from '../pipeline/stage/stage-program';
 import { builtInProgram } from '../programs/built-in-programs';

@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { defineJob } from '../api/define-job';
-import { SIDE_FILES_BYTES_MAX, sideFilesIn, withSideFiles } from '../bundle/side-files';
+import { SIDE_FILES_BYTES_MAX, sideFilesIn, withSideFiles } from './packed-files';
 import { runLocal } from '../local/run-local';
 
 const folder = mkdtempSync(path.join(tmpdir(), 'synod-context-'));

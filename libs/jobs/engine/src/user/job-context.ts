@@ -3,7 +3,7 @@ import { localFiles } from '@synod/files';
 import { LINE_SEPARATORS } from '@synod/mapreduce';
 import type { JobContext, SideFile } from '../api/context';
 import type { JobDefinition } from '../api/job';
-import type { PackedFile } from '../bundle/side-files';
+import type { PackedFile } from './packed-files';
 import { readSplit } from '../input/split-input';
 import { writeFiles } from '../input/local-input';
 import { paramValues } from '../settings/params';

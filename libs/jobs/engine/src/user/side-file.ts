@@ -1,6 +1,6 @@
 import { decodeText } from '@synod/runtime';
 import type { SideFile } from '../api/context';
-import type { PackedFile } from '../bundle/side-files';
+import type { PackedFile } from './packed-files';
 import { badInput } from '../attempt/failure';
 import { shown } from '../values/encoding';
 

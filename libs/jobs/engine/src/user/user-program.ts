@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { LINE_SEPARATORS } from '@synod/mapreduce';
 import type { JobDefinition } from '../api/job';
-import type { PackedFile } from '../bundle/side-files';
+import type { PackedFile } from './packed-files';
 import type { Demand } from '../input/projection';
 import type { Program } from '../programs/program';
 import { checkedDefinition, foldsColumns, isDefined } from '../settings/definition';

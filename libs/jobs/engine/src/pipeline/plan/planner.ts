@@ -6,14 +6,30 @@
 //
 // Each shuffle is one stage. Rows that several steps take are written once, and read by each.
 import { SynodError } from '@synod/runtime';
+import type { JobDescription } from '../../settings/definition';
 import type { JobSettings } from '../../settings/settings';
-import type { Feed, StageDescription, StepId } from '../../settings/stages';
+import type { Feed, StepId } from '../../settings/stages';
 import { checkPlaces } from './places';
 import { graphHash, isRowStep, isShuffle, type ReadStep, type ShuffleStep, type Step, type WriteStep } from './steps';
 
 export const STAGES_MAX = 100;
 /** Maximum number of inputs of a job, and so of a stage. */
 const FEEDS_MAX = 32;
+
+/** One stage of a pipeline: a job that shares the pipeline's program. Paths appear exactly as the user wrote them. */
+export interface StageDescription {
+  /** Name that is unique in the pipeline, such as `2-join`. */
+  readonly name: string;
+  /** Settings without those that the submitter adds to any job: `params`, `namespace` and `outputCollection`. */
+  readonly settings: JobSettings;
+  readonly inputs: Readonly<Record<string, NonNullable<JobDescription['input']> | { readonly stage: string }>>;
+  /** Absent if the rows go to later stages. */
+  readonly output?: NonNullable<JobDescription['output']>;
+  /** Number of reduce tasks, if the stage needs a certain number. It overrides the submitter's choice. */
+  readonly reducers?: number;
+  /** Size of a split, if the stage needs a certain size. It overrides the submitter's choice. */
+  readonly splitBytes?: number;
+}
 
 /** Rows on their way into a stage: their source, and the steps that run on each. */
 interface Path {

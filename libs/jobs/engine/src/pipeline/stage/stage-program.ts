@@ -6,7 +6,7 @@ import type { Results } from '../../output/results';
 import type { Program } from '../../programs/program';
 import type { JobSettings } from '../../settings/settings';
 import type { StageSettings, StepId } from '../../settings/stages';
-import { queryShuffle } from '../../sql/query-shuffle';
+import { findDuckDb } from '../../sql/duckdb';
 import { ShuffleOutbox } from '../../user/outboxes';
 import { Stage } from '../../user/stage';
 import { describeThrown } from '../../values/errors';
@@ -18,6 +18,7 @@ import { typedRows } from '../rows/typed-columns';
 import { aggregateShuffle } from '../shuffles/aggregate';
 import { distinctShuffle } from '../shuffles/distinct';
 import { joinShuffle } from '../shuffles/join';
+import { queryShuffle } from '../shuffles/query';
 import { NO_SUBJECT, type Reduction, type Shuffle } from '../shuffles/shuffle';
 import { sortedShuffle } from '../shuffles/sorted';
 import { topShuffle } from '../shuffles/top';
@@ -56,6 +57,8 @@ export function pipelineProgram(exported: unknown, { stage, params = {} }: JobSe
 
 /** Returns the program that runs the steps of one stage. */
 export function stageProgram(steps: readonly Step[], stage: StageSettings, standIns: StandIns): Program {
+  // Without DuckDB, the pipeline fails in its first task, and not after the stages before its query.
+  if (steps.some(({ kind }) => kind === 'sql')) findDuckDb();
   const rowSteps = (ids: readonly StepId[]): RowStep[] => ids.map((id) => steps[id] as RowStep);
   const feedOf = ({ source }: Attempt) => {
     const { read: id, steps: ids, side } = stage.feeds[source]!;

@@ -2,7 +2,7 @@ import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import type { mapreduceV1 } from '@synod/messages';
 import { jobKeys } from '@synod/metadata';
-import { MasterBench } from '../testing/master-bench';
+import { MasterBench } from '../../testing/master-bench';
 import { pipelineEntriesIn } from './pipeline-journal';
 
 const [ENDED, RUNNING, CANCELLED] = ['report-21a34066af', 'report-f8fec6dc40', 'report-6570222373'];
@@ -12,7 +12,7 @@ beforeEach(() => void (bench = new MasterBench()));
 afterEach(() => bench.close());
 
 it('a master continues the pipelines of a journal in format 1', async () => {
-  const sample = readFileSync(path.join(__dirname, '../../testdata/pipeline-journal-1.jsonl'), 'utf8');
+  const sample = readFileSync(path.join(__dirname, '../../../testdata/pipeline-journal-1.jsonl'), 'utf8');
   const success = sample
     .replaceAll('/origin', bench.folder)
     .trim()

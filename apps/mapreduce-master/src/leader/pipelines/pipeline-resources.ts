@@ -1,11 +1,11 @@
 import type { PipelineEvent } from '@synod/mapreduce';
 import { SynodError } from '@synod/runtime';
-import { jobError } from '../leader/job-error';
-import type { ResourcePorts } from '../leader/job-resources';
-import type { JobTokens } from '../leader/job-tokens';
-import { isPassingAtTheEnd, Retries } from '../leader/retries';
-import { sharedController } from '../waiting';
-import { earlierStagesOf, type Graph, type PipelinePayloads } from './pipeline';
+import { jobError } from '../job-error';
+import type { ResourcePorts } from '../job-resources';
+import type { JobTokens } from '../job-tokens';
+import { isPassingAtTheEnd, Retries } from '../retries';
+import { sharedController } from '../../waiting';
+import { earlierStagesOf, type Graph, type PipelinePayloads } from '../../pipeline';
 import { PipelineChecks } from './pipeline-checks';
 import type { Scratch } from './scratch';
 

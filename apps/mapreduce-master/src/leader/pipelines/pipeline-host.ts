@@ -2,14 +2,14 @@ import { invariant, unreachable } from '@synod/invariant';
 import { type JobId, type PipelineEffect, type PipelineEvent, Pipelines, type StageJobs } from '@synod/mapreduce';
 import { createJobToken } from '@synod/metadata';
 import { type ErrorKind, SynodError } from '@synod/runtime';
-import type { AcceptedJob, Program } from '../job';
-import type { Admission, Submission } from '../leader/admission';
-import type { Bundles } from '../leader/bundles';
-import type { ResourcePorts } from '../leader/job-resources';
-import type { JobTokens } from '../leader/job-tokens';
-import type { Term } from '../leadership/term';
-import { Deferred, pause, sharedController } from '../waiting';
-import { type Graph, type PipelinePayloads, type PipelineSpec, stageJobOf } from './pipeline';
+import type { AcceptedJob, Program } from '../../job';
+import type { Admission, Submission } from '../admission';
+import type { Bundles } from '../bundles';
+import type { ResourcePorts } from '../job-resources';
+import type { JobTokens } from '../job-tokens';
+import type { Term } from '../../leadership/term';
+import { Deferred, pause, sharedController } from '../../waiting';
+import { type Graph, type PipelinePayloads, type PipelineSpec, stageJobOf } from '../../pipeline';
 import { PipelineAdmission } from './pipeline-admission';
 import { markRunning, pipelineEntriesIn, writeTo } from './pipeline-journal';
 import { PipelineResources } from './pipeline-resources';
@@ -154,7 +154,10 @@ export class PipelineHost {
     const { term, tokens } = this.host;
     if (effect.kind === 'journal') return writeTo(term.journal, effect.write);
     const id = effect.pipeline;
-    if (effect.kind === 'evicted') return void this.retryable.delete(id);
+    if (effect.kind === 'evicted') {
+      this.retryable.delete(id);
+      return;
+    }
     const running = this.running.get(id);
     invariant(running !== undefined, 'effects-name-running-jobs', () => id);
     switch (effect.kind) {

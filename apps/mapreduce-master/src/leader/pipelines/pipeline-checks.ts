@@ -2,11 +2,11 @@ import { jobOutput, type PathCheck } from '@synod/engine';
 import { S3Error } from '@synod/files';
 import type { JobId } from '@synod/mapreduce';
 import { SynodError } from '@synod/runtime';
-import { bytesOf, sourcesOf } from '../job';
-import { jobError } from '../leader/job-error';
-import type { ResourcePorts } from '../leader/job-resources';
-import { findInputs } from '../planning/job-plan';
-import { type AcceptedPipeline, type PipelineSpec, type StageSpec, withoutScratch } from './pipeline';
+import { bytesOf, sourcesOf } from '../../job';
+import { jobError } from '../job-error';
+import type { ResourcePorts } from '../job-resources';
+import { findInputs } from '../../planning/job-plan';
+import { type AcceptedPipeline, type PipelineSpec, type StageSpec, withoutScratch } from '../../pipeline';
 
 /** Looks for mistakes in all stages of a pipeline before any stage runs. Each error names its stage. */
 export class PipelineChecks {

@@ -1,7 +1,7 @@
 import type { JobId, PipelineEntry, PipelineWrite } from '@synod/mapreduce';
 import { FORMATS, SynodError } from '@synod/runtime';
-import type { Journal } from '../journal/journal';
-import type { PipelinePayloads } from './pipeline';
+import type { Journal } from '../../journal/journal';
+import type { PipelinePayloads } from '../../pipeline';
 
 /** Prefix of the entries of pipelines in the journal. */
 const PREFIX = 'pipelines/';

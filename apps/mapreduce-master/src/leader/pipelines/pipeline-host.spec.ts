@@ -2,10 +2,10 @@ import { existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import type { JobSettings } from '@synod/engine';
 import type { mapreduceV1 } from '@synod/messages';
-import { type Admission, JOBS_MAX } from '../leader/admission';
-import { type BenchMaster, callerNamed, MasterBench, SECOND_US } from '../testing/master-bench';
-import { aStage, joinStages, submitPipeline } from '../testing/pipeline-specs';
-import type { ScriptedWorker } from '../testing/scripted-worker';
+import { type Admission, JOBS_MAX } from '../admission';
+import { type BenchMaster, callerNamed, MasterBench, SECOND_US } from '../../testing/master-bench';
+import { aStage, joinStages, submitPipeline } from '../../testing/pipeline-specs';
+import type { ScriptedWorker } from '../../testing/scripted-worker';
 import { LATE_WRITES_MS, SWEEP_MS } from './pipeline-host';
 
 let bench: MasterBench;

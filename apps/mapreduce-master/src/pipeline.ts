@@ -10,7 +10,7 @@ import {
   overwrittenBy,
   type Place,
   type Program,
-} from '../job';
+} from './job';
 
 /** Validated description of a stage. */
 export interface StageSpec extends Pick<JobSpec, 'settings' | 'reducers' | 'splitBytes'> {

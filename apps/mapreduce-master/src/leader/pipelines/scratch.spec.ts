@@ -2,7 +2,7 @@ import { mkdirSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { filesOf } from '@synod/files';
-import { JobFolders } from '../files/job-folders';
+import { JobFolders } from '../../files/job-folders';
 import { Scratch } from './scratch';
 
 it('a sweep finishes a removal that stopped halfway, and passes over a root that does not exist', async () => {

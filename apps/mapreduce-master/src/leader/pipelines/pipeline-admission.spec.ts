@@ -2,8 +2,8 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { type mapreduceV1, Namespace } from '@synod/messages';
 import { recordsPrefix } from '@synod/records';
 import { SynodError } from '@synod/runtime';
-import { type BenchMaster, callerNamed, MasterBench } from '../testing/master-bench';
-import { aStage, joinStages, submitPipeline } from '../testing/pipeline-specs';
+import { type BenchMaster, callerNamed, MasterBench } from '../../testing/master-bench';
+import { aStage, joinStages, submitPipeline } from '../../testing/pipeline-specs';
 import { PIPELINES_MAX } from './pipeline-admission';
 
 let bench: MasterBench;

@@ -1,15 +1,15 @@
 import { copyFileSync, mkdirSync, readFileSync, renameSync, statSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { localFiles } from '@synod/files';
-import { definePipeline, type PipelineContext, type PipelineOptions, type Rows } from '../api/pipeline';
-import type { Attempt } from '../attempt/attempt';
-import { Progress } from '../attempt/progress';
-import { runLocal } from '../local/run-local';
-import type { SqlStep, ReadStep } from '../pipeline/plan/steps';
-import { DEFAULT_SETTINGS } from '../settings/settings';
-import { runQuery } from './query';
-import { queryShuffle } from './query-shuffle';
-import { folderForEachTest, whereDuckDbIs, writeParquet } from './testing/query-bench';
+import { definePipeline, type PipelineContext, type PipelineOptions, type Rows } from '../../api/pipeline';
+import type { Attempt } from '../../attempt/attempt';
+import { Progress } from '../../attempt/progress';
+import { runLocal } from '../../local/run-local';
+import type { SqlStep, ReadStep } from '../plan/steps';
+import { DEFAULT_SETTINGS } from '../../settings/settings';
+import { runQuery } from '../../sql/query';
+import { queryShuffle } from './query';
+import { folderForEachTest, whereDuckDbIs, writeParquet } from '../../sql/testing/query-bench';
 
 whereDuckDbIs('sql in a pipeline', () => {
   const folder = folderForEachTest();

@@ -1,9 +1,9 @@
 import type { JobId } from '@synod/mapreduce';
 import { SynodError } from '@synod/runtime';
-import { acceptanceOf, type Admission, briefly, refusalOf, type Submission } from '../leader/admission';
-import type { Bundles } from '../leader/bundles';
-import type { ResourcePorts } from '../leader/job-resources';
-import { allInputPrefixes, type Graph, graphOf, outputFoldersOf, type PipelineSpec } from './pipeline';
+import { acceptanceOf, type Admission, briefly, refusalOf, type Submission } from '../admission';
+import type { Bundles } from '../bundles';
+import type { ResourcePorts } from '../job-resources';
+import { allInputPrefixes, type Graph, graphOf, outputFoldersOf, type PipelineSpec } from '../../pipeline';
 import { PipelineChecks } from './pipeline-checks';
 import type { Scratch } from './scratch';
 

@@ -1,25 +1,22 @@
-// A query is a shuffle with one reduce task. The key of a pair is the index of a table, and its value is a message of tables/messages.ts.
+// A query is a shuffle with one reduce task. The key of a pair is the index of a table, and its value is a message of sql/tables/messages.ts.
 import type { Groups } from '@synod/kernel';
-import type { Attempt } from '../attempt/attempt';
-import { badInput } from '../attempt/failure';
-import type { FileRange } from '../attempt/orders';
-import { type SqlStep, type Step, stepError } from '../pipeline/plan/steps';
-import { type EmitText, NO_SUBJECT, type Reduction, type Sender, type Shuffle } from '../pipeline/shuffles/shuffle';
-import { findDuckDb } from './duckdb';
-import { runQuery } from './query';
-import { folded, identifier } from './sql-text';
-import { fileMessage, type PreparedRow, prepareRow, RowSender } from './tables/messages';
-import { inspectFile } from './tables/passed-file';
-import type { TableSpec } from './tables/table';
+import type { Attempt } from '../../attempt/attempt';
+import { badInput } from '../../attempt/failure';
+import type { FileRange } from '../../attempt/orders';
+import { type SqlStep, type Step, stepError } from '../plan/steps';
+import { type EmitText, NO_SUBJECT, type Reduction, type Sender, type Shuffle } from './shuffle';
+import { runQuery } from '../../sql/query';
+import { folded, identifier } from '../../sql/sql-text';
+import { fileMessage, type PreparedRow, prepareRow, RowSender } from '../../sql/tables/messages';
+import { inspectFile } from '../../sql/tables/passed-file';
+import type { TableSpec } from '../../sql/tables/table';
 
 /** Value by which `synod sql` asks for the numbers in CSV files. Its name has a dot, so it is no parameter. */
 const CSV_NUMBERS = 'synod.csvNumbers';
 /** Steps that pass on some of their rows unchanged. */
 const KEEP_COLUMNS: readonly Step['kind'][] = ['filter', 'top', 'distinct'];
 
-/** @throws {AttemptError} if DuckDB is missing. A map task checks that too, before it reads anything. */
 export function queryShuffle(step: SqlStep): Shuffle {
-  findDuckDb();
   const names = step.tables.map((name) => folded(identifier(name)));
   const twice = step.tables.find((_, at) => names.indexOf(names[at]!) !== at);
   if (twice !== undefined) throw badInput(`two tables of a query are named ${twice}, because SQL ignores the case`);
