@@ -1,5 +1,6 @@
 import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
+import type { JobProgress } from '@synod/client';
 import { eventually, IN_CAMPAIGN, processesNaming, WORKSPACE } from '@synod/harness';
 import { connect, type Job, type Synod } from '@synod/sdk';
 import { type Workload, writeWorkloads } from './pipelines/workloads';
@@ -44,7 +45,7 @@ async function start(name: string): Promise<{ job: Job; check: () => Promise<voi
     await (await synod.jobs.get(job.id)).done();
     const text = readdirSync(output).map((part) => readFileSync(path.join(output, part), 'utf8'));
     const lines = text.join('').trimEnd().split('\n');
-    expect(rounded(lines.map((line) => JSON.parse(line)))).toEqual(rounded(expected));
+    expect(rounded(lines.map((line): unknown => JSON.parse(line)))).toEqual(rounded(expected));
   };
   return { job, check };
 }
@@ -52,10 +53,12 @@ async function start(name: string): Promise<{ job: Job; check: () => Promise<voi
 /** Kills the leading master, and a worker that has tasks of a pipeline. The launcher starts both again. */
 async function killMasterAndWorker({ id }: Job): Promise<void> {
   for (;;) {
-    const { state, master, workers } = JSON.parse((await place.synod(['mr', 'show', id, '--json'])).output);
+    const { state, master, workers } = JSON.parse(
+      (await place.synod(['mr', 'show', id, '--json'])).output,
+    ) as JobProgress;
     expect(['planning', 'mapping']).toContain(state);
     if (workers.length === 0) continue;
-    const victims = [master, workers[0].nodeId].flatMap((node: string) => processesNaming(path.join(place.data, node)));
+    const victims = [master, workers[0]!.nodeId].flatMap((node) => processesNaming(path.join(place.data, node)));
     expect(victims.length).toBeGreaterThanOrEqual(2);
     for (const pid of victims) process.kill(pid, 'SIGKILL');
     return;
@@ -161,7 +164,18 @@ it('a join of text with numbers fails in its stage, and leaves no output and no 
   await expect((await synod.jobs.run(file)).done()).rejects.toThrow(
     /stage 2-join: .*left keys have the type text, and its right keys number.*mismatch\.ts:4/,
   );
-  expect([existsSync(JSON.parse(folder!)), scratchData()]).toEqual([false, []]);
+  expect([existsSync(path.join(place.folder, 'never')), scratchData()]).toEqual([false, []]);
+});
+
+it("a pipeline runs in its submitter's time zone", async () => {
+  const file = program(
+    'zone',
+    `const midnight = new Date(2026, 0, 2);
+     read({ files: ${JSON.stringify(workloads['q3']!.params['customers'])} }).top(1, () => 0)
+       .map(() => ({ key: 'midnight', value: midnight.toISOString() })).write({ store: 'zone/' });`,
+  );
+  expect(await place.synod(['mr', 'run', file], { env: { TZ: 'Asia/Kathmandu' } })).toMatchObject({ code: 0 });
+  expect(await synod.kv.get('zone/midnight')).toBe('2026-01-01T18:15:00.000Z');
 });
 
 it('an empty collection flows through all stages, and its total is one row', async () => {

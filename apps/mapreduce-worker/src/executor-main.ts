@@ -30,6 +30,7 @@ function main(): void {
     grant = s3;
     if (order.kind === 'keys') return;
     if (order.program.kind === 'user') bundle = order.program.path;
+    if (order.settings.timeZone !== undefined) process.env['TZ'] = order.settings.timeZone;
     tracer.follow(order.traceparent);
     executor ??= createExecutor(order.token, tracer, fileSystem, pulse);
     if (order.placeFile === undefined) void executor.run(order);

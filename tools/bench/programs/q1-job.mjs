@@ -5,13 +5,16 @@ import { defineJob } from 'synod/jobs';
 /** @typedef {Record<'flag' | 'status' | 'shipped', string> & Record<'quantity' | 'price' | 'discount' | 'tax', number>} Item */
 /** @typedef {[number, number, number, number, number, number]} Sums */
 
+/** @type {(text: string) => unknown} */
+const parsed = JSON.parse;
+
 /** @param {import('synod/jobs').Values} values */
 function added(values) {
   /** @type {Sums} */
   const sums = [0, 0, 0, 0, 0, 0];
   for (const value of values) {
-    const terms = JSON.parse(value);
-    for (let at = 0; at < sums.length; at++) sums[at] += terms[at];
+    const terms = /** @type {Sums} */ (parsed(value));
+    for (let at = 0; at < sums.length; at++) sums[at] = Number(sums[at]) + Number(terms[at]);
   }
   return sums;
 }

@@ -4,6 +4,9 @@ import { defineJob } from 'synod/jobs';
 
 /** @typedef {{ id: number, segment: string, customer: number, placed: string, rank: number }} Row */
 
+/** @type {(text: string) => object} */
+const parsed = JSON.parse;
+
 export default defineJob({
   inputs: {
     customers: { files: 'customers.parquet', columns: ['id', 'segment'] },
@@ -18,7 +21,7 @@ export default defineJob({
     let isWanted = false;
     for (const value of values) {
       if (value === '') isWanted = true;
-      else if (isWanted) emit(customer, JSON.parse(value));
+      else if (isWanted) emit(customer, parsed(value));
     }
   },
   output: { folder: 'open', format: 'jsonl', columns: '*' },

@@ -4,6 +4,9 @@ import { defineJob } from 'synod/jobs';
 
 /** @typedef {{ id: number, placed: string, rank: number, order: number, shipped: string, price: number, discount: number }} Row */
 
+/** @type {(text: string) => object} */
+const parsed = JSON.parse;
+
 export default defineJob({
   inputs: {
     open: { files: 'open' },
@@ -19,7 +22,7 @@ export default defineJob({
     // The order comes last, because a digit sorts before a brace.
     for (const value of values) {
       if (!value.startsWith('{')) revenue += Number(value);
-      else if (revenue > 0) emit(id, { ...JSON.parse(value), revenue });
+      else if (revenue > 0) emit(id, { ...parsed(value), revenue });
     }
   },
   output: { folder: 'revenues', format: 'jsonl', columns: '*' },

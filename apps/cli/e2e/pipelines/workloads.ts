@@ -19,7 +19,7 @@ export function writeWorkloads(folder: string): Record<string, Workload> {
   const day = (first: string, days: number): string =>
     new Date(Date.parse(first) + below(days) * DAY_MS).toISOString().slice(0, 10);
   const csv = (name: string, table: readonly object[]): string => {
-    const lines = [Object.keys(table[0]!), ...table.map((row) => Object.values(row))];
+    const lines = [Object.keys(table[0]!), ...table.map((row): unknown[] => Object.values(row))];
     writeFileSync(path.join(folder, name), lines.map((cells) => `${cells.join()}\n`).join(''));
     return path.join(folder, name);
   };

@@ -1,6 +1,6 @@
 import type { ParamDeclarations, Params, ParamValues } from './context';
 import type { CollectionInput, JobLimits, ReadingOptions } from './job';
-import type { TableOutput } from './table';
+import type { ColumnType, TableOutput } from './table';
 
 /** Part of a key. A number equals the bigint of the same value. */
 export type KeyPart = string | number | bigint | boolean | Date | Uint8Array | null;
@@ -18,7 +18,7 @@ type Widened<K> =
 /** Makes the compiler take an array for a tuple. */
 type KeyOrTuple = RowKey | readonly [KeyPart, ...KeyPart[]];
 
-/** Rows at one point of a pipeline. The methods only describe work; the workers do it later. No function may change the row that it gets. */
+/** Rows at one point of a pipeline. The methods only describe work; the workers do it later. */
 export interface Rows<T> {
   map<U>(convert: (row: T) => U): Rows<U>;
   filter<U extends T>(keeps: (row: T) => row is U): Rows<U>;
@@ -78,7 +78,7 @@ export interface Aggregators<T, None = never> {
   /** Adds without rounding errors, and rounds only the total. The sum of no values is 0. */
   readonly sum: <V extends number | bigint | null>(
     value: (row: T) => V,
-  ) => Aggregate<V extends bigint ? bigint : number>;
+  ) => Aggregate<V extends bigint ? bigint | ([None] extends [never] ? never : 0) : number>;
   readonly avg: <V extends number | bigint | null>(value: (row: T) => V) => Aggregate<number | (V & null) | None>;
   readonly min: <V extends KeyOrTuple>(value: (row: T) => V) => Aggregate<V | None>;
   readonly max: <V extends KeyOrTuple>(value: (row: T) => V) => Aggregate<V | None>;
@@ -121,7 +121,8 @@ export interface Read {
   (input: FilesInput & { readonly format: 'text' }): Rows<string>;
   /** Reads the keys with a prefix. Each value is parsed as JSON, or with the format `text` stays whole as text. */
   <V = unknown>(input: { readonly store: string; readonly format?: 'text' }): Rows<{ key: string; value: V }>;
-  <T = Record<string, unknown>>(input: FilesInput | CollectionInput<T>): Rows<T>;
+  <T = Record<string, unknown>>(input: FilesInput): Rows<T>;
+  <T = Record<string, unknown>>(input: CollectionInput<T>): Rows<T>;
 }
 
 /**
@@ -135,10 +136,23 @@ export type Sql = <T = Record<string, unknown>>(
   values?: Readonly<Record<string, KeyPart>>,
 ) => Rows<T>;
 
+type FieldOf<T> = unknown extends T ? string : T extends unknown ? keyof T & string : never;
+
+/** Table whose columns are the given fields. A column may also have a type of `read`. */
+type WithColumns<Table, Field extends string> = Table extends { readonly columns: infer Columns }
+  ? Omit<Table, 'columns'> & {
+      readonly columns:
+        | Readonly<Record<Field, ColumnType | InputColumnType>>
+        | (readonly string[] extends Columns ? readonly Field[] : never)
+        | (Columns & '*');
+    }
+  : never;
+
 /** Place for rows: a new folder, a declared collection, or a prefix in the store. `{time}` in a folder or a prefix stands for the pipeline's time. */
 export type PipelineOutput<T = unknown> =
-  | { readonly folder: string; readonly format?: 'jsonl' | 'text'; readonly gzip?: boolean }
-  | TableOutput
+  | { readonly folder: string; readonly format?: 'jsonl'; readonly gzip?: boolean }
+  | (T extends string ? { readonly folder: string; readonly format: 'text'; readonly gzip?: boolean } : never)
+  | WithColumns<TableOutput, FieldOf<T>>
   | { readonly collection: string }
   | ([T] extends [{ readonly key: string | number | bigint; readonly value: unknown }]
       ? { readonly store: string }

@@ -124,7 +124,10 @@ describe('prepareProgram with a pipeline', () => {
     );
     expect(settings.pipeline).toBe(1);
     expect(stages).toMatchObject([
-      { name: '1-aggregate', settings: { inputs: { input1: { condition: expect.stringMatching(/1970-01-01.*5/) } } } },
+      {
+        name: '1-aggregate',
+        settings: { inputs: { input1: { condition: expect.stringMatching(/1970-01-01.*5/) as unknown } } },
+      },
       { name: '2-sql', inputs: { input1: { stage: '1-aggregate' } }, output: { folder: 'out/19700101T000000Z' } },
     ]);
   });

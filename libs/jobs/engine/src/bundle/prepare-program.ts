@@ -81,9 +81,10 @@ async function describePipeline(
   aTime(time, 'time');
   const { calls } = await loadInThread(bundle, timeoutMs, { params: paramValues(params, texts), time });
   const steps = stepsOf({ ...pipeline, build: replayOf(calls) }, texts, time.getTime());
+  const timeZone = process.env['TZ'] ?? Intl.DateTimeFormat().resolvedOptions().timeZone;
   return {
     settings: pipelineSettings(pipeline),
     params,
-    stages: planStages(steps, sharedSettings(pipeline), time.getTime()),
+    stages: planStages(steps, { ...sharedSettings(pipeline), timeZone }, time.getTime()),
   };
 }

@@ -186,9 +186,9 @@ it('a skipped record adds none of its rows, and a bad row after a join stays one
 type Box = { value: never };
 
 it.each<[string, unknown, (rows: Rows<Box>) => Rows<unknown>]>([
-  ['in aggregate, a key is undefined', undefined, (rows) => rows.groupBy(valueOf).aggregate(() => ({}))],
+  ['in aggregate, a key is or holds undefined', undefined, (rows) => rows.groupBy(valueOf).aggregate(() => ({}))],
   [
-    "sum for the field sum needs a finite number, not '5'; give the column a type",
+    "sum for the field sum needs a number within ±1e+290, not '5'; give the column a type",
     '5',
     (rows) => rows.aggregate(({ sum }) => ({ sum: sum(valueOf) })),
   ],
@@ -219,7 +219,7 @@ it('an error names its record among those of a block', async () => {
     read({ files: 'a.csv', columns: { n: 'integer' } }).write({ folder: 'out' }),
   );
   await expect(runLocal(pipeline, { 'a.csv': ['n', '1', 'two', '3'] })).rejects.toThrow(
-    `"two" at byte 4 of records.csv: TypeError: the column 'n' needs a whole number`,
+    `"two" at byte 4 of records.csv: TypeError: in read, the column 'n' needs a whole number`,
   );
 });
 
@@ -268,5 +268,54 @@ it('a worker refuses a pipeline whose steps differ from those at the submission'
     );
   const [stage] = planStages(stepsOf(filters(1), {}, 0), sharedSettings(filters(1)), 0);
   expect(pipelineProgram(filters(1), stage!.settings).kind).toBe('map-only');
-  expect(() => pipelineProgram(filters(2), stage!.settings)).toThrow('other steps on a worker');
+  expect(() => pipelineProgram(filters(2), stage!.settings)).toThrow('other steps or conditions on a worker');
+});
+
+it('a worker refuses a pipeline whose condition depends on the clock', () => {
+  let now = 0;
+  const recent = definePipeline(({ read }) => read({ collection: 'c', where: { at: now++ } }).write({ folder: 'out' }));
+  const [stage] = planStages(stepsOf(recent, {}, 0), sharedSettings(recent), 0);
+  expect(() => pipelineProgram(recent, stage!.settings)).toThrow('not from the clock');
+});
+
+it('a function that changes a joined row, or reuses a Date, harms no other row', async () => {
+  const joined = await through(boxes(1, 2), (all) =>
+    all
+      .join(
+        all,
+        () => 0,
+        () => 0,
+      )
+      .map(([left, right]) => ({ sum: (left.value += 10) + (right.value += 10) })),
+  );
+  expect(joined.rows).toEqual([22, 23, 23, 24].map((sum) => ({ sum })));
+  const earliest = await through(boxes(3), (all) =>
+    all
+      .flatMap(function* ({ value }) {
+        for (const at = day(1); at <= day(value); at.setUTCDate(at.getUTCDate() + 1)) yield { at };
+      })
+      .aggregate(({ min }) => ({ at: min((row) => row.at) })),
+  );
+  expect(earliest.rows).toEqual([{ at: day(1) }]);
+});
+
+it('one list of columns serves read and write, and the compiler refuses columns and conditions that the rows lack', async () => {
+  const columns = { id: 'bigint', note: 'string?', at: 'utc-timestamp' } as const;
+  const copy = definePipeline(({ read }) =>
+    read({ files: 'a', columns }).write({ folder: 'out', format: 'parquet', columns }),
+  );
+  const { outputs } = await runLocal(copy, { a: [{ id: 1, at: '2026-01-01 00:00' }] });
+  expect(outputs).toEqual({ out: [{ id: 1n, note: null, at: day(1) }] });
+  definePipeline(({ read }) => {
+    // @ts-expect-error The field is `customer`.
+    const orders = read<Order>({ collection: 'orders', where: { custmer: 1 } });
+    // @ts-expect-error The field holds a Date.
+    read<Order>({ collection: 'orders', where: { at: '2026-01-01' } });
+    // @ts-expect-error Three fields have no column.
+    orders.write({ folder: 'out', format: 'parquet', columns: { id: 'integer' } });
+    // @ts-expect-error The field is `cents`.
+    orders.write({ folder: 'out', format: 'csv', columns: ['id', 'customer', 'cent', 'at'] });
+    // @ts-expect-error The rows are no text.
+    orders.write({ folder: 'out', format: 'text' });
+  });
 });

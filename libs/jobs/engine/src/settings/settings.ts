@@ -41,6 +41,8 @@ export interface JobSettings extends Reading {
   readonly rewrite?: { readonly snapshotTs: string; readonly prefixes: readonly string[] };
   /** Format of a pipeline's stages; present only in the settings of a pipeline itself. Release 0.4.0 refuses it, and so never ignores the stages. */
   readonly pipeline?: number;
+  /** Time zone in which a stage's code runs: that of the submitter, who has computed the pipeline's conditions in it. */
+  readonly timeZone?: string;
   /** Work of the job, if the job is a stage of a pipeline. */
   readonly stage?: StageSettings;
   /** True if the job has no reducer, so that map tasks write the results. */
@@ -114,6 +116,7 @@ export const SETTING_RULES: Readonly<Record<keyof JobSettings, Rule>> = {
     `the format ${FORMATS.pipelineStages}; a later one needs newer masters`,
     (it) => it === FORMATS.pipelineStages,
   ),
+  timeZone: aString,
   stage: aStage,
   mapOnly: aBoolean,
   foldsColumns: aBoolean,

@@ -46,8 +46,9 @@ function checkedTypes(columns: Record<string, unknown>): Record<string, InputCol
 }
 
 /** @throws {SynodError} `invalid-argument` */
-export function writeStep(output: unknown, time: Date): Parts<WriteStep> {
-  anObject(output, 'the output');
+export function writeStep(argument: unknown, time: Date): Parts<WriteStep> {
+  anObject(argument, 'the output');
+  const output = withOutputTypes(argument as object);
   anOutput(output, 'output');
   const given = output as { folder?: string; store?: string; collection?: string; format?: string; gzip?: boolean };
   const { folder, store, collection, format = 'jsonl', gzip = false } = given;
@@ -63,6 +64,17 @@ export function writeStep(output: unknown, time: Date): Parts<WriteStep> {
   const writing = { outputFormat: format, outputGzip: gzip, ...(outputTable && { outputTable }) };
   parseSettings(JSON.stringify(writing));
   return { kind: 'write', name: folder!, place: { folder: timed(folder!) }, writing: writing as Partial<JobSettings> };
+}
+
+/** Replaces the column types that only `read` has, so that one list of columns can serve both. Every column of an output may hold null. */
+function withOutputTypes(output: { readonly columns?: unknown }): object {
+  if (!isPlain(output.columns)) return output;
+  const outputType = (type: unknown): unknown =>
+    typeof type === 'string' ? type.replace(/^utc-|\?$/g, '').replace('bigint', 'integer') : type;
+  return {
+    ...output,
+    columns: Object.fromEntries(Object.entries(output.columns).map(([name, type]) => [name, outputType(type)])),
+  };
 }
 
 /**

@@ -68,7 +68,7 @@ it('a collection is written only after its shuffle has succeeded', () => {
 it('the settings of a stage have format 1', () => {
   const [first] = plan(joinAndRank);
   const sample =
-    '{"graph":"bIjMFtnFZFKGPGtI","timeMs":0,"feeds":{"input1":{"steps":[1],"side":0,"read":0},"input2":{"steps":[],"side":1,"read":2}},"steps":[4],"shuffle":3}';
+    '{"graph":"vQH-Oo8CMKfgotqf","timeMs":0,"feeds":{"input1":{"steps":[1],"side":0,"read":0},"input2":{"steps":[],"side":1,"read":2}},"steps":[4],"shuffle":3}';
   expect(parseSettings(JSON.stringify(first!.settings)).stage).toEqual(JSON.parse(sample));
 });
 
@@ -95,11 +95,17 @@ it.each<[string, Build]>([
   ['has a cycle: it reads out,', ({ read }) => read({ files: ['a', './out/*.jsonl'] }).write({ folder: 'out' })],
   [
     'has a cycle: it reads c,',
-    ({ read }) => (read({ files: 'a' }).write({ collection: 'c' }), read({ collection: 'c' }).write({ folder: 'out' })),
+    ({ read }) => {
+      read({ files: 'a' }).write({ collection: 'c' });
+      read({ collection: 'c' }).write({ folder: 'out' });
+    },
   ],
   [
     'has a cycle: it reads k/,',
-    ({ read }) => (read({ store: 'a/' }).write({ store: 'k/' }), read({ store: 'k/1' }).write({ folder: 'out' })),
+    ({ read }) => {
+      read({ store: 'a/' }).write({ store: 'k/' });
+      read({ store: 'k/1' }).write({ folder: 'out' });
+    },
   ],
   [
     'two outputs are in the folder out',

@@ -4,6 +4,7 @@ import type { InputColumnType, KeyPart } from '../../api/pipeline';
 import type { JobDescription } from '../../settings/definition';
 import type { JobSettings } from '../../settings/settings';
 import type { StepId } from '../../settings/stages';
+import { encodeKey } from '../rows/keys';
 
 /** Function of the user that gets a row. */
 export type RowFunction = (row: unknown) => unknown;
@@ -87,9 +88,17 @@ export function isShuffle(step: Step): step is ShuffleStep {
   return !isRowStep(step) && step.kind !== 'read' && step.kind !== 'union' && step.kind !== 'write';
 }
 
-/** Returns a hash of the kinds of the steps and of their connections. */
+/**
+ * Returns a hash of the steps, their connections, and the values in them that are no functions. Leaves out paths, which may rightly depend on
+ * the machine.
+ */
 export function graphHash(steps: readonly Step[]): string {
-  const shape = steps.map(({ kind, from }) => [kind, ...from.map(({ id }) => id)]);
+  const valuesOf = (step: Step): unknown[] => {
+    if (step.kind === 'read') return step.reading.condition === undefined ? [] : [step.reading.condition];
+    if (step.kind === 'sql') return [step.query, ...Object.values(step.values).map(encodeKey)];
+    return step.kind === 'top' ? [step.count] : [];
+  };
+  const shape = steps.map((step) => [step.kind, step.from.map(({ id }) => id), ...valuesOf(step)]);
   return createHash('sha256').update(JSON.stringify(shape)).digest('base64url').slice(0, 16);
 }
 

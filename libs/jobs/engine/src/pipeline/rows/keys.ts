@@ -37,7 +37,7 @@ function encodePart(part: unknown): string {
       part === undefined
         ? 'check the name of the field, or add `?? null` if it may be missing'
         : 'use text, a number, a bigint, a boolean, a Date, bytes, null or an array of those';
-    throw new TypeError(`a key is ${shown(part)}; ${remedy}`);
+    throw new TypeError(`a key is or holds ${Array.isArray(part) ? 'an array in an array' : shown(part)}; ${remedy}`);
   }
   if (part === null) return TYPE.null;
   if (typeof part === 'boolean') return TYPE.boolean + Number(part);

@@ -30,6 +30,7 @@ it.each<[InputColumnType, unknown]>([
   ['string', null],
   ['integer', '9007199254740993'],
   ['integer', '1.5'],
+  ['integer', '1.23457E+11'],
   ['integer', ''],
   ['integer?', '0x10'],
   ['number', '1,5'],

@@ -75,7 +75,8 @@ function toNumber(cell: unknown): number | undefined {
 }
 
 function toInteger(cell: unknown): number | undefined {
-  const number = toNumber(cell);
+  // A spreadsheet writes a long id as 1.23457E+11, which is no longer that id.
+  const number = typeof cell === 'string' && /e/i.test(cell) ? undefined : toNumber(cell);
   return Number.isSafeInteger(number) ? number : undefined;
 }
 

@@ -4,7 +4,7 @@ import { exactTotal } from '@synod/kernel';
 import { shown } from '../../values/encoding';
 import type { AggregateField } from '../plan/steps';
 import { compareKeys, encodeKey } from '../rows/keys';
-import { encodeRow } from '../rows/row-json';
+import { decodeRow, encodeRow } from '../rows/row-json';
 
 /** Maximum magnitude of a number in a sum. No sum of 2^53 such numbers overflows. */
 const NUMBER_MAX = 1e290;
@@ -40,7 +40,7 @@ export function problemWith(kind: AggregateField['kind'], value: unknown): strin
   if (kind === 'sum' || kind === 'avg') {
     const remedy =
       typeof value === 'string' ? "; give the column a type in read, such as columns: { cents: 'number' }" : '';
-    return `needs a finite number, not ${shown(value)}${remedy}`;
+    return `needs a number within ±${NUMBER_MAX}, not ${shown(value)}${remedy}`;
   }
   try {
     encodeKey(value);
@@ -170,7 +170,10 @@ class Extreme implements Accumulator {
   constructor(private readonly sign: number) {}
 
   add(value: unknown): void {
-    if (this.best === null || this.sign * compareKeys(value, this.best) > 0) this.best = value;
+    if (this.best !== null && this.sign * compareKeys(value, this.best) <= 0) return;
+    // The user's function may change its object for the next row.
+    if (typeof value !== 'object') this.best = value;
+    else this.best = value instanceof Date ? new Date(value.getTime()) : decodeRow(encodeRow(value));
   }
 
   state(): unknown {

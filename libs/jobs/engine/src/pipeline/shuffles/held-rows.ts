@@ -1,15 +1,12 @@
 import { closeSync, openSync, readSync, rmSync, writeSync } from 'node:fs';
-import { decodeRow } from '../rows/row-json';
 
-/** Length of the text of the rows that a join holds in memory for one side of a key. Parsed, they take several times as much. */
+/** Length of the text of the rows that a join holds in memory for one side of a key. */
 export const BLOCK_LENGTH = 2 ** 20;
 
-/** Rows that can be read many times, in blocks. Beyond one block, they go to a temporary file. */
+/** Texts of rows that can be read many times, in blocks. Beyond one block, they go to a temporary file. */
 export class HeldRows {
   private texts: string[] = [];
   private length = 0;
-  /** Parsed form of `texts`. */
-  private rows: unknown[] | undefined;
   private file: number | undefined;
   /** Size of each block in the file. */
   private sizes: number[] = [];
@@ -25,9 +22,9 @@ export class HeldRows {
     return this.fileBytes > 0;
   }
 
-  /** Returns the rows that are not in the file. No row may be added afterwards. */
-  get lastBlock(): readonly unknown[] {
-    return (this.rows ??= this.texts.map(decodeRow));
+  /** Returns the rows that are not in the file. */
+  get lastBlock(): readonly string[] {
+    return this.texts;
   }
 
   add(text: string): void {
@@ -36,13 +33,13 @@ export class HeldRows {
     this.length += text.length + 1;
   }
 
-  *blocks(): Generator<readonly unknown[]> {
+  *blocks(): Generator<readonly string[]> {
     let position = 0;
     for (const size of this.sizes) {
       const bytes = Buffer.allocUnsafe(size);
       if (readSync(this.file!, bytes, 0, size, position) < size) throw new Error(`${this.path} ends early`);
       position += size;
-      yield bytes.toString().split('\n').map(decodeRow);
+      yield bytes.toString().split('\n');
     }
     yield this.lastBlock;
   }
@@ -50,7 +47,6 @@ export class HeldRows {
   clear(): void {
     this.texts = [];
     this.length = 0;
-    this.rows = undefined;
     if (this.file === undefined) return;
     closeSync(this.file);
     rmSync(this.path, { force: true });

@@ -62,17 +62,17 @@ function joinAll(step: JoinStep, reduction: Reduction): void {
 }
 
 function joinKey(step: JoinStep, values: Iterable<string>, rights: HeldRows, progress: Progress, take: Take): void {
-  let lefts: unknown[] = [];
+  // Each pair has rows of its own, so that a function that changes one cannot harm another pair.
+  const pair = (left: string, block: readonly string[]): void => {
+    for (const right of block) {
+      take([decodeRow(left), decodeRow(right)]);
+      progress.report();
+    }
+  };
+  let lefts: string[] = [];
   let leftsLength = 0;
   const pairLefts = (): void => {
-    for (const block of rights.blocks()) {
-      for (const left of lefts) {
-        for (const right of block) {
-          take([left, right]);
-          progress.report();
-        }
-      }
-    }
+    for (const block of rights.blocks()) for (const left of lefts) pair(left, block);
     lefts = [];
     leftsLength = 0;
   };
@@ -80,12 +80,10 @@ function joinKey(step: JoinStep, values: Iterable<string>, rights: HeldRows, pro
     if (value.startsWith(RIGHT)) rights.add(value.slice(1));
     else if (rights.isEmpty && step.kind === 'join') return;
     else if (rights.isEmpty) take([decodeRow(value), null]);
-    else if (rights.isSpilled) {
-      lefts.push(decodeRow(value));
+    else if (!rights.isSpilled) pair(value, rights.lastBlock);
+    else {
+      lefts.push(value);
       if ((leftsLength += value.length) >= BLOCK_LENGTH) pairLefts();
-    } else {
-      const left = decodeRow(value);
-      for (const right of rights.lastBlock) take([left, right]);
     }
   }
   if (lefts.length > 0) pairLefts();

@@ -4,7 +4,7 @@ import type { Emit, Value } from '../../api/job';
 import type { Results } from '../../output/results';
 import { rowEncoder } from '../../output/table-rows';
 import { type Outbox, resultOutbox } from '../../user/outboxes';
-import { asKey, asTextOrBytes, type Encoded, type Encoder, shown, toBuffer } from '../../values/encoding';
+import { asTextOrBytes, type Encoded, type Encoder, shown, toBuffer } from '../../values/encoding';
 import { stepError, type WriteStep } from '../plan/steps';
 import { encodeRow } from '../rows/row-json';
 
@@ -74,7 +74,9 @@ function entryOf(row: unknown): Parameters<Emit> {
   const { key, value, ...others } = isPlain(row) ? row : ({} as Record<string, unknown>);
   if (key === undefined || value === undefined || Object.keys(others).length > 0)
     throw new TypeError(`the store takes rows with exactly the fields key and value, not ${shown(row)}`);
-  return [asKey(key), value];
+  if (typeof key !== 'string' && typeof key !== 'number' && typeof key !== 'bigint')
+    throw new TypeError(`a key of the store is text or a number, not ${shown(key)}`);
+  return [key, value];
 }
 
 function asLine(row: unknown): string {

@@ -11,7 +11,15 @@ import { ShuffleOutbox } from '../../user/outboxes';
 import { Stage } from '../../user/stage';
 import { describeThrown } from '../../values/errors';
 import { checkedPipeline, stepsOf } from '../plan/definition';
-import { graphHash, type ReadStep, type RowStep, type ShuffleStep, type Step, type WriteStep } from '../plan/steps';
+import {
+  graphHash,
+  type ReadStep,
+  type RowStep,
+  type ShuffleStep,
+  type Step,
+  stepError,
+  type WriteStep,
+} from '../plan/steps';
 import { decodeRow } from '../rows/row-json';
 import { fused } from '../rows/row-steps';
 import { typedRows } from '../rows/typed-columns';
@@ -50,7 +58,7 @@ export function pipelineProgram(exported: unknown, { stage, params = {} }: JobSe
   }
   if (graphHash(steps) !== stage.graph)
     throw badInput(
-      'the pipeline has other steps on a worker than at its submission; let them depend only on params and time',
+      'the pipeline has other steps or conditions on a worker than at its submission; compute them from params and time, not from the clock or the machine',
     );
   return stageProgram(steps, stage, NO_STAND_INS);
 }
@@ -140,8 +148,16 @@ function readerOf(read: ReadStep | undefined, isScratch: boolean): RowFlow['rowO
     'text entry': ({ key, value }) => ({ key, value }),
   };
   const plain = isScratch ? ({ value }: JobRecord): unknown => decodeRow(value) : readers[read!.row];
-  const typed = read?.types && typedRows(read.types);
-  return typed === undefined ? plain : (record) => typed(plain(record));
+  if (read?.types === undefined) return plain;
+  const typed = typedRows(read.types);
+  return (record) => {
+    const untyped = plain(record);
+    try {
+      return typed(untyped);
+    } catch (error) {
+      throw stepError(read, (error as Error).message);
+    }
+  };
 }
 
 function producer(steps: readonly RowStep[], output: RowOutput, attempt: Attempt): Reduction['produce'] {
