@@ -15,6 +15,7 @@ export interface QueryRequest {
   readonly values: ReadonlyMap<string, Value>;
   readonly output: QueryOutput;
   readonly memoryMb?: number | undefined;
+  readonly detectNumbers: boolean;
 }
 
 /** Value by which a query asks the engine to find the numbers in CSV files. */
@@ -39,9 +40,12 @@ export async function queryProgram(request: QueryRequest): Promise<JobRequest['p
   }
 }
 
-function sourceOf({ text, tables, values, output, memoryMb }: QueryRequest): string {
+function sourceOf({ text, tables, values, output, memoryMb, detectNumbers }: QueryRequest): string {
   const reads = Array.from(tables, ([name, input]) => `[${code(name)}]: read(${code(input)})`);
-  const given = Array.from([...values, [CSV_NUMBERS, true]], ([name, value]) => `[${code(name)}]: ${code(value)}`);
+  const given = Array.from(
+    [...values, [CSV_NUMBERS, detectNumbers]],
+    ([name, value]) => `[${code(name)}]: ${code(value)}`,
+  );
   return `import { definePipeline } from 'synod/jobs';
 export default definePipeline(${code({ limits: { memoryMb } })}, ({ read, sql }) => {
   let count = 0;

@@ -1,7 +1,8 @@
 // Rows arrive as lines of JSON. They are cut apart and not parsed, so that each number keeps all its digits.
+import { escapeFormula } from '@synod/engine';
 import { escapeBytes, table } from '../format';
 
-export type RowFormat = 'table' | 'json' | 'csv';
+export type RowFormat = 'table' | 'json' | 'csv' | 'raw-csv';
 
 /** Number of rows that are printed at once. A longer table repeats its heading. */
 const PAGE_ROWS = 1_000;
@@ -20,7 +21,9 @@ export async function* rowText(
     }
     const names = fieldsOf(page[0]!).map(([name]) => name);
     const rows = page.map((line) => fieldsOf(line).map(([, cell]) => cell));
-    if (format === 'csv') yield Buffer.from((isFirst ? [names, ...rows] : rows).map(csvLine).join(''));
+    const shown = (cell: string | null): string | null => (cell && format === 'csv' ? escapeFormula(cell) : cell);
+    if (format !== 'table')
+      yield Buffer.from((isFirst ? [names, ...rows] : rows).map((row) => csvLine(row.map(shown))).join(''));
     else yield (isFirst ? '' : '\n') + table([names, ...rows].map((row) => row.map(tableCell)));
     isFirst = false;
   }

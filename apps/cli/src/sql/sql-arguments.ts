@@ -1,3 +1,4 @@
+import { lossIn } from '@synod/records';
 import { UsageError } from '@synod/service-kit';
 
 /** Argument of a pipeline's `read`. */
@@ -45,6 +46,10 @@ export function valuesOf(texts: readonly string[]): Map<string, Value> {
 function valueOf(name: string, text: string): Value {
   const isNumber = NUMBER.test(text);
   if (isNumber && /^-?\d+$/.test(text)) return BigInt(text);
+  if (isNumber && Number.isFinite(Number(text)) && lossIn(text) !== undefined)
+    throw new UsageError(
+      `--param ${name}=${text} has too many digits; write ${name}='"${text}"', and cast it in the query`,
+    );
   if (!isNumber && !/^(true|false|null|".*")$/s.test(text)) return text;
   try {
     const value = JSON.parse(text) as Value;

@@ -41,6 +41,7 @@ it.each([
   ['--table a --param b', 'is not NAME=VALUE'],
   ['--table a --param b=1 --param b=2', 'names b twice'],
   ['--table a --param b=1e999', 'is no valid JSON'],
+  ['--table a --param b=1234567890123456.78', 'has too many digits'],
   ['--table a --output b --csv', 'cannot be used with'],
   ['--table a --output store:b', 'takes a folder or collection:NAME'],
   ['--table a --via collection:b', 'takes store:PREFIX or a local folder'],
@@ -77,4 +78,10 @@ it('long CSV has one header', async () => {
   const numbers = Array.from({ length: 2_500 }, (_, n) => n);
   const lines = numbers.map((n) => `{"n":${n}}`);
   expect(await textOf(lines, 'csv')).toBe(`n\n${numbers.join('\n')}\n`);
+});
+
+it('CSV escapes formulas in cells and names, unless it is raw', async () => {
+  const lines = ['{"=a":"@SUM(1)","n":-1.5}'];
+  expect(await textOf(lines, 'csv')).toBe("'=a,n\n'@SUM(1),-1.5\n");
+  expect(await textOf(lines, 'raw-csv')).toBe('=a,n\n@SUM(1),-1.5\n');
 });

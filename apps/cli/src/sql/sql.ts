@@ -1,6 +1,6 @@
 import { Command, Option } from 'commander';
 import { type Client, type JobProgress, lastOf } from '@synod/client';
-import { UNLIMITED } from '@synod/runtime';
+import { SynodError, UNLIMITED } from '@synod/runtime';
 import { UsageError } from '@synod/service-kit';
 import { resultText, statusText } from '../jobs/job-text';
 import { type EndpointOptions, withClient, withNamespace } from '../session';
@@ -16,6 +16,8 @@ interface Options extends EndpointOptions {
   readonly param?: readonly string[];
   readonly json?: boolean;
   readonly csv?: boolean;
+  readonly escapeFormulas: boolean;
+  readonly detectNumbers: boolean;
   readonly output?: string;
   readonly via?: string;
   readonly memory?: number;
@@ -40,6 +42,8 @@ export function sqlCommand(): Command {
     )
     .addOption(new Option('--json', 'one JSON object for each row').conflicts(['csv', 'output']))
     .addOption(new Option('--csv', 'CSV with a header').conflicts('output'))
+    .option('--no-escape-formulas', 'with --csv, put no apostrophe before text that a spreadsheet would run')
+    .option('--no-detect-numbers', 'read all cells of CSV and all values of folders as text')
     .option('--output <place>', 'a new folder of JSON Lines or collection:NAME, instead of printing the rows')
     .addOption(
       new Option(
@@ -52,10 +56,17 @@ export function sqlCommand(): Command {
 }
 
 async function run(text: string, options: Options): Promise<void> {
-  const { table = [], param = [], memory } = options;
+  const { table = [], param = [], memory, detectNumbers } = options;
   const output = options.output === undefined ? newPassage(options.via) : outputOf(options.output);
   const memoryMb = memory === undefined ? undefined : Math.ceil(memory / 2 ** 20);
-  const program = await queryProgram({ text, tables: tablesOf(table), values: valuesOf(param), output, memoryMb });
+  const program = await queryProgram({
+    text,
+    tables: tablesOf(table),
+    values: valuesOf(param),
+    output,
+    memoryMb,
+    detectNumbers,
+  });
   if (options.output !== undefined) {
     const job = await withClient(options, (client) =>
       untilSignal(async (signal) => endOf(client, await client.masters.submit({ program }), signal)),
@@ -65,7 +76,7 @@ async function run(text: string, options: Options): Promise<void> {
   }
   const rows = await withClient(options, (client) =>
     untilSignal(async (signal) => {
-      const jobId = await client.masters.submit({ program });
+      const jobId = await client.masters.submit({ program }).catch(adviseVia);
       try {
         return await fetchRows(client, await endOf(client, jobId, signal), output, signal);
       } finally {
@@ -73,7 +84,8 @@ async function run(text: string, options: Options): Promise<void> {
       }
     }),
   );
-  await printRows(rows, options.json === true ? 'json' : options.csv === true ? 'csv' : 'table');
+  const csv = options.escapeFormulas ? 'csv' : 'raw-csv';
+  await printRows(rows, options.json === true ? 'json' : options.csv === true ? csv : 'table');
 }
 
 /** Runs `work` with a signal that Ctrl-C aborts, so that the work can clean up. */
@@ -86,6 +98,14 @@ async function untilSignal<T>(work: (signal: AbortSignal) => Promise<T>): Promis
   } finally {
     for (const name of SIGNALS) process.off(name, abort);
   }
+}
+
+/** Adds advice to a refusal. A user who may only read does not expect that printed rows are written first. */
+function adviseVia(cause: unknown): never {
+  if (!(cause instanceof SynodError) || cause.kind !== 'permission-denied') throw cause;
+  const advice =
+    'printed rows pass through the place of --via, so that must be a prefix or a folder that you may write';
+  throw new SynodError(cause.kind, `${cause.message}; ${advice}`, { ...cause.details, cause });
 }
 
 function outputOf(place: string): QueryOutput {

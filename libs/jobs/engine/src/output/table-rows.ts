@@ -42,6 +42,11 @@ export function tableHeader(format: OutputFormat, table: TableSettings): string 
   return `${table.byteOrderMark === true ? '\uFEFF' : ''}${csvLine(names, table, needsQuotes)}\n`;
 }
 
+/** Puts an apostrophe before text that a spreadsheet would run as a formula. */
+export function escapeFormula(text: string): string {
+  return FORMULA.test(text) && !NEGATIVE_NUMBER.test(text) ? `'${text}` : text;
+}
+
 function isSpecial(field: string): boolean {
   return SPECIAL.test(field);
 }
@@ -56,7 +61,7 @@ function csvLine(
     if (cell === null) return '';
     if (typeof cell === 'object' && 'base64' in cell) return cell.base64;
     const text = typeof cell === 'string' ? cell : cell.json;
-    const field = escapeFormulas && FORMULA.test(text) && !NEGATIVE_NUMBER.test(text) ? `'${text}` : text;
+    const field = escapeFormulas ? escapeFormula(text) : text;
     return needsQuotes(field) ? `"${field.replaceAll('"', '""')}"` : field;
   });
   // Readers skip a line that has only delimiters.

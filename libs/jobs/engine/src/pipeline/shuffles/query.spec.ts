@@ -132,6 +132,35 @@ whereDuckDbIs('sql in a pipeline', () => {
     expect([rows, skipped.length]).toEqual([[{ s: 4_321 }], 2]);
   });
 
+  const detecting = async (text: string) =>
+    (await run(({ read, sql }) => sql({ t: read({ files: folder() }) }, text, { 'synod.csvNumbers': true }))).rows;
+
+  it.each(['parquet', 'jsonl', 'csv'])('on request, the folders of a lake of %s give numbers', async (format) => {
+    for (const month of [9, 12]) {
+      const name = `month=${month}/zip=0${month}/a.${format}`;
+      if (format === 'parquet') await parquet(name, "SELECT 'x' AS code");
+      else writeFileSync(pathOf(name), format === 'csv' ? 'code\nx\n' : '{"code":"x"}\n');
+    }
+    expect(await detecting('SELECT max(month) AS month, max(zip) AS zip FROM t')).toEqual([{ month: 12, zip: '09' }]);
+  });
+
+  it('on request, the decimals of CSV are exact, a code stays text, and a blank column fits any function', async () => {
+    writeFileSync(pathOf('a.csv'), 'amount,code,blank\n90071992547409.93,1E5,\n.285,2,\n+1.005,3,\n');
+    const text = 'SELECT sum(amount::DECIMAL(20, 2))::TEXT AS total, min(code) AS code, sum(blank) AS blank FROM t';
+    expect(await detecting(text)).toEqual([{ total: '90071992547411.23', code: '1E5', blank: null }]);
+  });
+
+  it('a CSV file with only a header has its columns, and no others', async () => {
+    writeFileSync(pathOf('a.csv'), 'id,amount\n');
+    expect(await detecting('SELECT sum(amount) AS total FROM t')).toEqual([{ total: null }]);
+    await expect(detecting('SELECT sum(amuont) FROM t')).rejects.toThrow('amuont');
+  });
+
+  it('a field that is null in every row has null in its own fields', async () => {
+    writeFileSync(pathOf('a.jsonl'), '{"address":null}\n');
+    expect((await over('SELECT count(address.country) AS known FROM t')).rows).toEqual([{ known: 0 }]);
+  });
+
   it('the cells of CSV are text', async () => {
     writeFileSync(pathOf('a.csv'), 'id,n\na,1\n');
     expect((await over('FROM t')).rows).toEqual([{ id: 'a', n: '1' }]);

@@ -3,15 +3,16 @@ import type { Groups } from '@synod/kernel';
 import type { Attempt } from '../../attempt/attempt';
 import { badInput } from '../../attempt/failure';
 import type { FileRange } from '../../attempt/orders';
+import { withFolders } from '../../input/folder-columns';
 import { type SqlStep, type Step, stepError } from '../plan/steps';
 import { type EmitText, NO_SUBJECT, type Reduction, type Sender, type Shuffle } from './shuffle';
 import { runQuery } from '../../sql/query';
 import { folded, identifier } from '../../sql/sql-text';
-import { fileMessage, type PreparedRow, prepareRow, RowSender } from '../../sql/tables/messages';
+import { fileMessage, headerMessage, type PreparedRow, prepareRow, RowSender } from '../../sql/tables/messages';
 import { inspectFile } from '../../sql/tables/passed-file';
 import type { TableSpec } from '../../sql/tables/table';
 
-/** Value by which `synod sql` asks for the numbers in CSV files. Its name has a dot, so it is no parameter. */
+/** Value by which `synod sql` asks for the numbers in CSV files and in the names of folders. Its name has a dot, so it is no parameter. */
 const CSV_NUMBERS = 'synod.csvNumbers';
 /** Steps that pass on some of their rows unchanged. */
 const KEEP_COLUMNS: readonly Step['kind'][] = ['filter', 'top', 'distinct'];
@@ -24,11 +25,16 @@ export function queryShuffle(step: SqlStep): Shuffle {
 }
 
 class QueryShuffle implements Shuffle {
-  /** Messages for the files of the split that DuckDB will read. */
+  /** Messages for the files of the split that DuckDB will read, and for the headers of CSV. */
   private readonly passed: string[] = [];
-  private form: 'values' | 'cells' = 'values';
+  /** Test for the columns whose texts may be numbers. */
+  private isCell: ((name: string) => boolean) | undefined;
 
   constructor(private readonly step: SqlStep) {}
+
+  private get detectsNumbers(): boolean {
+    return this.step.values[CSV_NUMBERS] === true;
+  }
 
   async splitPairs(side: number, read: Step, attempt: Attempt): Promise<[string, string][] | undefined> {
     const { split, settings: reading } = attempt;
@@ -38,13 +44,18 @@ class QueryShuffle implements Shuffle {
     let hasOnlyCells = true;
     for (const range of split.ranges) {
       const file = await inspectFile(split.folder, range, { reading, declared: read.types });
-      if (file === 'rows' || file === 'cells') rest.push(range);
-      else if (file !== 'passed') this.passed.push(fileMessage(file));
       if (file === 'rows') hasOnlyCells = false;
+      else if (file !== 'passed')
+        this.passed.push('header' in file ? headerMessage(file.header.filter(Boolean)) : fileMessage(file));
+      if (file === 'rows' || (file !== 'passed' && 'header' in file)) rest.push(range);
       attempt.progress.report();
     }
     if (rest.length === 0) return this.passed.map((message) => [String(side), message]);
-    if (hasOnlyCells && this.step.values[CSV_NUMBERS] === true) this.form = 'cells';
+    if (this.detectsNumbers) {
+      const paths = rest.map(({ document }) => Buffer.concat([split.folder, document]));
+      const folders = new Set(paths.flatMap((path) => withFolders(reading, path).folders.map(([name]) => name)));
+      this.isCell = (name) => hasOnlyCells || folders.has(name);
+    }
     // The end of a Parquet file may share a split with other files. Its rows must not arrive a second time.
     Object.assign(split, { ranges: rest });
     return undefined;
@@ -52,7 +63,7 @@ class QueryShuffle implements Shuffle {
 
   sender(side: number, emit: EmitText): Sender<PreparedRow> {
     const send = (message: string): void => emit(String(side), message);
-    const rows = new RowSender(send, this.form);
+    const rows = new RowSender(send, this.isCell);
     return {
       prepare: (row) => {
         try {
@@ -71,7 +82,11 @@ class QueryShuffle implements Shuffle {
 
   async reduce({ groups, attempt, produce }: Reduction): Promise<void> {
     const { query: text, values, tables: names, from } = this.step;
-    const tables = names.map((name, side) => ({ name, ...columnsOf(from[side]!) }));
+    const tables = names.map((name, side) => ({
+      name,
+      detectsNumbers: this.detectsNumbers,
+      ...columnsOf(from[side]!),
+    }));
     const { scratchPrefix, settings, progress } = attempt;
     const options = { folder: `${scratchPrefix}.sql`, limits: settings.limits, progress };
     for await (const rows of runQuery({ text, values, tables }, messagesIn(groups), options))

@@ -1,12 +1,12 @@
 import type { InputColumnType } from '../../api/pipeline';
 import { folded, identifier } from '../sql-text';
 import { NULL_TYPE } from './branch';
-import { FIELDS_MAX, KIND, type Shape } from './shape';
+import { FIELDS_MAX, KIND, scaleOf, type Shape } from './shape';
 
 /** Type of a column, or the reason why it can have none. */
 export type ColumnType = { readonly sql: string } | { readonly problem: string };
 
-const CELLS = KIND.emptyCell | KIND.integerCell | KIND.int64Cell | KIND.floatCell;
+const CELLS = KIND.emptyCell | KIND.integerCell | KIND.int64Cell | KIND.floatCell | KIND.decimalCells;
 /** Types of values that are not nested, each with the kinds that it holds exactly. The first type that fits is chosen. */
 const SCALARS: readonly (readonly [sql: string, kinds: number])[] = [
   ['BOOLEAN', KIND.boolean],
@@ -44,11 +44,13 @@ export function declaredType(type: InputColumnType): string {
 }
 
 /** Returns the type for a column of CSV whose cells are all numbers or empty. */
-export function numberCellsType({ kinds }: Shape): string | undefined {
+export function numberCellsType(kinds: number): string | undefined {
   const filled = kinds & ~KIND.emptyCell;
-  if (filled === 0) return undefined;
-  if (isWithin(filled, KIND.integerCell | KIND.int64Cell)) return 'BIGINT';
-  return isWithin(filled, KIND.integerCell | KIND.floatCell) ? 'DOUBLE' : undefined;
+  if (kinds === 0) return undefined;
+  const integers = KIND.integerCell | KIND.int64Cell;
+  if (isWithin(filled, integers)) return 'BIGINT';
+  if (isWithin(filled, integers | KIND.decimalCells)) return `DECIMAL(38,${scaleOf(filled)})`;
+  return isWithin(filled, KIND.integerCell | KIND.decimalCells | KIND.floatCell) ? 'DOUBLE' : undefined;
 }
 
 /**

@@ -2,9 +2,10 @@ import { symlinkSync } from 'node:fs';
 import type { Database } from '../database';
 import { exactGlob, identifier, listOf, literal } from '../sql-text';
 import { type Branch, type Column, NULL_TYPE } from './branch';
-import { declaredType } from './column-types';
+import { declaredType, numberCellsType } from './column-types';
 import type { PassedFile } from './passed-file';
 import type { DeclaredTypes } from './row-branch';
+import { cellKind } from './shape';
 
 /** Name of the column in which DuckDB gives the path of each row's file. */
 const PATH_COLUMN = 'synod.path';
@@ -18,8 +19,15 @@ export async function parquetBranches(
   database: Database,
   id: string,
   files: readonly PassedFile[],
-  declared: DeclaredTypes = {},
+  {
+    declared = {},
+    detectsNumbers,
+  }: { readonly declared?: DeclaredTypes | undefined; readonly detectsNumbers?: boolean },
 ): Promise<Branch[]> {
+  /** Kinds of the values of each folder column, over all files. */
+  const kinds = new Map<string, number>();
+  for (const [name, value] of detectsNumbers === true ? files.flatMap(({ constants }) => constants) : [])
+    if (value !== null) kinds.set(name, (kinds.get(name) ?? 0) | cellKind(value));
   const groups = new Map<string, PassedFile[]>();
   for (const file of files) {
     const key = JSON.stringify([file.schema, file.columns, file.constants.map(([name]) => name)]);
@@ -28,7 +36,7 @@ export async function parquetBranches(
   }
   const branches: Branch[] = [];
   for (const group of groups.values())
-    branches.push(await branchOf(database, `${id}-${branches.length}`, group, declared));
+    branches.push(await branchOf(database, `${id}-${branches.length}`, group, declared, kinds));
   return branches;
 }
 
@@ -37,6 +45,7 @@ async function branchOf(
   id: string,
   files: readonly PassedFile[],
   declared: DeclaredTypes,
+  folderKinds: ReadonlyMap<string, number>,
 ): Promise<Branch> {
   const globs = files.map((file, at) => {
     const link = database.pathOf(`${id}.${at + 1}.parquet`);
@@ -60,7 +69,11 @@ async function branchOf(
     ...first.constants.map(([name], at) => {
       const values = files.map(({ constants }) => constants[at]![1]);
       if (values.every((value) => value === null)) return typed(name, 'NULL', NULL_TYPE);
-      return typed(name, `(${listOf(values)}[${fileNumber}])`, 'VARCHAR');
+      const text = `(${listOf(values)}[${fileNumber}])`;
+      const numbers = numberCellsType(folderKinds.get(name) ?? 0);
+      return numbers === undefined
+        ? typed(name, text, 'VARCHAR')
+        : typed(name, `nullif(${text}, '')::${numbers}`, numbers);
     }),
   ];
   // `read` makes rows with exactly the declared columns, in their order.

@@ -51,21 +51,22 @@ const HOLDS: Readonly<Record<string, (element: SchemaElement, kind: string) => b
 /**
  * Decides who reads a file. All ranges of a file get the same answer. Synod reads a Parquet file whose declared columns need a
  * conversion or a check, because a row that fails must be a bad record.
- * @returns `passed` for a later range of a file that DuckDB reads, `cells` for CSV, and `rows` for any other file that Synod must read
+ * @returns `passed` for a later range of a file that DuckDB reads, the header for CSV, and `rows` for any other file that Synod must read
  */
 export async function inspectFile(
   folder: Uint8Array,
   { document, stamp, start }: FileRange,
   { reading, declared = {} }: FileChoice,
-): Promise<PassedFile | 'passed' | 'cells' | 'rows'> {
+): Promise<PassedFile | 'passed' | { readonly header: readonly string[] } | 'rows'> {
   const path = Buffer.concat([folder, document]);
   const place = { path: path.toString('latin1'), name: Buffer.from(document).toString(), stamp };
-  if (isS3(path)) return ['csv', 'tsv'].includes(namedFormat(place.name, reading)) ? 'cells' : 'rows';
+  if (isS3(path)) return ['csv', 'tsv'].includes(namedFormat(place.name, reading)) ? { header: [] } : 'rows';
   const source = await openUnchanged(place);
   const file = new OpenedFile(source, Buffer.from(document), withFolders(reading, path));
   try {
     const layout = await file.inspect();
-    if (layout !== 'parquet') return layout.document.table === undefined ? 'rows' : 'cells';
+    if (layout !== 'parquet')
+      return layout.document.table === undefined ? 'rows' : { header: layout.document.table.names };
     if (reading.invalidUtf8 === 'replace') return 'rows';
     // The footer of a large file takes 10 ms to parse.
     if (start > 0 && Object.keys(declared).length === 0) return 'passed';

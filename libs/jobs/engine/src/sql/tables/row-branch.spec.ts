@@ -113,8 +113,8 @@ whereDuckDbIs('a table of rows', () => {
     ];
     const t = { tasks: rows.map((row) => [row]), form: 'cells' as const };
     expect(await query('FROM t', { t })).toEqual([
-      { ...rows[0], n: 1, x: 2, id: 9007199254740993n },
-      { ...rows[1], n: null, x: -2_500, id: 1 },
+      { ...rows[0], n: 1, x: 2, id: 9007199254740993n, long: '9007199254740993.0', none: null },
+      { ...rows[1], n: null, x: -2_500, id: 1, long: 0.5, none: null },
     ]);
   });
 

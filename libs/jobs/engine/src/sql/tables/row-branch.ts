@@ -3,7 +3,7 @@ import type { InputColumnType } from '../../api/pipeline';
 import { badInput } from '../../attempt/failure';
 import type { Database } from '../database';
 import { exactGlob, folded, identifier, literal } from '../sql-text';
-import type { Branch, Column } from './branch';
+import { type Branch, type Column, NULL_TYPE } from './branch';
 import { columnType, declaredType, numberCellsType } from './column-types';
 import { FIELDS_MAX, KIND, Shape } from './shape';
 
@@ -47,7 +47,8 @@ export class RowBranch {
       if ('problem' in stored) return { name, ...stored };
       if (read.has(folded(name))) return { name, problem: `${name} is also spelled in another case` };
       read.set(folded(name), `${literal(name)}: ${literal(stored.sql)}`);
-      const numbers = numberCellsType(field);
+      if (field.kinds === KIND.emptyCell) return { name, value: 'NULL', type: NULL_TYPE };
+      const numbers = numberCellsType(field.kinds);
       if (numbers !== undefined) return { name, value: `nullif(${identifier(name)}, '')::${numbers}`, type: numbers };
       const { sql: type } = given ?? (columnType(field, name, 'shown') as typeof stored);
       return { name, value: `${identifier(name)}::${type}`, type };

@@ -24,12 +24,19 @@ export const KIND = {
   integerCell: 1 << 13,
   int64Cell: 1 << 14,
   floatCell: 1 << 15,
+  /** Decimals, with one bit for each scale from 1 to `SCALE_MAX`. */
+  decimalCells: 0x1ff << 16,
 } as const;
 
 /** Maximum number of different fields at one place. Objects whose keys are data would otherwise give a column for each row. */
 export const FIELDS_MAX = 2_000;
-/** Number as a program writes it. A postal code with a leading zero is none. */
-const NUMBER_CELL = /^-?(?:0|[1-9]\d*)(\.\d+)?([eE][+-]?\d{1,2})?$/;
+/** Most digits after the point with which a cell is a decimal. Products of four such numbers still fit DuckDB's 38 digits. */
+const SCALE_MAX = 9;
+/** Integer without a leading zero or a plus, which postal codes and phone numbers have. */
+const INTEGER_CELL = /^-?(?:0|[1-9]\d*)$/;
+const FRACTION_CELL = /^[+-]?(?:0|[1-9]\d{0,28})?\.(\d+)$/;
+/** Number with an exponent as programs write it. A code such as `1E5` is none. */
+const EXPONENT_CELL = /^[+-]?\d+(?:\.\d+[eE][+-]?|[eE][+-])\d{1,2}$/;
 
 /** Shape as plain data. */
 export type PackedShape = readonly [kinds: number, fields: [string, PackedShape][], items: PackedShape | null];
@@ -52,11 +59,13 @@ export class Shape {
     }
   }
 
-  /** Notes a row of CSV, and which of its cells are numbers. */
-  noteCells(row: object): void {
+  /** Notes a row, and which of its cells are numbers. @param isCell tells the columns that come from CSV or from a folder's name */
+  noteCells(row: object, isCell: (name: string) => boolean): void {
     this.kinds |= KIND.object;
-    for (const [name, cell] of Object.entries(row))
-      this.field(name).kinds |= typeof cell === 'string' ? cellKind(cell) : kindOf(cell);
+    for (const [name, value] of Object.entries(row)) {
+      if (typeof value === 'string' && isCell(name)) this.field(name).kinds |= cellKind(value);
+      else this.field(name).note(value);
+    }
   }
 
   pack(): PackedShape {
@@ -96,10 +105,18 @@ function integerKind(value: bigint): number {
   return BigInt.asIntN(128, value) === value ? KIND.int128 : KIND.hugeInteger;
 }
 
-function cellKind(cell: string): number {
-  const match = NUMBER_CELL.exec(cell);
-  if (match === null) return cell === '' ? KIND.emptyCell : KIND.text;
-  if (match[1] !== undefined || match[2] !== undefined) return KIND.floatCell;
+/** Returns the most digits after the point among the decimal cells of some kinds. */
+export function scaleOf(kinds: number): number {
+  return 32 - Math.clz32((kinds & KIND.decimalCells) >> 16);
+}
+
+export function cellKind(cell: string): number {
+  if (cell === '') return KIND.emptyCell;
+  if (!INTEGER_CELL.test(cell)) {
+    const scale = FRACTION_CELL.exec(cell)?.[1]?.length;
+    if (scale === undefined) return EXPONENT_CELL.test(cell) ? KIND.floatCell : KIND.text;
+    return scale > SCALE_MAX ? KIND.floatCell : 1 << (15 + scale);
+  }
   const kind = cell.length < 16 ? KIND.integer : integerKind(BigInt(cell));
   return kind === KIND.integer ? KIND.integerCell : kind === KIND.int64 ? KIND.int64Cell : KIND.text;
 }

@@ -13,6 +13,8 @@ export interface TableSpec {
   /** Names of the columns, if `read` gives them and no step can have changed them. */
   readonly columns?: readonly string[] | undefined;
   readonly declared?: DeclaredTypes | undefined;
+  /** Whether a column of folders is numeric if all its values are numbers. */
+  readonly detectsNumbers?: boolean;
 }
 
 /** Table in the query's task. It collects the messages of the map tasks, and then becomes a view. */
@@ -39,11 +41,12 @@ export class Table {
   async load(): Promise<View | undefined> {
     const { name, declared, columns = declared && Object.keys(declared) } = this.spec;
     const files = this.files.sort((a, b) => (a.path < b.path ? -1 : 1));
-    const branches = await parquetBranches(this.database, `files${this.index}`, files, declared);
+    const branches = await parquetBranches(this.database, `files${this.index}`, files, this.spec);
     const rows = await this.rows.load(name, declared);
     if (rows !== undefined) branches.push(rows);
     if (branches.length > 0) return viewOf(name, branches);
-    return columns && this.emptyView(columns);
+    const header = [...this.rows.shape.fields.keys()];
+    return columns !== undefined || header.length > 0 ? this.emptyView(columns ?? header) : undefined;
   }
 
   emptyView(names: readonly string[]): View {

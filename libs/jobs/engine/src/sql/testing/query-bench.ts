@@ -55,7 +55,10 @@ export async function query(
   for (const [name, table] of Object.entries(tables)) {
     const { tasks, form, ...spec } = 'tasks' in table ? table : { tasks: [table], form: undefined };
     for (const task of tasks) {
-      const sender = new RowSender((message) => messages.push([specs.length, Buffer.from(message)]), form);
+      const sender = new RowSender(
+        (message) => messages.push([specs.length, Buffer.from(message)]),
+        form && (() => true),
+      );
       for (const row of task) sender.add(prepareRow(row));
       sender.flush();
     }
