@@ -16,7 +16,7 @@ const READS_AT_ONCE = 16;
 const COLUMN_TASK = { rows: 2 ** 24, bytesMax: 256 * 2 ** 20 } as const;
 
 /**
- * Returns the size of the splits of some files. Local Parquet gets larger splits if the job skips columns or folds whole columns.
+ * Returns the size of the splits of some files. Local Parquet gets larger splits if the job skips columns, folds whole columns, or reads no rows.
  * A task over S3 waits for the server, so more tasks always help there.
  */
 export async function fileSplitBytes(
@@ -29,12 +29,14 @@ export async function fileSplitBytes(
   const usual = splitBytesFor(job, inputBytes, slots);
   const folds = settings.foldsColumns === true;
   const columns = settings.columns ?? settings.tableColumns;
-  if (job.splitBytes !== undefined || isS3(input.folder) || inputBytes === 0 || (!folds && columns === undefined))
-    return usual;
+  const passes = settings.passesParquet === true;
+  if (job.splitBytes !== undefined || isS3(input.folder) || inputBytes === 0) return usual;
+  if (!folds && !passes && columns === undefined) return usual;
   const largest = input.files.reduce((a, b) => (b.size > a.size ? b : a));
   // `splitFiles` or a task reports a file that cannot be read.
   const sizes = await parquetSizes(input, largest, { ...settings, ...(columns && { columns }) }).catch(() => undefined);
   if (sizes === undefined) return usual;
+  if (passes) return inputBytes;
   if (!folds) return splitBytesFor(job, inputBytes, slots, sizes.readShare);
   return Math.max(usual, evenShare(inputBytes, Math.min(COLUMN_TASK.bytesMax, COLUMN_TASK.rows * sizes.rowBytes)));
 }

@@ -31,7 +31,7 @@ async function plan(name: string, text: string | Buffer, change: Partial<JobSpec
 }
 
 describe('the plan of a job', () => {
-  it('gives a job that folds columns large tasks of Parquet, unless the submitter chooses a size', async () => {
+  it('gives a job that folds columns, or passes files to a query, large tasks of Parquet, unless the submitter chooses a size', async () => {
     const columnData = [
       { name: 'x', data: [...'abcd'].map((letter) => letter.repeat(MIB)), encoding: 'PLAIN' as const },
     ];
@@ -42,6 +42,14 @@ describe('the plan of a job', () => {
       (await plan('f.parquet', file, change)).splitBytes.length;
     const settings = { ...SPEC.settings, foldsColumns: true } as const;
     expect([await tasks({}), await tasks({ settings }), await tasks({ settings, splitBytes: MIB })]).toEqual([2, 1, 4]);
+    const passing = { settings: { ...SPEC.settings, passesParquet: true } } as const;
+    const textTasks = (await plan('f.txt', 'a\n'.repeat(2 * MIB), passing)).splitBytes.length;
+    expect([await tasks(passing), textTasks]).toEqual([1, 2]);
+  });
+
+  it('gives a small input of a stage to one task', () => {
+    const stage = { ...SPEC, settings: { ...SPEC.settings, stage: { graph: '', timeMs: 0, feeds: {}, steps: [] } } };
+    expect([SPEC, stage].map((spec) => splitBytesFor(spec, 4 * MIB, 4) / MIB)).toEqual([1, 8]);
   });
 
   it('starts no task for a small remainder', () => {

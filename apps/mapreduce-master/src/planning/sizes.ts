@@ -5,6 +5,8 @@ const MIB = 2 ** 20;
 /** Maximum number of map tasks in a job. */
 const SPLITS_MAX = 100_000;
 export const PARTITIONS_MAX = 4_096;
+/** Smallest split of a pipeline's stage. Each stage starts its own executors, and one start costs as much as reading this many bytes. */
+const STAGE_SPLIT_BYTES_MIN = 8 * MIB;
 /** Smallest share of the input that counts as read. A row costs a call of `map`, however few of its columns are read. */
 const READ_SHARE_MIN = 1 / 4;
 
@@ -28,7 +30,8 @@ export function splitBytesFor(
   const slotBytes = inputBytes / Math.max(2, slots);
   const rounds = Math.max(1, Math.ceil((slotBytes * Math.max(READ_SHARE_MIN, readShare)) / (64 * MIB)));
   const slow = settings.asynchronous || settings.rate !== undefined;
-  const wanted = slow ? clamp(inputBytes / 100, MIB / 16, MIB) : Math.max(slotBytes / rounds, MIB);
+  const bytesMin = settings.stage === undefined ? MIB : STAGE_SPLIT_BYTES_MIN;
+  const wanted = slow ? clamp(inputBytes / 100, MIB / 16, MIB) : Math.max(slotBytes / rounds, bytesMin);
   // Splits of small files are not always full, so aim well below the limit.
   return Math.ceil(Math.max(wanted, inputBytes / (SPLITS_MAX / 4)));
 }

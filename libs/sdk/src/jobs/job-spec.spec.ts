@@ -38,7 +38,7 @@ describe('a pipeline', () => {
     const { stages } = jobSpec({ program, params: { day: '' }, reducers: 7, splitBytes: 100 });
     expect(stages!.map(({ spec }) => [spec!.reducers, spec!.splitBytes])).toEqual([
       [7, 100],
-      [1, 4096],
+      [1, 100],
       [0, 100],
     ]);
   });

@@ -67,12 +67,12 @@ export function jobSpec(given: JobRequest, namespace: Namespace = Namespace.DEFA
   return { ...code, settings: JSON.stringify(settings), stages };
 }
 
-function workOf({ inputs, output, settings, reducers, splitBytes }: StageDescription, submitted: Work): Work {
+function workOf({ inputs, output, settings, reducers }: StageDescription, submitted: Work): Work {
   return {
     inputs,
     output,
     reducers: reducers ?? (settings.mapOnly ? 0 : submitted.reducers),
-    splitBytes: splitBytes ?? submitted.splitBytes,
+    splitBytes: submitted.splitBytes,
     settings: { ...settings, ...submitted.settings },
   };
 }

@@ -19,7 +19,6 @@ export function aPipeline(time: Date): PreparedProgram {
         inputs: grouped,
         output: { folder: `total/${time.getTime()}` },
         reducers: 1,
-        splitBytes: 4096,
       },
       { name: '3-write', settings: { ...settings, mapOnly: true }, inputs: grouped, output: { collection: 'report' } },
     ],

@@ -18,6 +18,8 @@ export interface JobSettings extends Reading {
   readonly condition?: string;
   /** Names that stand for `columns` in the files of CSV and Parquet. Unlike `columns`, they do not forbid files of other formats. */
   readonly tableColumns?: readonly string[];
+  /** True if a map task only passes the paths of local Parquet files on to a query. One task is then enough. */
+  readonly passesParquet?: true;
   /** Parameters that the submitter has set. */
   readonly params?: ParamTexts;
   /** True if the job's bundle ends with side files. */
@@ -96,7 +98,10 @@ const twoNames = rule(
 
 export const SETTING_RULES: Readonly<Record<keyof JobSettings, Rule>> = {
   ...READING_RULES,
-  inputs: byName(fields({ ...READING_RULES, condition: aCondition, tableColumns: READING_RULES.columns })),
+  inputs: byName(
+    fields({ ...READING_RULES, condition: aCondition, tableColumns: READING_RULES.columns, passesParquet: aBoolean }),
+  ),
+  passesParquet: aBoolean,
   tableColumns: READING_RULES.columns,
   condition: aCondition,
   params: byName(aString),

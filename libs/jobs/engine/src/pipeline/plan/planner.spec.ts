@@ -65,6 +65,22 @@ it('a collection is written only after its shuffle has succeeded', () => {
   ]);
 });
 
+it('only files that go straight into a query, without types, may be passed on unread', () => {
+  const [stage] = plan(({ read, sql }) => {
+    const [a, b, c] = [
+      read({ files: 'a' }),
+      read({ files: 'b' }).filter(same),
+      read({ files: 'c', columns: { n: 'integer' } }),
+    ];
+    sql({ a, b, c }, 'FROM a').write({ folder: 'out' });
+  });
+  expect(Object.values(stage!.settings.inputs!).map((input) => input.passesParquet)).toEqual([
+    true,
+    undefined,
+    undefined,
+  ]);
+});
+
 it('the settings of a stage have format 1', () => {
   const [first] = plan(joinAndRank);
   const sample =

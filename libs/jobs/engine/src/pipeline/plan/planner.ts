@@ -27,8 +27,6 @@ export interface StageDescription {
   readonly output?: NonNullable<JobDescription['output']>;
   /** Number of reduce tasks, if the stage needs a certain number. It overrides the submitter's choice. */
   readonly reducers?: number;
-  /** Size of a split, if the stage needs a certain size. It overrides the submitter's choice. */
-  readonly splitBytes?: number;
 }
 
 /** Rows on their way into a stage: their source, and the steps that run on each. */
@@ -145,13 +143,24 @@ class Planner {
       settings: {
         ...this.settings,
         ...write?.writing,
-        inputs: byInput(({ source }) => (typeof source === 'string' ? { format: 'text' } : source.reading)),
+        inputs: byInput(({ source, side }) =>
+          typeof source === 'string' ? { format: 'text' } : readingOf(source, shuffle, side),
+        ),
         mapOnly: shuffle === undefined,
         stage: { graph: this.graph, timeMs: this.timeMs, feeds, steps, ...ends },
       },
     });
     return name;
   }
+}
+
+function readingOf(read: ReadStep, shuffle: ShuffleStep | undefined, side: number): Partial<JobSettings> {
+  const { reading, place, types } = read;
+  const isTable = shuffle?.kind === 'sql' && shuffle.from[side] === read && 'files' in place;
+  // Typed columns may need a conversion, for which the map tasks read the rows.
+  return isTable && types === undefined && reading.invalidUtf8 !== 'replace'
+    ? { ...reading, passesParquet: true }
+    : reading;
 }
 
 function hasOneGroup(step: ShuffleStep): boolean {
