@@ -96,6 +96,10 @@ export class ParquetFile {
       if (rows === 0) continue;
       const chunks = places.map((place) => this.checkedChunk(columns[place], paths[place]!));
       const all = columns.flatMap(({ meta_data }) => meta_data ?? []);
+      // If the job reads no column, no page contradicts a damaged schema or number of rows.
+      if (columns.length !== paths.length) throw new Error('a row group has other columns than the schema');
+      if (!all.some(({ num_values }) => num_values >= rows))
+        throw new Error('a row group has more rows than its columns have values');
       const start = Number(all[0]?.data_page_offset ?? 0);
       this.groups.push({ start, end: start + sizeOf(all), chunks, wantedBytes: sizeOf(chunks), firstRow, rows });
       firstRow += rows;

@@ -108,6 +108,20 @@ it('a page with more values than its column is rejected before they are decoded'
   await expect(rowsOf(file)).rejects.toThrow('a page header is damaged');
 });
 
+describe('a footer that contradicts itself is rejected, even if no column is read', () => {
+  const file = fileOf(COLUMNS[6]!);
+  const footer = file.subarray(footerStart(file), -8).toString('hex');
+
+  it.each([
+    ['a schema without its column', '726f6f741502', '726f6f741500', 'other columns than the schema'],
+    ['a billion rows of three values', '1636160636', '16361680a8d6b90736', 'more rows than its columns have values'],
+  ])('%s', async (_, intact, damaged, problem) => {
+    const source = memorySource(withFooter(Buffer.from(footer.replace(intact, damaged), 'hex'), file));
+    const opened = ParquetFile.open(source, Buffer.from('f'), { format: 'auto', invalidUtf8: 'fail', columns: [] });
+    await expect(opened).rejects.toThrow(problem);
+  });
+});
+
 describe.each([
   ['a list of 33 million structs', '19fcffffff0f'],
   ['a string with a negative length', '18faffffff0f'],
