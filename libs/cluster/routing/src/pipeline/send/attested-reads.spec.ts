@@ -1,4 +1,4 @@
-import type { StorageRequest, Attestation } from '@synod/messages';
+import type { AnswerTo, StorageRequest, Attestation } from '@synod/messages';
 import { ManualTime } from '@synod/metadata/testing';
 import { callWithin, SynodError, UNLIMITED } from '@synod/runtime';
 import { type ReadRequest, AttestedReads } from './attested-reads';
@@ -88,6 +88,24 @@ describe('AttestedReads', () => {
       'the time limit of 20 ms ended while waiting for a second replica to confirm the leader',
       'lost interest',
     ]);
+  });
+
+  it.each([
+    ['a watch waits for an attester that needs 300 ms', ['changes'], [true]],
+    ['a get is sent again instead', ['get'], [true, undefined]],
+    ['a watch does not make a get wait', ['get', 'changes'], [true, true, undefined, undefined]],
+  ])('%s', async (_, kinds, expected) => {
+    const time = new ManualTime();
+    const attest = (_address: string, _request: unknown, timeoutUs: number) =>
+      new Promise<AnswerTo<'attest'>>((resolve, reject) => {
+        time.after(300_000, () => resolve({ kind: 'attestations', attestations: promised(5, 2)(0) }));
+        time.after(timeoutUs, () => reject(new SynodError('outcome-unknown', 'no answer')));
+      });
+    const reads = new AttestedReads({ clock: time, timers: time }, routingOf(NODES), attest);
+    const sender = jest.fn(send);
+    const answers = kinds.map((kind) => reads.read({ kind, shard: 0, otherShards: [] } as never, sender));
+    await time.until(Promise.all(answers), 2_000_000);
+    expect(sender.mock.calls.map(([request]) => request.attested)).toEqual(expected);
   });
 
   it('wakes one further node for reads of one node', async () => {

@@ -34,6 +34,11 @@ interface Inquiry {
 
 const PROBE: RequestOf<'attest'> = { kind: 'attest', shard: 0, shards: [] };
 const PROBE_TIMEOUT_US = 2_000_000;
+/**
+ * Time limit for an attester that only watches wait for. After a limit, the leader must send its whole answer again, which doubles the load of
+ * a busy node. A silent attester still fails after about a second, with its connection.
+ */
+const WATCH_TIMEOUT_US = 5_000_000;
 /** Pause between two measurements by a client that only writes. A long round trip is measured sooner, because it may be wrong. */
 const MEASURE_PAUSE = { usMax: 1_000_000, roundTrips: 8 } as const;
 
@@ -153,7 +158,8 @@ export class AttestedReads {
 
   private inquire(address: string, shards: ShardId[], reads: readonly Read[]): Promise<Attested | undefined> {
     const { attesters } = this;
-    const ask = (): Promise<Attested> => this.ask(address, { kind: 'attest', shard: 0, shards }, attesters.timeoutUs);
+    const timeoutUs = reads.every(isWatch) ? WATCH_TIMEOUT_US : attesters.timeoutUs;
+    const ask = (): Promise<Attested> => this.ask(address, { kind: 'attest', shard: 0, shards }, timeoutUs);
     const { tracer } = this.ports;
     return (tracer?.isTracing === true ? tracer.shared(reads, ask) : ask()).catch((error: unknown) =>
       attesters.failed(address, error),
@@ -172,7 +178,7 @@ export class AttestedReads {
       const { shard = request.shard } = lead;
       const inquiry = byShard.get(shard);
       if (inquiry !== undefined && inquiry.attestations === undefined) {
-        const attested = await (inquiry.answer && this.during(read.call, inquiry.answer, sentUs));
+        const attested = await (inquiry.answer && this.during(read, inquiry.answer, sentUs));
         inquiry.attestations ??= new Map(attested?.attestations.map((each) => [each.shard, each]));
       }
       const attestation = inquiry?.attestations?.get(shard);
@@ -187,9 +193,11 @@ export class AttestedReads {
   }
 
   /** Waits for an attester no longer than the call lasts. The inquiry goes on, because other reads share it. */
-  private during<T>(call: Call, answer: Promise<T>, sentUs: number): Promise<T> {
+  private during<T>(read: Read, answer: Promise<T>, sentUs: number): Promise<T> {
+    const { call } = read;
+    const endUs = sentUs + (isWatch(read) ? WATCH_TIMEOUT_US : ATTESTER_TIMEOUT_US_MAX);
     // Most calls outlast every inquiry, and so need no timer.
-    if (call.signal === undefined && call.deadlineUs > sentUs + ATTESTER_TIMEOUT_US_MAX) return answer;
+    if (call.signal === undefined && call.deadlineUs > endUs) return answer;
     return waitFor(this.ports, call, answer, 'a second replica to confirm the leader');
   }
 
@@ -197,6 +205,10 @@ export class AttestedReads {
     const { tracer } = this.ports;
     return tracer?.isTracing === true ? tracer.within(span, () => send(request)) : send(request);
   }
+}
+
+function isWatch({ request }: Read): boolean {
+  return request.kind === 'changes';
 }
 
 function withAttester(request: ReadRequest): ReadRequest {
