@@ -13,6 +13,8 @@ import { type Goal, type Match, sizeOf, sortMatches } from './step';
 
 /** Size of the results at which a step ends. */
 const RESULT_BYTES = 2 << 20;
+/** Number of groups at which a step ends. A node encodes them in one piece, during which it answers nobody. */
+const GROUPS_MAX = 4_096;
 const EMPTY = Buffer.alloc(0);
 
 /** Turns the matching records of one step into its results. */
@@ -42,7 +44,10 @@ export class Collector {
   }
 
   get isFull(): boolean {
-    return (this.totals?.bytes ?? this.bytes) >= RESULT_BYTES;
+    const { totals } = this;
+    return totals === undefined
+      ? this.bytes >= RESULT_BYTES
+      : totals.bytes >= RESULT_BYTES || totals.size >= GROUPS_MAX;
   }
 
   /** @param whole the record, if the caller has parsed it already */

@@ -30,6 +30,13 @@ it('a sum is not rounded between steps', async () => {
   expect(things.warnings).toEqual([]);
 });
 
+it('a step of totals ends after 4,096 groups, and the client joins the groups of all steps', async () => {
+  const things = collectionOf(Array.from({ length: 10_000 }, (_, id) => ({ kind: id % 5_000 })));
+  const execution = new Execution(things, things.plan({}), { output: aggregationOf({ by: ['kind'] }), reverse: false });
+  expect((await execution.step(Number.MAX_SAFE_INTEGER)).subtotals).toHaveLength(4_096);
+  expect(await rowsOf(things, { by: ['kind'] })).toEqual(Array.from({ length: 5_000 }, (_, kind) => [kind, 2]));
+});
+
 it('a client of release 0.4.0 gets its sums as numbers', async () => {
   const things = collectionOf([{ n: 0.1, big: 1n }, { n: 0.2 }]);
   const execution = new Execution(things, things.plan({}), {

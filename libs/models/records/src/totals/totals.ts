@@ -117,10 +117,10 @@ export class Totals {
   result(): Total[] {
     const { fields } = this;
     if (fields.by.length === 0) this.groupOf([]);
-    const groups = [...this.groups]
-      .sort(([a], [b]) => compareText(a, b))
-      .map(([, group]) => ({ by: group.by, total: this.totalOf(group) }));
-    return topGroups(groups, fields);
+    const groups = [...this.groups.keys()].sort(compareText).map((name) => this.groups.get(name) as Group);
+    if (fields.sort.length === 0) return groups.slice(0, fields.limit).map((group) => this.totalOf(group));
+    const ranked = groups.map((group) => ({ by: group.by, total: this.totalOf(group) }));
+    return topGroups(ranked, fields);
   }
 
   private totalOf(group: Group): Total {
