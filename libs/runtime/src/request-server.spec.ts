@@ -11,7 +11,15 @@ import type { Connection, ConnectionHandler, Transport } from './transport';
 /** Connects a client to a server whose requests take a number of slices, one in each turn. */
 function connected() {
   const time = new SteppedTime();
-  const seen = { slices: 0, unsentBytes: 0, dropsAnswers: false, delayUs: 0, isStuck: false };
+  const seen = {
+    slices: 0,
+    unsentBytes: 0,
+    dropsAnswers: false,
+    delayUs: 0,
+    isStuck: false,
+    server: undefined as ConnectionHandler<unknown> | undefined,
+    uploadUs: 0,
+  };
   let accept: (connection: Connection<unknown>) => ConnectionHandler<unknown>;
   const endOf = (other: () => ConnectionHandler<unknown>, isLossy = () => false): Connection<unknown> => ({
     get unsentBytes() {
@@ -34,7 +42,9 @@ function connected() {
         isClosed = true;
         server.closed('closed');
       };
-      return { ...endOf(() => server), close };
+      seen.server = server;
+      const send = (message: unknown) => Boolean(time.after(seen.uploadUs, () => server.receive(message)));
+      return { ...endOf(() => server), ...(seen.uploadUs > 0 && { send }), close };
     },
   } as unknown as Transport;
   const ports = { ...time.ports, transport, random: systemRandom, log: silentLog };
@@ -97,6 +107,33 @@ it('a patient client awaits a request that is in progress, but not one whose ans
   await time.pass(4e6);
   expect(await lost).toEqual({ kind: 'outcome-unknown', atUs: 500_000 });
   expect(await slow).toMatchObject({ kind: 'done' });
+});
+
+it.each([
+  ['awaits a request that takes 4 s to arrive', 40, 'done'],
+  ['leaves a server at which its request has stopped arriving', 10, 'outcome-unknown'],
+])('a patient client %s', async (_, partCount, kind) => {
+  const { time, seen, ask } = connected();
+  seen.uploadUs = 4e6;
+  const answer = ask(0, { timeoutUs: 500_000, patientUntilUs: 10e6 });
+  for (let count = 0; count < partCount; count++) {
+    seen.server?.arriving?.();
+    await time.pass(100_000);
+  }
+  await time.pass(4e6);
+  expect(await answer).toMatchObject({ kind });
+});
+
+it.each([
+  [10e6, 'done'],
+  [3e6, 'outcome-unknown'],
+])("a client's own stall does not use up a try of a call that ends at %i µs", async (patientUntilUs, kind) => {
+  const { time, seen, ask } = connected();
+  seen.delayUs = 50_000;
+  const answer = ask(0, { timeoutUs: 2e6, patientUntilUs });
+  time.nowUs += 3e6;
+  await time.pass(1e6);
+  expect(await answer).toMatchObject({ kind });
 });
 
 it('a patient client leaves a server that is stuck', async () => {

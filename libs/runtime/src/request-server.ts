@@ -128,6 +128,9 @@ class ServedConnection<Req, Res extends { readonly kind: string }> implements Co
   private readonly open = new Map<number, RequestTask<Req, Res> | undefined>();
   private inflight = 0;
   private largeWrites = 0;
+  private latestId = NO_REQUEST;
+  /** Whether a part of the next request has come in since the last heartbeat. */
+  private isArriving = false;
   private isSigning = false;
   private signTimerSetUs = -Infinity;
   /** Function that cancels the heartbeat timer of a quiet connection; undefined for a busy one. */
@@ -141,7 +144,9 @@ class ServedConnection<Req, Res extends { readonly kind: string }> implements Co
   ) {}
 
   receive(request: Numbered<Req>): void {
+    this.isArriving = false;
     if (request.cancels) return this.open.get(request.id)?.cancel();
+    this.latestId = request.id;
     const { server } = this;
     const { schedule } = server;
     const arrivedUs = schedule?.clock.monotonicUs() ?? server.ports.requests?.nowUs() ?? 0;
@@ -158,6 +163,12 @@ class ServedConnection<Req, Res extends { readonly kind: string }> implements Co
     if (task?.isLargeWrite === true) this.countLargeWrite(1);
     if (task === undefined) void this.run(request, arrivedUs, undefined);
     else schedule?.scheduler.admit(task, task);
+  }
+
+  /** A large request can take seconds to arrive. Without heartbeats, its client would hang up, and send all of it again. */
+  arriving(): void {
+    this.isArriving = true;
+    if (!this.isSigning && this.server.sendsHeartbeats) this.signLater();
   }
 
   closed(): void {
@@ -275,9 +286,10 @@ class ServedConnection<Req, Res extends { readonly kind: string }> implements Co
     const nowUs = clock.monotonicUs();
     this.isSigning = true;
     const cancel = timers.after(SIGN_US, () => {
-      this.isSigning = this.inflight > 0;
+      this.isSigning = this.inflight > 0 || this.isArriving;
       if (!this.isSigning) return;
-      const [oldestId] = this.open.keys();
+      const [oldestId = this.isArriving ? this.latestId + 1 : undefined] = this.open.keys();
+      this.isArriving = false;
       const creditBytes = this.creditBytes();
       const error: RemoteError = {
         kind: 'unavailable',

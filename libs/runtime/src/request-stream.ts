@@ -43,6 +43,9 @@ const LONG_TRY = { every: 3, silenceUs: 4_000_000 };
 /** Usual time for which a heartbeat proves that the server works on a request. */
 const PROGRESS_US = 4 * CHECK_US;
 
+/** Delay of a check from which this process counts as having stalled. */
+const STALL_US = 50_000;
+
 /** Maximum number of in-flight requests. Further requests fail with `overloaded`. */
 const INFLIGHT_MAX = 4_096;
 
@@ -74,9 +77,9 @@ interface Waiting<Res> {
 /**
  * Client that sends requests to one node. All requests share one connection, which the first request opens.
  *
- * Invariant `silence-ends-a-request`: the server sends a heartbeat every 200 ms while it handles a request. A waiting client closes the
- * connection after about 1 s of silence. This detects a suspended server, whose connections stay open, and still allows long requests.
- * A server that has been slow lately gets more time (`Patience`).
+ * Invariant `silence-ends-a-request`: the server sends a heartbeat every 200 ms while it receives or handles a request. A waiting
+ * client closes the connection after about 1 s of silence. This detects a suspended server, whose connections stay open, and still allows
+ * long requests. A server that has been slow lately gets more time (`Patience`).
  *
  * If the connection breaks, all pending requests fail with `outcome-unknown`. New requests fail with `unavailable` for 50 to 250 ms. After
  * this pause, the next request opens a new connection.
@@ -101,6 +104,7 @@ export class RequestStream<Req, Res extends { readonly kind: string }> {
   private silentConnections = 0;
   private readonly patience: Patience;
   private cancelCheck: Cancel | undefined;
+  private checkDueUs = 0;
   /** Content and arrival of the latest heartbeat. */
   private progress = { oldestId: Infinity, atUs: -Infinity };
   /** What the server waited for at its latest heartbeat, as a sentence; undefined if it named nothing. */
@@ -252,6 +256,7 @@ export class RequestStream<Req, Res extends { readonly kind: string }> {
   /** Fails the requests whose time limit has passed. */
   private expire(): void {
     this.alarm = undefined;
+    this.excuseStall();
     const nowUs = this.ports.clock.monotonicUs();
     let nextUs = Infinity;
     const { oldestId, atUs } = this.progress;
@@ -291,8 +296,12 @@ export class RequestStream<Req, Res extends { readonly kind: string }> {
 
   /** Periodically checks that the server is alive while a request is unanswered. */
   private checkLater(): Cancel {
+    const { clock } = this.ports;
     this.silentChecks = 0;
+    this.checkDueUs = clock.monotonicUs() + CHECK_US;
     const check = (): void => {
+      this.excuseStall();
+      this.checkDueUs = clock.monotonicUs() + CHECK_US;
       if (this.waiting.size === 0 && !this.unanswered) {
         this.cancelCheck = undefined;
         this.clearAlarm();
@@ -305,6 +314,15 @@ export class RequestStream<Req, Res extends { readonly kind: string }> {
       }
     };
     return this.ports.timers.after(CHECK_US, check);
+  }
+
+  /** Extends the tries by a stall of this process, in which it has neither sent requests nor read answers. No call lasts longer for it. */
+  private excuseStall(): void {
+    const stallUs = this.ports.clock.monotonicUs() - this.checkDueUs;
+    if (this.cancelCheck === undefined || stallUs < STALL_US) return;
+    this.checkDueUs += stallUs;
+    for (const waiting of this.waiting.values())
+      waiting.deadlineUs = Math.max(waiting.deadlineUs, Math.min(waiting.patientUntilUs, waiting.deadlineUs + stallUs));
   }
 
   private get silenceLimitUs(): number {

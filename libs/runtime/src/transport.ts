@@ -58,6 +58,8 @@ export interface Connection<Out> {
 /** Callbacks for a connection's message and close events. They are never called synchronously from `connect` or `send`. */
 export interface ConnectionHandler<In> {
   receive(message: In): void;
+  /** Called again and again at the accepting end, while a batch is coming in, or while this node keeps it waiting for memory. */
+  arriving?(): void;
   /**
    * Called once when the connection ends, unless the local side closed it with `close()`. No message arrives afterwards.
    * @param refused true if the remote machine refused the connection, because the service is not running there

@@ -36,7 +36,7 @@ export class GrpcJsIncomingCall implements IncomingCall {
     private readonly callback: sendUnaryData<Buffer> | undefined,
     private readonly messageBytesMax: number,
     /** The call's `Intake`. */
-    private readonly intake: { delivered(): void; reset(): void },
+    private readonly intake: { onArriving: (() => void) | undefined; delivered(): void; reset(): void },
   ) {
     this.stream = call as Duplex;
     // grpc-js emits `cancelled` at the end of every call, also after a success.
@@ -70,6 +70,7 @@ export class GrpcJsIncomingCall implements IncomingCall {
 
   receive(sink: MessageSink): void {
     this.sink = sink;
+    this.intake.onArriving = () => this.sink?.arriving?.();
     this.stream.on('data', (message: Buffer) => {
       this.intake.delivered();
       if (message.length > this.messageBytesMax) this.refuse(message.length);

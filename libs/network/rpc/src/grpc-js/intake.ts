@@ -11,6 +11,8 @@ import { peerOf, trailersOf } from './incoming-call';
 const WAITING_MAX = 512;
 /** Largest factor by which deflate shrinks data. */
 const DEFLATE_RATIO_MAX = 1_032;
+/** Interval at which a waiting message is reported as arriving. */
+const WAITING_REPORT_MS = 100;
 const NOTHING: Buffer = Buffer.alloc(0);
 
 /** Innermost call of grpc-js, with two private members. The library has no public way to see a message before it has all of it. */
@@ -22,6 +24,8 @@ export interface BaseCall extends ServerInterceptingCallInterface {
 /** Stands between a stream and grpc-js. It reads the header of each message, and lets the rest through once the budget has room for it. */
 export class Intake implements Holder {
   movedBytes = 0;
+  /** See `MessageSink.arriving`. */
+  onArriving: (() => void) | undefined;
   private header = NOTHING;
   /** Number of bytes of the admitted message that are still to come. */
   private missingBytes = 0;
@@ -71,6 +75,7 @@ export class Intake implements Holder {
         this.pass(part);
       }
     }
+    if (this.missingBytes > 0 && this.state !== 'closed') this.onArriving?.();
     if (this.state !== 'waiting') return;
     this.call.stream.pause();
     if (at < data.length) this.call.stream.unshift(data.subarray(at));
@@ -107,7 +112,9 @@ export class Intake implements Holder {
 
   private async wait(hold: Hold, bytes: number): Promise<void> {
     this.state = 'waiting';
+    const reports = setInterval(() => this.state === 'waiting' && this.onArriving?.(), WAITING_REPORT_MS).unref();
     await hold.reserve(bytes);
+    clearInterval(reports);
     if (this.state !== 'waiting') return;
     this.state = 'open';
     hold.awaitClient();

@@ -24,6 +24,8 @@ export interface FinalStatus {
 /** Receiver of the client's messages on one call. Messages arrive in order. */
 export interface MessageSink {
   message(bytes: Buffer): void;
+  /** Called again and again while a message is coming in, or waits for room. */
+  arriving?(): void;
   /** Called when the client has sent its last message. Not called if the client is gone. */
   ended(): void;
 }
@@ -128,7 +130,9 @@ export class Http2IncomingCall implements IncomingCall {
         if (this.sink === undefined) return; // A unary call has only one message.
         try {
           reader.push(chunk, take);
-          if (reader.partial) this.count(reader);
+          if (!reader.partial) return;
+          this.count(reader);
+          this.sink?.arriving?.();
         } catch (error) {
           if (!(error instanceof StatusError)) throw error;
           this.breakOff({ code: error.code, details: error.details, metadata: ENCODINGS });

@@ -3,6 +3,9 @@ import { asBuffer } from '../as-buffer';
 import type { RpcLimits } from '../limits';
 import { OutgoingQueue, type ByteSink } from '../outgoing-queue';
 
+/** Number of messages above which a batch is split. A receiver handles a batch in one piece, and can pause only between two. */
+const BATCH_MESSAGES_MAX = 512;
+
 /** Functions that a connection needs from its gRPC stream. */
 export interface BatchStream extends ByteSink {
   /** Ends the stream after all written messages have been sent. */
@@ -13,7 +16,7 @@ export interface BatchStream extends ByteSink {
   batchReceived(messages: number, bytes: number): void;
 }
 
-/** One end of a connection over a gRPC stream. All writes from one event-loop turn are sent as one gRPC message. */
+/** One end of a connection over a gRPC stream. The writes of one event-loop turn are sent as one gRPC message, unless it is too large. */
 export class BatchConnection<Out, In> implements Connection<Out> {
   readonly traffic = { sentBytes: 0, receivedBytes: 0 };
   private outbox: Out[] = [];
@@ -56,6 +59,10 @@ export class BatchConnection<Out, In> implements Connection<Out> {
     this.finish();
     if (rest.length > 0) this.guarded(() => this.write(rest));
     this.stream.end();
+  }
+
+  arriving(): void {
+    if (this.open) this.guarded(() => this.handler?.arriving?.());
   }
 
   /** Handles a batch of messages that has arrived on the stream. */
@@ -107,16 +114,11 @@ export class BatchConnection<Out, In> implements Connection<Out> {
     if (this.open && batch.length > 0) this.guarded(() => this.write(batch));
   }
 
-  /** Encodes and writes a batch of messages. If the encoded batch is too large, splits the batch in two and writes each half separately. */
   private write(batch: readonly Out[]): void {
+    if (batch.length > BATCH_MESSAGES_MAX) return this.writeHalves(batch);
     const encoded = this.outgoing.encode(batch);
     const { batchBytesMax, messageBytesMax } = this.limits;
-    if (encoded.length > batchBytesMax && batch.length > 1) {
-      const half = batch.length >>> 1;
-      this.write(batch.slice(0, half));
-      this.write(batch.slice(half));
-      return;
-    }
+    if (encoded.length > batchBytesMax && batch.length > 1) return this.writeHalves(batch);
     if (encoded.length > messageBytesMax) {
       this.breakOff(`a message of ${encoded.length} bytes exceeds the bound of ${messageBytesMax}`);
       return;
@@ -124,6 +126,12 @@ export class BatchConnection<Out, In> implements Connection<Out> {
     this.queue.push(asBuffer(encoded), batch.length);
     this.traffic.sentBytes += encoded.length;
     this.stream.batchSent(batch.length, encoded.length);
+  }
+
+  private writeHalves(batch: readonly Out[]): void {
+    const half = batch.length >>> 1;
+    this.write(batch.slice(0, half));
+    this.write(batch.slice(half));
   }
 
   private guarded(work: () => void): void {

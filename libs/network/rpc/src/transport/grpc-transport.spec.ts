@@ -1,3 +1,5 @@
+import http2 from 'node:http2';
+import { setTimeout as sleep } from 'node:timers/promises';
 import net from 'node:net';
 import { type Codec, type Connection, silentLog, type Transport } from '@synod/runtime';
 import { GrpcChannels } from '../channels';
@@ -71,6 +73,48 @@ for (const engine of GRPC_ENGINES) {
 }
 
 describe('grpcTransport', () => {
+  it.each(GRPC_ENGINES)('on %s, a handler hears of a large message before it has all of it', async (engine) => {
+    const scenario = async ({ dialler, serving, listen }: Ends) => {
+      const there = new Recorder();
+      serving.serve(testProtocol(), () => Object.assign(there, { arriving: () => there.log.push('arriving') }));
+      dialler.connect(testProtocol(), await listen(), new Recorder()).send('x'.repeat(4_000_000));
+      await there.count(1);
+      expect([there.log[0], there.log.at(-1)]).toEqual(['arriving', 'message']);
+    };
+    await withEnds({}, scenario, engine);
+  });
+
+  it('a handler keeps hearing of messages that wait for memory, but not of one whose sender has stopped', async () => {
+    const scenario = async ({ serving, listen }: Ends) => {
+      const counts = new Map<Recorder, number>();
+      serving.serve(testProtocol(), () => {
+        const there = new Recorder();
+        return Object.assign(there, { arriving: () => counts.set(there, (counts.get(there) ?? 0) + 1) });
+      });
+      const session = http2.connect(`http://${await listen()}`).on('error', () => undefined);
+      try {
+        // Each call announces a message that fills the budget, and sends nothing more.
+        for (let count = 0; count < 3; count++) {
+          const headers = {
+            ':method': 'POST',
+            ':path': testProtocol().name,
+            'content-type': 'application/grpc',
+            te: 'trailers',
+          };
+          session
+            .request(headers)
+            .on('error', () => undefined)
+            .write(Buffer.of(0, 0, 0x40, 0, 0));
+        }
+        while (![...counts.values()].some((count) => count >= 5)) await sleep(20);
+        expect([...counts.values()].filter((count) => count >= 4).length).toBeLessThan(3);
+      } finally {
+        session.destroy();
+      }
+    };
+    await withEnds({ requestBudgetBytes: 1 << 20 }, scenario, 'grpc-js');
+  });
+
   it('a protocol that travels alone shares no TCP connection', async () => {
     await withEnds({}, async ({ dialler, serving, listen }) => {
       const there = new Recorder();
@@ -99,6 +143,18 @@ describe('grpcTransport', () => {
       expect(await there.count(64)).toEqual(messages);
       expect(Math.max(...protocol.up.batches)).toBe(64);
       expect(protocol.up.batches.filter((count) => count <= 8).length).toBeGreaterThanOrEqual(8);
+    });
+  });
+
+  it('splits a burst of small messages, so that the receiver can pause within it', async () => {
+    await withEnds({ queueMessagesMax: 4_000 }, async ({ dialler, serving, listen }) => {
+      const [there, protocol] = [new Recorder(), testProtocol()];
+      serving.serve(protocol, () => there);
+      const up = dialler.connect(protocol, await listen(), new Recorder());
+      const messages = Array.from({ length: 4_000 }, (_, i) => `${i}`);
+      for (const message of messages) up.send(message);
+      expect(await there.count(4_000)).toEqual(messages);
+      expect(Math.max(...protocol.up.batches)).toBe(500);
     });
   });
 

@@ -147,6 +147,7 @@ function serve<Up, Down>(
     }
     const sink: MessageSink = {
       message: (bytes) => connection.arrived(bytes),
+      arriving: () => connection.arriving(),
       ended: () => {
         connection.ended(CLOSED_BY_OTHER);
         resolve();

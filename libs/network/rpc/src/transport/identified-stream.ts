@@ -62,6 +62,7 @@ async function holdUntil(
         held.push(() => sink.message(bytes));
         if (heldBytes > bytesMax) giveUp();
       },
+      arriving: () => (holding ? undefined : sink.arriving?.()),
       ended: () => (holding ? void held.push(() => sink.ended()) : sink.ended()),
     });
   });
