@@ -29,8 +29,20 @@ export const CONSENSUS_NODE_FLAGS = [
  */
 export function nodeFlagsOf(service: Service, scale: number): string[] {
   // V8 would round up to a power of two.
-  const fullMb = service === 'txn-coordinator' || service === 'mapreduce-master' ? SMALL_SEMI_SPACE_MB : SEMI_SPACE_MB;
+  const fullMb = hasSmallShare(service) ? SMALL_SEMI_SPACE_MB : SEMI_SPACE_MB;
   const sizeMb = 2 ** Math.floor(Math.log2(Math.min(fullMb, SEMI_SPACE_MB * scale)));
   const flags: readonly string[] = service === 'consensus' ? CONSENSUS_NODE_FLAGS : NODE_FLAGS;
   return flags.map((flag) => flag.replace(/(?<=semi-space-size=)\d+/, String(sizeMb)));
+}
+
+/**
+ * Returns the settings of glibc's allocator for a node. Once it has freed a large buffer, glibc keeps the memory of later ones for reuse. After
+ * a burst of large values, that fills a third of a small share. With a fixed threshold, it returns each such buffer to the system.
+ */
+export function allocatorSettingsOf(service: Service): Record<string, string> {
+  return hasSmallShare(service) ? { MALLOC_MMAP_THRESHOLD_: String(256 << 10) } : {};
+}
+
+function hasSmallShare(service: Service): boolean {
+  return service === 'txn-coordinator' || service === 'mapreduce-master';
 }

@@ -7,7 +7,7 @@ import { cacheScale } from '@synod/service-kit';
 import { addressOf, flagsOf, type ClusterPlan, type ProcessPlan } from './cluster-plan';
 import { openLogFile } from './log-file';
 import { nodeEnvironment, withMemoryShare } from './node-environment';
-import { nodeFlagsOf } from './node-flags';
+import { allocatorSettingsOf, nodeFlagsOf } from './node-flags';
 import { isReady } from './readiness';
 
 /** Running process of a cluster, with its address and its data folder. */
@@ -244,7 +244,7 @@ export class Supervisor {
       // Detach the process from the terminal, so that Ctrl-C and the end of the terminal reach only the supervisor. The supervisor then
       // stops the processes in order.
       detached: true,
-      env: { ...env, SYNOD_PARENT_PID: pid, SYNOD_PARENT_PIPE: pid },
+      env: { ...allocatorSettingsOf(plan.service), ...env, SYNOD_PARENT_PID: pid, SYNOD_PARENT_PIPE: pid },
     });
     supervised.child = child;
     supervised.lastOutput = '';
