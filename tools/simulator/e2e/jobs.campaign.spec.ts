@@ -26,7 +26,7 @@ const PHASES: Readonly<Record<string, Phase>> = {
   planning: { program: 'gatedMap', output: 'store', moment: 'submitted' },
   'a map': { program: 'gatedMap', output: 'folder', moment: 'at the gate' },
   'a spill': { program: 'gatedSpill', output: 'folder', maps: 1, moment: 'at the gate' },
-  'the shuffle': { program: 'gatedMap', output: 'store', moment: 'in the shuffle' },
+  'the shuffle': { program: 'gatedShuffle', output: 'store', moment: 'in the shuffle' },
   'a merge': { program: 'gatedMerge', output: 'folder', reducers: 1, moment: 'at the gate' },
   'a reduce into a folder': { program: 'gatedReduce', output: 'folder', moment: 'at the gate' },
   'a reduce into the store': { program: 'gatedReduce', output: 'store', moment: 'at the gate' },
@@ -45,7 +45,7 @@ describe.each(Object.entries(PHASES))('during %s, a job survives', (_, { program
     const gate = moment === 'submitted' ? undefined : await cluster.atGate();
     const executors = gate === undefined ? [] : [seen(gate.executor)];
     const worker = processes.all('mapreduce-worker').find(({ pid }) => pid === (gate?.worker ?? pid))!;
-    if (moment === 'in the shuffle') await cluster.inShuffle();
+    if (moment === 'in the shuffle') await cluster.inShuffle(id);
     else if (moment !== 'at the gate') cluster.openGate();
     const before = await cluster.until(id, ({ state }) => moment !== 'reduces done' || state !== 'JOB_STATE_REDUCING');
     const master = processes.all().find((each) => each.id === before.master)!;

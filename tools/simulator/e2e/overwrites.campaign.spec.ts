@@ -16,6 +16,8 @@ const PREFIX = process.env.SYNOD_OVERWRITE_PREFIX ?? 'key/';
 /** Maximum size of the write-ahead log, whatever the amount of data: two active segments of 16 MiB, and two more that await removal. */
 const LOG_BYTES_MAX = 64 << 20;
 const WRITERS = 10;
+/** Number of later batches that may begin while one is unfinished. A full node refuses at random, so one batch could lose for ever. */
+const OVERTAKING_MAX = 2 * WRITERS;
 const BATCH_PUTS = 1_000;
 const PATIENT = { timeoutUs: 60_000_000 };
 const SAMPLE_MS = 100;
@@ -116,14 +118,16 @@ class Load {
   async write(): Promise<void> {
     const session = await this.client.store.timestamps.next();
     const turns = this.shards.map((each) => ({ ...each, sequence: 0 }));
+    const latest: Promise<unknown>[] = [];
+    let count = 0;
     const writer = async (): Promise<void> => {
       for (let turn = turns.shift(); turn !== undefined && this.puts < KEYS + OVERWRITES; turn = turns.shift()) {
         const { shard, numbers } = turn;
         const mutations = this.batchOf(numbers, turn.sequence * BATCH_PUTS);
-        await this.client.store.router.send(
-          { kind: 'mutate', shard, session, sequence: ++turn.sequence, mutations, wait: true },
-          PATIENT,
-        );
+        const request = { kind: 'mutate', shard, session, sequence: ++turn.sequence, mutations, wait: true } as const;
+        const slot = count++ % (OVERTAKING_MAX + 1);
+        latest[slot] = Promise.resolve(latest[slot]).then(() => this.client.store.router.send(request, PATIENT));
+        await latest[slot];
         turns.push(turn);
       }
     };

@@ -106,14 +106,14 @@ export class JobCluster {
 
   /** Waits until an executor has paused in `waitAtGate`. Returns the process ids of the executor and its worker. */
   async atGate(): Promise<{ executor: number; worker: number }> {
-    const [, executor, worker] = (await eventually('a call at the gate', () => readdirSync(this.signals)[0])).split(
-      '.',
-    );
+    const waiting = (): string | undefined => readdirSync(this.signals).find((name) => name.startsWith('waiting'));
+    const [, executor, worker] = (await eventually('a call at the gate', waiting)).split('.');
     return { executor: Number(executor), worker: Number(worker) };
   }
 
   /** Resumes the paused task, and waits until the shuffle is in progress. Slows the links between the workers to prolong the shuffle. */
-  async inShuffle(): Promise<void> {
+  async inShuffle(jobId: string): Promise<void> {
+    await this.until(jobId, ({ workers }) => workers.filter((each) => each.unfetchedMapOutputs > 0).length === 2);
     const links = this.machines.links('mapreduce-worker', 'mapreduce-worker');
     for (const link of links) {
       link.state = 'slow';

@@ -27,18 +27,29 @@ const SPILLING = {
   limits: { ...limits, memoryMb: 400 },
 } satisfies JobDefinition;
 
-export const PROGRAMS = {
-  /**
-   * Job that pauses in one map call until the test resumes it. Its values are long, so that each map output is written to a file and the
-   * shuffle takes time.
-   */
-  gatedMap: (folder) => ({
+/**
+ * Job that pauses in one map call until the test resumes it. Its values are long, so that each map output is written to a file and the
+ * shuffle takes time.
+ */
+const gatedMap = (folder: string) =>
+  ({
     map(record) {
       if (record.value === '150') waitAtGate(folder);
       record.emit(record.value, record.value.padEnd(20_000));
     },
     reduce: (key, values, emit, count) => fanOut(key, [...values].length, { emit, count }),
     limits,
+  }) satisfies JobDefinition;
+
+export const PROGRAMS = {
+  gatedMap,
+  /** The same with map outputs on both workers. Otherwise the quicker worker could do the whole job, without any shuffle between the two. */
+  gatedShuffle: (folder) => ({
+    ...gatedMap(folder),
+    map(record) {
+      meet(folder, 'worker', process.ppid);
+      gatedMap(folder).map(record);
+    },
   }),
   /** Job that pauses while a spill to disk is half written. It pauses in the combiner, which runs for each key of a spill. */
   gatedSpill: (folder) => ({
@@ -117,8 +128,9 @@ function waitAtGate(folder: string): void {
   while (!existsSync(path.join(folder, 'open'))) sleep(10);
 }
 
-function meet(folder: string, stage: string): void {
-  writeFileSync(path.join(folder, `${stage}.${process.pid}`), '');
+/** Waits until two processes have reached a stage. */
+function meet(folder: string, stage: string, pid = process.pid): void {
+  writeFileSync(path.join(folder, `${stage}.${pid}`), '');
   while (readdirSync(folder).filter((name) => name.startsWith(stage)).length < 2) sleep(10);
 }
 
