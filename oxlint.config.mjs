@@ -115,6 +115,12 @@ function boundaries({ name, root, layer }, { inTests, servesClient = false }) {
   return { patterns };
 }
 
+/** Import rule of the console's API, which is part of the page too. */
+const ONLY_NEIGHBOURS = {
+  group: ['**', '!./*'],
+  message: 'The page imports this folder, and must get no code of the server. Import only the files beside this one.',
+};
+
 const ports = {
   'no-restricted-globals': [
     'error',
@@ -199,6 +205,10 @@ export default {
       ],
       excludeFiles: ['**/*.spec.ts'],
       rules: ports,
+    },
+    {
+      files: ['apps/console/src/api/*.ts'],
+      rules: { 'no-restricted-imports': ['error', { patterns: [ONLY_NEIGHBOURS] }] },
     },
     { files: ['**/*.cjs'], rules: { 'typescript/no-require-imports': 'off' } },
     {

@@ -132,6 +132,8 @@ const planted: readonly (readonly [name: string, filePath: string, text: string]
     'apps/consensus/src/planted.ts',
     "import { x } from './older-formats/first-format'; x;",
   ],
+  ["server code in the console's API", 'apps/console/src/api/planted.ts', "import { x } from '../sessions'; x;"],
+  ["a library in the console's API", 'apps/console/src/api/planted.ts', "import { x } from '@synod/runtime'; x;"],
   ['a replica host that reads the clock', 'libs/replication/groups/src/planted.ts', 'export const now = Date.now();'],
   ['a service host that sets a timer', 'apps/consensus/src/node.ts', 'setTimeout(() => undefined, 1);'],
   ['the comma operator', 'apps/cli/src/planted.ts', 'export const next = () => (count(), true);'],

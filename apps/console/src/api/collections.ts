@@ -1,0 +1,73 @@
+// Collections, their records, and queries.
+import type { Page, Shown } from './answers';
+
+export interface CollectionShape {
+  key: readonly string[];
+  indexes: readonly {
+    name: string;
+    fields: readonly string[];
+    unique: boolean;
+    words?: readonly string[];
+    state: string;
+  }[];
+}
+
+export type RecordQuery = ConditionQuery | IndexQuery;
+
+/** Query on any fields, in the notation of `synod collection find`. An empty text stands for the default. */
+export interface ConditionQuery {
+  collection: string;
+  condition: string;
+  sort: string;
+  scan: boolean;
+  index: string;
+}
+
+export interface RecordPlan {
+  reads: { index: string; ranges: string[]; filter: string | undefined }[];
+  sortedInMemory: string[];
+  advice: string | undefined;
+}
+
+/** Query by the leading fields of an index. */
+export interface IndexQuery {
+  collection: string;
+  index: string;
+  /** Conditions as the visitor has typed them; see condition-text.ts. */
+  where: [field: string, condition: string][];
+}
+
+/** Number of records at which a count stops. */
+export const COUNTED_RECORDS_MAX = 10_000;
+
+export const TOTALS_INPUTS = ['by', 'sum', 'avg', 'min', 'max', 'each', 'sort', 'limit'] as const;
+/** Options of `aggregate`, as the visitor has typed them. */
+export type TypedTotals = Record<(typeof TOTALS_INPUTS)[number], string>;
+/** Number of groups that a table of totals shows. The days of a year fit. */
+export const SHOWN_GROUPS_MAX = 400;
+
+export interface RecordTable extends Page<RecordRow> {
+  /** Fields of the key, and then the other fields of this page's records. */
+  columns: string[];
+  hiddenColumns: number;
+}
+
+export interface RecordRow {
+  /** Key fields as JSON, for the call `record`. */
+  key: string;
+  cells: Cell[];
+}
+
+export interface Cell {
+  kind: 'text' | 'number' | 'other';
+  text: string;
+}
+
+export interface ChosenRecord {
+  value: Shown;
+  /** JSON for the editor; undefined if the record is too large. */
+  draft: string | undefined;
+  version: string;
+  writtenMs: number;
+  expiresAtMs?: number | undefined;
+}

@@ -1,0 +1,43 @@
+// Keys, leases, locks and watches of the coordination service.
+import type { Shown } from './answers';
+
+export interface CoordinationKey {
+  key: Shown;
+  version: string;
+  revision: string;
+  /** Lease id in hexadecimal; empty if the key has no lease. */
+  lease: string;
+}
+
+export interface KeyHistory {
+  /** Versions since the key was last created, newest first. Empty if the key does not exist. */
+  versions: { version: string; revision: string; value: Shown }[];
+  /** Reason why older versions are missing. */
+  older?: 'compacted' | 'more' | undefined;
+}
+
+export interface Lease {
+  id: string;
+  remainingSeconds: number;
+  grantedSeconds: number;
+  keyCount: number;
+  keys: Shown[];
+}
+
+export interface Lock {
+  name: Shown;
+  /** Lease ids of the holder, and then of the first waiters. */
+  queue: string[];
+  waiterCount: number;
+  /** Process that holds the lock; absent for an election, for etcdctl and for older clients. */
+  holder?: { host: Shown; pid: number; sinceMs: number } | undefined;
+}
+
+export interface WatchedRange {
+  kind: 'key' | 'prefix' | 'range';
+  start: Shown;
+  end: Shown;
+  member: string;
+  count: number;
+  behindCount: number;
+}
