@@ -3,6 +3,7 @@ import path from 'node:path';
 import type { mapreduceV1 } from '@synod/messages';
 import { jobKeys } from '@synod/metadata';
 import { MasterBench } from '../../testing/master-bench';
+import { joinStages, submitPipeline } from '../../testing/pipeline-specs';
 import { pipelineEntriesIn } from './pipeline-journal';
 
 const [ENDED, RUNNING, CANCELLED] = ['report-21a34066af', 'report-f8fec6dc40', 'report-6570222373'];
@@ -11,8 +12,9 @@ let bench: MasterBench;
 beforeEach(() => void (bench = new MasterBench()));
 afterEach(() => bench.close());
 
-it('a master continues the pipelines of a journal in format 1', async () => {
-  const sample = readFileSync(path.join(__dirname, '../../../testdata/pipeline-journal-1.jsonl'), 'utf8');
+/** Writes the entries of a frozen journal into the coordination service. */
+async function load(name: string): Promise<void> {
+  const sample = readFileSync(path.join(__dirname, '../../../testdata', name), 'utf8');
   const success = sample
     .replaceAll('/origin', bench.folder)
     .trim()
@@ -23,6 +25,10 @@ it('a master continues the pipelines of a journal in format 1', async () => {
       return { kind: 'put', key: stored, value: Buffer.from(`=${value}`) } as const;
     });
   await bench.coordination.transaction({ compare: [], success, failure: [] });
+}
+
+it('a master continues the pipelines of a journal in format 1', async () => {
+  await load('pipeline-journal-1.jsonl');
   for (const folder of [`${RUNNING}-1dfe8ad459dd`, `${CANCELLED}-0f4c3bcd1517`]) {
     mkdirSync(bench.at(`scratch/${folder}/1`), { recursive: true });
     writeFileSync(bench.at(`scratch/${folder}/1/part-00000`), 'row\n');
@@ -37,6 +43,29 @@ it('a master continues the pipelines of a journal in format 1', async () => {
   ]);
   const sources = (worker.orders as mapreduceV1.RunMap__Output[]).map(({ source }) => source);
   expect([sources.sort(), bench.list('scratch')]).toEqual([['in0', 'in1'], []]);
+});
+
+it('a master continues the job of a stage that release 0.5.0 has begun, and knows the request of its pipeline', async () => {
+  const id = 'report-9a327102c6';
+  await load('pipeline-journal-1-running-stage.jsonl');
+  for (const stage of [1, 2]) {
+    mkdirSync(bench.at(`scratch/${id}-9b3c11e4f285/${stage}`), { recursive: true });
+    writeFileSync(bench.at(`scratch/${id}-9b3c11e4f285/${stage}/part-00000`), 'row\n');
+  }
+  const master = await bench.addMaster('master1');
+  const repeat = (fingerprint: string) =>
+    submitPipeline(master, joinStages(bench), { requestId: 'nightly', fingerprint });
+  expect(await repeat('first')).toBe(id);
+  await expect(repeat('second')).rejects.toMatchObject({ details: { reason: 'request-id-reused' } });
+  // The new master waits for the worker that the journal names.
+  const worker = await bench.addWorker('w0');
+  await master.runToEnd(id, () => worker.finish());
+  expect(await master.job(id)).toMatchObject({ state: 'JOB_STATE_SUCCEEDED', maps: { completed: 4 } });
+  expect([worker.orders.length, bench.list('out'), bench.list('scratch')]).toEqual([
+    2,
+    ['part-00000', 'part-00001'],
+    [],
+  ]);
 });
 
 it('an entry of a later format is refused', () => {

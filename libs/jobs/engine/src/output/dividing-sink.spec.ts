@@ -11,7 +11,7 @@ import { PairSpool } from './pair-spool';
 /** Test double of one task's output in a store whose transactions hold few pairs. Records every write. */
 class SmallStore {
   readonly written: string[] = [];
-  private checkpoint: Checkpoint | undefined;
+  checkpoint: Checkpoint | undefined;
 
   constructor(private readonly pairsMax = 4) {}
 
@@ -132,6 +132,14 @@ describe.each(Object.keys(plain))('a large call of %s', (name) => {
     const { pairs } = await runLocal(defineJob({ ...plain[name]!, output: { store: 'p/' } }), ['a6000']);
     expect(pairs).toHaveLength(6_000);
   });
+});
+
+it('a task goes on inside a call from the checksums that release 0.5.0 has saved', async () => {
+  const store = new SmallStore();
+  const ahead = { count: 6, keysSum: 2_922_337_412, valuesSum: 2_405_488_551 };
+  store.checkpoint = { cursor: '(start)', counters: {}, skipped: [], ahead };
+  const [, warnings] = await withWarnings(() => store.run(plain['map']!, 'a1\nb6'));
+  expect([store.written, warnings]).toEqual([['b6/5=5'], []]);
 });
 
 it('keys that are too long for a checkpoint have their results written once', async () => {

@@ -8,7 +8,7 @@ import { writeFiles } from '../../input/local-input';
 import { inTemporaryFolder, runTasks } from '../../local/local-tasks';
 import type { JobSettings } from '../../settings/settings';
 import { sharedSettings, stepsOf } from '../plan/definition';
-import { planStages } from '../plan/planner';
+import { planStages, type StageDescription } from '../plan/planner';
 import type { ReadStep, WriteStep } from '../plan/steps';
 import { decodeRow, encodeRow } from '../rows/row-json';
 import { stageProgram } from '../stage/stage-program';
@@ -23,18 +23,22 @@ export interface Division {
   readonly careful?: boolean;
 }
 
-/** Runs a pipeline with many tasks in each stage. Returns the rows of each output, and the reports of all tasks. */
+/**
+ * Runs a pipeline with many tasks in each stage. Returns the rows of each output, and the reports of all tasks.
+ * @param stages by default those of the present planner
+ */
 export function runInTasks(
   pipeline: Pipeline,
   inputs: Readonly<Record<string, readonly unknown[]>>,
   { rowsPerSplit, partitions, memoryBytes, careful = false }: Division,
+  stages: readonly StageDescription[] = planStages(stepsOf(pipeline, {}, 0), sharedSettings(pipeline), 0),
 ): Promise<{ outputs: Record<string, unknown[]>; reports: Finished[] }> {
   const steps = stepsOf(pipeline, {}, 0);
   const reads = new Set(steps.filter(({ kind }) => kind === 'read').map(({ id }) => id));
   return inTemporaryFolder(async (root) => {
     const linesByStage = new Map<string, string[]>();
     const result = { outputs: {} as Record<string, unknown[]>, reports: [] as Finished[] };
-    for (const { name, inputs: places, settings: own, reducers } of planStages(steps, sharedSettings(pipeline), 0)) {
+    for (const { name, inputs: places, settings: own, reducers } of stages) {
       const [folder, stage] = [path.join(root, name), own.stage!];
       mkdirSync(folder);
       const splits = Object.entries(places).flatMap(([source, place]) => {
