@@ -2,6 +2,7 @@ import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { CollectionReader } from '../collection-reader';
 import { recordOf } from '../layout';
+import { parseSort } from '../query-text';
 import type { Fields } from '../record-json';
 import { ArrayCollection } from '../testing/array-collection';
 import { countMatches } from './execution';
@@ -201,6 +202,26 @@ describe('a cursor', () => {
     const frozen = readFileSync(path.join(__dirname, '../../testdata/query-cursors-1.txt'), 'utf8').split('\n');
     for (const [at, options] of FORMS.entries())
       expect((await page(newer, where, options, { after: frozen[at] })).ids).toEqual([2, 1, 0]);
+  });
+
+  it('of format 1 still opens in the orders of release 0.5.0, with an index and without', async () => {
+    const frozen = readFileSync(path.join(__dirname, '../../testdata/query-cursors-1-orders.txt'), 'utf8').split('\n');
+    const posts = records(6, (id) => ({ n: id % 3 || null, title: `${'bAaBcC'[id]} tea` }));
+    const indexes = {
+      byRank: { fields: ['n', 'title'], nullsHigh: ['n'], descending: ['title'], ignoreCase: ['title'] },
+      byText: { fields: [], words: ['title'] },
+    };
+    const [indexed, bare] = [new ArrayCollection(indexes, posts), new ArrayCollection({}, posts)];
+    const sorted = (...fields: string[]) => ({ sort: parseSort(fields.join()) });
+    const queries = [
+      [{}, sorted('n:asc:nulls-last', 'title:desc:ignore-case'), [indexed, bare], [2, 3, 0]],
+      [{}, sorted('n:desc:nulls-first'), [indexed, bare], [2, 4, 1]],
+      [{}, sorted('n:asc', 'title:desc'), [indexed, bare], [1, 2, 5]],
+      [{ title: { $hasWords: 'tea' } }, {}, [indexed], [3, 4, 5]],
+    ] as const;
+    for (const [at, [condition, options, collections, ids]] of queries.entries())
+      for (const things of collections)
+        expect((await page(things, condition, options, { after: frozen[at] })).ids).toEqual(ids);
   });
 
   it('allows other bounds, but no other value, order or direction', async () => {
