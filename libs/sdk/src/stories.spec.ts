@@ -1,5 +1,4 @@
 import { messageCodec, type traceV1 } from '@synod/messages';
-import type { EtcdCoordination } from '@synod/metadata';
 import { ManualTime } from '@synod/metadata/testing';
 import type { Stories } from './api/stories';
 import type { Calls } from './calls';
@@ -16,7 +15,7 @@ function storiesWith(
   const startUs = time.monotonicUs();
   const read = () => Promise.resolve(ANSWER.decode(ANSWER.encode({ steps: stepsAt(time.monotonicUs() - startUs) })));
   const calls = { begin: () => ({ deadlineUs: startUs + timeoutUs }) } as unknown as Calls;
-  return openStories({ clock: time, timers: time }, { read } as unknown as EtcdCoordination, calls);
+  return openStories({ clock: time, timers: time }, { read }, calls);
 }
 
 it.each([
