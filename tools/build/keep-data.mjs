@@ -26,6 +26,8 @@ const { values: flags } = parseArgs({
     split: { type: 'boolean', default: false },
     compress: { type: 'boolean', default: false },
     namespace: { type: 'boolean', default: false },
+    search: { type: 'boolean', default: false },
+    quota: { type: 'boolean', default: false },
   },
 });
 const TESTDATA = path.join(WORKSPACE, 'apps/storage-shard/testdata');
@@ -37,10 +39,13 @@ const LATE_KEYS = 15;
 const COLLECTION = '\0synod/c/kept/';
 /** Beginnings of the stored keys and collections of the namespace `shop`. */
 const SHOP_PREFIXES = ['\0synod/n/shop/', '\0synod/c/@shop:'];
+/** Quota of each namespace, in bytes. The namespace `attic` holds more than its quota. */
+const QUOTAS = { attic: 1_000, shop: 10_000_000 };
 const TEN_YEARS_MS = 10 * 365 * 86_400_000;
 const checkout = path.resolve(flags.checkout);
 const sample = path.join(TESTDATA, flags.name ?? assert.fail('--name is missing'));
 assert(!existsSync(`${sample}.json`), 'a kept sample never changes');
+assert(flags.namespace || !(flags.search || flags.quota), '--search and --quota need --namespace');
 
 const folder = mkdtempSync(path.join(tmpdir(), 'synod-kept-'));
 /** While this file exists, the creation of a table hangs, as on a slow disk. So no store flushes, however busy the machine is. */
@@ -62,6 +67,8 @@ const model = new Map();
 const shopModel = { keys: {}, records: [], messages: [] };
 /** Connection to that namespace, if the sample has it. */
 let shop;
+/** The checkout's module `synod`, if the sample has a namespace. */
+let sdk;
 const bytes = (text) => Buffer.from(text, 'latin1');
 const sha256 = (data) => createHash('sha256').update(data).digest('hex');
 
@@ -128,6 +135,7 @@ async function write(client, round, keys = KEYS) {
   for (const key of accounts) model.set(key, `${round}`);
   if (client.spans !== undefined) await writeOrdered(client, round);
   if (shop !== undefined) await Promise.all([writeShopKeys(round), writeShopRecords(round), enqueueInShop(round)]);
+  if (flags.search) await writeShopPosts(round);
 }
 
 /** Writes keys with extended mutations. */
@@ -163,6 +171,30 @@ async function writeShopRecords(round) {
   await Promise.all(Array.from({ length: 4 }, view));
   for (const key of tills) shopModel.keys[key] = `${round + 1}`;
   shopModel.records.push(sold, { id, name: 'Tea', state: 'open', left: 7, views: 4 });
+}
+
+/** Adds a record to indexes with words, with directions, and over an array of objects. The previous round's record loses a word. */
+async function writeShopPosts(id) {
+  const indexes = {
+    byText: { words: ['title'] },
+    byRank: [sdk.asc('pinned', { nulls: 'last' }), sdk.desc('at')],
+    byMember: ['members.user', 'members.role'],
+  };
+  const posts = await shop.collection('posts', { key: ['id'], indexes });
+  shopModel.posts ??= [];
+  if (id > 0) shopModel.posts[id - 1] = await posts.update({ id: id - 1 }, { title: 'Grüner Tee' });
+  const members = ['admin', 'reader'].map((role, at) => ({ user: `user ${id + at}`, role }));
+  shopModel.posts.push(
+    await posts.insert({ id, title: 'Frischer grüner Tee 绿茶', pinned: id % 2 || null, at: id, members }),
+  );
+}
+
+/** Fills the namespace `attic`, and sets the quotas and the threshold of slow queries. */
+async function setQuotas() {
+  const attic = await sdk.connect({ endpoints: [address(0)], namespace: 'attic' });
+  await attic.kv.put('box', 'x'.repeat(2 * QUOTAS.attic)).finally(() => attic.close());
+  for (const [name, limit] of Object.entries(QUOTAS)) synod('namespace', 'quota', name, '--size', `${limit / 1_000}kB`);
+  synod('settings', '--slow-query', '250ms');
 }
 
 async function enqueueInShop(round) {
@@ -316,9 +348,10 @@ try {
   await ready([10, 13, 16, 5]);
   client = await connect({ endpoints: [address(0)] });
   if (flags.namespace) {
-    const sdk = await load(inCheckout('libs/sdk/src/sdk.ts', 'libs/cluster/client/src/sdk.ts'));
+    sdk = await load(inCheckout('libs/sdk/src/sdk.ts', 'libs/cluster/client/src/sdk.ts'));
     shop = await sdk.connect({ endpoints: [address(0)], namespace: 'shop' });
   }
+  if (flags.quota) await setQuotas();
   const restarts = Number(flags.restarts);
   let earlier;
   for (let round = 0; round < restarts; round++) {
@@ -364,6 +397,7 @@ try {
     rows,
     earlier,
     shop: shop && shopModel,
+    quotas: flags.quota ? QUOTAS : undefined,
   };
   writeFileSync(`${sample}.json`, `${JSON.stringify(kept, null, 2)}\n`);
 } finally {

@@ -5,9 +5,10 @@ import { type Client, openClient } from '@synod/client';
 import { builtProgram, eventually, freePorts, IN_CAMPAIGN, LoggedProcess, synod } from '@synod/harness';
 import { addressesOf, type ClusterPlan, flagsOf, listedPorts } from '@synod/launcher';
 import { collectionPrefix, Namespace, ORDERED_PREFIX } from '@synod/messages';
-import { LOGICAL_BITS } from '@synod/metadata';
+import { LOGICAL_BITS, readStoreState } from '@synod/metadata';
 import { STORE_VERSION } from '@synod/runtime';
 import { rangeOf } from '@synod/routing';
+import { asc, desc, hasWords, some } from '@synod/sdk';
 import { type KeptSample, keptSamples, sha256, unpack } from '../src/testing/kept-samples';
 
 const NODES = [
@@ -17,8 +18,8 @@ const NODES = [
   ['storage-shard', 's3'],
   ['txn-coordinator', 't1'],
 ] as const;
-/** Samples that the releases wrote, and that of the newest format. The campaign opens the others too. */
-const RELEASED = ['storage-1', 'storage-4', 'storage-6-split', 'storage-7-namespace', 'storage-8'];
+/** Samples that the releases wrote. The campaign opens the others too. */
+const RELEASED = ['storage-1', 'storage-4', 'storage-6-split', 'storage-7-namespace', 'storage-8-quota'];
 const HOUR_MS = 3_600_000;
 const SHOP = Namespace.of('shop');
 
@@ -96,6 +97,21 @@ async function expectRows(opened: Client, sample: KeptSample): Promise<void> {
   expect(unexpired(sample, await rowsOf(opened))).toEqual(unexpired(sample, sample.rows));
 }
 
+/** Reads each index of the collection `posts`. Only the last record has the word "frischer". */
+async function expectPosts(opened: Client, all: NonNullable<NonNullable<KeptSample['shop']>['posts']>): Promise<void> {
+  const posts = await opened.collection('posts');
+  expect(await posts.check()).toMatchObject({ records: all.length, problems: [] });
+  expect(await posts.find({ title: hasWords('GRUNER') }, { index: 'byText' }).toArray()).toEqual(all);
+  expect(await posts.find({ title: hasWords('frischer 绿茶') }, { index: 'byText' }).toArray()).toEqual(all.slice(-1));
+  const ranked = posts.find({}, { sort: { pinned: asc({ nulls: 'last' }), at: desc() }, index: 'byRank' });
+  expect((await ranked.explain()).sortedInMemory).toEqual([]);
+  expect(await ranked.toArray()).toEqual(
+    [1, null].flatMap((value) => all.filter(({ pinned }) => pinned === value).reverse()),
+  );
+  const ofAdmin = posts.find({ members: some({ user: 'user 1', role: 'admin' }) }, { index: 'byMember' });
+  expect(await ofAdmin.toArray()).toEqual([all[1]]);
+}
+
 /** Reads the namespace through the SDK. Afterwards its queue is empty. */
 async function expectShop({ shop }: KeptSample): Promise<void> {
   if (shop === undefined) return;
@@ -110,6 +126,7 @@ async function expectShop({ shop }: KeptSample): Promise<void> {
   expect(await items.check()).toEqual({ records: shop.records.length, entries: 1, problems: [] });
   expect(await items.find('byName', { name: 'TEA' }).toArray()).toEqual(shop.records.slice(-1));
   await expect(items.insert({ id: -1, name: 'tea', state: 'open' })).rejects.toMatchObject({ kind: 'already-exists' });
+  if (shop.posts !== undefined) await expectPosts(opened, shop.posts);
 
   const messages: unknown[] = [];
   opened.queues.work('orders', ({ data }) => messages.push(data));
@@ -119,6 +136,17 @@ async function expectShop({ shop }: KeptSample): Promise<void> {
 
 const run = (...args: string[]) => synod(args, { env: { SYNOD_ENDPOINTS: endpoints.join() } });
 
+async function expectQuotas({ quotas }: KeptSample): Promise<void> {
+  if (quotas === undefined) return;
+  const lines = (await run('namespace', 'quota', '--json')).output.trim().split('\n');
+  expect(lines.map((line): unknown => JSON.parse(line))).toMatchObject(
+    Object.entries(quotas).map(([namespace, limitBytes]) => ({ namespace, limitBytes })),
+  );
+  await using attic = await openClient({ endpoints, namespace: 'attic' });
+  await expect(attic.kv.put('lamp', 'old')).rejects.toMatchObject({ details: { reason: 'quota-exceeded' } });
+  expect((await readStoreState(attic.etcd)).settings.slowQueryMs).toBe(250);
+}
+
 it.each(keptSamples().filter(({ name }) => IN_CAMPAIGN || RELEASED.includes(name)))(
   'the killed cluster $name opens with every row and its history, and keeps them through an upgrade and splits',
   async (sample) => {
@@ -127,6 +155,7 @@ it.each(keptSamples().filter(({ name }) => IN_CAMPAIGN || RELEASED.includes(name
     // The history comes first, because the first round of garbage collection ends it.
     expect(await rowsOf(opened, sample.earlier.readTs)).toEqual(sample.earlier.rows);
     await expectRows(opened, sample);
+    await expectQuotas(sample);
 
     // Registrations of the killed processes stay until their leases end.
     await eventually('the upgrade', async () =>
@@ -149,12 +178,13 @@ it.each(keptSamples().filter(({ name }) => IN_CAMPAIGN || RELEASED.includes(name
 const RESTORED_IN_CAMPAIGN = [
   ['storage-6', 'backup'],
   ['storage-7-namespace', 'folders'],
+  ['storage-8', 'folders'],
 ];
 
 it.each([
   ['storage-4', 'backup'],
   ['storage-6', 'folders'],
-  ['storage-8', 'folders'],
+  ['storage-8-quota', 'folders'],
   ['storage-7-namespace', 'backup'],
   ...(IN_CAMPAIGN ? RESTORED_IN_CAMPAIGN : []),
 ])('%s is restored from its %s with every key and value, and its keys still expire', async (kept, source) => {

@@ -23,7 +23,11 @@ export interface KeptSample {
     readonly keys: Readonly<Record<string, string>>;
     readonly records: readonly object[];
     readonly messages: readonly unknown[];
+    /** Records of the collection `posts`, which has the kinds of indexes of store version 7. */
+    readonly posts?: readonly { readonly id: number; readonly pinned: number | null }[];
   };
+  /** Quota of each namespace, in bytes. The namespace `attic` is full. The threshold of slow queries is 250 ms. */
+  readonly quotas?: Readonly<Record<string, number>>;
 }
 
 export function keptSamples(): KeptSample[] {

@@ -42,12 +42,14 @@ it.each(keptSamples().filter(({ stores }) => stores.length > 0))(
   },
 );
 
-it.each(['s1', 's2', 's3'])('node %s of storage-8 has compressed tables', async (nodeId) => {
-  unpack('storage-8', root);
-  const store = await TableStore.open({ ...tablesIn(path.join(root, nodeId)), mode: 'read-only' });
-  const { storedBytes, recordBytes } = store.usage;
-  await store.close();
-  expect(storedBytes).toBeLessThan(recordBytes / 2);
+it.each(['storage-8', 'storage-8-quota'])('every node of %s has compressed tables', async (name) => {
+  unpack(name, root);
+  for (const nodeId of ['s1', 's2', 's3']) {
+    const store = await TableStore.open({ ...tablesIn(path.join(root, nodeId)), mode: 'read-only' });
+    const { storedBytes, recordBytes } = store.usage;
+    await store.close();
+    expect(storedBytes).toBeLessThan(recordBytes / 2);
+  }
 });
 
 /** Returns the commands that a node has logged, but not yet stored. It replays them at its next start. */
