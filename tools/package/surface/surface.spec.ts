@@ -35,6 +35,10 @@ if (CHECKOUT_TO_FREEZE === undefined) {
       expect(brokenTypes(present, release)).toEqual([]);
     });
 
+    it('can be frozen, although some types contain themselves', () => {
+      expect(present.facts()).toContain('synod/jobs type:Rows .map ()');
+    });
+
     it('fail the check if an export, a member or an alternative goes, but not if one is added', () => {
       const edited = new TypeSurface(WORKSPACE, (text) =>
         text

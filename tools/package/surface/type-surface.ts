@@ -1,10 +1,7 @@
 import path from 'node:path';
 import ts from 'typescript';
 
-/** Heading in an index file above names that are internal. The next blank line ends the section. */
-const INTERNAL_SECTION = /^\/\/ (Its parts|Parts of|Calls for Synod's own tools|Doubles for specs)[^]*?\n\n/gm;
-
-/** Public modules. A list limits a module to these names. */
+/** Public modules. A list limits the names that a new sample takes from a module. */
 const MODULES: Readonly<Record<string, readonly string[] | undefined>> = {
   synod: undefined,
   'synod/jobs': undefined,
@@ -14,7 +11,8 @@ const MODULES: Readonly<Record<string, readonly string[] | undefined>> = {
   'synod/express-session': undefined,
   'synod/keyv': undefined,
   '@synod/sdk': undefined,
-  '@synod/client': undefined,
+  // The public names of this module are deprecated, and gain nothing. The samples up to 0.4.0 hold them.
+  '@synod/client': [],
   '@synod/engine': ['defineJob', 'definePipeline', 'runLocal'],
   '@synod/mapreduce': ['Emit', 'MapRecord', 'MapReduceJob'],
 };
@@ -22,21 +20,20 @@ const MODULES: Readonly<Record<string, readonly string[] | undefined>> = {
 /** Files whose names `synod/jobs` has in the package. In a clone, the module also passes on the internal types of the engine. */
 const JOBS_FILE = /\/api\/[^/]+$|\/(run-local|run-pipeline|local-records|operators)\.ts$/;
 
-/** Members and parameters that lead from a public class to the internal parts of the client. */
-const INTERNAL_PATH = new RegExp(
-  [
-    String.raw`^@synod/client .* \.(routing|router|timestamps|direct|spread|recent|holds|tracer|log)$`,
-    String.raw`^@synod/client .*(\.coordination|type:NodeClient) \.(read|write|wait|stream|call)$`,
-    String.raw`^@synod/client \S+ new\(\d\)$`,
-  ].join('|'),
-);
-
 const PRIMITIVES = {
   string: ts.TypeFlags.String,
   number: ts.TypeFlags.NumberLike,
   bigint: ts.TypeFlags.BigIntLike,
   boolean: ts.TypeFlags.BooleanLike,
 };
+
+/** Path from an export to a type. */
+interface Path {
+  readonly fact: string;
+  readonly type: ts.Type;
+  /** Declarations of the types on the way. A list, or a type without a declaration, stands for itself. */
+  readonly passed: readonly (ts.Symbol | ts.Type)[];
+}
 
 /**
  * Exports of a checkout's public modules, as the compiler sees them. A fact is a path from an export, such as
@@ -89,25 +86,29 @@ export class TypeSurface {
     }
   }
 
-  /** Returns the facts to freeze. Describes each type once, on a shortest path. */
+  /**
+   * Returns the facts to freeze. Describes each type once, on a shortest path. A path ends where it meets a declaration again, because a list
+   * may contain itself, and a method such as `Rows<T>.map<U>` leads to ever new instances of its own interface.
+   */
   facts(): string[] {
-    const queue = [...this.modules].flatMap(([module, source]) => {
-      const internal = source.text.match(INTERNAL_SECTION)?.join().split(/\W+/) ?? [];
-      const isPublic = (name: string): boolean => MODULES[module]?.includes(name) ?? !internal.includes(name);
+    const queue: Path[] = [...this.modules.keys()].flatMap((module) => {
+      const isPublic = (name: string): boolean => MODULES[module]?.includes(name) ?? true;
       return [...this.exportsOf(module)]
         .filter(([step]) => isPublic(step.replace('type:', '')))
-        .map(([step, type]) => ({ fact: `${module} ${step}`, type }));
+        .map(([step, type]) => ({ fact: `${module} ${step}`, type, passed: [] }));
     });
     const described = new Set<ts.Type>();
-    for (const { fact, type } of queue) {
+    for (const { fact, type, passed } of queue) {
       for (const each of this.alternativesOf(type)) {
         const kind = this.kindOf(each);
-        if (kind !== undefined) queue.push({ fact: `${fact} is:${kind}`, type: this.checker.getNeverType() });
+        if (kind !== undefined) queue.push({ fact: `${fact} is:${kind}`, type: this.checker.getNeverType(), passed });
         else if (!described.has(each)) {
+          const declaration = (this.elementOf(each) === undefined ? each.getSymbol() : undefined) ?? each;
+          if (passed.includes(declaration)) continue;
           // Types with the same elements share one instance, such as the array in every `string[]`.
           if (this.elementOf(each) === undefined) described.add(each);
           for (const [step, next] of this.stepsFrom(each))
-            if (!INTERNAL_PATH.test(`${fact} ${step}`)) queue.push({ fact: `${fact} ${step}`, type: next });
+            queue.push({ fact: `${fact} ${step}`, type: next, passed: [...passed, declaration] });
         }
       }
     }
