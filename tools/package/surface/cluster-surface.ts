@@ -16,6 +16,27 @@ export default defineJob({
   reduce: 'sum',
 });`;
 
+/** Pipeline whose second stage reads the first. */
+const PIPELINE = `import { definePipeline } from 'synod/jobs';
+export default definePipeline(({ read }) => {
+  read({ files: 'lines.txt', format: 'text' }).distinct().top(1, (line) => line).write({ folder: 'first', format: 'text' });
+});`;
+
+/** Export of a collection with a word index and an index with directions. */
+const POSTS = [
+  {
+    $collection: {
+      format: 3,
+      key: ['id'],
+      indexes: [
+        { name: 'byText', fields: [], unique: false, words: ['title'] },
+        { name: 'byRank', fields: ['pinned', 'at'], unique: false, descending: ['at'], nullsHigh: ['pinned'] },
+      ],
+    },
+  },
+  ...[1, 2, 3].map((id) => ({ id, title: 'tea', likes: id })),
+];
+
 /**
  * Runs a cluster from a built checkout, and returns the facts that scripts and monitoring can observe:
  *
@@ -92,8 +113,10 @@ class JsonCommands {
     await this.run('role grant', 'reader --read a --write a --jobs');
     await this.run('user add', 'ada --no-password');
     await this.run('user grant', 'ada reader');
+    await Promise.all([this.runPipeline(), this.runOnNamespace(), this.trace()]);
+    await this.json('status', '--check --json');
     const views = ['status', 'ring', 'shards', 'node list', 'moves list', 'settings', 'upgrade status', 'doctor'];
-    for (const view of [...views, 'mr list', 'user list', 'role list']) await this.json(view, '--json');
+    for (const view of [...views, 'member list', 'mr list', 'user list', 'role list']) await this.json(view, '--json');
     await this.watch();
     await this.run('snapshot save', 'snapshot');
   }
@@ -106,17 +129,56 @@ class JsonCommands {
     await this.json('certs list', '--certs-dir certs --json');
   }
 
+  private async runPipeline(): Promise<void> {
+    writeFileSync(path.join(this.folder, 'pipeline.js'), PIPELINE);
+    const [{ jobId = '' } = {}] = await this.json('mr run', 'pipeline.js --json');
+    await this.json('mr show', `${jobId} --json`);
+  }
+
+  /** Gives a namespace a quota, a collection and a queue, and looks at them. Every query counts as slow, so that `top` lists one. */
+  private async runOnNamespace(): Promise<void> {
+    const inBlog = (args: string): string => `${args} --namespace blog --json`.trim();
+    const posts = POSTS.map((line) => JSON.stringify(line)).join('\n');
+    await this.run('settings', '--slow-query 0ms');
+    await Promise.all([
+      this.run('namespace quota', 'blog --size 1GiB'),
+      this.run('collection import', 'posts --namespace blog', posts),
+      this.run('queue enqueue', 'mail 1 --id first --namespace blog'),
+    ]);
+    await Promise.all([
+      this.json('collection list', inBlog('')),
+      this.json('collection find', inBlog('posts {"likes":{"$gt":0}} --limit 1')),
+      this.json('collection find', inBlog('posts {"likes":1} --sort title --explain')),
+      this.json('collection find', inBlog('posts {} --by title --sum likes --avg likes --min likes --max likes')),
+    ]);
+    await Promise.all([
+      this.json('queue list', inBlog('')),
+      this.json('queue get', inBlog('mail first')),
+      this.json('locate', inBlog('a')),
+      this.json('top', '--last hour --json'),
+      this.json('usage', '--by index --json'),
+      this.json('namespace list', '--json'),
+      this.json('namespace quota', '--json'),
+    ]);
+  }
+
+  private async trace(): Promise<void> {
+    await this.put('t', { 'x-trace-id': 'surface' });
+    await this.json('trace', 'surface --json');
+  }
+
+  /** Writes a coordination key. A failure shows as missing facts. */
+  private async put(key: string, headers: Record<string, string> = {}): Promise<void> {
+    const body = JSON.stringify({ key: Buffer.from(key).toString('base64') });
+    await fetch(`http://${this.endpoint}/v3/kv/put`, { method: 'POST', headers, body }).catch(() => undefined);
+  }
+
   /** Writes a key until `synod watch` prints a change, because the command does not say when it is ready. */
   private async watch(): Promise<void> {
     const watching = finished(process.execPath, [this.program, 'watch', 'w', '--json', '--endpoints', this.endpoint], {
       until: /\n/,
     });
-    const key = Buffer.from('w').toString('base64');
-    const put = (): void =>
-      void fetch(`http://${this.endpoint}/v3/kv/put`, { method: 'POST', body: JSON.stringify({ key }) }).catch(
-        () => undefined,
-      );
-    const timer = setInterval(put, 200);
+    const timer = setInterval(() => void this.put('w'), 200);
     const { out } = await watching.finally(() => clearInterval(timer));
     this.parse('watch', out.toString());
   }
