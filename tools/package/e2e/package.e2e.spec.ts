@@ -15,7 +15,7 @@ import {
 import { DEFAULT_SHAPE, fixedPorts, planCluster } from '@synod/launcher';
 import { OtlpReceiver, pathsBelow } from '@synod/tracing/testing';
 import { type Browser, chromium } from 'playwright-core';
-import { frozen } from '../surface/frozen';
+import { frozen, RELEASES } from '../surface/frozen';
 import { codeIn, InstalledPackage } from './installed-package';
 
 /** Maximum size of the installed package including its dependencies, in MB. */
@@ -86,6 +86,22 @@ describe("the client's package", () => {
     expect(client.tarball).toMatch(/^synod-client-\d/);
     expect(readdirSync(path.join(client.folder, 'node_modules')).filter((name) => name[0] !== '.')).toEqual(['synod']);
     expect(parseInt(await client.run('du', ['-sm', 'node_modules']))).toBeLessThanOrEqual(5);
+  });
+
+  it('has every module and value of the frozen surface, with the types of the whole package', async () => {
+    // The adapters are only resolved, because they load libraries that are not installed here.
+    const exported = RELEASES.flatMap((release) => frozen(release, 'types'))
+      .filter((fact) => /^synod\S* (?!type:)/.test(fact))
+      .map((fact) => fact.split(' ', 2).join(' '));
+    const script = `console.log(${JSON.stringify([...new Set(exported)])}.filter((fact) => {
+      const [from, name] = fact.split(' ');
+      return /^synod(.jobs|.testing)?$/.test(from) ? !(name in require(from)) : !require.resolve(from);
+    }))`;
+    expect(await node(script)).toMatchObject({ code: 0, output: '[]\n' });
+    for (const name of ['index', 'jobs', 'testing']) {
+      const file = `node_modules/synod/${name}.d.mts`;
+      expect(readFileSync(path.join(client.folder, file), 'utf8')).toBe(read(file));
+    }
   });
 
   it('names the whole package for all that it lacks', async () => {
@@ -383,7 +399,7 @@ describe('without its optional native modules', () => {
   });
 });
 
-it('the types refuse mistakes in queries, and accept the programs of releases 0.3.0 and 0.4.0', async () => {
+it('the types refuse mistakes in queries, and accept the programs of releases 0.3.0 to 0.5.0', async () => {
   cpSync(path.join(WORKSPACE, 'tools/package/types'), path.join(folder, 'types'), { recursive: true });
   expect(
     await typeCheck(
@@ -392,6 +408,7 @@ it('the types refuse mistakes in queries, and accept the programs of releases 0.
       'types/relations.ts',
       'types/release-0.3.0.ts',
       'types/release-0.4.0.ts',
+      'types/release-0.5.0.ts',
     ),
   ).toBe('');
 });
