@@ -15,6 +15,8 @@ const NODES = {
   masters: { id: 'mapreduce-master-1', shareMiB: 256 },
   workers: { id: 'mapreduce-worker-1', shareMiB: 512 },
 };
+/** Size of a machine on which the nodes get these shares. On a larger one, the storage node gets more, and fills it with its cache. */
+const MACHINE = { SYNOD_MEMORY_MB: '6656' };
 const STORE = serviceDefinition('synod.store.v1.Store');
 const TXN = serviceDefinition('synod.txn.v1.TransactionCoordinator');
 const STORAGE = serviceDefinition('synod.storage.v1.Storage');
@@ -42,7 +44,8 @@ let ready: ReadyLine;
 
 beforeAll(async () => {
   place = await Place.find();
-  ready = await place.start(['--consensus', '1', '--storage', '1', '--coordinators', '1', '--workers', '1']);
+  const shape = ['--consensus', '1', '--storage', '1', '--coordinators', '1', '--workers', '1'];
+  ready = await place.start(shape, { env: MACHINE });
   const synod = await connect({ endpoints: [...ready.consensus], timeoutMs: 60_000 });
   const articles = await synod.collection('articles', { key: ['id'] });
   await articles.insertMany(Array.from({ length: 100 }, (_, id) => ({ id, text: 'some words '.repeat(1_850) })));
