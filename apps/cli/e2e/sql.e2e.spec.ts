@@ -1,6 +1,6 @@
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { eventually, processesNaming, where } from '@synod/harness';
+import { eventually, processesNaming, succeeds, where } from '@synod/harness';
 import { connect, type Synod } from '@synod/sdk';
 import { Place } from './test-cluster';
 
@@ -96,6 +96,26 @@ where(hasDuckDb, '@duckdb/node-api in NODE_PATH', 'SQL on a cluster', () => {
     expect(await copies.get({ id: 1 })).toEqual({ id: 1, city: 2, cents: 2n ** 60n + 1n, paid: new Date(86_400_000) });
     await printed('SELECT zip FROM c ORDER BY 1', ...SHOP, '--output', 'zips');
     expect(readFileSync(pathOf('zips/part-00000.jsonl'), 'utf8')).toBe('{"zip":"0150"}\n{"zip":"15001"}\n');
+  });
+
+  it('a result does not store a record a second time, under the number of its bigint key', async () => {
+    const stock = await synod.collection('stock', { key: ['id'] });
+    await stock.insert({ id: 5n, count: 1 });
+    const flags = ['--namespace', 'shop', '--table', 'stock', '--output', 'collection:stock'];
+    const refused = await sql('SELECT id, count + 1 AS count FROM stock', ...flags);
+    expect(refused).toMatchObject({ code: 1, err: expect.stringContaining('cast it to BIGNUM') as unknown });
+    await printed('SELECT id::BIGNUM AS id, count + 1 AS count FROM stock', ...flags);
+    expect(await stock.find({}).toArray()).toEqual([{ id: 5n, count: 2 }]);
+  });
+
+  it('a query in a full namespace says that its rows need another way', async () => {
+    await using attic = await connect({ endpoints: [place.endpoint], namespace: 'attic' });
+    await attic.kv.put('lamp', 'old'.repeat(1_000));
+    expect(await place.synod(['namespace', 'quota', 'attic', '--size', '1kB'])).toMatchObject({ code: 0 });
+    await eventually('the refusal', async () => !(await succeeds(attic.kv.put('probe', ''))));
+    const args = ['SELECT count(*) AS n FROM c', '--table', 'c=cities.csv', '--namespace', 'attic'];
+    expect((await sql(...args)).err).toMatch(/used up its quota.*the place of --via/);
+    expect(await printed(...args, '--via', '.')).toBe('n\n2\n');
   });
 
   it('DuckDB reads each row of a divided Parquet file once, beside another format', async () => {

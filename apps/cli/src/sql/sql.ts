@@ -78,7 +78,7 @@ async function run(text: string, options: Options): Promise<void> {
     untilSignal(async (signal) => {
       const jobId = await client.masters.submit({ program }).catch(adviseVia);
       try {
-        return await fetchRows(client, await endOf(client, jobId, signal), output, signal);
+        return await fetchRows(client, await endOf(client, jobId, signal).catch(adviseVia), output, signal);
       } finally {
         await removeRows(client, output);
       }
@@ -100,9 +100,12 @@ async function untilSignal<T>(work: (signal: AbortSignal) => Promise<T>): Promis
   }
 }
 
-/** Adds advice to a refusal. A user who may only read does not expect that printed rows are written first. */
+/** Adds advice to a refusal. A user who only wants to read does not expect that printed rows are written first. */
 function adviseVia(cause: unknown): never {
-  if (!(cause instanceof SynodError) || cause.kind !== 'permission-denied') throw cause;
+  // The failure of a job has no details.
+  const isRefusal = ({ kind, message }: SynodError): boolean =>
+    kind === 'permission-denied' || message.includes('has used up its quota');
+  if (!(cause instanceof SynodError) || !isRefusal(cause)) throw cause;
   const advice =
     'printed rows pass through the place of --via, so that must be a prefix or a folder that you may write';
   throw new SynodError(cause.kind, `${cause.message}; ${advice}`, { ...cause.details, cause });

@@ -17,6 +17,8 @@ export interface Query {
   readonly text: string;
   readonly values: Values;
   readonly tables: readonly TableSpec[];
+  /** Whether the rows of the result become records as they are. */
+  readonly writesRecords?: boolean;
 }
 
 /**
@@ -40,9 +42,10 @@ export async function* runQuery(
     await checkFiles(tables, context);
     const hints = await createViews(database, statement, tables);
     await database.lock();
+    const kept = query.writesRecords === true ? tables.map((table) => table.shape()) : [];
     let hasRows = false;
     try {
-      for await (const rows of resultRows(database, query.text, query.values)) {
+      for await (const rows of resultRows(database, query.text, query.values, kept)) {
         hasRows = true;
         yield rows;
       }

@@ -7,6 +7,7 @@ whereDuckDbIs('the result of a query', () => {
     ['9007199254740992', 2n ** 53n],
     ['(-170141183460469231731687303715884105727)::HUGEINT', 1n - 2n ** 127n],
     ["'123456789012345678901234567890123456789012'::BIGNUM", 123456789012345678901234567890123456789012n],
+    ['5::BIGINT::BIGNUM', 5n],
     ['sum(3)', 3],
     ['-0.05::DECIMAL(38, 20)', -0.05],
     ['1234567890123.456', '1234567890123.456'],
@@ -45,6 +46,7 @@ whereDuckDbIs('the result of a query', () => {
     ['1::VARIANT AS a', 'such as VARIANT'],
     ['(1, 2) AS a', 'needs names for its fields'],
     ['1 AS __proto__', 'needs another name'],
+    ['{__proto__: 1} AS a', 'has a field named __proto__'],
     ['MAP {[1]: 2} AS a', 'keys cannot be text'],
   ])('SELECT %s is refused', async (list, message) => {
     expect(await failureOf(query(`SELECT ${list}`))).toMatch(new RegExp(`^input: .*${message}`));

@@ -3,18 +3,27 @@ import type { KeyPart } from '../api/pipeline';
 import { badInput } from '../attempt/failure';
 import type { Database } from './database';
 import type { Prepared } from './duckdb';
+import { refuseLostBigints } from './lost-bigints';
 import { rowReader } from './result-values';
+import type { Shape } from './tables/shape';
 
 export type Values = Readonly<Record<string, KeyPart>>;
 
 /**
  * Runs a query, and yields its rows in order, up to 2,048 at a time.
+ * @param kept shapes of the tables whose bigints must stay bigints
  * @throws {AttemptError} if the query fails, which may be after its first rows
  */
-export async function* resultRows(database: Database, query: string, values: Values): AsyncGenerator<object[]> {
+export async function* resultRows(
+  database: Database,
+  query: string,
+  values: Values,
+  kept: readonly Shape[],
+): AsyncGenerator<object[]> {
   const { library } = database;
   const result = await withPrepared(database, query, values, (prepared) => prepared.stream());
   const rowsOf = rowReader(library, result);
+  refuseLostBigints(library, result, kept);
   for (let chunk; (chunk = await database.wait(result.fetchChunk()))?.rowCount;) yield rowsOf(chunk);
   // A stream that fails ends like one that is complete. Only the result's type tells them apart, and the bindings hide the message.
   if (result.returnType !== library.ResultReturnType.INVALID) return;

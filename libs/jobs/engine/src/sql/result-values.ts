@@ -16,8 +16,8 @@ const INFINITE = 2n ** 63n - 1n;
 
 const same: Convert = (value) => value;
 const SCALARS: Readonly<Record<string, Convert>> = {
-  ...each('BOOLEAN TINYINT SMALLINT INTEGER UTINYINT USMALLINT UINTEGER VARCHAR ENUM SQLNULL', same),
-  ...each('BIGINT UBIGINT HUGEINT UHUGEINT BIGNUM', narrowed),
+  ...each('BOOLEAN TINYINT SMALLINT INTEGER UTINYINT USMALLINT UINTEGER BIGNUM VARCHAR ENUM SQLNULL', same),
+  ...each('BIGINT UBIGINT HUGEINT UHUGEINT', narrowed),
   ...each('TIMESTAMP TIMESTAMP_TZ', ({ micros }: { micros: bigint }) => instant(micros, 6)),
   TIMESTAMP_S: ({ seconds }: { seconds: bigint }) => instant(seconds * 1_000n, 3),
   TIMESTAMP_MS: ({ millis }: { millis: bigint }) => instant(millis, 3),
@@ -105,7 +105,8 @@ function presentConverterOf(library: DuckDb, type: ValueType, refuse: Refuse): C
     }
     case 'STRUCT': {
       const { entryNames: names } = type;
-      if (names.includes('') || names.includes('__proto__')) refuse('needs names for its fields, as in {a: 1, b: 2}');
+      if (names.includes('')) refuse('needs names for its fields, as in {a: 1, b: 2}');
+      if (names.includes('__proto__')) refuse('has a field named __proto__; select its fields, or cast it to JSON');
       const fields = type.entryTypes.map(inner);
       return ({ entries }: { entries: Record<string, never> }) =>
         Object.fromEntries(names.map((name, at) => [name, fields[at]!(entries[name]!)]));

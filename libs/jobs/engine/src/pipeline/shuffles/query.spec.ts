@@ -57,6 +57,18 @@ whereDuckDbIs('sql in a pipeline', () => {
     ]);
   });
 
+  it('small bigints do not reach a collection as numbers, unless a map has had its say', async () => {
+    const copy = (pass: (rows: Rows<{ id: number }>) => Rows<unknown>) =>
+      runLocal(
+        definePipeline(({ read, sql }) =>
+          pass(sql({ t: read({ collection: 't' }) }, 'FROM t')).write({ collection: 'out' }),
+        ),
+        { t: [{ id: 5n }] },
+      );
+    await expect(copy((rows) => rows.filter(() => true))).rejects.toThrow('cast it to BIGNUM');
+    expect((await copy((rows) => rows.map(({ id }) => ({ id: BigInt(id) })))).outputs['out']).toEqual([{ id: 5n }]);
+  });
+
   it('a query runs although no table has a row', async () => {
     const pipeline = definePipeline(({ read, sql }) =>
       sql({ t: read({ collection: 't' }) }, 'SELECT count(*) n, sum(cents) s FROM t').write({ collection: 'out' }),
@@ -193,7 +205,7 @@ whereDuckDbIs('sql in a pipeline', () => {
         settings: { ...DEFAULT_SETTINGS, format: 'auto' },
         progress: new Progress(() => undefined),
       };
-      const pairs = await queryShuffle(step).splitPairs!(0, read, attempt as unknown as Attempt);
+      const pairs = await queryShuffle(step, []).splitPairs!(0, read, attempt as unknown as Attempt);
       return { pairs, left: split.ranges.map(({ document }) => document.toString()) };
     }
 

@@ -16,12 +16,24 @@ import type { TableSpec } from '../../sql/tables/table';
 const CSV_NUMBERS = 'synod.csvNumbers';
 /** Steps that pass on some of their rows unchanged. */
 const KEEP_COLUMNS: readonly Step['kind'][] = ['filter', 'top', 'distinct'];
+/** Steps whose rows all come unchanged from one of their inputs. */
+const KEEP_ROWS: readonly Step['kind'][] = [...KEEP_COLUMNS, 'union'];
 
-export function queryShuffle(step: SqlStep): Shuffle {
+/** @param steps all steps of the pipeline */
+export function queryShuffle(step: SqlStep, steps: readonly Step[]): Shuffle {
   const names = step.tables.map((name) => folded(identifier(name)));
   const twice = step.tables.find((_, at) => names.indexOf(names[at]!) !== at);
   if (twice !== undefined) throw badInput(`two tables of a query are named ${twice}, because SQL ignores the case`);
-  return new QueryShuffle(step);
+  const writes = steps.filter((each) => each.kind === 'write' && 'collection' in each.place);
+  return new QueryShuffle(
+    step,
+    writes.some((write) => getsRowsOf(write, step)),
+  );
+}
+
+/** Reports whether rows of a source reach a step unchanged. */
+function getsRowsOf({ from }: Step, source: Step): boolean {
+  return from.some((each) => each === source || (KEEP_ROWS.includes(each.kind) && getsRowsOf(each, source)));
 }
 
 class QueryShuffle implements Shuffle {
@@ -30,7 +42,10 @@ class QueryShuffle implements Shuffle {
   /** Test for the columns whose texts may be numbers. */
   private isCell: ((name: string) => boolean) | undefined;
 
-  constructor(private readonly step: SqlStep) {}
+  constructor(
+    private readonly step: SqlStep,
+    private readonly writesRecords: boolean,
+  ) {}
 
   private get detectsNumbers(): boolean {
     return this.step.values[CSV_NUMBERS] === true;
@@ -89,7 +104,8 @@ class QueryShuffle implements Shuffle {
     }));
     const { scratchPrefix, settings, progress } = attempt;
     const options = { folder: `${scratchPrefix}.sql`, limits: settings.limits, progress };
-    for await (const rows of runQuery({ text, values, tables }, messagesIn(groups), options))
+    const query = { text, values, tables, writesRecords: this.writesRecords };
+    for await (const rows of runQuery(query, messagesIn(groups), options))
       produce(NO_SUBJECT, (take) => rows.forEach((row) => take(row)));
   }
 }

@@ -102,7 +102,7 @@ export function stageProgram(steps: readonly Step[], stage: StageSettings, stand
     separators: LINE_SEPARATORS,
     fold: 'list',
     async map(input, collector, attempt) {
-      const shuffle = shuffleOf(step);
+      const shuffle = shuffleOf(step, steps);
       const { flow, side, plainRead } = feedOf(attempt);
       const calls = new Stage(attempt, new ShuffleOutbox(collector, 'list'), 'lenient');
       const pairs = plainRead && (await shuffle.splitPairs?.(side, plainRead, attempt));
@@ -113,7 +113,11 @@ export function stageProgram(steps: readonly Step[], stage: StageSettings, stand
     async reduce(sorter, results, attempt) {
       const output = outputTo(results);
       const groups = sorter.groups();
-      await shuffleOf(step).reduce({ groups, attempt, produce: producer(rowSteps(stage.steps), output, attempt) });
+      await shuffleOf(step, steps).reduce({
+        groups,
+        attempt,
+        produce: producer(rowSteps(stage.steps), output, attempt),
+      });
       output.finish();
       attempt.counters['reduce-groups'] = groups.keys;
       attempt.counters['reduce-input-pairs'] = groups.pairs;
@@ -121,7 +125,7 @@ export function stageProgram(steps: readonly Step[], stage: StageSettings, stand
   };
 }
 
-function shuffleOf(step: ShuffleStep): Shuffle {
+function shuffleOf(step: ShuffleStep, steps: readonly Step[]): Shuffle {
   switch (step.kind) {
     case 'aggregate':
       return aggregateShuffle(step);
@@ -135,7 +139,7 @@ function shuffleOf(step: ShuffleStep): Shuffle {
     case 'leftJoin':
       return joinShuffle(step);
     case 'sql':
-      return queryShuffle(step);
+      return queryShuffle(step, steps);
   }
 }
 

@@ -7,12 +7,13 @@ import { FIELDS_MAX, KIND, scaleOf, type Shape } from './shape';
 export type ColumnType = { readonly sql: string } | { readonly problem: string };
 
 const CELLS = KIND.emptyCell | KIND.integerCell | KIND.int64Cell | KIND.floatCell | KIND.decimalCells;
+const SMALL_INTEGERS = KIND.integer | KIND.smallBigint;
 /** Types of values that are not nested, each with the kinds that it holds exactly. The first type that fits is chosen. */
 const SCALARS: readonly (readonly [sql: string, kinds: number])[] = [
   ['BOOLEAN', KIND.boolean],
-  ['BIGINT', KIND.integer | KIND.int64],
-  ['HUGEINT', KIND.integer | KIND.int64 | KIND.int128],
-  ['DOUBLE', KIND.integer | KIND.float],
+  ['BIGINT', SMALL_INTEGERS | KIND.int64],
+  ['HUGEINT', SMALL_INTEGERS | KIND.int64 | KIND.int128],
+  ['DOUBLE', SMALL_INTEGERS | KIND.float],
   ['VARCHAR', KIND.text | CELLS],
   ['TIMESTAMPTZ', KIND.date],
   ['BLOB', KIND.bytes],
@@ -20,7 +21,7 @@ const SCALARS: readonly (readonly [sql: string, kinds: number])[] = [
 const WORDS: readonly (readonly [word: string, kinds: number])[] = [
   ['booleans', KIND.boolean],
   ['numbers', KIND.integer | KIND.float],
-  ['bigints', KIND.int64 | KIND.int128],
+  ['bigints', KIND.smallBigint | KIND.int64 | KIND.int128],
   ['text', KIND.text | CELLS],
   ['dates', KIND.date],
   ['bytes', KIND.bytes],
@@ -62,6 +63,7 @@ export function numberCellsType(kinds: number): string | undefined {
 export function columnType({ kinds, fields, items }: Shape, place: string, use: 'stored' | 'shown'): ColumnType {
   if (kinds & KIND.wide) return { problem: `${place} has more than ${FIELDS_MAX} different fields` };
   if (kinds & KIND.hugeInteger) return { problem: `${place} has an integer of more than 128 bits` };
+  if (kinds & KIND.brokenText) return { problem: `${place} has a text with half of a surrogate pair` };
   if (use === 'stored' && isWithin(kinds, KIND.bytes)) return { sql: 'VARCHAR' };
   if (kinds === 0) return { sql: NULL_TYPE };
   if (kinds === KIND.array) {

@@ -7,7 +7,7 @@ async function typesOf(t: TestTable): Promise<Record<string, unknown>> {
   return Object.fromEntries(described.map((row) => [String(row['column_name']), row['column_type']]));
 }
 
-it.each([new Map(), () => 1, new Date(NaN), '\ud800', { '\ud800': 1 }])('a row with %p is refused', (value) => {
+it.each([new Map(), () => 1, new Date(NaN), { '\ud800': 1 }])('a row with %p is refused', (value) => {
   expect(() => prepareRow({ value })).toThrow(/^SQL cannot hold/);
 });
 
@@ -63,6 +63,8 @@ whereDuckDbIs('a table of rows', () => {
     ['v.a[] mixes booleans and numbers', { a: [1] }, { a: [true] }],
     ['v mixes arrays and objects', [], {}],
     ['v.A is also spelled in another case', { a: 1 }, { A: 1 }],
+    ['v has a text with half of a surrogate pair', 'ok', 'cut \ud83d'],
+    ['v.a[] has a text with half of a surrogate pair', { a: ['cut \ud83d'] }, null],
     ['v has an integer of more than 128 bits', 1, 2n ** 127n],
     ['v has more than 2000 different fields', {}, Object.fromEntries(Array.from({ length: 2_001 }, (_, n) => [n, n]))],
   ])('if %s, only the queries that use v fail', async (problem, first, second) => {
@@ -70,6 +72,11 @@ whereDuckDbIs('a table of rows', () => {
     expect(await query('SELECT * EXCLUDE (v) FROM t', { t })).toEqual([{ id: 0 }, { id: 1 }]);
     for (const text of ['FROM t', 'SELECT sum(v) FROM t', 'SELECT upper(v) FROM t', 'SELECT id FROM t WHERE v = 1'])
       expect(await failureOf(query(text, { t }))).toContain(`in the table t, ${problem}`);
+  });
+
+  it('a declared text with half of a surrogate pair does not become null', async () => {
+    const t = { declared: { v: 'string' } as const, tasks: [[{ v: '\ud83d' }]] };
+    expect(await failureOf(query('FROM t', { t }))).toContain('v has a text with half of a surrogate pair');
   });
 
   it('columns that differ only in case are not merged', async () => {

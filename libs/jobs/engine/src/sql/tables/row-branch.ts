@@ -40,8 +40,7 @@ export class RowBranch {
     /** Type in which each column is read, by its folded name. */
     const read = new Map<string, string>();
     const columns = Array.from(shape.fields, ([name, field]): Column => {
-      // A declared bigint may need 128 bits.
-      const isGiven = Object.hasOwn(declared, name) && isWithin64Bits(field);
+      const isGiven = Object.hasOwn(declared, name) && fitsDeclaredType(field);
       const given = isGiven ? { sql: declaredType(declared[name]!) } : undefined;
       const stored = given ?? columnType(field, name, 'stored');
       if ('problem' in stored) return { name, ...stored };
@@ -66,6 +65,7 @@ export class RowBranch {
   }
 }
 
-function isWithin64Bits({ kinds }: Shape): boolean {
-  return (kinds & (KIND.int128 | KIND.hugeInteger)) === 0;
+/** A declared bigint may need 128 bits, and a declared text may be broken. */
+function fitsDeclaredType({ kinds }: Shape): boolean {
+  return (kinds & (KIND.int128 | KIND.hugeInteger | KIND.brokenText)) === 0;
 }

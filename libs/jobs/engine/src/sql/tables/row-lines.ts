@@ -4,7 +4,10 @@ import { isPlain } from '@synod/records';
 
 /** Name for the column without one, with which a CSV file often begins. */
 const UNNAMED = 'column1';
-const LONE_SURROGATE = /\p{Surrogate}/u;
+
+export function isWellFormed(text: string): boolean {
+  return (text as string & { isWellFormed(): boolean }).isWellFormed();
+}
 
 /** Returns a row as an object with named columns. A row that is no object becomes the column `value`. */
 export function withColumns(row: unknown): object {
@@ -16,7 +19,7 @@ export function withColumns(row: unknown): object {
 }
 
 /**
- * Returns a value as JSON that DuckDB reads exactly.
+ * Returns a value as JSON that DuckDB reads exactly. A text that UTF-8 cannot hold becomes null, and its shape keeps queries from the column.
  * @throws {TypeError} if SQL has no such value
  */
 export function jsonOf(value: unknown): string {
@@ -27,8 +30,7 @@ export function jsonOf(value: unknown): string {
   }
   switch (typeof value) {
     case 'string':
-      if (LONE_SURROGATE.test(value)) throw new TypeError('SQL cannot hold text with half of a surrogate pair');
-      return JSON.stringify(value);
+      return isWellFormed(value) ? JSON.stringify(value) : 'null';
     case 'number':
     case 'bigint':
     case 'boolean':
@@ -56,6 +58,10 @@ function objectJson(value: object): string {
   }
   if (!isPlain(value)) throw new TypeError(`SQL cannot hold an object of the class ${value.constructor.name}`);
   let json = '';
-  for (const name in value) json += `${json && ','}${jsonOf(name)}:${jsonOf(value[name])}`;
+  for (const name in value) {
+    if (!isWellFormed(name))
+      throw new TypeError(`SQL cannot hold the name ${JSON.stringify(name)}, which has half of a surrogate pair`);
+    json += `${json && ','}${JSON.stringify(name)}:${jsonOf(value[name])}`;
+  }
   return `{${json}}`;
 }

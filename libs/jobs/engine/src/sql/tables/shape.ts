@@ -2,6 +2,7 @@
 // column types, so no type rests on a sample.
 import { types } from 'node:util';
 import { isPlain } from '@synod/records';
+import { isWellFormed } from './row-lines';
 
 /** Kinds of values, as bits. */
 export const KIND = {
@@ -26,6 +27,10 @@ export const KIND = {
   floatCell: 1 << 15,
   /** Decimals, with one bit for each scale from 1 to `SCALE_MAX`. */
   decimalCells: 0x1ff << 16,
+  /** Bigint that a double would hold exactly. */
+  smallBigint: 1 << 25,
+  /** Text with half of a surrogate pair. Its line has a null instead. */
+  brokenText: 1 << 26,
 } as const;
 
 /** Maximum number of different fields at one place. Objects whose keys are data would otherwise give a column for each row. */
@@ -89,7 +94,7 @@ export class Shape {
 }
 
 function kindOf(value: unknown): number {
-  if (typeof value === 'string') return KIND.text;
+  if (typeof value === 'string') return isWellFormed(value) ? KIND.text : KIND.brokenText;
   if (typeof value === 'number') return Number.isSafeInteger(value) ? KIND.integer : KIND.float;
   if (typeof value === 'bigint') return integerKind(value);
   if (typeof value === 'boolean') return KIND.boolean;
@@ -100,7 +105,7 @@ function kindOf(value: unknown): number {
 }
 
 function integerKind(value: bigint): number {
-  if (Number.isSafeInteger(Number(value))) return KIND.integer;
+  if (Number.isSafeInteger(Number(value))) return KIND.smallBigint;
   if (BigInt.asIntN(64, value) === value) return KIND.int64;
   return BigInt.asIntN(128, value) === value ? KIND.int128 : KIND.hugeInteger;
 }
@@ -117,6 +122,6 @@ export function cellKind(cell: string): number {
     if (scale === undefined) return EXPONENT_CELL.test(cell) ? KIND.floatCell : KIND.text;
     return scale > SCALE_MAX ? KIND.floatCell : 1 << (15 + scale);
   }
-  const kind = cell.length < 16 ? KIND.integer : integerKind(BigInt(cell));
-  return kind === KIND.integer ? KIND.integerCell : kind === KIND.int64 ? KIND.int64Cell : KIND.text;
+  const kind = cell.length < 16 ? KIND.smallBigint : integerKind(BigInt(cell));
+  return kind === KIND.smallBigint ? KIND.integerCell : kind === KIND.int64 ? KIND.int64Cell : KIND.text;
 }

@@ -5,7 +5,7 @@ import { TAG } from './messages';
 import { parquetBranches } from './parquet-branches';
 import type { PassedFile } from './passed-file';
 import { type DeclaredTypes, RowBranch } from './row-branch';
-import type { PackedShape } from './shape';
+import { type PackedShape, Shape } from './shape';
 
 /** Table of a query, as the pipeline declares it. */
 export interface TableSpec {
@@ -28,6 +28,15 @@ export class Table {
     readonly spec: TableSpec,
   ) {
     this.rows = new RowBranch(database, `rows${index}`);
+  }
+
+  /** Returns the kinds of the values in the rows that have arrived, and of the bigints that `read` declares for files. */
+  shape(): Shape {
+    const shape = new Shape();
+    shape.merge(this.rows.shape.pack());
+    for (const [name, type] of Object.entries(this.spec.declared ?? {}))
+      if (type.startsWith('bigint')) shape.note({ [name]: 0n });
+    return shape;
   }
 
   receive(message: Buffer): void {

@@ -20,6 +20,7 @@ export type TestTable =
 export interface BenchOptions {
   readonly values?: Values;
   readonly limits?: JobLimits;
+  readonly writesRecords?: boolean;
   readonly report?: (report: ExecutorReport) => void;
   /** Runs after each batch of the result. */
   readonly onRows?: () => void;
@@ -48,7 +49,7 @@ export function folderForEachTest(): () => string {
 export async function query(
   text: string,
   tables: Readonly<Record<string, TestTable>> = {},
-  { values = {}, limits = {}, report = () => undefined, onRows }: BenchOptions = {},
+  { values = {}, limits = {}, writesRecords = false, report = () => undefined, onRows }: BenchOptions = {},
 ): Promise<Record<string, unknown>[]> {
   const messages: [number, Buffer][] = [];
   const specs: TableSpec[] = [];
@@ -69,7 +70,7 @@ export async function query(
   const context = { folder: path.join(scratch, 'sql'), limits, progress: new Progress(report) };
   const result: object[] = [];
   try {
-    for await (const rows of runQuery({ text, values, tables: specs }, messages, context)) {
+    for await (const rows of runQuery({ text, values, tables: specs, writesRecords }, messages, context)) {
       result.push(...rows);
       onRows?.();
     }
