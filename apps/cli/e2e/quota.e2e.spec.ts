@@ -103,6 +103,14 @@ it.each<[string, () => Promise<unknown>]>([
   });
 });
 
+it('the refused build of an index says that the index stays, and a drop removes it', async () => {
+  await expect(photos.collection('albums', { key: ['id'], indexes: { byViews: ['views'] } })).rejects.toMatchObject({
+    ...REFUSAL,
+    message: expect.stringContaining('the index byViews stays half built') as unknown,
+  });
+  expect(await albums.dropIndex('byViews')).toBe(true);
+});
+
 it('gRPC refuses the full namespace, and serves another one in the same batches', async () => {
   const [coordinator, storage] = [await addressOf('txn-coordinator'), await addressOf('storage-shard')];
   const enqueue = (name: string) =>

@@ -106,6 +106,7 @@ export { CollectionReader, type OpenCollection, readDefinitions } from './collec
 export { type FoundPage, PAGE_RECORDS, type PageRequest, readFirst, readPage } from './queries/page';
 export { countMatches, Execution, explainQuery, type QueryScope, rehearse, WASTE } from './queries/execution';
 export type { Match } from './queries/step';
+export { readSample } from './queries/sample';
 export { type Spent, StepRecord } from './queries/step-record';
 export { decodeStep, type RemoteStep, runStep } from './queries/remote-step';
 export { checkCollection } from './check';

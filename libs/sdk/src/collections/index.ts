@@ -23,6 +23,7 @@ import { declarationOf } from './declaration';
 import { Shares } from './live/shares';
 import { begin, flagOf } from './options';
 import { declare } from './upkeep/definitions';
+import { refuseDoomedBuilds } from './upkeep/index-build';
 import { newestRow } from './writes/single-write';
 
 export function openCollections(client: Omit<ClientParts, 'shares' | 'turns' | 'searched'>): Collections {
@@ -72,6 +73,7 @@ async function openDeclared(
   const { background, ...buildOptions } = options;
   const inBackground = flagOf({ background }, 'background');
   const context = contextOf(parts, layout, declarationOf(layout, declaration));
+  await refuseDoomedBuilds(context, call);
   await declare(context, call);
   const collection = new StoredCollection(context);
   if (inBackground) collection.buildInBackground(buildOptions);

@@ -160,14 +160,30 @@ it(
         expect(await query.first()).toEqual(POSTS[0]);
         expect(scans).toHaveBeenCalled();
       }
+      const before = await stored(synod);
       for (const index of [byText, byRank, byMember, { fields: ['id'], where: ADMIN }])
         await expect(declare(synod, { index })).rejects.toThrow('synod upgrade finalize');
-      expect((await posts.describe()).indexes).toEqual([]);
+      // Even an index that is dropped again would have counted in `nextId`, and refused writers meanwhile.
+      expect(String(await stored(synod))).toBe(String(before));
       await new StoreAdmin(asOperator()).finalizeUpgrade();
       await declare(synod, { byText });
       scans.mockClear();
       for (const query of queries) expect(await query.first()).toEqual(POSTS[0]);
       expect(scans).not.toHaveBeenCalled();
+    },
+    { initialStoreVersion: 6 },
+  ),
+);
+
+it(
+  'before finalize, a build that meets a rare array of objects drops its index, and a nested field needs no upgrade',
+  onCluster(
+    async ({ synod }) => {
+      const posts = await declare(synod);
+      await posts.insertMany(Array.from({ length: 300 }, (_, id) => ({ id, members: id === 150 ? [{}] : {}, by: {} })));
+      await expect(declare(synod, { byMember })).rejects.toThrow(/upgrade finalize.*byMember was not created/);
+      await declare(synod, { byAuthor: ['by.name'] });
+      expect((await posts.describe()).indexes).toMatchObject([{ name: 'byAuthor', state: 'ready' }]);
     },
     { initialStoreVersion: 6 },
   ),
