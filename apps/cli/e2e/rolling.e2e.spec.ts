@@ -40,6 +40,7 @@ it.each(PREVIOUS)(
       const ballast = Array.from({ length: 500 }, (_, index) => `ballast/${index}`);
       for (const key of ballast) await client.kv.put(key, key.padEnd(100_000));
 
+      await expect(cluster.synod('upgrade', 'finalize')).rejects.toThrow('its nodes run an earlier release');
       await roll(['consensus-1', 'consensus-2', 'storage-shard-1'], 'present');
       await cluster.addStorage();
       await cluster.synod('moves', '--wait');

@@ -2,6 +2,7 @@ import { readFile } from 'node:fs/promises';
 import path from 'node:path';
 import { Command } from 'commander';
 import { readStoreState, STORE_VERSION } from '@synod/metadata';
+import { SynodError } from '@synod/runtime';
 import { table } from '../format';
 import { type EndpointOptions, withClient, withEndpoints } from '../session';
 import { SYNOD } from '../terminal';
@@ -47,6 +48,14 @@ function nextStep(storeVersion: number, oldNodes: readonly string[]): string {
 
 async function finalize(options: EndpointOptions): Promise<void> {
   const { storeVersion } = await withClient(options, ({ etcd }) => order(etcd, ADMIN.FinalizeUpgrade, {}));
+  // Nodes that all run an earlier release know of no later version, and so report success.
+  if (storeVersion < STORE_VERSION) {
+    const advice = `its nodes run an earlier release, and "${SYNOD} upgrade" names them`;
+    throw new SynodError(
+      'failed-precondition',
+      `the cluster uses store version ${storeVersion}, not ${STORE_VERSION}; ${advice}`,
+    );
+  }
   process.stdout.write(`the cluster uses store version ${storeVersion}\n`);
 }
 

@@ -26,7 +26,7 @@ export class Scratch {
     if (root === undefined)
       throw new SynodError(
         'failed-precondition',
-        'the stages of this pipeline need a place for the rows between them; start the masters with --scratch FOLDER or --scratch s3://BUCKET/FOLDER, which all masters and workers must reach',
+        'the stages of this pipeline need a place for the rows between them; start the masters with --scratch FOLDER or --scratch s3://BUCKET/FOLDER, which all masters and workers must reach; if "synod host" has run since an earlier release, restart it',
       );
     try {
       await jobOutput(this.fileSystem, `${root}/${pipeline}`, pipeline).probe();
