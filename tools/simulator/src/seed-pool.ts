@@ -1,6 +1,7 @@
 import { fork, type ChildProcess } from 'node:child_process';
 import type { AreaName } from './areas';
 import { limitHang, runQueueMs } from './hang-limit';
+import { isNice, makeSessionNice } from './low-priority';
 import type { SeedResult } from './seed-result';
 
 /** Time limit for a run: ten times the longest expected duration. */
@@ -27,6 +28,8 @@ export interface Run {
 /** Child process that simulates one run at a time. The process starts when `run` is called. */
 export class SeedProcess {
   private child: ChildProcess | undefined;
+  /** Whether the child's session has the priority that it should have. */
+  private hasPriority = false;
 
   /**
    * @param program path of the bundled `seed-main.ts`, which may contain a planted bug
@@ -43,7 +46,9 @@ export class SeedProcess {
       stdio: ['ignore', 'ignore', 'inherit', 'ipc'],
       execPath: NODE,
       execArgv: NODE_FLAGS,
+      detached: isNice(),
     });
+    this.hasPriority ||= !isNice() || makeSessionNice(this.child.pid);
     const result = await ask(this.child, { area, seed, mutant });
     // A check ends only the simulated world, but a crash may leave the process in an invalid state.
     if (result.fault?.by === 'crash') this.kill();
@@ -54,6 +59,7 @@ export class SeedProcess {
   kill(): void {
     this.child?.kill('SIGKILL');
     this.child = undefined;
+    this.hasPriority = false;
   }
 }
 
