@@ -32,7 +32,19 @@ install_duckdb() {
   export NODE_PATH="$scratch/duckdb/node_modules"
 }
 
+# Node 24 simulates a quarter faster than Node 20. All other tests keep the machine's Node.
+install_simulator_node() {
+  [ "$(node -p 'parseInt(process.versions.node)')" -lt 24 ] || return 0
+  if micromamba create -q -y -p "$scratch/node" -c conda-forge nodejs=24 >/dev/null; then
+    export SYNOD_SIMULATOR_NODE="$scratch/node/bin/node"
+    echo "seeds run on Node $("$SYNOD_SIMULATOR_NODE" --version)"
+  else
+    echo 'could not install Node 24'
+  fi
+}
+
 install_gate_tools() {
+  install_simulator_node
   install_missing curl=curl etcd=etcd-server etcdctl=etcd-client chromium=chromium sqlite3=sqlite3
   install_from_conda grpcurl grpcurl
   /usr/bin/python3 -c 'import grpc, google.protobuf' 2>/dev/null || install_from_debian python3-grpcio python3-protobuf ||

@@ -2,8 +2,7 @@ import { IN_CAMPAIGN } from '@synod/harness';
 import { dayOf, type Synod } from '@synod/sdk';
 import { operating, type Release } from './elastic/operated-cluster';
 
-/** The gate takes the newest and the oldest. */
-const PREVIOUS: readonly Release[] = IN_CAMPAIGN ? ['version-6', 'version-5', 'version-4'] : ['version-6', 'version-4'];
+const PREVIOUS: readonly Release[] = IN_CAMPAIGN ? ['version-6', 'version-5', 'version-4'] : ['version-6'];
 
 /** Adds a record, and reads all through an index, with the calls that release 0.3.0 has. */
 async function addNote(synod: Pick<Synod, 'collection'>, id: number): Promise<void> {
