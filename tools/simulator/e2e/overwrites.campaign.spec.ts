@@ -138,15 +138,17 @@ class Load {
   async read(): Promise<{ current: number; liveBytes: number }> {
     const found = { current: 0, liveBytes: 0 };
     for (const { shard, numbers } of this.shards) {
-      for (let start = 0; start < numbers.length; start += BATCH_PUTS) {
+      for (let start = 0; start < numbers.length;) {
         const part = numbers.slice(start, start + BATCH_PUTS);
         const answer = await this.client.store.router.send(
           { kind: 'get', shard, keys: part.map(keyOf), wait: true },
           PATIENT,
         );
-        part.forEach((number, index) => {
-          const got = answer.kind === 'got' ? answer.values[index] : undefined;
-          if (typeof got !== 'object' || got.value?.equals(valueOf(this.lastPuts[number] as number)) !== true) return;
+        // A shard answers only the first keys if its slice of time ends.
+        start += answer.values.length;
+        answer.values.forEach((got, index) => {
+          const number = part[index] as number;
+          if (got === 'locked' || got.value?.equals(valueOf(this.lastPuts[number] as number)) !== true) return;
           found.current++;
           found.liveBytes += `${PREFIX}${number}`.length + VALUE_BYTES;
         });
