@@ -321,6 +321,19 @@ it('that are cut off from the others reject requests with a reason', async () =>
   expect(await cluster.settle(cluster.node('n1').host.range(get('a'), true))).toMatchObject({ count: 0n });
 });
 
+it('a follower that can no longer call its leader ends the streams that are already open', async () => {
+  const cluster = new Cluster(6);
+  const { world } = cluster;
+  const leader = await cluster.bootstrapped();
+  const { nodeId, host } = cluster.living.find((node) => node !== leader)!;
+  await world.run(world.now + 5_000_000);
+  let ended;
+  host.leaderWatch.whileLed(new Promise(() => undefined)).catch((error: EtcdError) => (ended = error.code));
+  world.network.firewall(NAMES.filter((to) => to !== nodeId).map((to) => ({ from: nodeId, to })));
+  await world.run(world.now + 20_000_000);
+  expect([host.group.status().leader, ended]).toEqual([leader.nodeId, 'no-leader']);
+});
+
 it('a leader with a lease answers reads alone, but issues a timestamp only after a majority has confirmed it', async () => {
   const cluster = new Cluster(7);
   cluster.leases = { maxClockDriftPpm: 200 };

@@ -92,6 +92,7 @@ export class ConsensusNode {
       membership.addresses,
       (member) => replicas.versionOf(member),
       (member) => replicas.isResponsive(member),
+      () => tasks.leaderChanged(),
     );
     const tokens = options.tokens?.(clusterId);
     this.host = new CoordinationHost({

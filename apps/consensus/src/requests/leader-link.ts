@@ -88,8 +88,10 @@ export class LeaderLinks implements LeaderLink {
     /** Returns the version of the peer protocol that a member speaks; undefined if the member is not connected. */
     private readonly versionOf: (member: NodeId) => number | undefined = () => undefined,
     isResponsive: (member: NodeId) => boolean = () => false,
+    /** Called when `cannotCall` has become true for a member. */
+    failed: () => void = () => undefined,
   ) {
-    this.checks = new CallCheck(ports.timers, { answers: (member) => this.answers(member), isResponsive });
+    this.checks = new CallCheck(ports.timers, { answers: (member) => this.answers(member), isResponsive, failed });
   }
 
   cannotCall(member: NodeId): boolean {

@@ -163,6 +163,19 @@ export const LASTING_MUTANTS: readonly Mutant[] = [
     test: { file: 'libs/runtime/src/request-server.spec.ts', title: 'a patient client leaves a server that is stuck' },
   },
   {
+    name: 'member-keeps-streams-without-calls',
+    area: 'lasting',
+    breaks:
+      'A member that can no longer call its leader ends its open streams. It could not fetch a snapshot for them.',
+    file: 'libs/replication/groups/src/peers/call-check.ts',
+    find: 'this.parts.failed?.();',
+    replace: '',
+    test: {
+      file: 'apps/consensus/src/node.sim.spec.ts',
+      title: 'a follower that can no longer call its leader ends the streams that are already open',
+    },
+  },
+  {
     name: 'cut-off-leader-never-learns',
     area: 'lasting',
     breaks: 'An unfit leader that hears no majority steps down, although it proposes nothing.',

@@ -9,6 +9,8 @@ interface Parts {
   answers(peer: NodeId): Promise<boolean>;
   /** Reports whether a peer's heartbeats arrive. */
   isResponsive(peer: NodeId): boolean;
+  /** Called when `cannotCall` has become true for a peer. */
+  failed?(): void;
 }
 
 /**
@@ -50,7 +52,10 @@ export class CallCheck {
   private checked(peer: NodeId, answers: boolean): void {
     if (this.isStopped) return;
     if (answers || !this.parts.isResponsive(peer)) this.failing.delete(peer);
-    else this.failing.add(peer);
+    else if (!this.failing.has(peer)) {
+      this.failing.add(peer);
+      this.parts.failed?.();
+    }
     const cancel = this.timers.after(PAUSE_US, () => {
       this.checks.delete(peer);
       if (this.failing.has(peer)) this.suspect(peer);
