@@ -64,28 +64,43 @@ describe('shards of unequal size', () => {
     expect([small, degraded, paused].map((store) => store.step())).toEqual([false, false, false]);
   });
 
+  const stores = fc.tuple(
+    fc.integer({ min: 4, max: 10 }),
+    fc.integer({ min: 3, max: 5 }),
+    fc.array(fc.constantFrom(0, 0, 10, 200, 512, 3_000), { minLength: 32, maxLength: 32 }),
+  );
+
+  /** Settles a store whose moves end out of order, and checks its placement. Returns the number of copies. */
+  function settle([nodeCount, zoneCount, mebibytes]: [number, number, number[]]): number {
+    const store = aStore(nodeCount, 32, zoneCount);
+    const counts = totals(store, holds);
+    publish(store, ({ shard }) => ({ bytes: mebibytes[shard]! * MIB }));
+    for (let step = 0; step < 12; step++) store.step((shard) => shard % 3 === step >> 2);
+    store.settle();
+    expect(totals(store, holds)).toEqual(counts);
+    for (const { report } of store.shards)
+      expect(new Set(report.members.map(({ nodeId }) => Number(nodeId.slice(1)) % zoneCount)).size).toBe(3);
+    return store.copies;
+  }
+
   it('settle with the same numbers of replicas and with distinct zones, in whatever order the moves end', () => {
-    const sizes = fc.array(fc.constantFrom(0, 0, 10, 200, 512, 3_000), { minLength: 32, maxLength: 32 });
     let copies = 0;
-    const settles = fc.property(
-      fc.integer({ min: 4, max: 10 }),
-      fc.integer({ min: 3, max: 5 }),
-      sizes,
-      (nodeCount, zoneCount, mebibytes) => {
-        const store = aStore(nodeCount, 32, zoneCount);
-        const counts = totals(store, holds);
-        publish(store, ({ shard }) => ({ bytes: mebibytes[shard]! * MIB }));
-        for (let step = 0; step < 12; step++) store.step((shard) => shard % 3 === step >> 2);
-        store.settle();
-        expect(totals(store, holds)).toEqual(counts);
-        expect(store.copies).toBeLessThan(32);
-        for (const { report } of store.shards)
-          expect(new Set(report.members.map(({ nodeId }) => Number(nodeId.slice(1)) % zoneCount)).size).toBe(3);
-        copies += store.copies;
-      },
-    );
+    const settles = fc.property(stores, (sizes) => void (copies += settle(sizes)));
     fc.assert(settles, FEW_RUNS);
     expect(copies).toBeGreaterThan(FEW_RUNS.numRuns);
+  });
+
+  // The seed is fixed, because no planner keeps this limit for all sizes: see the next test.
+  it('usually settle with fewer copies than there are shards', () => {
+    const isCheap = fc.property(stores, (sizes) => settle(sizes) < 32);
+    fc.assert(isCheap, { ...FEW_RUNS, seed: 1 });
+  });
+
+  it('take no needless copy if they need many', () => {
+    const empty = [0, 5, 8, 9, 13, 18, 26, 27, 28, 29];
+    const mebibytes = Array.from({ length: 32 }, (_, shard) => (empty.includes(shard) ? 0 : 200)).with(22, 3_000);
+    // Of all placements that need no further swap, the nearest differs in 40 replicas.
+    expect(settle([9, 3, mebibytes])).toBe(40);
   });
 });
 
