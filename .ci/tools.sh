@@ -68,11 +68,24 @@ install_stub_tools() {
   install_from_conda python-grpc-tools-protoc grpcio-tools grpcio-status
 }
 
+# Installs the container engines and Kubernetes for the tests of docs/operate/deployment.md.
+install_deployment_tools() {
+  install_from_debian podman netavark aardvark-dns slirp4netns catatonit debootstrap iptables openssh-client containerd \
+    containernetworking-plugins || echo 'could not install the tools for containers'
+  install_from_conda docker docker-cli
+  install_from_conda docker-compose docker-compose
+  micromamba create -q -y -p "$scratch/kubernetes" -c conda-forge kubernetes-{client,node,server}=1.34 coredns >/dev/null ||
+    echo 'could not install Kubernetes'
+  # The machine's own kubectl may belong to a cloud's SDK, or to another version.
+  export PATH="$scratch/kubernetes/bin:$PATH"
+}
+
 install_campaign_tools() {
   install_duckdb
   install_gate_tools
   install_missing promtool=prometheus h2load=nghttp2-client script=bsdutils unshare=util-linux ip=iproute2 mount=mount \
     systemd-notify=systemd python3=python3 nft=nftables vde_switch=vde-switch wirefilter=vde-wirefilter faketime=faketime
   install_stub_tools
+  install_deployment_tools
   install_from_conda weed seaweedfs
 }
