@@ -1,3 +1,4 @@
+import { randomBytes } from 'node:crypto';
 import { existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -13,7 +14,8 @@ const SHAPE = { consensus: 1, 'storage-shard': 1, 'txn-coordinator': 0, 'mapredu
 const CHANGE_SETTINGS = serviceDefinition('synod.consensus.v1.StoreAdmin').ChangeSettings;
 /** Disk space that the node may fill during the test before it reaches its free-space reserve. */
 const ROOM_BYTES = 300 << 20;
-const VALUE = Buffer.alloc(256 << 10, 'v');
+/** Random, because compression would otherwise make room before any garbage is collected. */
+const VALUE = randomBytes(256 << 10);
 /** Folder on a file system that other programs rarely write to, so that the free space stays stable during the test. */
 const QUIET_FOLDER = process.env.SYNOD_QUIET_FOLDER ?? (existsSync('/dev/shm') ? '/dev/shm' : tmpdir());
 
