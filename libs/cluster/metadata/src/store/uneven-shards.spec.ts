@@ -98,7 +98,8 @@ describe('shards of unequal size', () => {
 
   it('take no needless copy if they need many', () => {
     const empty = [0, 5, 8, 9, 13, 18, 26, 27, 28, 29];
-    const mebibytes = Array.from({ length: 32 }, (_, shard) => (empty.includes(shard) ? 0 : 200)).with(22, 3_000);
+    const mebibytes = Array.from({ length: 32 }, (_, shard): number => (empty.includes(shard) ? 0 : 200));
+    mebibytes[22] = 3_000;
     // Of all placements that need no further swap, the nearest differs in 40 replicas.
     expect(settle([9, 3, mebibytes])).toBe(40);
   });
