@@ -167,9 +167,9 @@ export const LASTING_MUTANTS: readonly Mutant[] = [
     area: 'lasting',
     breaks:
       'A member that can no longer call its leader ends its open streams. It could not fetch a snapshot for them.',
-    file: 'libs/replication/groups/src/peers/call-check.ts',
-    find: 'this.parts.failed?.();',
-    replace: '',
+    file: 'apps/consensus/src/requests/leader-link.ts',
+    find: 'isResponsive, failed }',
+    replace: 'isResponsive }',
     test: {
       file: 'apps/consensus/src/node.sim.spec.ts',
       title: 'a follower that can no longer call its leader ends the streams that are already open',
