@@ -119,7 +119,7 @@ export class StorageNode implements RequestNode {
     this.routing.store.onChange((change) => this.metadataChanged(change));
     const throttle = new Throttle(options, this.routing);
     const silentPeers = (): NodeId[] => (this.hosting ? this.replicas.replication.silentPeers() : []);
-    this.reach = new StorageReach(ports, { routing: this.routing, timestamps, silentPeers });
+    this.reach = new StorageReach(ports, { nodeId, routing: this.routing, timestamps, silentPeers });
     this.replicas = new ShardReplicas({ ...options, service: this.reach }, this.tasks, throttle, (shard) =>
       this.createHost(shard),
     );
@@ -272,7 +272,7 @@ export class StorageNode implements RequestNode {
       return await runAtShard(host, request, work);
     } catch (error) {
       const hint = error instanceof SynodError && request.kind !== 'get-recent' ? error.details.hint : undefined;
-      if (hint !== undefined) this.reach.redirected(hint);
+      if (hint !== undefined) this.reach.redirected(request.shard, hint);
       throw this.withdrawal.explain(error);
     }
   }

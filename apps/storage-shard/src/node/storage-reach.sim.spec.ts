@@ -79,3 +79,24 @@ it('a node that is cut off from its leader counts the shard as without a majorit
   await bench.pass(5);
   expect(vacancies?.countWithoutMajority()).toBeGreaterThan(0);
 });
+
+it('a leader that the members cannot call does not hand over to a voter with the same fault', async () => {
+  const bench = await MoveBench.start(1);
+  // With five voters, three sound ones remain as a majority.
+  for (const name of ['s4', 's5']) await bench.move('nobody', name);
+  await bench.elect('s1');
+  expect(bench.voters).toHaveLength(5);
+  const followers = ['s2', 's3', 's4', 's5'];
+  for (const name of followers)
+    jest
+      .spyOn(bench.node(name).host.routing.routes, 'isHiddenFromMembers')
+      .mockImplementation(async ({ nodeId }) => nodeId === 's1' || nodeId === 's2');
+
+  const leaders = new Set();
+  for (let second = 0; second < 15; second++) {
+    // A client that gets no answer from the leader asks the followers.
+    if (bench.leaderOf(0)?.name === 's1') for (const name of followers) writeAt(bench, name);
+    for (const name of await leadersDuring(bench, 1)) leaders.add(name);
+  }
+  expect([...leaders]).toEqual(['s1', expect.stringMatching(/s[345]/)]);
+});

@@ -2,6 +2,7 @@ import { CallCheck, type NodeId, type ServiceReach } from '@synod/groups';
 import { LinkReport, type UnreachableNode } from '@synod/metadata';
 import type { Routing, TimestampClient } from '@synod/routing';
 import { type Clock, SynodError, type Timers } from '@synod/runtime';
+import type { ShardId } from '@synod/two-phase-commit';
 
 /** Wait for a timestamp after which this node tells its peers. Most elections of an oracle end sooner. */
 const TIMESTAMP_US = 1_500_000;
@@ -9,6 +10,7 @@ const TIMESTAMP_US = 1_500_000;
 const REDIRECTS = { lastingUs: 1_500_000, pauseUsMax: 6_000_000 } as const;
 
 interface Parts {
+  readonly nodeId: NodeId;
   readonly routing: Routing;
   readonly timestamps: TimestampClient;
   /** Returns the storage nodes whose heartbeats do not arrive. */
@@ -39,8 +41,11 @@ export class StorageReach implements ServiceReach {
     });
   }
 
-  /** Records that a client was sent to a leader. The client may have come from there, so the leader must learn if nobody can call it. */
-  redirected(address: string): void {
+  /**
+   * Records that a client was sent to a shard's leader. The client may have come from there, so the leader must learn if nobody can call it.
+   * The shard's other voters are checked at the same time. One with the same fault then gets no leadership, or soon passes it on.
+   */
+  redirected(shard: ShardId, address: string): void {
     const { routing } = this.parts;
     const latestUs = this.ports.clock.monotonicUs();
     const before = this.redirects.get(address);
@@ -50,7 +55,9 @@ export class StorageReach implements ServiceReach {
     this.redirects.set(address, { firstUs: isLasting ? latestUs : firstUs, latestUs });
     routing.routes.suspect(address);
     const leader = isLasting ? routing.routes.registeredAt(address) : undefined;
-    if (leader !== undefined) this.relays.suspect(leader.nodeId);
+    if (leader === undefined) return;
+    const voters = routing.membersOf(shard).filter(({ nodeId, learner }) => !learner && nodeId !== this.parts.nodeId);
+    for (const { nodeId } of [leader, ...voters]) this.relays.suspect(nodeId);
   }
 
   stop(): void {

@@ -251,6 +251,18 @@ export const LASTING_MUTANTS: readonly Mutant[] = [
     },
   },
   {
+    name: 'successors-are-not-checked',
+    area: 'lasting',
+    breaks: 'A follower that checks its leader checks the other voters too.',
+    file: 'apps/storage-shard/src/node/storage-reach.ts',
+    find: 'of [leader, ...voters])',
+    replace: 'of [leader, ...voters.slice(0, 0)])',
+    test: {
+      file: STORAGE_SPEC,
+      title: 'a leader that the members cannot call does not hand over to a voter with the same fault',
+    },
+  },
+  {
     name: 'quorums-are-counted-only-at-a-vote',
     area: 'lasting',
     breaks: 'A leader delivers every instance that has a quorum, although no further vote comes.',
