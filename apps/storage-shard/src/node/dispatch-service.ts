@@ -20,6 +20,7 @@ import { BARE_COUNTS, findQueues, queueOf, readPage, type StoreClient } from '@s
 import type { ShardId } from '@synod/two-phase-commit';
 import type { BackgroundTask } from '../maintenance/background-task';
 import type { RequestNode } from '../requests/declaration';
+import type { StorageReach } from './storage-reach';
 
 /** Maximum number of workers that wait at this node. */
 const POLLS_MAX = 65_536;
@@ -36,7 +37,7 @@ export class DispatchService implements BackgroundTask {
   private bare: readonly QueueKeys[] = [];
 
   constructor(
-    private readonly node: Pick<RequestNode, 'hostOf' | 'replicas'>,
+    private readonly node: Pick<RequestNode, 'hostOf' | 'replicas'> & { readonly reach: Pick<StorageReach, 'refused'> },
     private readonly store: Pick<StoreClient, 'routing' | 'router' | 'timestamps' | 'direct' | 'watches' | 'holds'>,
     private readonly guard: Guard,
     private readonly ports: ClientPorts & { readonly scheduler: Scheduler },
@@ -123,7 +124,13 @@ export class DispatchService implements BackgroundTask {
     if (request.kind === 'take') permit.checkKey('write', Buffer.from(keys.due));
     if (this.store.routing.cluster === undefined)
       throw new SynodError('unavailable', 'the node has not joined its cluster yet');
-    this.node.hostOf(this.shardOf(keys)).leadership.current();
+    const shard = this.shardOf(keys);
+    try {
+      this.node.hostOf(shard).leadership.current();
+    } catch (error) {
+      this.node.reach.refused(shard, error);
+      throw error;
+    }
     return this.dispatchers.handle(request, isAbandoned);
   }
 

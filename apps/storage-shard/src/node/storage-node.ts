@@ -271,8 +271,7 @@ export class StorageNode implements RequestNode {
       }
       return await runAtShard(host, request, work);
     } catch (error) {
-      const hint = error instanceof SynodError && request.kind !== 'get-recent' ? error.details.hint : undefined;
-      if (hint !== undefined) this.reach.redirected(request.shard, hint);
+      if (request.kind !== 'get-recent') this.reach.refused(request.shard, error);
       throw this.withdrawal.explain(error);
     }
   }

@@ -1,3 +1,5 @@
+import { dispatchProtocol } from '@synod/messages';
+import { QueueKeys } from '@synod/queues';
 import { MoveBench } from '../testing/move-bench';
 import { onePhaseOf } from '../testing/requests';
 
@@ -26,6 +28,24 @@ async function leadersDuring(bench: MoveBench, seconds: number): Promise<string[
   };
   await bench.world.run(note, seconds * 1_000_000);
   return leaders;
+}
+
+/** Lets the probes of some nodes find that the members cannot connect to the `hidden` nodes. */
+function hide(bench: MoveBench, nodes: string[], hidden: string[]) {
+  for (const name of nodes)
+    jest
+      .spyOn(bench.node(name).host!.routing.routes, 'isHiddenFromMembers')
+      .mockImplementation(async ({ nodeId }) => hidden.includes(nodeId));
+}
+
+/** Returns the leaders that shard 0 has in turn, while a client that gets no answer from `s1` asks the followers once a second. */
+async function leadersWhileAsking(bench: MoveBench, askFollowers: () => void) {
+  const leaders = new Set();
+  for (let second = 0; second < 15; second++) {
+    if (bench.leaderOf(0)?.name === 's1') askFollowers();
+    for (const name of await leadersDuring(bench, 1)) leaders.add(name);
+  }
+  return [...leaders];
 }
 
 /** Starts a write at a node. The returned list gets the kind of the answer or of the error. */
@@ -87,16 +107,35 @@ it('a leader that the members cannot call does not hand over to a voter with the
   await bench.elect('s1');
   expect(bench.voters).toHaveLength(5);
   const followers = ['s2', 's3', 's4', 's5'];
-  for (const name of followers)
-    jest
-      .spyOn(bench.node(name).host.routing.routes, 'isHiddenFromMembers')
-      .mockImplementation(async ({ nodeId }) => nodeId === 's1' || nodeId === 's2');
+  hide(bench, followers, ['s1', 's2']);
+  const write = () => followers.forEach((name) => writeAt(bench, name));
+  expect(await leadersWhileAsking(bench, write)).toEqual(['s1', expect.stringMatching(/s[345]/)]);
+});
 
-  const leaders = new Set();
-  for (let second = 0; second < 15; second++) {
-    // A client that gets no answer from the leader asks the followers.
-    if (bench.leaderOf(0)?.name === 's1') for (const name of followers) writeAt(bench, name);
-    for (const name of await leadersDuring(bench, 1)) leaders.add(name);
-  }
-  expect([...leaders]).toEqual(['s1', expect.stringMatching(/s[345]/)]);
+it('a leader that the members cannot call hands over, although only the workers of a queue miss it', async () => {
+  const bench = await aBench();
+  const queue = [...'abcdefgh'].find((name) => bench.routing.shardOf(Buffer.from(new QueueKeys(name).settings)) === 0);
+  const followers = ['s2', 's3'];
+  hide(bench, followers, ['s1']);
+  const { transport } = bench.ports.get('s4')!;
+  const ignoring = { receive: () => undefined, closed: () => undefined };
+  const connections = followers.map((name) => transport.connect(dispatchProtocol(), `${name}:2500`, ignoring));
+  let id = 0;
+  const poll = () => connections.forEach((each) => each.send({ id: ++id, body: { kind: 'count', queue } }));
+  expect(await leadersWhileAsking(bench, poll)).toEqual(['s1', expect.stringMatching(/s[23]/)]);
+});
+
+it('a leader that lacks a route hands over for as long as it cannot call most members', async () => {
+  const bench = await aBench();
+  const { routes } = bench.node('s1').host!.routing;
+  const isCutOff = jest.spyOn(routes, 'isCutOffFromMembers').mockResolvedValue(false);
+  await bench.pass(5);
+  expect(isCutOff).not.toHaveBeenCalled();
+
+  jest.spyOn(routes, 'lacksRoute', 'get').mockReturnValue(true);
+  expect(await leadersDuring(bench, 10)).toEqual(['s1']);
+  isCutOff.mockResolvedValue(true);
+  expect(await leadersDuring(bench, 20)).toEqual(['s1', expect.stringMatching(/s[23]/)]);
+  isCutOff.mockResolvedValue(false);
+  expect((await leadersDuring(bench, 15)).slice(1)).toEqual(['s1']);
 });

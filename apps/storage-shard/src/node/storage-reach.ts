@@ -17,12 +17,14 @@ interface Parts {
   silentPeers(): readonly NodeId[];
 }
 
-/** Knows what a storage node cannot reach: the oracle, and other nodes. */
+/** Knows what a storage node cannot reach: the oracle, the members, and other nodes. */
 export class StorageReach implements ServiceReach {
   readonly links: LinkReport;
   private isAsking = false;
   /** Checks whether the members can relay clients to a peer. */
   private readonly relays: CallCheck;
+  /** Checks whether this node can call most members. Its only subject is this node. */
+  private readonly members: CallCheck;
   /** Times of the first and the latest redirect in a row, by the leader's address. */
   private readonly redirects = new Map<string, { readonly firstUs: number; readonly latestUs: number }>();
 
@@ -39,13 +41,19 @@ export class StorageReach implements ServiceReach {
       },
       isResponsive: (nodeId) => !parts.silentPeers().includes(nodeId),
     });
+    this.members = new CallCheck(ports.timers, {
+      answers: async () => !(await routing.routes.isCutOffFromMembers()),
+      isResponsive: () => true,
+    });
   }
 
   /**
-   * Records that a client was sent to a shard's leader. The client may have come from there, so the leader must learn if nobody can call it.
+   * Notes a refusal that sends a client to a shard's leader. The client may have come from there, so the leader must learn if nobody can call it.
    * The shard's other voters are checked at the same time. One with the same fault then gets no leadership, or soon passes it on.
    */
-  redirected(shard: ShardId, address: string): void {
+  refused(shard: ShardId, error: unknown): void {
+    const address = error instanceof SynodError ? error.details.hint : undefined;
+    if (address === undefined) return;
     const { routing } = this.parts;
     const latestUs = this.ports.clock.monotonicUs();
     const before = this.redirects.get(address);
@@ -62,10 +70,14 @@ export class StorageReach implements ServiceReach {
 
   stop(): void {
     this.relays.stop();
+    this.members.stop();
   }
 
   lacks(): string | undefined {
-    if (this.parts.timestamps.waitUs < TIMESTAMP_US) return undefined;
+    const { nodeId, routing, timestamps } = this.parts;
+    // A leader calls other shards, as for a queue. Small requests for timestamps may pass where no relay does.
+    if (routing.routes.lacksRoute) this.members.suspect(nodeId);
+    if (timestamps.waitUs < TIMESTAMP_US) return this.members.cannotCall(nodeId) ? 'calls to most members' : undefined;
     // A node that has handed over needs no timestamps, and would never learn that the oracle is back.
     this.askOracle();
     return 'timestamps';

@@ -4,6 +4,7 @@ const ROUTES = 'libs/cluster/routing/src/routing/routes.ts';
 const ROUTES_SPEC = 'libs/cluster/routing/src/routing/routes.spec.ts';
 const FITNESS = 'libs/replication/groups/src/peers/fitness.ts';
 const FITNESS_SPEC = 'libs/replication/groups/src/peers/fitness.sim.spec.ts';
+const STORAGE_REACH = 'apps/storage-shard/src/node/storage-reach.ts';
 const STORAGE_SPEC = 'apps/storage-shard/src/node/storage-reach.sim.spec.ts';
 const ORACLE_SPEC = 'apps/consensus/src/cluster/timestamp-service.sim.spec.ts';
 const CALLS_FAIL = ['every-call-works-again', 'no-call-fails-after-the-limit', 'new-client-works'];
@@ -200,7 +201,7 @@ export const LASTING_MUTANTS: readonly Mutant[] = [
     name: 'idle-node-takes-itself-for-fit',
     area: 'links',
     breaks: 'A node asks the oracle when a peer says that it is unfit.',
-    file: 'apps/storage-shard/src/node/storage-reach.ts',
+    file: STORAGE_REACH,
     find: 'peerBecameUnfit(): void {\n    this.askOracle();',
     replace: 'peerBecameUnfit(): void {',
     test: {
@@ -254,12 +255,36 @@ export const LASTING_MUTANTS: readonly Mutant[] = [
     name: 'successors-are-not-checked',
     area: 'lasting',
     breaks: 'A follower that checks its leader checks the other voters too.',
-    file: 'apps/storage-shard/src/node/storage-reach.ts',
+    file: STORAGE_REACH,
     find: 'of [leader, ...voters])',
     replace: 'of [leader, ...voters.slice(0, 0)])',
     test: {
       file: STORAGE_SPEC,
       title: 'a leader that the members cannot call does not hand over to a voter with the same fault',
+    },
+  },
+  {
+    name: 'redirected-polls-go-unnoticed',
+    area: 'lasting',
+    breaks: "A follower checks its leader when it keeps redirecting a queue's workers.",
+    file: 'apps/storage-shard/src/node/dispatch-service.ts',
+    find: 'this.node.reach.refused(shard, error);',
+    replace: '',
+    test: {
+      file: STORAGE_SPEC,
+      title: 'a leader that the members cannot call hands over, although only the workers of a queue miss it',
+    },
+  },
+  {
+    name: 'leader-without-relays-stays',
+    area: 'lasting',
+    breaks: 'A leader that lacks a route, and cannot call most members, is unfit.',
+    file: STORAGE_REACH,
+    find: 'if (routing.routes.lacksRoute) this.members.suspect(nodeId);',
+    replace: '',
+    test: {
+      file: STORAGE_SPEC,
+      title: 'a leader that lacks a route hands over for as long as it cannot call most members',
     },
   },
   {

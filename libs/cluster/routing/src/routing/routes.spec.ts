@@ -138,6 +138,30 @@ it('a node is hidden if most members cannot connect to it, but not if they refus
   expect(await isHidden({ [VIA.c1]: 'permission-denied', [VIA.c2]: 'unimplemented' })).toBe(false);
 });
 
+it('a process is cut off if most members do not answer it directly', async () => {
+  const isCutOff = (answers: Parameters<typeof bench>[0]) => {
+    const { routes, time } = bench(answers);
+    return time.until(routes.isCutOffFromMembers());
+  };
+  expect(await isCutOff({ [NODE]: 'ok', [VIA.c1]: 'ok' })).toBe(true);
+  expect(await isCutOff({ 'c1:1': 'ok' })).toBe(false);
+  expect(await isCutOff({ 'c1:1': 'unimplemented', 'c2:1': 'permission-denied' })).toBe(false);
+});
+
+it('a route is lacking from the first silence of a node until a member reaches it', async () => {
+  const answers: Record<string, 'ok'> = {};
+  const { routes, time } = bench(answers);
+  routes.suspect(NODE);
+  const seen = [routes.lacksRoute];
+  for (const seconds of [1, 5]) {
+    await time.advance(seconds * SECOND_US);
+    seen.push(routes.lacksRoute);
+  }
+  answers[VIA.c1] = 'ok';
+  await time.advance(10 * SECOND_US);
+  expect([...seen, routes.lacksRoute]).toEqual([false, true, true, false]);
+});
+
 it('a client behind a tunnel probes nothing, and neither does a closed one', async () => {
   const tunnelled = bench({}, { isTunnelled: true });
   await tunnelled.check();

@@ -39,6 +39,7 @@ export interface RoutePorts {
 }
 
 type Member = Pick<NodeRegistration, 'nodeId' | 'address'>;
+type ProbeEnd = 'echo' | 'refusal' | 'silence';
 
 /** Node whose direct link has failed a check. */
 interface BrokenLink {
@@ -62,6 +63,8 @@ export class Routes {
   private readonly brokenLinks = new Map<string, BrokenLink>();
   /** Addresses that are being checked, or were checked a moment ago. */
   private readonly checking = new Set<string>();
+  /** Addresses that have not answered directly in the running check. */
+  private readonly searching = new Set<string>();
   /** Timer that ends the pause after a check, or starts the next check, by address. */
   private readonly timers = new Map<string, Cancel>();
   /** Addresses of members by id. A member that is cut off from its leader loses its registration, but still relays. */
@@ -82,6 +85,13 @@ export class Routes {
 
   get hasBrokenLinks(): boolean {
     return this.brokenLinks.size > 0;
+  }
+
+  /** Whether any node has failed to answer directly, and no member is known to reach it. */
+  get lacksRoute(): boolean {
+    for (const address of this.searching) if (!this.brokenLinks.has(address)) return true;
+    for (const { member } of this.brokenLinks.values()) if (member === undefined) return true;
+    return false;
   }
 
   /** Returns the address to dial for a node. */
@@ -128,10 +138,13 @@ export class Routes {
    * Reports whether most running members cannot connect to a node. A client that reaches a majority of the members may then have no route,
    * although this process has one.
    */
-  async isHiddenFromMembers(node: NodeRegistration): Promise<boolean> {
-    const members = this.directory.candidates('consensus');
-    const ends = await Promise.all(members.map((member) => this.echo(node, member, PROBE_US)));
-    return 2 * ends.filter((end) => end === 'silence').length > members.length;
+  isHiddenFromMembers(node: NodeRegistration): Promise<boolean> {
+    return this.failsForMostMembers((member) => this.echo(node, member, PROBE_US));
+  }
+
+  /** Reports whether this process cannot call most running members directly. It may then find no relay to a node that others reach. */
+  isCutOffFromMembers(): Promise<boolean> {
+    return this.failsForMostMembers((member) => this.echo(member, undefined, PROBE_US));
   }
 
   registeredAt(address: string): NodeRegistration | undefined {
@@ -149,6 +162,12 @@ export class Routes {
     for (const cancel of this.timers.values()) cancel();
   }
 
+  private async failsForMostMembers(probe: (member: NodeRegistration) => Promise<ProbeEnd>): Promise<boolean> {
+    const members = this.directory.candidates('consensus');
+    const ends = await Promise.all(members.map(probe));
+    return 2 * ends.filter((end) => end === 'silence').length > members.length;
+  }
+
   /** Checks a broken link again. A relay that works is kept, because a change of the route breaks connections. */
   private async recheck(address: string): Promise<void> {
     const link = this.brokenLinks.get(address);
@@ -160,6 +179,7 @@ export class Routes {
   }
 
   private checked(address: string, link: BrokenLink | undefined): void {
+    this.searching.delete(address);
     if (this.closing.signal.aborted) return;
     this.adopt(address, link);
     this.after(address, PAUSE_US, () => {
@@ -174,6 +194,7 @@ export class Routes {
     const sinceUs = clock.monotonicUs() - this.lostForUs(node.address);
     const direct = this.probe(node, undefined, PROBE_US);
     if (await this.within(DIRECT_US, direct)) return undefined;
+    this.searching.add(node.address);
     const startUs = clock.monotonicUs();
     const members = [...this.members].flatMap(([nodeId, address]) =>
       address === node.address ? [] : [{ nodeId, address }],
@@ -196,11 +217,7 @@ export class Routes {
     return end === 'echo' || (end === 'refusal' && member === undefined);
   }
 
-  private async echo(
-    node: NodeRegistration,
-    member: Member | undefined,
-    limitUs: number,
-  ): Promise<'echo' | 'refusal' | 'silence'> {
+  private async echo(node: NodeRegistration, member: Member | undefined, limitUs: number): Promise<ProbeEnd> {
     const { channels, tokens, log } = this.ports;
     const token = tokens?.token;
     const address = member ? relayedAddress({ node: node.address, member: member.address }) : node.address;
