@@ -114,7 +114,7 @@ it('a leader that the members cannot call does not hand over to a voter with the
 
 it('a leader that the members cannot call hands over, although only the workers of a queue miss it', async () => {
   const bench = await aBench();
-  const queue = [...'abcdefgh'].find((name) => bench.routing.shardOf(Buffer.from(new QueueKeys(name).settings)) === 0);
+  const queue = [...'abcdefgh'].find((name) => bench.routing.shardOf(Buffer.from(new QueueKeys(name).settings)) === 0)!;
   const followers = ['s2', 's3'];
   hide(bench, followers, ['s1']);
   const { transport } = bench.ports.get('s4')!;

@@ -64,7 +64,8 @@ export class StorageReach implements ServiceReach {
     routing.routes.suspect(address);
     const leader = isLasting ? routing.routes.registeredAt(address) : undefined;
     if (leader === undefined) return;
-    const voters = routing.membersOf(shard).filter(({ nodeId, learner }) => !learner && nodeId !== this.parts.nodeId);
+    const { members = [] } = routing.reportOf(shard) ?? {};
+    const voters = members.filter(({ nodeId, learner }) => !learner && nodeId !== this.parts.nodeId);
     for (const { nodeId } of [leader, ...voters]) this.relays.suspect(nodeId);
   }
 
