@@ -219,3 +219,11 @@ it('a slow disk does not count as hung, although an append waits for two syncs',
     expect(cluster.nodes.map(({ host }) => host?.host.hasHungDisk)).toEqual([false, false, false]);
   }
 });
+
+it('a hand-over for broken links is not put off when the leader begins to lack something too', async () => {
+  const { blocked, lacking, leadersAfter } = await bench();
+  for (const link of ['n1>n2', 'n1>n3']) blocked.add(link);
+  expect(await leadersAfter(2)).toEqual(['n1', 'n2', 'n3', 'n1']);
+  lacking.add('n1');
+  expect(await leadersAfter(2)).toEqual(['n2', 'n2', 'n3', 'n3']);
+});

@@ -49,11 +49,9 @@ export class Fitness {
   private readonly flags = new Map<NodeId, FitnessFlags>();
   /** Flags that this node sends to all peers. */
   private own = NO_FLAGS;
-  /** Times since which this node has lacked something, and has been cut off from any peer; undefined while it is not so. */
-  private lackingSinceUs: number | undefined;
-  private cutOffSinceUs: number | undefined;
-  /** Earliest time of the next hand-over. */
-  private retryAtUs = 0;
+  /** Times of the next hand-over because this node lacks something, and because it is cut off from any peer; undefined while it is not so. */
+  private lackDueUs: number | undefined;
+  private cutOffDueUs: number | undefined;
   /** Peers whose links have caused a hand-over, with the time at which each was last cut off. */
   private readonly probation = new Map<NodeId, number>();
 
@@ -98,20 +96,27 @@ export class Fitness {
     const cutOff = this.withProbation([...oneWay, ...withoutVote, ...this.node.silent()]).slice(0, CUT_OFF_MAX);
     this.own = { ...(lacks !== undefined && { unfit: true }), ...(cutOff.length > 0 && { cutOff }) };
     if (lacks === undefined && cutOff.length === 0) {
-      this.lackingSinceUs = this.cutOffSinceUs = undefined;
+      this.lackDueUs = this.cutOffDueUs = undefined;
       return;
     }
     const nowUs = this.ports.clock.monotonicUs();
-    this.lackingSinceUs = lacks === undefined ? undefined : (this.lackingSinceUs ?? nowUs);
-    this.cutOffSinceUs = cutOff.length === 0 ? undefined : (this.cutOffSinceUs ?? nowUs);
-    const patienceUs = PATIENCE_FACTOR * this.node.health.patienceUs;
-    const sinceUs = this.lackingSinceUs ?? this.cutOffSinceUs ?? nowUs;
-    if (nowUs < Math.max(sinceUs + HAND_OVER_US, this.retryAtUs) + patienceUs) return;
-    this.retryAtUs = nowUs + RETRY_US;
-    const led = [...this.node.groups.values()].filter(({ leads }) => leads);
-    const unserved = lacks === undefined ? led.filter((group) => !this.reachesMajority(group, cutOff)) : led;
-    const hasHandedOver = this.handOver(unserved, lacks ?? 'calls to and from a majority');
-    if (hasHandedOver && lacks === undefined) for (const nodeId of cutOff) this.probation.set(nodeId, nowUs);
+    // Each cause has its own time, so that a second one does not put off the hand-over for the first.
+    this.lackDueUs = lacks === undefined ? undefined : (this.lackDueUs ?? nowUs + HAND_OVER_US);
+    this.cutOffDueUs = cutOff.length === 0 ? undefined : (this.cutOffDueUs ?? nowUs + HAND_OVER_US);
+    const isDue = (dueUs = Infinity): boolean => nowUs >= dueUs + PATIENCE_FACTOR * this.node.health.patienceUs;
+    const led = (): Group[] => [...this.node.groups.values()].filter(({ leads }) => leads);
+    const retryUs = nowUs + RETRY_US;
+    if (lacks !== undefined && isDue(this.lackDueUs)) {
+      this.lackDueUs = retryUs;
+      this.cutOffDueUs &&= Math.max(this.cutOffDueUs, retryUs);
+      this.handOver(led(), lacks);
+    } else if (isDue(this.cutOffDueUs)) {
+      this.cutOffDueUs = retryUs;
+      const unserved = led().filter((group) => !this.reachesMajority(group, cutOff));
+      if (!this.handOver(unserved, 'calls to and from a majority')) return;
+      this.lackDueUs &&= Math.max(this.lackDueUs, retryUs);
+      for (const nodeId of cutOff) this.probation.set(nodeId, nowUs);
+    }
   }
 
   /** Returns the peers that are cut off now, and those whose probation has not ended. */
