@@ -137,6 +137,30 @@ export const LASTING_MUTANTS: readonly Mutant[] = [
     test: { file: FITNESS_SPEC, title: 'a slow disk does not count as hung, although an append waits for two syncs' },
   },
   {
+    name: 'slow-leader-campaigns-at-once',
+    area: 'lasting',
+    breaks: 'A leader that has stepped down for its disk leaves the next election to the others.',
+    file: 'libs/replication/groups/src/peers/failure-detector.ts',
+    find: 'watch.suspectAtUs = now;',
+    replace: '',
+    test: {
+      file: FITNESS_SPEC,
+      title: 'a leader that has stepped down for its slow disk does not depose its successor',
+    },
+  },
+  {
+    name: 'one-quick-sync-clears-a-slow-disk',
+    area: 'lasting',
+    breaks: 'A node takes no leadership over while a long sync still counts.',
+    file: 'libs/replication/groups/src/peers/peers.ts',
+    find: 'this.node.syncTime.longestUs >',
+    replace: 'this.node.syncTime.us >',
+    test: {
+      file: FITNESS_SPEC,
+      title: 'a node takes nothing over soon after a slow sync, although a quick one has followed',
+    },
+  },
+  {
     name: 'hung-node-grants-pre-votes',
     area: 'lasting',
     breaks: 'A node that could not promise grants no pre-vote.',

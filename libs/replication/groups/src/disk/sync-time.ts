@@ -7,6 +7,7 @@ const MEMORY = 4;
 export class SyncTime {
   private runningSinceUs: number | undefined;
   private latest = { us: 0, untilUs: 0 };
+  private longest = { us: 0, untilUs: 0 };
   private begunCount = 0;
   private endedCount = 0;
   private followedIndex = 0;
@@ -18,6 +19,11 @@ export class SyncTime {
   get us(): number {
     const nowUs = this.clock.monotonicUs();
     return Math.max(nowUs - (this.runningSinceUs ?? nowUs), nowUs < this.latest.untilUs ? this.latest.us : 0);
+  }
+
+  /** Duration of the longest sync that still counts. A slow disk has some quick syncs too. */
+  get longestUs(): number {
+    return Math.max(this.us, this.clock.monotonicUs() < this.longest.untilUs ? this.longest.us : 0);
   }
 
   /**
@@ -45,6 +51,7 @@ export class SyncTime {
     if (this.endedCount++ !== this.followedIndex) return;
     const us = nowUs - (this.runningSinceUs ?? nowUs);
     this.latest = { us, untilUs: nowUs + MEMORY * us };
+    if (this.latest.untilUs > this.longest.untilUs) this.longest = this.latest;
     this.runningSinceUs = undefined;
   };
 }

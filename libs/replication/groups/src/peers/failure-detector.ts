@@ -130,7 +130,12 @@ export class FailureDetector {
   /** Reports whether the replica should start an election now. After returning true, it returns false for a random backoff period. */
   suspects(group: HostedGroup<unknown>, now: number): boolean {
     const watch = this.watches.get(group);
-    if (watch === undefined || group.replica.role === 'leader') return false;
+    if (watch === undefined) return false;
+    if (group.replica.role === 'leader') {
+      // A leader that steps down for its slow disk must wait from then on. Its late prepare would depose its successor.
+      watch.suspectAtUs = now;
+      return false;
+    }
     const leader = group.leaderNode();
     if (leader !== undefined && leader !== this.self) {
       const hasStopped = this.hasStoppedLeading(group, watch, leader, now);

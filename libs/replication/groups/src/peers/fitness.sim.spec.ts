@@ -227,3 +227,36 @@ it('a hand-over for broken links is not put off when the leader begins to lack s
   lacking.add('n1');
   expect(await leadersAfter(2)).toEqual(['n2', 'n2', 'n3', 'n3']);
 });
+
+it('a leader that has stepped down for its slow disk does not depose its successor', async () => {
+  const { cluster, leadersAfter } = await bench();
+  // A group that has rested would begin its wait anew.
+  for (let round = 0; round < 100; round++) {
+    await cluster.write(2, 'word');
+    await leadersAfter(0.1);
+  }
+  cluster.nodes[2]?.disk.delaySyncs(1.5 * SECOND_US, 1.5 * SECOND_US);
+  void cluster.leaderOf(2)?.propose(Buffer.from('word'));
+  const leaders: (string | undefined)[] = [];
+  for (let round = 0; round < 200; round++) {
+    const [, , leader] = await leadersAfter(0.05);
+    if (leader !== leaders.at(-1)) leaders.push(leader);
+  }
+  expect(leaders).toEqual(['n3', undefined, expect.stringMatching(/n[12]/)]);
+});
+
+it('a node takes nothing over soon after a slow sync, although a quick one has followed', async () => {
+  const { cluster, leadersAfter } = await bench();
+  const transfer = async (): Promise<string | undefined> => {
+    void cluster.leaderOf(0)?.transferLeadership('n2');
+    return (await leadersAfter(2))[0];
+  };
+  for (const delayUs of [2 * SECOND_US, 0]) {
+    cluster.nodes[1]?.disk.delaySyncs(delayUs, delayUs);
+    await cluster.write(0, 'word');
+    await leadersAfter(0.1 + delayUs / SECOND_US);
+  }
+  expect(await transfer()).toBe('n1');
+  await leadersAfter(10);
+  expect(await transfer()).toBe('n2');
+});

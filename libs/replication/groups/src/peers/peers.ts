@@ -16,7 +16,7 @@ import type { LedGroup, PeerMessage } from '../links/peer-messages';
 interface Node {
   readonly groups: ReadonlyMap<GroupId, HostedGroup<unknown>>;
   readonly archives: Pick<LogArchives, 'page' | 'isDoneWith'>;
-  readonly syncTime: { readonly us: number; readonly stalledUs: number };
+  readonly syncTime: { readonly us: number; readonly longestUs: number; readonly stalledUs: number };
   /** Reports whether the backlog of disk writes is small enough to accept more log entries. */
   hasRoom(): boolean;
   /** Permanently stops a replica that was removed from its group. */
@@ -242,7 +242,7 @@ export class Peers {
 
   private deliver(group: HostedGroup<unknown>, from: ReplicaId, message: Message): void {
     // A transfer costs several syncs here, and a leader with a slow disk would have to step down again.
-    if (message.kind === 'take-over' && this.node.syncTime.us > this.times.electionTimeoutUs) return;
+    if (message.kind === 'take-over' && this.node.syncTime.longestUs > this.times.electionTimeoutUs) return;
     // No promise would follow. A candidate that needs this one would campaign for ever, and keep the others from electing anybody.
     if (message.kind === 'pre-vote' && this.fitness.hasHungDisk) return;
     const hasEntries = message.kind === 'accept' || message.kind === 'catch-up-reply';
