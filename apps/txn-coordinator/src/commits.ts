@@ -74,6 +74,7 @@ export class Commits {
     // If this coordinator is still committing the attempt, wait for the result. Otherwise, this query would abort a healthy commit.
     const reply = await this.drivers.get(nameOf(txn, attempt))?.answer;
     if (reply?.kind === 'outcome') return reply;
+    this.checkRoute(txn.anchor);
     const record = await this.askAnchor({ kind: 'status', shard: txn.anchor, txn });
     if (record.state !== 'none' && outcomeOf(attempt, record) !== 'undecided') return final(record);
     this.ports.probes.sometimes('outcome-decided-by-asking');
@@ -135,8 +136,8 @@ export class Commits {
   }
 
   /**
-   * Invariant `cut-off-coordinator-refuses`: a coordinator without a route to a shard's leader starts no commit there. The commit would
-   * only abort, and the client would come back to the same coordinator.
+   * Invariant `cut-off-coordinator-refuses`: a coordinator without a route to a shard's leader starts no commit there, and asks for no
+   * outcome. Either would only use up the client's time, and the client would come back to the same coordinator.
    */
   private checkRoute(shard: ShardId): void {
     const { routing } = this.ports;

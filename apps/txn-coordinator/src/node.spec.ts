@@ -117,6 +117,21 @@ describe('commit', () => {
     expect(await cluster.time.until(transfer(client))).toBe(97);
   });
 
+  it('is not looked up by a coordinator that has had no route to the anchor for seconds', async () => {
+    const callUnary = () => Promise.reject(new SynodError('unavailable', 'cut'));
+    const { cluster, client, nodes, asked } = bench(1, {}, { callUnary } as unknown as Channels);
+    await cluster.time.until(transfer(client));
+    const { routing } = nodes[0]!;
+    routing.routes.suspect(routing.firstNodeOf(second));
+    await cluster.time.advance(6_000_000);
+    asked.length = 0;
+    const stream = new RequestStream(cluster.ports('caller'), coordinatorProtocol(), 'txn-coordinator-1:2700');
+    const txn = { id: 'f'.repeat(32), anchor: second };
+    const answer = stream.request({ kind: 'outcome', txn, attempt: 1 }, { timeoutUs: 5_000_000 });
+    await expect(cluster.time.until(answer)).rejects.toThrow(/this coordinator cannot reach .* which leads/);
+    expect(asked).toEqual([]);
+  });
+
   it('takes one round when the anchor shard holds every key', async () => {
     const { cluster, client, asked } = bench();
     await cluster.time.until(client.transaction(async (txn) => txn.put(firstKey, 'v')));
