@@ -59,8 +59,11 @@ function prefixOfGroup(group: string): Buffer {
   return shard === undefined ? Buffer.of(1) : prefixOf(shard);
 }
 
-function serveEcho(ports: NodePorts): void {
-  simulatedServer(ports).addService('synod.node.v1.Node', { Echo: ({ padding }) => ({ padding }) });
+/** Answers probes as every real node does. The refusal of an unknown method would pass a stalled socket, and look like a sign of life. */
+function serveProbes(ports: NodePorts): void {
+  const server = simulatedServer(ports);
+  server.addService('synod.node.v1.Node', { Echo: ({ padding }) => ({ padding }) });
+  server.addService('grpc.health.v1.Health', { Check: () => ({ status: 'SERVING' }) });
 }
 
 /** Rows that a client fetches at a time. The pages are small, so that most iterations have several. */
@@ -269,13 +272,13 @@ export class SimulatedCluster {
     node.tasks.add(new ClusterPlanner({ ...ports, coordination }, shape));
     this.joined.set(name, node.cluster.clusterId);
     addEtcdServices(simulatedServer(ports), node, new Passwords(4));
-    serveEcho(ports);
+    serveProbes(ports);
     return node;
   }
 
   private async startStorage(name: string, ports: NodePorts): Promise<StorageNode> {
     if (this.absent.has(name)) return new Promise<never>(() => undefined);
-    serveEcho(ports);
+    serveProbes(ports);
     const transport = withLag(ports, () => this.lagging && this.idleFollower() === name);
     const options: Omit<StorageNodeOptions, 'store'> = {
       nodeId: name,
@@ -342,7 +345,7 @@ export class SimulatedCluster {
       fault: (error) => this.world.fail(error),
     });
     node.start();
-    serveEcho(ports);
+    serveProbes(ports);
     return node;
   }
 
