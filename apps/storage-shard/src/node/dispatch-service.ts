@@ -124,11 +124,10 @@ export class DispatchService implements BackgroundTask {
     if (request.kind === 'take') permit.checkKey('write', Buffer.from(keys.due));
     if (this.store.routing.cluster === undefined)
       throw new SynodError('unavailable', 'the node has not joined its cluster yet');
-    const shard = this.shardOf(keys);
     try {
-      this.node.hostOf(shard).leadership.current();
+      this.node.hostOf(this.shardOf(keys)).leadership.current();
     } catch (error) {
-      this.node.reach.refused(shard, error);
+      this.node.reach.refused(error);
       throw error;
     }
     return this.dispatchers.handle(request, isAbandoned);

@@ -271,7 +271,7 @@ export class StorageNode implements RequestNode {
       }
       return await runAtShard(host, request, work);
     } catch (error) {
-      if (request.kind !== 'get-recent') this.reach.refused(request.shard, error);
+      if (request.kind !== 'get-recent') this.reach.refused(error);
       throw this.withdrawal.explain(error);
     }
   }

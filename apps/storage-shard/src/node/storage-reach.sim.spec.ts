@@ -125,6 +125,12 @@ it('a leader that the members cannot call hands over, although only the workers 
   expect(await leadersWhileAsking(bench, poll)).toEqual(['s1', expect.stringMatching(/s[23]/)]);
 });
 
+it('a leader that the members cannot call hands over, although clients ask only one of its followers', async () => {
+  const bench = await aBench();
+  hide(bench, ['s2', 's3'], ['s1']);
+  expect(await leadersWhileAsking(bench, () => writeAt(bench, 's2'))).toEqual(['s1', expect.stringMatching(/s[23]/)]);
+});
+
 it('a leader that lacks a route hands over for as long as it cannot call most members', async () => {
   const bench = await aBench();
   const { routes } = bench.node('s1').host!.routing;

@@ -2,7 +2,6 @@ import { CallCheck, type NodeId, type ServiceReach } from '@synod/groups';
 import { LinkReport, type UnreachableNode } from '@synod/metadata';
 import type { Routing, TimestampClient } from '@synod/routing';
 import { type Clock, SynodError, type Timers } from '@synod/runtime';
-import type { ShardId } from '@synod/two-phase-commit';
 
 /** Wait for a timestamp after which this node tells its peers. Most elections of an oracle end sooner. */
 const TIMESTAMP_US = 1_500_000;
@@ -47,11 +46,8 @@ export class StorageReach implements ServiceReach {
     });
   }
 
-  /**
-   * Notes a refusal that sends a client to a shard's leader. The client may have come from there, so the leader must learn if nobody can call it.
-   * The shard's other voters are checked at the same time. One with the same fault then gets no leadership, or soon passes it on.
-   */
-  refused(shard: ShardId, error: unknown): void {
+  /** Notes a refusal that sends a client to a leader. The client may have come from there, so the leader must learn if nobody can call it. */
+  refused(error: unknown): void {
     const address = error instanceof SynodError ? error.details.hint : undefined;
     if (address === undefined) return;
     const { routing } = this.parts;
@@ -63,10 +59,7 @@ export class StorageReach implements ServiceReach {
     this.redirects.set(address, { firstUs: isLasting ? latestUs : firstUs, latestUs });
     routing.routes.suspect(address);
     const leader = isLasting ? routing.routes.registeredAt(address) : undefined;
-    if (leader === undefined) return;
-    const { members = [] } = routing.reportOf(shard) ?? {};
-    const voters = members.filter(({ nodeId, learner }) => !learner && nodeId !== this.parts.nodeId);
-    for (const { nodeId } of [leader, ...voters]) this.relays.suspect(nodeId);
+    if (leader !== undefined) this.relays.suspect(leader.nodeId);
   }
 
   stop(): void {
@@ -87,6 +80,14 @@ export class StorageReach implements ServiceReach {
   /** An idle node would otherwise take over without knowing that it gets no timestamps either. */
   peerBecameUnfit(): void {
     this.askOracle();
+  }
+
+  /**
+   * A hand-over needs the word of a majority, which a follower that clients seldom ask would give late. An unfit leader names its
+   * followers, so its possible successors are checked too.
+   */
+  peerBecameCutOff(from: NodeId): void {
+    if (from !== this.parts.nodeId) this.relays.suspect(from);
   }
 
   cannotCall(nodeId: NodeId): boolean {

@@ -142,6 +142,8 @@ export interface ServiceReach {
   cannotCall(nodeId: NodeId): boolean;
   /** Called when a peer begins to say that it is unfit, and may soon hand over to this node. */
   peerBecameUnfit?(): void;
+  /** Called when a peer begins to say that it is cut off from a node. That may be this node. */
+  peerBecameCutOff?(from: NodeId): void;
   /** Called when `ReplicaHost.hasHungDisk` has changed. */
   diskChanged?(): void;
 }

@@ -276,15 +276,15 @@ export const LASTING_MUTANTS: readonly Mutant[] = [
     },
   },
   {
-    name: 'successors-are-not-checked',
+    name: 'each-follower-finds-out-alone',
     area: 'lasting',
-    breaks: 'A follower that checks its leader checks the other voters too.',
+    breaks: 'A node checks a peer from which another peer is cut off.',
     file: STORAGE_REACH,
-    find: 'of [leader, ...voters])',
-    replace: 'of [leader, ...voters.slice(0, 0)])',
+    find: 'if (from !== this.parts.nodeId) this.relays.suspect(from);',
+    replace: '',
     test: {
       file: STORAGE_SPEC,
-      title: 'a leader that the members cannot call does not hand over to a voter with the same fault',
+      title: 'a leader that the members cannot call hands over, although clients ask only one of its followers',
     },
   },
   {
@@ -292,7 +292,7 @@ export const LASTING_MUTANTS: readonly Mutant[] = [
     area: 'lasting',
     breaks: "A follower checks its leader when it keeps redirecting a queue's workers.",
     file: 'apps/storage-shard/src/node/dispatch-service.ts',
-    find: 'this.node.reach.refused(shard, error);',
+    find: 'this.node.reach.refused(error);',
     replace: '',
     test: {
       file: STORAGE_SPEC,

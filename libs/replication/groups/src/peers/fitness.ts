@@ -82,7 +82,10 @@ export class Fitness {
   }
 
   received(nodeId: NodeId, { unfit, cannotCall, cannotVote, cutOff }: FitnessFlags): void {
-    if (unfit && this.flags.get(nodeId)?.unfit !== true) this.service?.peerBecameUnfit?.();
+    const before = this.flags.get(nodeId) ?? NO_FLAGS;
+    if (unfit && before.unfit !== true) this.service?.peerBecameUnfit?.();
+    for (const other of cutOff ?? [])
+      if (before.cutOff?.includes(other) !== true) this.service?.peerBecameCutOff?.(other);
     if (unfit ?? cannotCall ?? cannotVote ?? cutOff) this.flags.set(nodeId, { unfit, cannotCall, cannotVote, cutOff });
     else this.flags.delete(nodeId);
   }
