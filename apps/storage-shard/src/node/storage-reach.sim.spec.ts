@@ -145,3 +145,13 @@ it('a leader that lacks a route hands over for as long as it cannot call most me
   isCutOff.mockResolvedValue(false);
   expect((await leadersDuring(bench, 15)).slice(1)).toEqual(['s1']);
 });
+
+it('a leader that misses the heartbeats of one peer hands over if it cannot call most members', async () => {
+  const bench = await aBench();
+  const { routes } = bench.node('s1').host!.routing;
+  jest.spyOn(routes, 'lacksRoute', 'get').mockReturnValue(false);
+  jest.spyOn(routes, 'isCutOffFromMembers').mockResolvedValue(true);
+  expect(await leadersDuring(bench, 10)).toEqual(['s1']);
+  bench.world.network.cut(linksOf('s1', ['s3']));
+  expect(await leadersDuring(bench, 10)).toEqual(['s1', 's2']);
+});

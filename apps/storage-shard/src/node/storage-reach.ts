@@ -69,8 +69,8 @@ export class StorageReach implements ServiceReach {
 
   lacks(): string | undefined {
     const { nodeId, routing, timestamps } = this.parts;
-    // A leader calls other shards, as for a queue. Small requests for timestamps may pass where no relay does.
-    if (routing.routes.lacksRoute) this.members.suspect(nodeId);
+    // Small requests for timestamps may pass, although this node can neither use a relay nor stay registered for one.
+    if (routing.routes.lacksRoute || this.silentRegisteredPeers().length > 0) this.members.suspect(nodeId);
     if (timestamps.waitUs < TIMESTAMP_US) return this.members.cannotCall(nodeId) ? 'calls to most members' : undefined;
     // A node that has handed over needs no timestamps, and would never learn that the oracle is back.
     this.askOracle();
@@ -108,7 +108,13 @@ export class StorageReach implements ServiceReach {
   private silentNodes(): UnreachableNode[] {
     const { routing } = this.parts;
     if (routing.cluster === undefined) return [];
-    const peers = this.parts.silentPeers().map((nodeId) => ({ service: 'storage-shard' as const, nodeId }));
-    return [...routing.routes.broken(), ...peers.filter(({ service, nodeId }) => routing.find(service, nodeId))];
+    const peers = this.silentRegisteredPeers().map((nodeId) => ({ service: 'storage-shard' as const, nodeId }));
+    return [...routing.routes.broken(), ...peers];
+  }
+
+  private silentRegisteredPeers(): NodeId[] {
+    const { routing } = this.parts;
+    if (routing.cluster === undefined) return [];
+    return this.parts.silentPeers().filter((nodeId) => routing.find('storage-shard', nodeId) !== undefined);
   }
 }

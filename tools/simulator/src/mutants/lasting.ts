@@ -304,7 +304,7 @@ export const LASTING_MUTANTS: readonly Mutant[] = [
     area: 'lasting',
     breaks: 'A leader that lacks a route, and cannot call most members, is unfit.',
     file: STORAGE_REACH,
-    find: 'if (routing.routes.lacksRoute) this.members.suspect(nodeId);',
+    find: 'routing.routes.lacksRoute ||',
     replace: '',
     test: {
       file: STORAGE_SPEC,
