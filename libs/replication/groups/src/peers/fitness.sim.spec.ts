@@ -260,3 +260,12 @@ it('a node takes nothing over soon after a slow sync, although a quick one has f
   await leadersAfter(10);
   expect(await transfer()).toBe('n2');
 });
+
+it('an idle leader makes way if one follower only hears it, and the other is only heard', async () => {
+  const { cluster, leadersAfter } = await bench({ datagramProtocols: [peerProtocol().name] });
+  cluster.world.network.cut([
+    { from: 'n2', to: 'n1' },
+    { from: 'n1', to: 'n3' },
+  ]);
+  expect((await leadersAfter(10))[0]).toMatch(/n[23]/);
+});

@@ -170,7 +170,7 @@ export class Fitness {
         count++;
       }
       // A leader without timestamps or clients proposes nothing, and so would never notice that it has lost its majority.
-      else if (!this.reachesMajority(group, this.node.silent())) void group.quorumBarrier();
+      else if (!this.reachesMajority(group, this.own.cutOff ?? [])) void group.quorumBarrier();
     }
     if (count === 0) return false;
     this.ports.log.warn('this node cannot serve as a leader, and hands over', { lacks, groups: count });
