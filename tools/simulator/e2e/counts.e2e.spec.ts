@@ -76,12 +76,11 @@ const LIMITS: Readonly<Record<string, Partial<Record<keyof Counts['services'], L
     calls: 880,
     closures: 41,
   },
-  // A few conflicts more or less move these counts by a fifth.
   'order after splits, 16 in flight': {
     client: [1.6, 2.2, 1.5, 5.7, 0, 440, 140],
     storage: [6.5, 9.8, 4.5, 16, 1.6, 240, 1000],
     coordinator: [0.85, 1.5, 1.1, 9.2, 0, 93, 59],
-    calls: 19000,
+    calls: 17000,
     closures: 880,
   },
 };

@@ -16,7 +16,10 @@ export function isProduct(file: string): boolean {
   return !/^(tools|libs\/testing)\//.test(file);
 }
 
-/** Counts the calls and closures of a running bundle, by source file. The counts come from V8's block coverage, and are exact. */
+/**
+ * Counts the calls and closures of a running bundle, by source file. The counts come from V8's block coverage. It misses some calls in
+ * optimized code, so two runs can differ by 2 %.
+ */
 export class CodeCounts {
   private readonly session = new Session();
   private readonly files: { readonly offset: number; readonly name: string }[];

@@ -44,7 +44,8 @@ const LOADS: Readonly<Record<string, Planned>> = {
     operation: await prepareOrders(cluster),
     clients: 1,
     inflight: 16,
-    periodUs: 500_000,
+    // In a shorter time, a few conflicts decide the counts.
+    periodUs: 1_500_000,
   }),
 };
 
