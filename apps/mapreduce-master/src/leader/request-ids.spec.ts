@@ -35,10 +35,14 @@ it('another request with a known id is refused, also by the next master and afte
 });
 
 it('of two different requests with one id at the same time, one is refused', async () => {
-  const [one, two] = await Promise.allSettled(
+  const answers = await Promise.allSettled(
     ['a', 'b'].map((name) => master.submit({ ...program(name), output: bench.at(name) }, 'r')),
   );
-  expect([one?.status, two]).toMatchObject(['fulfilled', { reason: reusedBy(master.master.leader!.state.ids()[0]!) }]);
+  const ids = master.master.leader!.state.ids();
+  expect(ids).toHaveLength(1);
+  // The uploads end in either order.
+  answers.sort((a, b) => a.status.localeCompare(b.status));
+  expect(answers).toMatchObject([{ value: ids[0] }, { reason: reusedBy(ids[0]!) }]);
 });
 
 it('a refused request leaves its id free', async () => {
