@@ -40,7 +40,7 @@ it('of two different requests with one id at the same time, one is refused', asy
   );
   const ids = master.master.leader!.state.ids();
   expect(ids).toHaveLength(1);
-  // The uploads end in either order.
+  // Each request first resolves the job folders on the real disk, so either may win.
   answers.sort((a, b) => a.status.localeCompare(b.status));
   expect(answers).toMatchObject([{ value: ids[0] }, { reason: reusedBy(ids[0]!) }]);
 });
