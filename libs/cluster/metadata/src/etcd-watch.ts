@@ -11,6 +11,8 @@ const WATCH = serviceDefinition('etcdserverpb.Watch').Watch;
 const PAUSE_US = 200_000;
 /** Time limit for requesting a new access token. */
 const LOGIN_MS = 2_500;
+/** Time limit for the next confirmation. Pulses and events go on while the other direction of the connection is blocked. */
+const CONFIRM_US = 4_000_000;
 
 type Response = etcdserverpb.WatchResponse__Output;
 
@@ -164,15 +166,13 @@ class WatchStream {
   private readonly stream: ClientStream<etcdserverpb.WatchRequest>;
   /** Watches to create, and ids of watches to cancel. */
   private readonly unsent = new Set<Watch | string>();
-  /**
-   * Watches in the order of their requests, which is also the order of the confirmations. The member is observed anew for each, because
-   * pulses go on while the other direction of the connection is blocked.
-   */
-  private readonly unconfirmed = new Map<Watch, Cancel>();
+  /** Watches in the order of their requests, which is also the order of the confirmations. */
+  private readonly unconfirmed = new Set<Watch>();
   private readonly confirmed = new Map<string, Watch>();
   /** Events of a response that continues in the next message. */
   private fragments: mvccpb.Event__Output[] = [];
   private cancelFlush: Cancel | undefined;
+  private cancelTimeout: Cancel | undefined;
 
   constructor(
     private readonly member: Member,
@@ -207,7 +207,7 @@ class WatchStream {
 
   close(): void {
     this.cancelFlush?.();
-    for (const stop of this.unconfirmed.values()) stop();
+    this.cancelTimeout?.();
     this.stream.close();
   }
 
@@ -222,8 +222,18 @@ class WatchStream {
         return;
       }
       this.unsent.delete(each);
-      if (typeof each !== 'string') this.unconfirmed.set(each, this.member.observe(this.ended));
+      if (typeof each !== 'string' && this.unconfirmed.add(each).size === 1) this.awaitConfirmation();
     }
+  }
+
+  /** Starts the time limit for the next confirmation anew, if a watch waits for one. */
+  private awaitConfirmation(): void {
+    const { ports, address } = this.member;
+    this.cancelTimeout?.();
+    if (this.unconfirmed.size === 0) return;
+    this.cancelTimeout = ports.timers.after(CONFIRM_US, () =>
+      this.ended(new SynodError('unavailable', `${address} has not confirmed a watch`)),
+    );
   }
 
   private receive(response: Response): void {
@@ -231,13 +241,13 @@ class WatchStream {
     if (watchId === PULSE.watchId) return this.member.pulsed();
     this.member.heard();
     for (const event of response.events) this.fragments.push(event);
-    if (fragment) return;
+    // A large revision may delay the confirmation, and another member would send it again from its start.
+    if (fragment) return this.awaitConfirmation();
     const events = this.fragments;
     this.fragments = [];
-    const [watch] = created ? this.unconfirmed.keys() : [this.confirmed.get(watchId)];
+    const [watch] = created ? this.unconfirmed : [this.confirmed.get(watchId)];
     if (watch === undefined) return;
-    this.unconfirmed.get(watch)?.();
-    this.unconfirmed.delete(watch);
+    if (this.unconfirmed.delete(watch)) this.awaitConfirmation();
     if (canceled) this.confirmed.delete(watchId);
     else if (created) this.confirmed.set((watch.id = watchId), watch);
     this.deliver(watch, { ...response, events });
