@@ -167,7 +167,19 @@ export const LASTING_MUTANTS: readonly Mutant[] = [
     file: 'libs/replication/groups/src/peers/peers.ts',
     find: "if (message.kind === 'pre-vote' && this.fitness.hasHungDisk) return;",
     replace: '',
-    livenessChecks: CALLS_FAIL,
+    test: { file: FITNESS_SPEC, title: 'a node whose disk hangs grants no pre-vote, not even to its former leader' },
+  },
+  {
+    name: 'new-watch-waits-for-ever',
+    area: 'links',
+    breaks: 'A client leaves a member that confirms no new watch.',
+    file: 'libs/cluster/metadata/src/etcd-watch.ts',
+    find: 'if (this.unconfirmed.size === 0) return;',
+    replace: 'return;',
+    test: {
+      file: 'libs/cluster/metadata/src/etcd-watch.spec.ts',
+      title: 'leaves a member that confirms no new watch, although it answers an older one',
+    },
   },
   {
     name: 'deaf-leader-stays',

@@ -209,6 +209,23 @@ it('a node whose disk hangs may not lead, and counts for no majority, until the 
   expect([third?.host?.host.hasHungDisk, mayLead('n3')]).toEqual([false, true]);
 });
 
+it('a node whose disk hangs grants no pre-vote, not even to its former leader', async () => {
+  const { cluster, leadersAfter } = await bench();
+  const [first, second, third] = cluster.nodes;
+  const ballot = () => first?.host?.groups[0]?.status().promised;
+  third?.disk.stop();
+  await cluster.write(0, 'word');
+  await leadersAfter(10);
+  const before = ballot();
+  second?.kill('power');
+  first?.kill('power');
+  first?.start();
+  await leadersAfter(10);
+  expect(ballot()).toEqual(before);
+  third?.disk.resume();
+  expect(await leadersAfter(10)).not.toContain(undefined);
+});
+
 // Invariant `leadership-moves-where-it-helps`.
 it('a slow disk does not count as hung, although an append waits for two syncs', async () => {
   const { cluster, leadersAfter } = await bench();
