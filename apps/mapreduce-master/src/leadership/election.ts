@@ -42,8 +42,9 @@ export interface ElectionPorts extends Ports {
  * A standby takes over if the leader's lease expires, or if an established stream to the leader breaks and cannot be opened again.
  *
  * A leader can also keep its lease and yet be of no use, so a standby takes over in two more cases (invariant `a-useful-master-leads`):
- * - No stream to the leader opens, so clients may not reach the leader either. This rule does not apply to a master that has reached no
- *   leader since its own term. Otherwise, two masters that cannot reach each other would depose each other forever.
+ * - No stream to the leader opens, so clients may not reach the leader either. This rule does not apply to a master that was deposed
+ *   while its lease lasted, and has reached no leader since. Otherwise, two masters that cannot reach each other would depose each other
+ *   forever.
  * - The leader has jobs and no worker, and the standby has a worker.
  */
 export class Election {
@@ -54,8 +55,8 @@ export class Election {
   /** Latest term that this master has won. */
   private won = { epoch: 0, term: new AbortController() };
   private readonly lease: LeaderLease;
-  /** Whether this master has won a term, and has not reached another leader since. */
-  private hadItsTurn = false;
+  /** Revision at which this master has won its latest term; 0 if it has reached another leader since. */
+  private wonAtRevision = 0n;
   /** Start of the failed tries to open a stream to the leader of an epoch. */
   private unreached: { readonly epoch: number; readonly sinceUs: number } | undefined;
 
@@ -90,6 +91,12 @@ export class Election {
     return Number(this.mirror.get(jobKeys.epoch)?.version ?? 0n);
   }
 
+  /** Whether this master has led, and no lease has ended since. The end of a lease deletes the leader's key. */
+  private get wasDeposedUnderLease(): boolean {
+    const entry = this.mirror.get(jobKeys.leader);
+    return entry !== undefined && entry.createRevision <= this.wonAtRevision;
+  }
+
   private async run(): Promise<void> {
     while (!this.stopping.signal.aborted) {
       const { epoch, unchanged } = this;
@@ -121,7 +128,7 @@ export class Election {
     const { clock, timers } = this.ports;
     if (this.unreached?.epoch !== epoch) this.unreached = { epoch, sinceUs: clock.monotonicUs() };
     const unreachedUs = clock.monotonicUs() - this.unreached.sinceUs;
-    const challengeUs = this.hadItsTurn || leader.slow === true ? Infinity : CHALLENGE_US;
+    const challengeUs = this.wasDeposedUnderLease || leader.slow === true ? Infinity : CHALLENGE_US;
     if (unreachedUs >= challengeUs) return 'unreachable';
     if (unreachedUs >= UNREACHABLE_US) this.candidate.leaderBecame('unreachable');
     const late = new AbortController();
@@ -137,7 +144,7 @@ export class Election {
         end = 'broken';
         for (const cancel of cancels.splice(0)) cancel();
         this.unreached = undefined;
-        this.hadItsTurn = false;
+        this.wonAtRevision = 0n;
         this.candidate.leaderBecame('reachable');
         if (answer.lacksWorkers === true && this.candidate.hasWorkers) return 'lacks-workers';
       }
@@ -181,7 +188,7 @@ export class Election {
     try {
       // The lease runs from its grant, and the transaction may be slow.
       const kept = this.keepLease(term.signal);
-      const { succeeded, ranges } = await this.ports.coordination.transaction({
+      const { succeeded, ranges, revision } = await this.ports.coordination.transaction({
         compare: [epochIs(epoch - 1), { key: jobKeys.leader, target: 'mod-revision', equals: seen }],
         success: [
           { kind: 'range', key: jobKeys.sequence },
@@ -192,7 +199,7 @@ export class Election {
       });
       if (!succeeded || this.stopping.signal.aborted || this.epoch > epoch) return;
       this.won = { epoch, term };
-      this.hadItsTurn = true;
+      this.wonAtRevision = revision;
       const sequence = ranges[0]?.[0]?.version ?? 0n;
       const writer = new FencedWriter(this.ports, epoch, sequence, term, this.lease);
       await Promise.all([this.openTerm(writer, term.signal), this.holdLease(epoch, kept, term.signal)]);

@@ -48,6 +48,19 @@ describe('a standby', () => {
     expect([first.epoch, standby.epoch]).toEqual([undefined, 2]);
   });
 
+  it('takes the lead back if its lease has expired and it cannot connect to its successor', async () => {
+    const hidden = await bench.addMaster('master2');
+    hidden.acceptsConnections = false;
+    first.connected = false;
+    expireLease();
+    await bench.until(() => hidden.epoch === 2);
+    first.connected = true;
+    await bench.time.advance(11 * SECOND_US);
+    expect([first.epoch, hidden.epoch]).toEqual([3, undefined]);
+    await bench.time.advance(60 * SECOND_US);
+    expect([first.epoch, hidden.epoch]).toEqual([3, undefined]);
+  });
+
   it('names a leader that it cannot reach, and forwards no call', async () => {
     bench.link.abort();
     const standby = await bench.addMaster('master2');

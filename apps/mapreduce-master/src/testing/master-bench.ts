@@ -140,6 +140,8 @@ export class BenchMaster {
   connected = true;
   /** Whether watch events reach this master. Set it to false to keep the master from learning of a takeover. */
   watching = true;
+  /** Whether other masters can open a stream to this master. */
+  acceptsConnections = true;
 
   constructor(
     readonly bench: MasterBench,
@@ -230,7 +232,8 @@ export class BenchMaster {
   private async *followLeader(address: string, signal: AbortSignal) {
     const { masters, link } = this.bench;
     if (link.signal.aborted && this.bench.connectsHang) await pause(this.bench.time, Infinity, signal);
-    const leader = masters.get(address)?.master.leader;
+    const other = masters.get(address);
+    const leader = other?.acceptsConnections === true ? other.master.leader : undefined;
     if (leader === undefined || link.signal.aborted) throw new SynodError('unavailable', 'no connection');
     yield* leader.announcements(either(link.signal, signal).signal);
   }

@@ -174,6 +174,18 @@ export const JOBS_MUTANTS: readonly Mutant[] = [
     },
   },
   {
+    name: 'former-master-never-challenges',
+    area: 'jobs',
+    breaks: 'A master whose lease has expired takes over from a successor to which it can never connect.',
+    file: 'apps/mapreduce-master/src/leadership/election.ts',
+    find: 'entry.createRevision <= this.wonAtRevision',
+    replace: 'this.wonAtRevision > 0n',
+    test: {
+      file: 'apps/mapreduce-master/src/leadership/takeover.spec.ts',
+      title: 'takes the lead back if its lease has expired and it cannot connect to its successor',
+    },
+  },
+  {
     name: 'master-without-workers-keeps-the-lead',
     area: 'jobs',
     breaks: 'A standby with workers takes over from a leader that has jobs and no worker.',
