@@ -271,3 +271,35 @@ it('a call that hangs at a master has the link checked, and goes on by the new r
   await cluster.time.until(new Masters(ports, () => ['master:1']).countRunning(), 2_000_000);
   expect(asked).toEqual(['master:1', 'relayed']);
 });
+
+describe('a submission that a standby sends on to a silent leader', () => {
+  function submitWhile(standbyLeadsAfterUs: number) {
+    const cluster = new MemoryCluster();
+    const ports = cluster.ports('client:0');
+    const leadsAtUs = ports.clock.monotonicUs() + standbyLeadsAfterUs;
+    const asked: string[] = [];
+    const callUnary = (address: string, _: unknown, __: unknown, { deadlineMs }: { deadlineMs: number }) =>
+      new Promise((resolve, reject) => {
+        asked.push(address);
+        if (address === 'silent:1')
+          ports.timers.after(deadlineMs * 1_000, () => reject(new SynodError('unavailable', 'no connection')));
+        else if (ports.clock.monotonicUs() >= leadsAtUs) resolve({ jobId: 'j', leader: '' });
+        else reject(new SynodError('not-leader', 'standby', { hint: 'silent:1' }));
+      });
+    const channels = { callUnary } as unknown as Channels;
+    const outcome = new Masters({ ...ports, channels }, () => ['standby:1', 'silent:1'])
+      .submit(request)
+      .catch((error: unknown) => error);
+    return { asked, outcome: cluster.time.until(outcome, 200_000_000) };
+  }
+
+  it('returns to the standby, which has taken over meanwhile', async () => {
+    expect(await submitWhile(10_000_000).outcome).toBe('j');
+  });
+
+  it('ends after a second wait if the standby never takes over', async () => {
+    const { asked, outcome } = submitWhile(Infinity);
+    expect(await outcome).toMatchObject({ kind: 'unavailable' });
+    expect(asked).toEqual(['standby:1', 'silent:1', 'standby:1', 'silent:1']);
+  });
+});

@@ -254,18 +254,24 @@ export class Masters {
     }
   }
 
-  /** Returns the answer of the leading master. The default time limit starts again after the first failure, which may have used it up. */
+  /**
+   * Returns the answer of the leading master. The default time limit starts again after the first failure, and after the first try that
+   * has lasted as long as that limit, because a standby may have taken over meanwhile.
+   */
   private async search<T>(rules: Rules, call: Call, ask: (address: string) => Promise<T>): Promise<T> {
     const { clock } = this.ports;
     const search = { ...orWithin(call, clock, rules.patienceUs) };
-    let failures = 0;
+    let [failures, longTries] = [0, 0];
     try {
-      return await this.failover.run(this.target, search, rules, (address) =>
-        this.onRoute(address, ask).catch((error: unknown) => {
-          if (failures++ === 0) search.deadlineUs = orWithin(call, clock, rules.patienceUs).deadlineUs;
+      return await this.failover.run(this.target, search, rules, (address) => {
+        const startUs = clock.monotonicUs();
+        return this.onRoute(address, ask).catch((error: unknown) => {
+          const isFirstLongTry = clock.monotonicUs() - startUs >= rules.patienceUs && longTries++ === 0;
+          if (failures++ === 0 || isFirstLongTry)
+            search.deadlineUs = orWithin(call, clock, rules.patienceUs).deadlineUs;
           throw error;
-        }),
-      );
+        });
+      });
     } catch (cause) {
       if (!(cause instanceof SynodError) || mayResend(cause, { idempotent: true }) || cause === call.signal?.reason)
         throw cause;
