@@ -47,6 +47,11 @@ const LASTING_EVERY = 4;
 const PIPELINES_PATIENCE_MS = 3 * PATIENCE_MS;
 /** Interval at which a client repeats its request. */
 const RETRY_MS = 300;
+/**
+ * Number of elections that effects of masters may have scheduled at once. Each new master repeats these effects, so without a limit the
+ * masters can multiply until the run has too many events.
+ */
+const PENDING_DEPOSITIONS_MAX = 16;
 
 /** Simulates a few jobs while masters, workers and sessions fail. */
 export function runJobsSeed(options: SeedOptions): Promise<SeedResult> {
@@ -66,6 +71,7 @@ class JobsArea implements Site {
   private readonly faultCounts: Record<string, number> = {};
   private readonly climate: SimJob['climate'];
   private leader: SimMaster;
+  private pendingDepositions = 0;
 
   constructor(options: SeedOptions) {
     this.world = new JobWorld(options);
@@ -91,7 +97,12 @@ class JobsArea implements Site {
   }
 
   depose(): void {
-    this.world.later(this.world.random.below(20), () => this.elect());
+    if (this.pendingDepositions === PENDING_DEPOSITIONS_MAX) return;
+    this.pendingDepositions++;
+    this.world.later(this.world.random.below(20), () => {
+      this.pendingDepositions--;
+      this.elect();
+    });
   }
 
   /**
