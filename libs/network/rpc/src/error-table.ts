@@ -108,6 +108,8 @@ export function failureOf(error: unknown, { idempotent }: CallKind): RequestFail
 
 /** Pattern of the grpc-js error messages which prove that a call was never sent. */
 const NEVER_SENT = /^(No connection established|Name resolution failed|Failed to connect|The channel has been closed)/;
+/** Pattern of the words with which grpc-js reports a dial that `Dials` has aborted. */
+const ABORTED_DIAL = /(?<=^No connection established\. Last error: )(AbortError: )?The operation was aborted.*/;
 
 export interface CallKind {
   /** Whether the call is idempotent, and therefore safe to retry after a lost reply. */
@@ -121,7 +123,9 @@ export interface CallKind {
 export function callError(error: StatusObject, address: string, { idempotent }: CallKind): SynodError {
   const hint = metadataText(error.metadata, HINT_KEY);
   // Remove the empty note that grpc-js adds to the message.
-  const details = error.details.replace(/\.? Resolution note: $/, '');
+  const details = error.details
+    .replace(/\.? Resolution note: $/, '')
+    .replace(ABORTED_DIAL, 'the server did not answer');
   const message = details === '' ? (status[error.code] ?? 'unknown error') : details;
   return new SynodError(kindOf(error, idempotent), `${address}: ${message}`, {
     cause: error,

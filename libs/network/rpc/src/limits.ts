@@ -36,8 +36,10 @@ export interface RpcLimits {
   readonly keepaliveTimeMs: number;
   /** Ping timeout, after which the connection is closed. */
   readonly keepaliveTimeoutMs: number;
-  /** Maximum time for opening a connection. */
+  /** Maximum time for opening a stream of a transport, or a TCP connection of the built-in engine. */
   readonly dialTimeoutMs: number;
+  /** Maximum time for opening a connection of grpc-js, including the handshakes of TLS and HTTP/2. */
+  readonly connectTimeoutMs: number;
   /** Initial reconnect delay. It grows with each failure, up to `reconnectMaxMs`. */
   readonly reconnectMinMs: number;
   readonly reconnectMaxMs: number;
@@ -59,6 +61,7 @@ export const DEFAULT_RPC_LIMITS: RpcLimits = {
   keepaliveTimeMs: 2_500,
   keepaliveTimeoutMs: 5_000,
   dialTimeoutMs: 3_000,
+  connectTimeoutMs: 10_000,
   reconnectMinMs: 50,
   reconnectMaxMs: 250,
 };

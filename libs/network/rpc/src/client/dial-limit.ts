@@ -14,6 +14,6 @@ export function limitDial(host: string, limitMs: number, giveUp: () => void): ()
     if (hostNames.isAwaited(host) || ++steps < STEPS) return;
     clearInterval(timer);
     giveUp();
-  }, limitMs / STEPS);
+  }, limitMs / STEPS).unref();
   return () => clearInterval(timer);
 }

@@ -11,7 +11,7 @@ import { targetOf } from './name-resolver';
 export class ClientConnection {
   readonly client: Client;
   private readonly calls = new Set<ClientUnaryCall>();
-  private readonly dials = new Dials();
+  private readonly dials: Dials;
   private callsLeft: number;
 
   /**
@@ -25,6 +25,7 @@ export class ClientConnection {
     private readonly closed: () => void,
   ) {
     this.callsLeft = limits.connectionCallsMax;
+    this.dials = new Dials(limits.connectTimeoutMs);
     this.client = new Client(targetOf(address), credentials, {
       'grpc.max_receive_message_length': limits.messageBytesMax,
       'grpc.keepalive_time_ms': limits.keepaliveTimeMs,
@@ -41,6 +42,7 @@ export class ClientConnection {
       'grpc.enable_channelz': 0,
       [DIALS_OPTION]: this.dials,
     });
+    this.dials.follow(this.client.getChannel());
   }
 
   /** Whether further calls need a new connection. */
