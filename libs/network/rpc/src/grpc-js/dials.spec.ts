@@ -40,8 +40,8 @@ async function startLink(kind: string, lost: number) {
   const accepted: Socket[] = [];
   const proxy = createServer((socket) => {
     socket.on('error', () => undefined);
-    if (accepted.push(socket) <= lost) return void socket.resume();
-    socket.pipe(connect(port, '127.0.0.1').on('error', () => socket.destroy())).pipe(socket);
+    if (accepted.push(socket) <= lost) socket.resume();
+    else socket.pipe(connect(port, '127.0.0.1').on('error', () => socket.destroy())).pipe(socket);
   });
   await once(proxy.listen(0, '127.0.0.1'), 'listening');
   const channels = new GrpcChannels({ connectTimeoutMs: CONNECT_MS }, tls && { material: tls.client });
