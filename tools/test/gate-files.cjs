@@ -12,6 +12,7 @@ const SUBJECTS = {
     'apps/mapreduce-worker': ['executors'],
   },
   'old data': {
+    'apps/cli': ['released-data'],
     'apps/consensus': ['data-format', 'snapshot', 'etcd-snapshot'],
     'apps/storage-shard': ['data-format'],
     'apps/mapreduce-master': ['data-format'],

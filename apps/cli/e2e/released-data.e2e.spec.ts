@@ -1,0 +1,273 @@
+// Today's programs open what each release has written. See ../testdata/releases/README.md.
+import { eventually } from '@synod/harness';
+import {
+  type AnyRecord,
+  type Collection,
+  equals,
+  gte,
+  hasWords,
+  type Message,
+  type RecordCondition,
+  some,
+  type Synod,
+  SynodError,
+} from '@synod/sdk';
+import {
+  coordinationOf,
+  expectKeys,
+  expectRecords,
+  expectSpaces,
+  firstChanges,
+  valuesOf,
+} from './released-data/contents';
+import { keptSamples } from './released-data/sample';
+import { JOB_NODES, SampleCluster, STORE_NODES } from './released-data/sample-cluster';
+
+const SAMPLES = keptSamples();
+
+/** Today's form of the call that began each bulk change. The ids that begin with `byName`, and `byRange`, named their index. */
+function repeatBulkChange(stock: Collection, id: string): Promise<unknown> {
+  const change = (record: AnyRecord): AnyRecord => ({ ...record, [id]: Number(record[id]) + 100 });
+  if (id.startsWith('migrat')) return stock.migrate(change, { id });
+  return stock.find(id.startsWith('byName') ? { state: 'open' } : { [id]: gte(0) }).updateMany(change, { id });
+}
+
+/** Works on a queue until `count` messages have come and no other is due, and returns the deliveries. */
+async function drain({ queues }: Synod, queue: string, count: number): Promise<Message[]> {
+  const delivered: Message[] = [];
+  const worker = queues.work(queue, { backoffMs: 1, onError() {} }, (message) => void delivered.push(message));
+  await eventually(`the messages of ${queue}`, async () => {
+    const { waiting, running } = await queues.counts(queue);
+    return delivered.length >= count && waiting + running === 0;
+  }).finally(() => worker.close());
+  return delivered;
+}
+
+async function textsBelow({ kv }: Synod, prefix: string): Promise<Record<string, string>> {
+  return Object.fromEntries((await kv.entries(prefix).toArray()).map(({ key, value }) => [key, value]));
+}
+
+it('each release has a sample', () => {
+  const releases = ['0.1.0', '0.2.0', '0.2.1', '0.3.0', '0.4.0', '0.5.0'];
+  expect(SAMPLES.map(({ release }) => release)).toEqual(expect.arrayContaining(releases));
+});
+
+describe.each(SAMPLES)('the data of release $release', (sample) => {
+  const { spaces, past, cursors, bulkChanges, schedules, requests, quotas, finishedJobs, runningJobs, files } = sample;
+  const [main] = spaces;
+  const { users, stock, events } = main.collections;
+  let cluster: SampleCluster;
+  let synod: Synod;
+
+  beforeAll(async () => {
+    cluster = await SampleCluster.unpack(sample);
+    await cluster.start(STORE_NODES);
+    await eventually('the upgrade', () => cluster.clients.synod('upgrade', 'finalize').catch(() => undefined));
+    synod = await cluster.clients.connection();
+  });
+
+  afterAll(() => cluster.remove());
+
+  it('the cluster has every key, record and message', async () => {
+    await expectSpaces(cluster.clients, sample);
+    expect(await coordinationOf(cluster.clients)).toEqual(sample.coordination);
+  });
+
+  if (past !== undefined)
+    it('a snapshot reads the overwritten values', async () => {
+      const entries = await synod.snapshot((then) => then.entries().toArray(), { at: BigInt(past.timestamp) });
+      expect(valuesOf(entries)).toEqual(past.values);
+    });
+
+  if (cursors !== undefined)
+    it('the cursors of keys go on', async () => {
+      for (const { range, reverse, cursor, rest } of cursors.lists) {
+        const entries = await synod.kv.entries(range, { reverse, after: cursor }).toArray();
+        expect(entries.map(({ key }) => key)).toEqual(rest);
+      }
+      const { cursor, rest } = cursors.keyWatch;
+      const changes = await firstChanges(synod.kv.watch({ prefix: 'key/' }, { after: cursor }), rest.length);
+      expect(changes.map(({ type, key, value = '' }) => `${type} ${key} ${value}`.trim())).toEqual(rest);
+    });
+
+  const { recordWatch, byName, byCondition } = cursors ?? {};
+  if (recordWatch !== undefined)
+    it('the cursor of a watch of records goes on', async () => {
+      const watch = (await synod.collection('users')).watch({}, { after: recordWatch.cursor });
+      const changes = await firstChanges(watch, recordWatch.rest.length);
+      expect(changes.map(({ type, key }) => `${type} ${String(key['id'])}`)).toEqual(recordWatch.rest);
+    });
+
+  /** Returns the ids of the users in Oslo that follow a cursor. */
+  const idsAfter = async (after: string): Promise<unknown[]> => {
+    const query = (await synod.collection('users')).find({ city: 'Oslo' }, { sort: { age: 'asc' } });
+    return (await query.page({ after })).records.map(({ id }) => id);
+  };
+
+  if (byCondition !== undefined)
+    it('the cursor of a query goes on', async () => {
+      expect(await idsAfter(byCondition.cursor)).toEqual(byCondition.rest);
+    });
+
+  if (byName !== undefined)
+    it('the cursor of a query that named its index is refused by the equal condition', async () => {
+      await expect(idsAfter(byName.cursor)).rejects.toMatchObject({ kind: 'invalid-argument' });
+    });
+
+  if (users !== undefined)
+    it('the indexes find their records, and refuse a duplicate', async () => {
+      const collection = await synod.collection('users');
+      const cases: Record<string, [condition: RecordCondition<AnyRecord>, ids: number[]]> = {
+        byEmail: [{ email: 'moved@example.com' }, [1]],
+        byCity: [{ city: '杭州' }, [9, 6, 3, 1, 0]],
+        byTag: [{ tags: 'even' }, [0, 2, 4, 6, 8]],
+        byName: [{ city: 'Oslo', name: equals('ADA 4', { ignoreCase: true }) }, [4]],
+        byWords: [{ about: hasWords('gruner 绿茶') }, [0, 4, 8]],
+        byNewest: [{ city: '杭州' }, [9, 6, 3, 1, 0]],
+        byRole: [{ teams: some({ role: 'admin' }) }, [0, 1]],
+      };
+      for (const { name } of users.info.indexes) {
+        const [condition = {}, ids] = cases[name] ?? [];
+        const found = await collection.find(condition, { index: name }).toArray();
+        expect({ [name]: found.map(({ id }) => id) }).toEqual({ [name]: ids });
+      }
+      const duplicate = collection.insert({ id: 100, email: 'moved@example.com' });
+      await expect(duplicate).rejects.toMatchObject({ kind: 'already-exists' });
+      expect((await collection.getEntry({ id: 5 }))?.expiresAt).toBeDefined();
+    });
+
+  if (events !== undefined)
+    it('the interrupted build of an index finishes', async () => {
+      const collection = await synod.collection('events', { key: ['id'], indexes: { byDay: ['day'] } });
+      const { length } = events.records;
+      expect(await collection.describe()).toMatchObject({ indexes: [{ state: 'ready' }] });
+      expect(await collection.check()).toMatchObject({ records: length, entries: length, problems: [] });
+    });
+
+  for (const [id, changed] of Object.entries(bulkChanges ?? {}))
+    it(`the bulk change ${id} changes no record twice`, async () => {
+      const collection = await synod.collection('stock');
+      const total = stock?.records.length;
+      const outcome = await repeatBulkChange(collection, id).catch((error: unknown) => error);
+      // The same id with a condition in place of the index's name is another call, which may be refused.
+      const isRefused = /^by(Name|Range)/.test(id) && outcome instanceof SynodError;
+      expect(outcome).toMatchObject(isRefused ? { kind: 'invalid-argument' } : { visited: total, changed: total });
+      const added = (await collection.find({}).toArray()).map((record) => Number(record[id]) - Number(record['id']));
+      expect(added).toEqual(stock?.records.map((_, index) => (isRefused && index >= changed ? 0 : 100)));
+      expect(await collection.check()).toMatchObject({ problems: [] });
+    });
+
+  for (const { namespace, queues } of spaces) {
+    const { messages } = queues;
+    if (messages === undefined) continue;
+    it(`each due message of the namespace ${namespace ?? 'default'} is delivered once`, async () => {
+      const own = await cluster.clients.connection(namespace);
+      for (const id of ['done', 'waiting', 'delayed'])
+        expect(await own.queues.enqueue('mail', 'again', { id })).toEqual({ id, duplicate: true });
+      const due = messages.filter(({ state }) => state === 'waiting' || state === 'running');
+      const delivered = await drain(own, 'mail', due.length);
+      expect(delivered).toHaveLength(due.length);
+      for (const { id, state, data } of due)
+        expect(delivered.find((each) => each.id === id)).toMatchObject({ data, attempt: state === 'running' ? 2 : 1 });
+      const grouped = (all: readonly Pick<Message, 'id' | 'group'>[]): string[] =>
+        all.filter(({ group }) => group !== undefined).map(({ id }) => id);
+      expect(grouped(delivered)).toEqual(grouped(due));
+
+      expect(await own.queues.counts('mail')).toMatchObject({ delayed: 1, dead: 1 });
+      expect((await own.queues.get('mail', 'dead'))?.error).toContain('no such address');
+      expect(await own.queues.retry('mail')).toBe(1);
+      expect(await drain(own, 'mail', 1)).toMatchObject([{ id: 'dead', data: 'fails' }]);
+      expect(await own.queues.cancel('mail', 'delayed')).toBe(true);
+      expect(await own.queues.peek('mail')).toEqual([]);
+    });
+  }
+
+  if (schedules !== undefined)
+    it('the schedules are listed, and a run that became due in the outage is delivered', async () => {
+      expect(await synod.queues.schedules()).toMatchObject(schedules);
+      const enqueuedAtMs = schedules.find(({ name }) => name === 'soon')?.nextAtMs;
+      expect(await drain(synod, 'reports', 1)).toMatchObject([{ data: { days: 1 }, enqueuedAtMs }]);
+    });
+
+  if (requests !== undefined)
+    it('a repeated request gets its first answer, and a receipt acknowledges its message', async () => {
+      for (const { method, request, answer } of requests)
+        expect(await cluster.callStore(method, request)).toEqual(answer);
+      expect(await synod.kv.get('sold')).toBe('1');
+      expect(await synod.queues.peek('orders')).toMatchObject([{ state: 'running' }]);
+      const taken = requests.find(({ method }) => method === 'Take')?.answer as { messages: [{ receipt: string }] };
+      await cluster.callStore('Acknowledge', { queue: 'orders', receipt: taken.messages[0].receipt });
+      expect(await synod.queues.peek('orders')).toEqual([]);
+    });
+
+  if (quotas !== undefined)
+    it('the quotas hold', async () => {
+      const lines = (await cluster.clients.synod('namespace', 'quota', '--json')).trim().split('\n');
+      const listed = Object.entries(quotas).map(([namespace, limitBytes]) => ({ namespace, limitBytes }));
+      expect(lines.map((line): unknown => JSON.parse(line))).toMatchObject(listed);
+      const { kv } = await cluster.clients.connection('attic');
+      expect(await kv.get('box')).toHaveLength(2 * Number(quotas['attic']));
+      const refusal = await eventually('a refused write', () => kv.put('more', '').catch((error: unknown) => error));
+      expect(refusal).toMatchObject({ kind: 'no-space' });
+    });
+
+  describe('with a master and a worker', () => {
+    let outputBefore: string[];
+
+    beforeAll(async () => {
+      outputBefore = Object.keys(await textsBelow(synod, 'running/'));
+      await cluster.start(JOB_NODES);
+    });
+
+    if (runningJobs !== undefined)
+      it('the running jobs finish with the right output', async () => {
+        // These keys depend on the tasks that were stalled.
+        for (const key of ['running/job/all', 'running/second/text/7']) expect(outputBefore).not.toContain(key);
+        for (const id of runningJobs.ids) await (await synod.jobs.get(id)).done();
+        expect(await textsBelow(synod, 'running/')).toEqual(runningJobs.output);
+      });
+
+    it('the finished jobs are listed, and a new job reads the output of one', async () => {
+      for (const id of finishedJobs.ids) expect((await synod.jobs.get(id)).latest.state).toBe('succeeded');
+      const options = { input: cluster.file('counts'), output: 'store:running/again/', pattern: '.' };
+      await (await synod.jobs.run('grep', options)).done();
+      const lines = Object.entries(finishedJobs.counts).map((pair) => pair.join('\t'));
+      expect(Object.values(await textsBelow(synod, 'running/again/')).sort()).toEqual(lines);
+    });
+  });
+
+  if (files.includes('keys.jsonl'))
+    it('the exports import', async () => {
+      const imported = await cluster.clients.connection('imported');
+      const run = (...args: string[]): Promise<string> => cluster.clients.synod(...args, '--namespace', 'imported');
+      await run('kv', 'import', cluster.file('keys.jsonl'));
+      await expectKeys(imported, main);
+      if (users === undefined) return;
+      await imported.collection('users', { key: ['id'] });
+      await run('collection', 'import', 'users', cluster.file('users.jsonl'));
+      await expectRecords(imported, 'users', users.records);
+      if (!files.includes('declared-users.jsonl')) return;
+      await run('collection', 'import', 'declared', cluster.file('declared-users.jsonl'));
+      await expectRecords(imported, 'declared', users.records);
+      expect(await (await imported.collection('declared')).describe()).toEqual({ ...users.info, name: 'declared' });
+    });
+
+  if (files.includes('backup'))
+    it('the backup restores', () =>
+      cluster.withNewCluster('empty', async (clients) => {
+        await clients.synod('backup', 'restore', cluster.file('backup'));
+        await expectSpaces(clients, sample);
+        if (schedules === undefined) return; // The backups of 0.2.0 have no coordination keys either.
+        expect(await (await clients.connection()).queues.schedules()).toMatchObject(schedules);
+        const restored = Object.entries(await coordinationOf(clients));
+        expect(restored).toMatchObject(Object.entries(sample.coordination).map(([key, { value }]) => [key, { value }]));
+      }));
+
+  it(`the snapshot restores${files.includes('followed') ? ', and so does the followed backup' : ''}`, () =>
+    cluster.withNewCluster('snapshot', async (clients) => {
+      expect(await coordinationOf(clients)).toEqual(sample.coordination);
+      if (!files.includes('followed')) return;
+      await clients.synod('backup', 'restore', cluster.file('followed'), '--store-only');
+      await expectSpaces(clients, sample);
+    }));
+});
