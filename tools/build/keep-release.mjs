@@ -1,23 +1,49 @@
 #!/usr/bin/env node
-// Keeps the programs of the present commit as an earlier release for the upgrade test. See apps/cli/testdata/README.md.
-import { mkdirSync, writeFileSync } from 'node:fs';
+// @ts-check
+// Keeps the services and the SDK of the present commit for the test of the next upgrade. See apps/cli/testdata/README.md.
+import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { build } from 'esbuild';
 
 import { bundleOptions, WORKSPACE } from './build.mjs';
 
-const [name] = process.argv.slice(2);
-if (name === undefined) throw new Error('usage: keep-release.mjs store-version-N');
-const FOLDER = path.join(WORKSPACE, 'apps/cli/testdata', name);
+/** Source of each kept file. A worker starts its executor, which starts a watchdog. */
+const SOURCES = {
+  consensus: 'apps/consensus/src/main.ts',
+  'storage-shard': 'apps/storage-shard/src/main.ts',
+  'txn-coordinator': 'apps/txn-coordinator/src/main.ts',
+  'mapreduce-master': 'apps/mapreduce-master/src/main.ts',
+  'mapreduce-worker': 'apps/mapreduce-worker/src/main.ts',
+  'executor-main': 'apps/mapreduce-worker/src/executor-main.ts',
+  'watchdog-main': 'apps/mapreduce-worker/src/watchdog-main.ts',
+  sdk: 'libs/sdk/src/index.ts',
+};
+
+const { version } = JSON.parse(readFileSync(path.join(WORKSPACE, 'package.json'), 'utf8'));
+const FOLDER = path.join(WORKSPACE, 'apps/cli/testdata', version);
+
+/**
+ * @param {string} name
+ * @param {Uint8Array | string} contents
+ */
+function keep(name, contents) {
+  writeFileSync(path.join(FOLDER, `${name}.gz`), gzipSync(contents, { level: 9 }));
+}
 
 // Fails if the folder exists, because kept programs never change.
 mkdirSync(FOLDER);
-for (const service of ['consensus', 'storage-shard', 'txn-coordinator']) {
-  const entryPoints = [`apps/${service}/src/main.ts`];
+for (const [name, source] of Object.entries(SOURCES)) {
   // Packages stay outside, to keep the repository small.
-  const { outputFiles } = await build(
-    bundleOptions({ entryPoints, packages: 'external', minifyWhitespace: true, sourcemap: false, write: false }),
-  );
-  writeFileSync(path.join(FOLDER, `${service}.js.gz`), gzipSync(outputFiles[0].contents, { level: 9 }));
+  const options = { entryPoints: [source], packages: 'external', minifyWhitespace: true, sourcemap: false };
+  const { outputFiles } = await build({ ...bundleOptions(options), write: false });
+  keep(`${name}.js`, outputFiles[0].contents);
 }
+
+// The services that serve with grpc-js read the .proto files when they start.
+const PROTOS = path.join(WORKSPACE, 'protos');
+const protos = readdirSync(PROTOS, { recursive: true, encoding: 'utf8' })
+  .filter((file) => file.endsWith('.proto'))
+  .sort()
+  .map((file) => [file, readFileSync(path.join(PROTOS, file), 'utf8')]);
+keep('protos.json', JSON.stringify(Object.fromEntries(protos)));
