@@ -9,9 +9,9 @@ export const FORMATS = {
    * Data folder of a storage node. A node converts the store of an older folder at its first start.
    * 1: LMDB. 2: LevelDB. 3: may hold the commands and rows of store version 2. 4: likewise for store version 3. 5: checksummed tables.
    * 6: may hold the commands and rows of store version 5. 7: likewise for store version 6. 8: may hold the compressed tables of
-   * store version 7. A folder gets format 6, 7 or 8 only when its cluster has that version.
+   * store version 7. 9: its cluster has store version 8. A folder gets format 6 to 9 only when its cluster has that version.
    */
-  storageFolder: 8,
+  storageFolder: 9,
   /** Data folder of a consensus member, which converts an older one at its first start. 1: LMDB. 2: checksummed tables. */
   consensusFolder: 2,
   coordinatorFolder: 1,
@@ -149,6 +149,7 @@ export const STORE_VERSIONS = [
       'pipelines',
     ],
   },
+  { version: 8, peerProtocol: 10, features: ['named-clients'] },
 ] as const;
 
 export type StoreFeature = (typeof STORE_VERSIONS)[number]['features'][number];

@@ -36,7 +36,7 @@ describe('Registration', () => {
     await time.settle();
     expect(registration.registered).toBe(true);
     const entry = coordination.get(nodeKey('storage-shard', 's1'))!;
-    expect(nodeCodec.decode(entry)).toEqual({ ...s1, storeVersion: 7 });
+    expect(nodeCodec.decode(entry)).toEqual({ ...s1, storeVersion: 8 });
     expect([entry.lease]).toEqual(coordination.liveLeases);
 
     await registration.stop();

@@ -25,6 +25,7 @@ const FENCES = [
   { storeVersion: 5, format: 6 },
   { storeVersion: 6, format: 7 },
   { storeVersion: 7, format: COMPRESSED_FORMAT },
+  { storeVersion: 8, format: 9 },
 ] as const;
 
 export interface NodeStorageOptions {
