@@ -15,18 +15,15 @@ lint:
     - v3lockpb
     - v3electionpb
     - grpc
-# Against the protos of every release: nothing that was ever released may vanish from its package, or change its bytes or its JSON.
+# Against the protos of the latest release: nothing may change its bytes or its JSON. A field or a value may go if its number and its name are
+# reserved. Anything else may go only if tools/contracts/released.mjs lists it.
 breaking:
   use:
     - PACKAGE
-  # Releases up to 0.4.0 lack these options, and buf takes their addition for a change. protos.spec.ts holds their values.
-  ignore_only:
-    FILE_SAME_GO_PACKAGE:
-      - synod
-    FILE_SAME_JAVA_OUTER_CLASSNAME:
-      - synod
-    FILE_SAME_JAVA_PACKAGE:
-      - synod
-    # The Java stubs of this file did not compile in 0.4.0.
-    FILE_SAME_JAVA_MULTIPLE_FILES:
-      - synod/store/v1/store.proto
+    - ENUM_VALUE_NO_DELETE_UNLESS_NAME_RESERVED
+    - ENUM_VALUE_NO_DELETE_UNLESS_NUMBER_RESERVED
+    - FIELD_NO_DELETE_UNLESS_NAME_RESERVED
+    - FIELD_NO_DELETE_UNLESS_NUMBER_RESERVED
+  except:
+    - ENUM_VALUE_NO_DELETE
+    - FIELD_NO_DELETE

@@ -19,10 +19,11 @@ export function bufProgram() {
  * Runs buf in protos/ or in a copy of it, and returns its standard output.
  * @throws {Error} if buf finds problems. The error contains the standard output as `stdout`.
  */
-export function buf(args, folder = PROTOS) {
+export function buf(args, folder = PROTOS, input = '') {
   return execFileSync(bufProgram(), args, {
     cwd: folder,
     maxBuffer: 64 * 1024 * 1024,
-    stdio: ['ignore', 'pipe', 'inherit'],
+    input,
+    stdio: ['pipe', 'pipe', 'inherit'],
   });
 }

@@ -13,13 +13,13 @@ function check(folder: string): { readonly passed: boolean; readonly said: strin
 }
 
 describe('protos', () => {
-  it('the protos pass lint and format checks, and are compatible with every release', () => {
+  it('the protos pass lint and format checks, and are compatible with the latest release', () => {
     expect(check(path.join(WORKSPACE, 'protos'))).toEqual({ passed: true, said: '' });
   });
 
   // One copy of the files contains all mistakes, because each run of the check takes long. The check reports each mistake with its
   // position.
-  it('the check reports a renumbered field, a renamed field and a removed method', () => {
+  it('the check reports a renumbered field, a renamed field and a removed method, but no removed field that is reserved', () => {
     const copy = mkdtempSync(path.join(tmpdir(), 'synod-protos-'));
     try {
       cpSync(path.join(WORKSPACE, 'protos'), copy, { recursive: true });
@@ -29,6 +29,8 @@ describe('protos', () => {
         ['bytes range_end = 2;', 'bytes range_end = 20;'],
         ['bool more = 3;', 'bool has_more = 3;'],
         ['  rpc Put(PutRequest) returns (PutResponse);\n', ''],
+        ['bool count_only = 9;', 'reserved 9; reserved "count_only";'],
+        ['bool keys_only = 8;', 'reserved 8;'],
       ] as const) {
         expect(text).toContain(from);
         text = text.replace(from, to);
@@ -36,10 +38,12 @@ describe('protos', () => {
       writeFileSync(file, text);
       const { passed, said } = check(copy);
       expect(passed).toBe(false);
-      expect(said).toContain('compatibility with 0.1.0, compatibility with 0.2.0');
+      expect(said).toMatch(/compatibility with [\d.]+ failed/);
       expect(said).toContain('etcdserverpb/rpc.proto');
       expect(said).toContain('RPC "Put" on service "KV" was deleted');
       expect(said).toContain('field "2" with name "range_end" on message "RangeRequest" was deleted');
+      expect(said).toContain('was deleted without reserving the name "keys_only"');
+      expect(said).not.toContain('with name "count_only"');
       expect(said).toContain('changed name from "more" to "has_more"');
     } finally {
       rmSync(copy, { recursive: true, force: true });
