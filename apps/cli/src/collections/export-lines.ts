@@ -3,7 +3,7 @@
 //
 // The first line may be a declaration (`FORMATS.collectionExport`). Its only field is an object, so it has no key and cannot be a record:
 //
-//   {"$collection":{"format":1,"key":["id"],"indexes":[{"name":"byMail","fields":["mail"],"unique":true}]}}
+//   {"$collection":{"format":3,"key":["id"],"indexes":[{"name":"byMail","fields":["mail"],"unique":true}]}}
 import { isDate } from 'node:util/types';
 import {
   asDeclared,
@@ -11,9 +11,7 @@ import {
   type DeclaredIndex,
   type Fields,
   INDEX_LISTS,
-  isNewerIndex,
   isPlain,
-  isPlainIndex,
   parseRecord,
   stringifyRecord,
   withIndexOptions,
@@ -27,7 +25,6 @@ export interface RecordLine {
 
 const RESERVED = /^\$+expiresAt$/;
 const INDEX_PARTS: readonly string[] = ['name', 'fields', 'unique', 'where', ...INDEX_LISTS];
-const PARTIAL_FORMAT = 2;
 
 export function formatRecordLine({ record, expiresAt }: RecordLine): string {
   return `${stringifyRecord({ ...renamed(record, (name) => `$${name}`), $expiresAt: expiresAt })}\n`;
@@ -41,9 +38,7 @@ export function recordLineOf({ $expiresAt: expiresAt, ...fields }: Fields): Reco
 
 export function formatDeclaration({ key, indexes: stored }: Declaration): string {
   const indexes = stored.map(asDeclared);
-  const older = indexes.every(isPlainIndex) ? OLDEST_FORMATS.collectionExport : PARTIAL_FORMAT;
-  const format = indexes.some(isNewerIndex) ? FORMATS.collectionExport : older;
-  return `${JSON.stringify({ $collection: { format, key, indexes } })}\n`;
+  return `${JSON.stringify({ $collection: { format: FORMATS.collectionExport, key, indexes } })}\n`;
 }
 
 /** Returns the declaration in a line; undefined if the line is a record. */
@@ -55,8 +50,10 @@ export function declarationIn(line: string): Declaration | undefined {
   const known = FORMATS.collectionExport;
   if (typeof format === 'number' && format > known)
     throw invalid(`the export has format ${format}, and this release reads ${known}; upgrade the package synod`);
+  // Each format has only added options of an index.
   const isKnown =
-    (format === known || format === PARTIAL_FORMAT || format === OLDEST_FORMATS.collectionExport) &&
+    Number.isInteger(format) &&
+    (format as number) >= OLDEST_FORMATS.collectionExport &&
     Object.keys(unknown).length === 0;
   if (isKnown && isNames(key) && Array.isArray(indexes) && indexes.every(isIndex))
     return { key, indexes: indexes.map((index) => withIndexOptions(index, index)) };

@@ -17,7 +17,6 @@ import {
   Layout,
   type OpenCollection,
   parseStored,
-  enteringArrays,
   planWrite,
 } from '@synod/records';
 import { type Clock, SynodError } from '@synod/runtime';
@@ -110,7 +109,7 @@ export class CollectionSink implements StoreSink {
   refusal(_key: Buffer, value: Buffer): string | undefined {
     try {
       const draft = this.draftOf(value);
-      planWrite(this.collection.layout, enteringArrays(this.definition), draft.place, undefined, { draft });
+      planWrite(this.collection.layout, this.definition, draft.place, undefined, { draft });
       return undefined;
     } catch (error) {
       if (isRefusal(error)) return error.message;

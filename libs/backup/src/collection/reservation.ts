@@ -6,10 +6,8 @@ import {
   encodeDefinition,
   HIGHEST,
   type Layout,
-  needOfIndexes,
   NULL,
 } from '@synod/records';
-import { UNLIMITED } from '@synod/runtime';
 import { type StoreClient, writeConditionally } from '@synod/store-client';
 import type { Timestamp } from '@synod/two-phase-commit';
 import { inWorkers } from '../workers';
@@ -39,7 +37,6 @@ export class Reservation {
    */
   static async take(store: StoreClient, layout: Layout, definition: Definition): Promise<Reservation> {
     const { prefix: key } = layout;
-    await store.router.admit(needOfIndexes(definition), UNLIMITED);
     await store.spans.found(key);
     const { value: tookOver, ts } = await store.transactions.run(async (tx) => {
       const stored = await tx.get(key);

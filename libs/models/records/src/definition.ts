@@ -1,6 +1,5 @@
-import type { Need } from '@synod/messages';
 import { FORMATS, OLDEST_FORMATS, SynodError } from '@synod/runtime';
-import { type Condition, EVERYTHING, hasNewerTests } from './conditions/condition';
+import { type Condition, EVERYTHING } from './conditions/condition';
 import { parseCondition } from './conditions/condition-json';
 import { implies } from './conditions/implication';
 import { collectionError } from './field-error';
@@ -33,10 +32,7 @@ export interface Index extends DeclaredIndex {
   readonly id: number;
   /** Writers keep an index in both states. Only a ready one has the entries of all older records, and may be read. */
   readonly state: 'building' | 'ready';
-  /**
-   * Whether the build or a writer has met an array of objects. Release 0.4.0 refuses to change such a record under a ready index, but during a build it
-   * would leave the record's entries behind. So they are written only after this mark has shut that release out, until the build ends.
-   */
+  /** Mark of a stored index that is being built. See `lacksArrayMarks`. */
   readonly entersArrays?: true;
 }
 
@@ -57,8 +53,6 @@ export const INDEXES_MAX = 64;
 export const INDEX_FIELDS_MAX = 16;
 /** Options of an index that list fields. */
 export const INDEX_LISTS = ['ignoreCase', 'descending', 'nullsHigh', 'words'] as const;
-const RESTORING_FORMAT = 2;
-const PARTIAL_FORMAT = 3;
 const NAME = /^[\p{L}\p{N}_][\p{L}\p{N}_.-]{0,63}$/u;
 
 const conditions = new WeakMap<DeclaredIndex, Condition>();
@@ -106,24 +100,6 @@ export function fieldTextsOf(index: DeclaredIndex): string[] {
   return index.words === undefined ? texts : [...texts, `words of ${index.words.join(' and ')}`];
 }
 
-/** Reports whether an index holds every record, with its values unchanged. Release 0.3.0 knows only such indexes. */
-export function isPlainIndex(index: DeclaredIndex): boolean {
-  return index.where === undefined && INDEX_LISTS.every((list) => index[list] === undefined);
-}
-
-/** Reports whether release 0.4.0 cannot keep an index. */
-export function isNewerIndex(index: DeclaredIndex): boolean {
-  return index.words !== undefined || hasDirections(index) || 'entersArrays' in index || hasNewerTests(whereOf(index));
-}
-
-/** Returns the feature that a cluster needs to store these indexes. Nodes read definitions too. */
-export function needOfIndexes({ indexes }: Pick<Declaration, 'indexes'>): Need | undefined {
-  if (indexes.some(isNewerIndex))
-    return { feature: 'words-and-orders', name: 'an index with words, directions or an array of objects' };
-  if (indexes.every(isPlainIndex)) return undefined;
-  return { feature: 'partial-indexes', name: 'an index with where or ignoreCase' };
-}
-
 /** Checks the name of a collection or an index. */
 export function checkName(name: unknown, what: string): asserts name is string {
   if (typeof name === 'string' && NAME.test(name)) return;
@@ -137,20 +113,24 @@ export function namesDirection(field: string): boolean {
 }
 
 export function encodeDefinition(definition: Definition): Buffer {
-  return Buffer.from(JSON.stringify({ format: formatOf(definition), ...definition }));
+  const indexes = definition.indexes.map((index) =>
+    index.state === 'building' ? { ...index, entersArrays: true } : index,
+  );
+  return Buffer.from(JSON.stringify({ format: FORMATS.collectionRows, ...definition, indexes }));
 }
 
 /**
- * Returns the oldest format that holds a definition. Release 0.3.0 ignores unknown fields, so it would write wrong index entries, or take a
- * half-restored collection for whole.
+ * Reports whether a stored definition must be encoded again before a record is written. Release 0.5.0 begins a build without the mark
+ * `entersArrays`. Until the mark is there, it assumes that records with arrays of objects have no entries, and would leave them behind.
  */
-function formatOf({ indexes, restoring }: Definition): number {
-  if (indexes.some(isNewerIndex)) return FORMATS.collectionRows;
-  if (!indexes.every(isPlainIndex)) return PARTIAL_FORMAT;
-  return restoring ? RESTORING_FORMAT : OLDEST_FORMATS.collectionRows;
+export function lacksArrayMarks({ indexes }: Definition): boolean {
+  return indexes.some(({ state, entersArrays }) => state === 'building' && entersArrays !== true);
 }
 
-/** @throws {SynodError} `failed-precondition` if a later release has written the collection */
+/**
+ * Reads a definition of any format. Each format has only added optional fields.
+ * @throws {SynodError} `failed-precondition` if a later release has written the collection
+ */
 export function decodeDefinition(collection: string, value: Buffer): Definition {
   const { format, ...definition } = JSON.parse(value.toString()) as Definition & { format: number };
   if (format >= OLDEST_FORMATS.collectionRows && format <= FORMATS.collectionRows) return definition;
@@ -190,12 +170,6 @@ export function withDeclaration(collection: string, stored: Definition | undefin
   }
   if (definition.indexes.length <= INDEXES_MAX) return definition;
   throw collectionError(collection, 'invalid-argument', `it would have over ${INDEXES_MAX} indexes`);
-}
-
-/** Returns the definition in which the indexes that are being built take arrays of objects. */
-export function enteringArrays(stored: Definition): Definition {
-  const marked = (index: Index): Index => (index.state === 'building' ? { ...index, entersArrays: true } : index);
-  return { ...stored, indexes: stored.indexes.map(marked) };
 }
 
 /** Returns the definition with which the build of an index ends; `stored` itself if another process has ended it. */

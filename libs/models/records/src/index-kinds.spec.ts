@@ -1,5 +1,4 @@
-import { enteringArrays, type Index } from './definition';
-import { tuplesOf } from './index-tuples';
+import { decodeDefinition, encodeDefinition, type Index, lacksArrayMarks } from './definition';
 import { recordOf } from './layout';
 import { readPage } from './queries/page';
 import type { Fields } from './record-json';
@@ -39,10 +38,10 @@ it('equal values of a descending index come with the highest key first', async (
   expect(await idsOf(things, {}, { sort: { pinned: 'asc', at: 'desc' } })).toEqual([2, 1, 3]);
 });
 
-it('an index that is being built takes arrays of objects only with its mark', () => {
+it('an index that is being built is stored with the mark that release 0.5.0 needs', () => {
   const index: Index = { id: 1, name: 'byMember', fields: ['members.user'], unique: false, state: 'building' };
-  const record = { members: [{ user: 'ada' }] };
-  expect(() => tuplesOf(index, record)).toThrow('leads through an array');
-  const [marked] = enteringArrays({ key: ['id'], indexes: [index], nextId: 2 }).indexes;
-  expect(tuplesOf(marked!, record)).toHaveLength(1);
+  const unmarked = { key: ['id'], indexes: [index], nextId: 2 };
+  const stored = decodeDefinition('things', encodeDefinition(unmarked));
+  expect(stored.indexes).toEqual([{ ...index, entersArrays: true }]);
+  expect([unmarked, stored].map(lacksArrayMarks)).toEqual([true, false]);
 });

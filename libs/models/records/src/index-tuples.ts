@@ -20,7 +20,7 @@ export function tuplesOf(index: Index, record: Fields): Packed[][] {
   const { name, fields, ignoreCase: folded = [] } = index;
   const encode = (value: unknown, field: string): Packed =>
     folded.includes(field) ? foldElement(encodeElement(value, field)) : encodeElement(value, field);
-  const values = fields.map((field) => valueOrArrayAt(index, record, field));
+  const values = fields.map((field) => valueOrArrayAt(record, field));
   const first = values.findIndex(Array.isArray);
   if (first < 0) return [fields.map((field, at) => encode(values[at], field))];
   if (index.words !== undefined)
@@ -46,18 +46,13 @@ export function tuplesOf(index: Index, record: Fields): Packed[][] {
 }
 
 /** Returns the value at a path, or the first array on the way. */
-function valueOrArrayAt(index: Index, record: Fields, path: string): unknown {
+function valueOrArrayAt(record: Fields, path: string): unknown {
   if (Object.hasOwn(record, path)) return record[path];
   let value: unknown = record;
   for (const step of path.split('.')) {
     if (Array.isArray(value)) {
       checkPaths(record, [path]);
-      if (index.state === 'ready' || index.entersArrays) return value;
-      throw new FieldError(
-        path,
-        `leads through an array, and the index ${index.name} is being built during an upgrade; run \`synod upgrade finalize\``,
-        'index-not-ready',
-      );
+      return value;
     }
     value = isPlain(value) && Object.hasOwn(value, step) ? value[step] : undefined;
   }

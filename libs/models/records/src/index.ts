@@ -24,13 +24,10 @@ export {
   decodeDefinition,
   type Definition,
   encodeDefinition,
-  enteringArrays,
   type Index,
-  isPlainIndex,
-  isNewerIndex,
   INDEX_LISTS,
   fieldTextsOf,
-  needOfIndexes,
+  lacksArrayMarks,
   whereOf,
   withDeclaration,
   withReadyIndex,
@@ -56,15 +53,7 @@ export {
 } from './layout';
 
 // Conditions.
-export {
-  type Condition,
-  conditionText,
-  EVERYTHING,
-  hasNewerTests,
-  isUnclear,
-  matches,
-  testsOf,
-} from './conditions/condition';
+export { type Condition, conditionText, EVERYTHING, isUnclear, matches, testsOf } from './conditions/condition';
 export {
   CONDITION_MAX,
   conditionOf,
@@ -106,7 +95,6 @@ export { CollectionReader, type OpenCollection, readDefinitions } from './collec
 export { type FoundPage, PAGE_RECORDS, type PageRequest, readFirst, readPage } from './queries/page';
 export { countMatches, Execution, explainQuery, type QueryScope, rehearse, WASTE } from './queries/execution';
 export type { Match } from './queries/step';
-export { readSample } from './queries/sample';
 export { type Spent, StepRecord } from './queries/step-record';
 export { decodeStep, type RemoteStep, runStep } from './queries/remote-step';
 export { checkCollection } from './check';

@@ -50,7 +50,7 @@ export function nullsOf({ isDescending, nullsHigh }: Direction): 'first' | 'last
   return isDescending === true ? 'first' : 'last';
 }
 
-/** Reports whether a direction alone describes an order. Release 0.4.0 knows only such orders. */
+/** Reports whether a direction alone describes an order. */
 export function isPlainOrder({ ignoreCase, nullsHigh }: SortField): boolean {
   return ignoreCase !== true && nullsHigh !== true;
 }

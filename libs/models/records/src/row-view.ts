@@ -1,5 +1,4 @@
 import type { ListOrder, Row } from '@synod/messages';
-import type { StoreFeature } from '@synod/runtime';
 
 export interface ViewRange extends ListOrder {
   readonly keysOnly: boolean;
@@ -20,10 +19,6 @@ export interface RowView {
   readonly isWritable?: boolean;
   /** Reports whether a query must leave out a record that has a deadline. */
   hides?(row: Row): boolean;
-  /**
-   * Has the node that holds `key` run a step of a query, and returns the encoded result; undefined if the nodes cannot do that yet. Absent
-   * if the view must see each row itself.
-   * @param feature feature that the step needs; by default `queries`
-   */
-  delegate?(key: Buffer, step: string, feature?: StoreFeature): Promise<Buffer | undefined>;
+  /** Has the node that holds `key` run a step of a query, and returns the encoded result. Absent if the view must see each row itself. */
+  delegate?(key: Buffer, step: string): Promise<Buffer>;
 }

@@ -4,7 +4,7 @@ import type { OpenCollection } from './collection-reader';
 import { matchesAsIndexed } from './conditions/condition';
 import { topNamesOf } from './conditions/unclear-paths';
 import type { RowView } from './row-view';
-import { type Definition, type Index, whereOf } from './definition';
+import { type Definition, type Index, lacksArrayMarks, whereOf } from './definition';
 import type { Draft } from './draft';
 import { checkIndexPaths } from './index-paths';
 import { decodeEntry, type IndexEntry, jsonOf, type Layout, type Place, recordOf } from './layout';
@@ -116,7 +116,7 @@ export function mutationOf(
   row: Row | undefined,
   replacement: Replacement,
 ): ConditionalWrite | undefined {
-  if (known === undefined) return undefined;
+  if (known === undefined || lacksArrayMarks(known.definition)) return undefined;
   try {
     const { writes, taken, doubtful } = planWrite(layout, known.definition, place, row, replacement);
     if (doubtful.length > 0) return undefined;

@@ -23,18 +23,12 @@ import { declarationOf } from './declaration';
 import { Shares } from './live/shares';
 import { begin, flagOf } from './options';
 import { declare } from './upkeep/definitions';
-import { refuseDoomedBuilds } from './upkeep/index-build';
 import { newestRow } from './writes/single-write';
 
 export function openCollections(client: Omit<ClientParts, 'shares' | 'turns' | 'searched'>): Collections {
   const parts: ClientParts = { ...client, shares: new Shares(), turns: new Map(), searched: new Set() };
   const collection = async (name: string, declaration?: unknown, options?: CollectionOptions): Promise<Collection> => {
     const layout = Layout.in(parts.namespace, name);
-    // Nodes of an earlier release refuse the qualified name in queries.
-    if (!parts.namespace.isDefault)
-      await parts.store.router.require('namespaces', 'a collection in a namespace', {
-        call: parts.calls.begin(options),
-      });
     return declaration === undefined
       ? openStored(parts, layout, options)
       : parts.outside.allowing(() => openDeclared(parts, layout, declaration, options));
@@ -54,7 +48,7 @@ export function openCollections(client: Omit<ClientParts, 'shares' | 'turns' | '
 async function readableDefinitions(parts: ClientParts, call: Call): Promise<Map<string, Definition>> {
   const shard = parts.store.routing.shardOf(Buffer.from(ORDERED_PREFIX));
   const answer = await parts.store.router.send({ kind: 'identify', shard }, { call });
-  // A cluster without users names no prefixes, and neither does a node of release 0.3.0.
+  // A cluster without users names no prefixes.
   const prefixes = answer.collectionPrefixes?.length ? answer.collectionPrefixes : undefined;
   return inSnapshot(
     parts,
@@ -73,7 +67,6 @@ async function openDeclared(
   const { background, ...buildOptions } = options;
   const inBackground = flagOf({ background }, 'background');
   const context = contextOf(parts, layout, declarationOf(layout, declaration));
-  await refuseDoomedBuilds(context, call);
   await declare(context, call);
   const collection = new StoredCollection(context);
   if (inBackground) collection.buildInBackground(buildOptions);

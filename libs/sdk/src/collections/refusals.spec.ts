@@ -1,6 +1,5 @@
 // Refusals that docs/develop/collections.md and queries.md promise, and that belong to no other subject.
 import { SynodError } from '@synod/runtime';
-import { MemoryClient } from '../testing/memory-client';
 import { inMemory, type MemoryCollections, numbered } from '../testing/memory-collections';
 
 const BY_N = { indexes: { byN: ['n'] } };
@@ -107,10 +106,3 @@ it(
     await expect(raise()).rejects.toMatchObject(refusal('expired', 'begin again with a new id'));
   }, 4),
 );
-
-it('a collection needs the finished upgrade to release 0.3.0', async () => {
-  const client = new MemoryClient();
-  client.cluster.finalizeUpgrade(4);
-  const { end } = await client.endOf(client.synod.collection('things', { key: ['id'] }));
-  expect(end).toMatchObject(refusal('failed-precondition', 'finalize'));
-});

@@ -3,7 +3,7 @@
 import type { Row } from '@synod/messages';
 import type { RowView, ViewPage, ViewRange } from '@synod/records';
 import type { SnapshotHold, SnapshotHolds, TimestampClient } from '@synod/routing';
-import { type Call, type Cancel, onAbort, type StoreFeature, SynodError } from '@synod/runtime';
+import { type Call, type Cancel, onAbort, SynodError } from '@synod/runtime';
 import type { SnapshotReader } from '../transactions/snapshot-reader';
 import { PresentView, TIMEOUT_US } from './row-view';
 
@@ -25,10 +25,10 @@ export class LateView implements RowView {
     private readonly nextCall: () => Call,
   ) {}
 
-  async delegate(key: Buffer, step: string, feature?: StoreFeature): Promise<Buffer | undefined> {
+  async delegate(key: Buffer, step: string): Promise<Buffer> {
     const at = async (): Promise<bigint> => (await this.open()).readTs;
     const options = { call: this.nextCall(), timeoutUs: TIMEOUT_US };
-    return (await this.store.reader.queryAt(key, { step, feature, hidesOverdue: true, at }, options))?.result;
+    return (await this.store.reader.query(key, { step, hidesOverdue: true, at }, options)).result;
   }
 
   async read(keys: readonly Buffer[]): Promise<(Row | undefined)[]> {
@@ -88,7 +88,7 @@ export async function readNewest<T>(
 
 /** Rows whose timestamp comes with the answer to the first step. */
 class NewestView implements RowView {
-  private first: Promise<Buffer | undefined> | undefined;
+  private first: Promise<Buffer> | undefined;
   private readTs: bigint | undefined;
   private hold: SnapshotHold | undefined;
 
@@ -98,11 +98,11 @@ class NewestView implements RowView {
     private readonly nextCall: () => Call,
   ) {}
 
-  async delegate(key: Buffer, step: string, feature?: StoreFeature): Promise<Buffer | undefined> {
-    if (this.first === undefined) return (this.first = this.firstStep(key, step, feature));
+  async delegate(key: Buffer, step: string): Promise<Buffer> {
+    if (this.first === undefined) return (this.first = this.firstStep(key, step));
     // The parts of a wide plan begin together.
     await this.first;
-    return this.chosen().delegate(key, step, feature);
+    return this.chosen().delegate(key, step);
   }
 
   async read(keys: readonly Buffer[]): Promise<(Row | undefined)[]> {
@@ -118,14 +118,14 @@ class NewestView implements RowView {
     this.readTs = undefined;
   }
 
-  private async firstStep(key: Buffer, step: string, feature?: StoreFeature): Promise<Buffer | undefined> {
-    const answer = await this.reader.queryAt(
+  private async firstStep(key: Buffer, step: string): Promise<Buffer> {
+    const answer = await this.reader.query(
       key,
-      { step, feature, hidesOverdue: true, at: 'newest' },
+      { step, hidesOverdue: true, at: 'newest' },
       { call: this.nextCall(), timeoutUs: TIMEOUT_US },
     );
-    this.readTs = answer?.readTs;
-    return answer?.result;
+    this.readTs = answer.readTs;
+    return answer.result;
   }
 
   private chosen(): PresentView {

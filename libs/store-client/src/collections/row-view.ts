@@ -1,7 +1,7 @@
-import { collectionOf, type Row } from '@synod/messages';
+import type { Row } from '@synod/messages';
 import type { RowView, ViewRange } from '@synod/records';
 import { isOverdue } from '@synod/routing';
-import type { Call, StoreFeature } from '@synod/runtime';
+import type { Call } from '@synod/runtime';
 import type { Timestamp } from '@synod/two-phase-commit';
 import { readInParts, type SnapshotReader } from '../transactions/snapshot-reader';
 import type { TransactionPage } from '../transactions/transaction';
@@ -38,14 +38,10 @@ export class SnapshotView implements RowView {
     return this.hidesOverdue && isOverdue(row, this.readTs);
   }
 
-  delegate(key: Buffer, step: string, feature?: StoreFeature): Promise<Buffer | undefined> {
+  async delegate(key: Buffer, step: string): Promise<Buffer> {
     const { readTs, hidesOverdue } = this;
     const options = { call: this.nextCall(), timeoutUs: TIMEOUT_US };
-    return this.reader.query(
-      key,
-      { collection: collectionOf(key) as string, readTs, step, hidesOverdue, feature },
-      options,
-    );
+    return (await this.reader.query(key, { step, hidesOverdue, at: readTs }, options)).result;
   }
 }
 

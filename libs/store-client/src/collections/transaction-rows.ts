@@ -2,12 +2,11 @@ import type { Row, Write } from '@synod/messages';
 import {
   allEnded,
   decodeEntry,
-  type Definition,
   type Edit,
   encodeDefinition,
-  enteringArrays,
   type Fields,
   type Index,
+  lacksArrayMarks,
   type OpenCollection,
   packed,
   type Place,
@@ -17,7 +16,6 @@ import {
   type WritePlan,
 } from '@synod/records';
 import { SynodError } from '@synod/runtime';
-import type { StoreClient } from '../store-client';
 import type { BufferedTransaction, ReadOptions } from '../transactions/transaction';
 import { readInParts } from '../transactions/snapshot-reader';
 
@@ -34,7 +32,7 @@ export class TransactionRows {
   private readonly log: EditLog;
 
   constructor(
-    private readonly context: OpenCollection & { readonly store: Pick<StoreClient, 'routing'> },
+    private readonly context: OpenCollection,
     private readonly tx: BufferedTransaction,
   ) {
     this.log = logs.get(tx) ?? { count: 0, lastEdit: new Map<string, number>() };
@@ -83,12 +81,10 @@ export class TransactionRows {
       if (this.wasEdited(keys, since)) continue;
       const replacements: (Replacement | undefined)[] = [];
       for (const [at, edit] of edits.entries()) replacements.push(await edit.decide(rows[at]));
-      const plans = this.planBy(definition, (by) =>
-        edits.flatMap(({ place }, at) => {
-          const replacement = replacements[at];
-          return replacement ? { ...planWrite(layout, by, place, rows[at], replacement), record: place } : [];
-        }),
-      );
+      const plans = edits.flatMap(({ place }, at) => {
+        const replacement = replacements[at];
+        return replacement ? { ...planWrite(layout, definition, place, rows[at], replacement), record: place } : [];
+      });
       if (plans.length === 0) return replacements;
       const uniqueKeys = plans
         .flatMap(({ taken, doubtful }) => [...taken, ...doubtful])
@@ -109,6 +105,7 @@ export class TransactionRows {
       this.write([
         ...plans.flatMap(({ writes }) => writes),
         ...freed.map(({ place }) => ({ key: layout.keyAt(place), value: undefined })),
+        ...(lacksArrayMarks(definition) ? [{ key: layout.prefix, value: encodeDefinition(definition) }] : []),
       ]);
       return replacements;
     }
@@ -123,21 +120,6 @@ export class TransactionRows {
     }
     this.log.count++;
     for (const { key } of writes) this.log.lastEdit.set(packed(key), this.log.count);
-  }
-
-  /** If a record brings the first array of objects to an index that is being built, the transaction also writes the mark `entersArrays`. */
-  private planBy<T>(definition: Definition, plan: (definition: Definition) => T): T {
-    const { layout, store } = this.context;
-    try {
-      return plan(definition);
-    } catch (error) {
-      const needsMark = error instanceof SynodError && error.details.reason === 'index-not-ready';
-      if (!needsMark || !store.routing.store.supports('words-and-orders')) throw error;
-      const marked = enteringArrays(definition);
-      const planned = plan(marked);
-      this.write([{ key: layout.prefix, value: encodeDefinition(marked) }]);
-      return planned;
-    }
   }
 
   /** Returns the keys of a new record's unique entries, by the definition that this process has last seen. */

@@ -13,13 +13,10 @@ import {
   type ShardRouter,
   type VersionedValue,
 } from '@synod/routing';
-import { isTooLarge, prefixEnd, type StoreFeature, UNLIMITED } from '@synod/runtime';
+import { isTooLarge, prefixEnd, UNLIMITED } from '@synod/runtime';
 import type { Timestamp } from '@synod/two-phase-commit';
 
 interface StepAt extends Pick<RequestOf<'query'>, 'step' | 'hidesOverdue'> {
-  readonly collection?: string;
-  /** Feature that the step needs; by default `queries`. */
-  readonly feature?: StoreFeature | undefined;
   /** Snapshot: a timestamp, a function that takes one after the wait in the client's queue, or the choice of the leader. */
   readonly at: Timestamp | (() => Promise<Timestamp>) | 'newest';
 }
@@ -56,36 +53,21 @@ export class SnapshotReader {
   /** Reports whether one leader can probably choose the snapshot for a query of the collection with a prefix. */
   hasOneLeader(prefix: Buffer): boolean {
     const { routing } = this.router;
-    if (routing.cluster === undefined || !routing.store.supports('newest-queries')) return false;
+    if (routing.cluster === undefined) return false;
     return (
       !routing.map.hasSplits || routing.map.shardsOf({ start: prefix, end: prefixEnd(prefix) as Buffer }).length === 1
     );
   }
 
-  /** Has the node that holds `key` run a step of a query. Returns undefined until the upgrade to such nodes is finalized. */
+  /** Has the node that holds `key` run a step of a query. */
   async query(
     key: Buffer,
-    {
-      collection,
-      step,
-      hidesOverdue,
-      feature,
-      readTs,
-    }: Omit<RequestOf<'query'>, 'kind' | 'shard' | 'newest'> & Pick<StepAt, 'feature'>,
+    { step, hidesOverdue, at }: StepAt,
     options: ShardRequestOptions,
-  ): Promise<Buffer | undefined> {
-    return (await this.queryAt(key, { collection, step, hidesOverdue, feature, at: readTs }, options))?.result;
-  }
-
-  /** Like `query`, for a step that may not have its timestamp yet. */
-  async queryAt(
-    key: Buffer,
-    { collection = collectionOf(key) ?? '', step, hidesOverdue, feature = 'queries', at }: StepAt,
-    options: ShardRequestOptions,
-  ): Promise<AnswerTo<'query'> | undefined> {
+  ): Promise<AnswerTo<'query'>> {
     const { router } = this;
+    const collection = collectionOf(key) ?? '';
     await router.ready(options);
-    if (!router.routing.store.supports(feature)) return undefined;
     return router.pages.run(options.call ?? UNLIMITED, async () => {
       const newest = at === 'newest' || undefined;
       const readTs = at === 'newest' ? 0n : typeof at === 'bigint' ? at : await at();

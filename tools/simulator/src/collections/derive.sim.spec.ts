@@ -15,7 +15,7 @@ function openCounted(synod: Synod) {
   });
 }
 
-describe.each(['whole', 'split', 'not upgraded'])('in a collection that is %s', (layout) => {
+describe.each(['whole', 'split'])('in a collection that is %s', (layout) => {
   it(
     'derive gets the record that each of many concurrent writes replaces',
     onLayout(layout, async (stock, { synod, other, requests }) => {

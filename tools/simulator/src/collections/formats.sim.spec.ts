@@ -51,7 +51,7 @@ it(
 );
 
 it(
-  'the SDK writes the rows of format 1',
+  'the SDK writes the rows of format 1, but for the number of the format',
   onCluster(async ({ other: synod }) => {
     const sample = await synod.collection('sample', { key: DECLARATION.key });
     for (const record of RECORDS) await sample.insert(record, record.id === 2 ? { ttlMs: 1e9 } : {});
@@ -64,7 +64,8 @@ it(
       row.map((hex) =>
         Buffer.from(hex, 'hex')
           .toString('latin1')
-          .replace(/"readTs":"\d+"/, ''),
+          .replace(/"readTs":"\d+"/, '')
+          .replace('{"format":1,', '{"format":4,'),
       );
     expect(rows.map(timeless)).toEqual(frozenRows().map(timeless));
   }),
@@ -75,7 +76,7 @@ it(
   onCluster(async ({ synod }) => {
     const sample = await synod.collection('sample', DECLARATION);
     await synod.store.transactions.run(async (tx) =>
-      tx.put(prefix, String(await tx.get(prefix)).replace('"format":1', '"format":5')),
+      tx.put(prefix, String(await tx.get(prefix)).replace('"format":4', '"format":5')),
     );
     await expect(sample.insert({ tenant: 'a', id: 1 })).rejects.toThrow('it has format 5');
     await expect(synod.collection('sample')).rejects.toThrow('it has format 5');

@@ -1,7 +1,6 @@
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import type { Client } from '@synod/client';
-import { StoreAdmin } from '@synod/metadata';
 import { Layout } from '@synod/records';
 import {
   anyOf,
@@ -23,10 +22,6 @@ const DUPLICATE = { kind: 'already-exists', details: { index: 'byMail' } };
 async function declare(synod: Client, byMail?: object): Promise<Collection> {
   await synod.collection('users', { key: ['id'], indexes: byMail ? { byMail: byMail as IndexDeclaration } : {} });
   return synod.collection('users');
-}
-
-async function storedFormat({ store }: Client): Promise<number> {
-  return (JSON.parse(String((await store.direct.get(prefix)).value)) as { format: number }).format;
 }
 
 it(
@@ -65,22 +60,19 @@ it(
 );
 
 it(
-  'a build judges only the records that match, and the format follows the indexes',
+  'a build judges only the records that match',
   onCluster(async ({ other: synod }) => {
     const users = await declare(synod);
     for (let id = 0; id < 12; id++) await users.insert({ id, mail: id % 2 ? 'a' : { unsortable: true }, deletedAt: 1 });
     await users.insert({ id: 20, mail: 'a' });
     await users.insert({ id: 21, mail: 'A' });
     await expect(declare(synod, BY_MAIL)).rejects.toThrow('the same mail: {"id":20} and {"id":21};');
-    expect(await storedFormat(synod)).toBe(1);
     await users.update({ id: 21 }, { deletedAt: 1 });
     await declare(synod, BY_MAIL);
     expect(await users.check()).toEqual({ records: 14, entries: 1, problems: [] });
-    expect(await storedFormat(synod)).toBe(3);
     await users.dropIndex('byMail');
-    expect(await storedFormat(synod)).toBe(1);
     await declare(synod, { fields: ['id'], where: {}, ignoreCase: [] });
-    expect(await storedFormat(synod)).toBe(1);
+    await declare(synod, { fields: ['id'] });
   }),
 );
 
@@ -143,21 +135,6 @@ it(
   }),
 );
 
-it(
-  'both options need a finished upgrade',
-  onCluster(
-    async ({ synod, asOperator }) => {
-      await declare(synod);
-      for (const option of [{ where: { a: 1 } }, { ignoreCase: true }])
-        await expect(declare(synod, { fields: ['mail'], ...option })).rejects.toThrow('synod upgrade finalize');
-      expect(await storedFormat(synod)).toBe(1);
-      await new StoreAdmin(asOperator()).finalizeUpgrade();
-      await declare(synod, BY_MAIL);
-    },
-    { initialStoreVersion: 5 },
-  ),
-);
-
 describe('the rows of format 3', () => {
   const sample = path.resolve(__dirname, '../../../../libs/models/records/testdata/collection-rows-3.json');
   const frozenRows = (): [string, string][] => JSON.parse(readFileSync(sample, 'utf8')) as [string, string][];
@@ -175,14 +152,18 @@ describe('the rows of format 3', () => {
   ];
 
   it(
-    'are those that the SDK writes',
+    'are those that the SDK writes, but for the number of the format',
     onCluster(async ({ synod }) => {
       const users = await synod.collection('users', declaration);
       for (const record of records) await users.insert(record);
       const rows = (await synod.kv.entries(prefix).toArray()).map(({ keyBytes, bytes }) =>
         [keyBytes, bytes].map((each) => Buffer.from(each).toString('hex')),
       );
-      expect(rows).toEqual(frozenRows());
+      const [three, four] = [3, 4].map((format) => Buffer.from(`{"format":${format},`).toString('hex')) as [
+        string,
+        string,
+      ];
+      expect(rows).toEqual(frozenRows().map(([key, value]) => [key, value.replace(three, four)]));
     }),
   );
 

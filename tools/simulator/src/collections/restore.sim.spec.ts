@@ -112,22 +112,6 @@ describe('a restored collection', () => {
   );
 
   it(
-    'with a partial index needs a finished upgrade',
-    onCluster(
-      async ({ synod }) => {
-        await filled(synod);
-        const saved = withDefinition(await save(synod), (definition) => ({
-          ...definition,
-          indexes: definition.indexes.map((index) => ({ ...index, where: '{"id":1}' })),
-        }));
-        await expect(restore(synod, saved)).rejects.toThrow('synod upgrade finalize');
-        expect(await rowsOf(synod, 'copy')).toEqual([]);
-      },
-      { initialStoreVersion: 5 },
-    ),
-  );
-
-  it(
     'has the rows of its original, and none of a collection with a similar name',
     onCluster(async ({ synod }) => {
       const users = await filled(synod);
@@ -293,11 +277,18 @@ describe('a restore writes nothing', () => {
 
 describe('an unfinished restore', () => {
   it(
-    'has the definition of format 2',
+    'has the mark in its definition, also in format 2',
     onCluster(async ({ synod }) => {
       await synod.collection('users', { key: ['id'] });
       await expect(restore(synod, await save(synod), { atEnd: stop })).rejects.toThrow('stopped');
-      expect(await rowsOf(synod, 'copy')).toEqual([['', readFileSync(SAMPLE, 'utf8').trim(), undefined]]);
+      const frozen = readFileSync(SAMPLE, 'utf8').trim();
+      expect(await rowsOf(synod, 'copy')).toEqual([['', frozen.replace('"format":2', '"format":4'), undefined]]);
+      await expect(synod.collection('copy')).rejects.toThrow(UNFINISHED);
+      const { prefix } = new Layout('copy');
+      await synod.store.transactions.run(async (tx) => {
+        await tx.get(prefix);
+        tx.put(prefix, frozen);
+      });
       await expect(synod.collection('copy')).rejects.toThrow(UNFINISHED);
     }),
   );

@@ -19,130 +19,127 @@ async function endsOf(calls: Promise<AnyRecord | boolean>[]): Promise<unknown[]>
   });
 }
 
-describe.each(['whole', 'split', 'not upgraded'])(
-  'concurrent writes of one record, in a collection that is %s,',
-  (layout) => {
-    const onStock = onLayout.bind(undefined, layout);
+describe.each(['whole', 'split'])('concurrent writes of one record, in a collection that is %s,', (layout) => {
+  const onStock = onLayout.bind(undefined, layout);
 
-    it(
-      'share their requests, and a watch reports each',
-      onStock(async (stock, { requests }) => {
-        await stock.insert({ ...KEY, n: 0 });
-        const watch = stock.watch();
-        await watch.ready;
-        requests.length = 0;
-        const change = jest.fn(add);
-        const sums = range(20).map((at) => at + 1);
-        expect(await endsOf(sums.map(() => stock.update(KEY, change)))).toEqual(sums);
-        expect([change.mock.calls.length, count(requests, 'mutate')]).toEqual([20, layout === 'not upgraded' ? 20 : 1]);
-        const seen = new Map<bigint, unknown>();
-        for await (const { changes } of watch) {
-          for (const { version, record } of changes) seen.set(version, record?.['n']);
-          if (changes.at(-1)?.record?.['n'] === 20) break;
-        }
-        expect([...seen.values()]).toEqual(sums);
-      }),
-    );
+  it(
+    'share their requests, and a watch reports each',
+    onStock(async (stock, { requests }) => {
+      await stock.insert({ ...KEY, n: 0 });
+      const watch = stock.watch();
+      await watch.ready;
+      requests.length = 0;
+      const change = jest.fn(add);
+      const sums = range(20).map((at) => at + 1);
+      expect(await endsOf(sums.map(() => stock.update(KEY, change)))).toEqual(sums);
+      expect([change.mock.calls.length, count(requests, 'mutate')]).toEqual([20, 1]);
+      const seen = new Map<bigint, unknown>();
+      for await (const { changes } of watch) {
+        for (const { version, record } of changes) seen.set(version, record?.['n']);
+        if (changes.at(-1)?.record?.['n'] === 20) break;
+      }
+      expect([...seen.values()]).toEqual(sums);
+    }),
+  );
 
-    it(
-      'each get their own result or error',
-      onStock(async (stock) => {
-        await stock.insertMany([
-          { ...KEY, n: 0 },
-          { id: 2, seat: 2 },
-        ]);
-        const { version: ifVersion } = (await stock.getEntry(KEY))!;
-        const calls: [Promise<AnyRecord | boolean>, unknown][] = [
-          [stock.update(KEY, add, { ifVersion }), 1],
-          [stock.update(KEY, add, { ifVersion }), 'failed-precondition'],
-          [
-            stock.update(KEY, () => {
-              throw new Error('mine');
-            }),
-            'mine',
-          ],
-          [stock.update(KEY, { n: 100, seat: 2 }), 'already-exists'],
-          [stock.update(KEY, add, { if: { n: lt(100) } }), 2],
-          [stock.update(KEY, { seat: 7 }), 2],
-          [stock.delete(KEY), true],
-          [stock.delete(KEY), false],
-          [stock.update(KEY, add), 'not-found'],
-          [stock.upsert(KEY, add), 1],
-          [stock.put({ ...KEY, n: 10, seat: 7 }), 10],
-        ];
-        expect(await endsOf(calls.map(([call]) => call))).toEqual(calls.map(([, end]) => end));
-      }),
-    );
+  it(
+    'each get their own result or error',
+    onStock(async (stock) => {
+      await stock.insertMany([
+        { ...KEY, n: 0 },
+        { id: 2, seat: 2 },
+      ]);
+      const { version: ifVersion } = (await stock.getEntry(KEY))!;
+      const calls: [Promise<AnyRecord | boolean>, unknown][] = [
+        [stock.update(KEY, add, { ifVersion }), 1],
+        [stock.update(KEY, add, { ifVersion }), 'failed-precondition'],
+        [
+          stock.update(KEY, () => {
+            throw new Error('mine');
+          }),
+          'mine',
+        ],
+        [stock.update(KEY, { n: 100, seat: 2 }), 'already-exists'],
+        [stock.update(KEY, add, { if: { n: lt(100) } }), 2],
+        [stock.update(KEY, { seat: 7 }), 2],
+        [stock.delete(KEY), true],
+        [stock.delete(KEY), false],
+        [stock.update(KEY, add), 'not-found'],
+        [stock.upsert(KEY, add), 1],
+        [stock.put({ ...KEY, n: 10, seat: 7 }), 10],
+      ];
+      expect(await endsOf(calls.map(([call]) => call))).toEqual(calls.map(([, end]) => end));
+    }),
+  );
 
-    it(
-      'keep the deadline that an earlier one has set',
-      onStock(async (stock, { sleep }) => {
-        await stock.insert({ ...KEY, seat: 1 });
-        expect(
-          await endsOf([stock.update(KEY, add, { ttlMs: 1_000 }), stock.update(KEY, add), stock.update(KEY, add)]),
-        ).toEqual([1, 2, 3]);
-        await sleep(1_001);
-        const expiresAt = new Date(1_000);
-        expect(
-          await endsOf([stock.upsert(KEY, add), stock.update(KEY, add, { expiresAt }), stock.update(KEY, add)]),
-        ).toEqual([1, 2, 'not-found']);
-      }),
-    );
+  it(
+    'keep the deadline that an earlier one has set',
+    onStock(async (stock, { sleep }) => {
+      await stock.insert({ ...KEY, seat: 1 });
+      expect(
+        await endsOf([stock.update(KEY, add, { ttlMs: 1_000 }), stock.update(KEY, add), stock.update(KEY, add)]),
+      ).toEqual([1, 2, 3]);
+      await sleep(1_001);
+      const expiresAt = new Date(1_000);
+      expect(
+        await endsOf([stock.upsert(KEY, add), stock.update(KEY, add, { expiresAt }), stock.update(KEY, add)]),
+      ).toEqual([1, 2, 'not-found']);
+    }),
+  );
 
-    it(
-      'leave out a call that is aborted after its function has run',
-      onStock(async (stock) => {
-        await stock.insert(KEY);
-        const abort = new AbortController();
-        const aborting = (record: AnyRecord): AnyRecord => {
-          abort.abort(new Error('gone'));
-          return add(record);
-        };
-        const calls = [
-          stock.update(KEY, add),
-          stock.update(KEY, aborting, { signal: abort.signal }),
-          stock.update(KEY, add),
-        ];
-        expect(await endsOf(calls)).toEqual([1, 'gone', 2]);
-      }),
-    );
+  it(
+    'leave out a call that is aborted after its function has run',
+    onStock(async (stock) => {
+      await stock.insert(KEY);
+      const abort = new AbortController();
+      const aborting = (record: AnyRecord): AnyRecord => {
+        abort.abort(new Error('gone'));
+        return add(record);
+      };
+      const calls = [
+        stock.update(KEY, add),
+        stock.update(KEY, aborting, { signal: abort.signal }),
+        stock.update(KEY, add),
+      ];
+      expect(await endsOf(calls)).toEqual([1, 'gone', 2]);
+    }),
+  );
 
-    it(
-      'run their functions in the context of their own callers',
-      onStock(async (stock) => {
-        const user = new AsyncLocalStorage<number>();
-        expect(
-          await endsOf(range(5).map((n) => user.run(n, () => stock.upsert(KEY, () => ({ n: user.getStore() }))))),
-        ).toEqual(range(5));
-        user.disable();
-      }),
-    );
+  it(
+    'run their functions in the context of their own callers',
+    onStock(async (stock) => {
+      const user = new AsyncLocalStorage<number>();
+      expect(
+        await endsOf(range(5).map((n) => user.run(n, () => stock.upsert(KEY, () => ({ n: user.getStore() }))))),
+      ).toEqual(range(5));
+      user.disable();
+    }),
+  );
 
-    it(
-      'do not wait for a schema that is stuck',
-      onStock(async (stock, { synod, sleep }) => {
-        await stock.insert({ ...KEY, n: 0 });
-        const schema = z.object({ id: z.number(), n: z.number() }).refine(() => sleep(4_000).then(() => true));
-        const slow = await synod.collection('stock', { key: ['id'], schema });
-        const calls = [
-          stock.update(KEY, add, { timeoutMs: 500 }),
-          slow.update(KEY, ({ id, n }) => ({ id, n: n + 1 })),
-          stock.update(KEY, add),
-        ];
-        expect(await endsOf(calls)).toEqual([1, 3, 2]);
-      }),
-    );
+  it(
+    'do not wait for a schema that is stuck',
+    onStock(async (stock, { synod, sleep }) => {
+      await stock.insert({ ...KEY, n: 0 });
+      const schema = z.object({ id: z.number(), n: z.number() }).refine(() => sleep(4_000).then(() => true));
+      const slow = await synod.collection('stock', { key: ['id'], schema });
+      const calls = [
+        stock.update(KEY, add, { timeoutMs: 500 }),
+        slow.update(KEY, ({ id, n }) => ({ id, n: n + 1 })),
+        stock.update(KEY, add),
+      ];
+      expect(await endsOf(calls)).toEqual([1, 3, 2]);
+    }),
+  );
 
-    it(
-      'lose nothing beside those of another process',
-      onStock(async (stock, { other }) => {
-        const handles = [stock, await other.collection('stock')];
-        const ends = await endsOf(handles.flatMap((each) => range(40).map(() => each.upsert(KEY, add))));
-        expect(new Set(ends)).toEqual(new Set(range(80).map((at) => at + 1)));
-      }),
-    );
-  },
-);
+  it(
+    'lose nothing beside those of another process',
+    onStock(async (stock, { other }) => {
+      const handles = [stock, await other.collection('stock')];
+      const ends = await endsOf(handles.flatMap((each) => range(40).map(() => each.upsert(KEY, add))));
+      expect(new Set(ends)).toEqual(new Set(range(80).map((at) => at + 1)));
+    }),
+  );
+});
 
 describe('after a split, concurrent writes of different records', () => {
   it(

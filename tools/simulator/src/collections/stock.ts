@@ -23,13 +23,10 @@ export function onLayout(
   layout: string,
   test: (stock: Collection, process: TestProcess) => Promise<void>,
 ): () => Promise<void> {
-  return onCluster(
-    async (process) => {
-      const stock = await open(process, layout);
-      await test(stock, process);
-      const { problems } = await stock.check();
-      if (problems.length > 0) throw new Error(problems.join('\n'));
-    },
-    layout === 'not upgraded' ? { initialStoreVersion: 5 } : {},
-  );
+  return onCluster(async (process) => {
+    const stock = await open(process, layout);
+    await test(stock, process);
+    const { problems } = await stock.check();
+    if (problems.length > 0) throw new Error(problems.join('\n'));
+  });
 }

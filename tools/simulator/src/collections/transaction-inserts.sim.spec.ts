@@ -35,13 +35,14 @@ function scene(test: (scene: Scene) => Promise<void>, options = {}): () => Promi
 
 const trips = (requests: string[]): string[] => requests.filter((kind) => /^(read|commit)/.test(kind));
 
-it.each([{}, { initialStoreVersion: 5 }])('inserts read all their rows in one request: %j', (options) =>
+it(
+  'inserts read all their rows in one request',
   scene(async ({ users, transact, requests }) => {
     await users.delete({ id: 1 });
     await transact((own) => own.insertMany([ADA, { id: 2, email: 'bob' }, { id: 3 }]));
     expect(trips(requests)).toEqual(['read', 'commit-one-phase']);
     expect(await users.find({}).count()).toBe(3);
-  }, options)(),
+  }),
 );
 
 it(

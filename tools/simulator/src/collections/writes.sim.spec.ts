@@ -7,7 +7,7 @@ const KEY = { id: 1 };
 const range = (count: number): number[] => Array.from({ length: count }, (_, at) => at);
 const failure = (kind: string, text = ''): object => ({ kind, message: expect.stringContaining(text) as unknown });
 
-describe.each(['whole', 'split', 'not upgraded'])('a collection that is %s', (layout) => {
+describe.each(['whole', 'split'])('a collection that is %s', (layout) => {
   const onStock = onLayout.bind(undefined, layout);
 
   it(
@@ -24,9 +24,7 @@ describe.each(['whole', 'split', 'not upgraded'])('a collection that is %s', (la
       expect(ends.filter(({ status }) => status === 'rejected')).toMatchObject(
         range(10).map(() => ({ reason: failure('failed-precondition', 'does not match') })),
       );
-      expect([requests.includes('increment'), requests.includes('get')]).toEqual(
-        layout === 'not upgraded' ? [false, true] : [true, false],
-      );
+      expect([requests.includes('increment'), requests.includes('get')]).toEqual([true, false]);
     }),
   );
 

@@ -221,11 +221,14 @@ export const QUERY_MUTANTS: readonly Mutant[] = [
   {
     name: 'build-enters-arrays-unmarked',
     area: 'collections',
-    breaks: 'A build lists arrays of objects only while older writers are refused.',
-    file: `${RECORDS}/index-tuples.ts`,
-    find: "index.state === 'ready' || index.entersArrays",
-    replace: 'true',
-    test: { file: INDEX_KINDS, title: 'an index that is being built takes arrays of objects only with its mark' },
+    breaks: 'A write during a build stores the mark without which release 0.5.0 leaves entries behind.',
+    file: `${RECORDS}/write-plan.ts`,
+    find: ' || lacksArrayMarks(known.definition)',
+    replace: '',
+    test: {
+      file: 'tools/simulator/src/queries/index-kinds.sim.spec.ts',
+      title: 'a writer marks a build of release 0.5.0 that has passed its key',
+    },
   },
   {
     name: 'merge-overtakes-a-part',

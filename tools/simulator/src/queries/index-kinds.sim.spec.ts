@@ -1,7 +1,6 @@
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import type { Client } from '@synod/client';
-import { StoreAdmin } from '@synod/metadata';
 import { Layout, planJobQuery, readQueryPart, recordOf, decodeDefinition } from '@synod/records';
 import { UNLIMITED } from '@synod/runtime';
 import { asc, type Collection, desc, hasWords, some } from '@synod/sdk';
@@ -21,8 +20,7 @@ const POSTS = [
 const declare = (synod: Client, indexes: object = {}): Promise<Collection> =>
   synod.collection('posts', { key: ['id'], indexes: indexes as never });
 const stored = async ({ store }: Client): Promise<Buffer> => (await store.direct.get(layout.prefix)).value as Buffer;
-const formatIn = async (synod: Client): Promise<number> =>
-  (JSON.parse(String(await stored(synod))) as { format: number }).format;
+const isMarked = async (synod: Client): Promise<boolean> => (await stored(synod)).includes('"entersArrays":true');
 const wordsFrom = (first: number, count: number): string =>
   Array.from({ length: count }, (_, at) => `w${first + at}`).join(' ');
 
@@ -143,88 +141,72 @@ it(
   }),
 );
 
-it(
-  'before the end of an upgrade, the client runs the new queries, and the new indexes are refused',
-  onCluster(
-    async ({ synod, asOperator }) => {
-      const posts = await declare(synod);
-      await posts.insertMany(POSTS);
-      const scans = jest.spyOn(synod.store.reader, 'scan');
-      const queries = [
-        posts.find({ title: hasWords('tee') }),
-        posts.find(ADMIN),
-        posts.find({}, { sort: { pinned: asc({ nulls: 'last' }) } }),
-      ];
-      for (const query of queries) {
-        scans.mockClear();
-        expect(await query.first()).toEqual(POSTS[0]);
-        expect(scans).toHaveBeenCalled();
-      }
-      const before = await stored(synod);
-      for (const index of [byText, byRank, byMember, { fields: ['id'], where: ADMIN }])
-        await expect(declare(synod, { index })).rejects.toThrow('synod upgrade finalize');
-      // Even an index that is dropped again would have counted in `nextId`, and refused writers meanwhile.
-      expect(String(await stored(synod))).toBe(String(before));
-      await new StoreAdmin(asOperator()).finalizeUpgrade();
-      await declare(synod, { byText });
-      scans.mockClear();
-      for (const query of queries) expect(await query.first()).toEqual(POSTS[0]);
-      expect(scans).not.toHaveBeenCalled();
-    },
-    { initialStoreVersion: 6 },
-  ),
-);
+/** Stops a build after its first batch, and leaves the definition as release 0.5.0 does. */
+async function beginUnmarkedBuild(synod: Client): Promise<void> {
+  const stop = new Error('stop');
+  const onProgress = (): never => {
+    throw stop;
+  };
+  await expect(synod.collection('posts', { key: ['id'], indexes: { byMember } }, { onProgress })).rejects.toBe(stop);
+  expect(await isMarked(synod)).toBe(true);
+  const unmarked = String(await stored(synod)).replace(',"entersArrays":true', '');
+  await synod.store.transactions.run(async (tx) => {
+    await tx.get(layout.prefix);
+    tx.put(layout.prefix, unmarked);
+  });
+}
 
 it(
-  'before finalize, a build that meets a rare array of objects drops its index, and a nested field needs no upgrade',
-  onCluster(
-    async ({ synod }) => {
-      const posts = await declare(synod);
-      await posts.insertMany(Array.from({ length: 300 }, (_, id) => ({ id, members: id === 150 ? [{}] : {}, by: {} })));
-      await expect(declare(synod, { byMember })).rejects.toThrow(/upgrade finalize.*byMember was not created/);
-      await declare(synod, { byAuthor: ['by.name'] });
-      expect((await posts.describe()).indexes).toMatchObject([{ name: 'byAuthor', state: 'ready' }]);
-    },
-    { initialStoreVersion: 6 },
-  ),
-);
-
-it(
-  'a build over arrays of objects shuts older writers out until it ends',
-  onCluster(async ({ synod, other }) => {
-    await (await declare(synod)).insertMany(POSTS);
-    const stop = new Error('stop');
-    const onProgress = (): never => {
-      throw stop;
-    };
-    await expect(synod.collection('posts', { key: ['id'], indexes: { byMember } }, { onProgress })).rejects.toBe(stop);
-    expect(await formatIn(synod)).toBe(4);
-    await (await declare(other)).delete({ id: 2 });
-    const [posts] = await Promise.all([declare(synod, { byMember }), declare(other, { byMember })]);
-    expect(await formatIn(synod)).toBe(1);
-    expect(await posts.check()).toEqual({ records: 1, entries: 1, problems: [] });
+  'nodes run searches, conditions on elements, and orders with a place for nulls',
+  onCluster(async ({ synod }) => {
+    const posts = await declare(synod);
+    await posts.insertMany(POSTS);
+    const scans = jest.spyOn(synod.store.reader, 'scan');
+    const queries = [
+      posts.find({ title: hasWords('tee') }),
+      posts.find(ADMIN),
+      posts.find({}, { sort: { pinned: asc({ nulls: 'last' }) } }),
+    ];
+    for (const query of queries) expect(await query.first()).toEqual(POSTS[0]);
+    expect(scans).not.toHaveBeenCalled();
   }),
 );
 
 it(
-  'a writer brings the first array of objects to a build that has passed its key',
+  'a builder marks a build of release 0.5.0 before it goes on',
   onCluster(async ({ synod, other }) => {
-    const posts = await declare(other);
-    await posts.insertMany(Array.from({ length: 600 }, (_, at) => ({ id: 100 + at })));
+    const early = Array.from({ length: 600 }, (_, at) => ({ id: -1 - at }));
+    await (await declare(synod)).insertMany([...early, ...POSTS]);
+    await beginUnmarkedBuild(synod);
     const stop = new Error('stop');
     const onProgress = (): never => {
       throw stop;
     };
     await expect(synod.collection('posts', { key: ['id'], indexes: { byMember } }, { onProgress })).rejects.toBe(stop);
+    expect(await isMarked(synod)).toBe(true);
+    await (await declare(other)).delete({ id: 2 });
+    const [posts] = await Promise.all([declare(synod, { byMember }), declare(other, { byMember })]);
+    expect(await isMarked(synod)).toBe(false);
+    expect(await posts.check()).toEqual({ records: 601, entries: 601, problems: [] });
+  }),
+);
+
+it(
+  'a writer marks a build of release 0.5.0 that has passed its key',
+  onCluster(async ({ synod, other }) => {
+    await (await declare(other)).insertMany(Array.from({ length: 600 }, (_, at) => ({ id: 100 + at })));
+    await beginUnmarkedBuild(synod);
+    const posts = await declare(other);
+    const stop = new Error('stop');
     const abandoned = other.transaction(async (tx) => {
       await posts.in(tx).insertMany(POSTS);
       await posts.in(tx).update({ id: 1 }, { views: 1 });
       throw stop;
     });
     await expect(abandoned).rejects.toBe(stop);
-    expect(await formatIn(synod)).toBe(1);
+    expect(await isMarked(synod)).toBe(false);
     await Promise.all(POSTS.map((post) => posts.insert(post)));
-    expect(await formatIn(synod)).toBe(4);
+    expect(await isMarked(synod)).toBe(true);
     const built = await declare(synod, { byMember });
     expect(await built.find(ADMIN, { index: 'byMember' }).count()).toBe(1);
     expect((await built.check()).problems).toEqual([]);

@@ -237,21 +237,6 @@ describe.each(SEEDS)('seed %i', (seed) => {
 });
 
 it(
-  'until an upgrade is finalized, each parent gets an ordinary step',
-  onCluster(
-    async ({ synod, requests }) => {
-      const things = await synod.collection('things', { key: ['id'], indexes: { byParent: ['parent'] } });
-      await things.insertMany([1, 2, 3, 4].map((id) => ({ id, parent: id >> 1 })));
-      requests.length = 0;
-      const found = await things.find({}, { include: { n: countOf(things, { parent: 'id' }) } }).toArray();
-      expect(found.map(({ n }) => n)).toEqual([2, 1, 0, 0]);
-      expect(requests.filter((kind) => kind === 'query')).toHaveLength(5);
-    },
-    { initialStoreVersion: 6 },
-  ),
-);
-
-it(
   'a query sees a related record that another shard has acknowledged',
   onCluster(async (process) => {
     const [a, b] = [

@@ -46,23 +46,16 @@ describe.each(SEEDS)('seed %i', (seed) => {
   );
 });
 
-describe.each([6, 7])('at store version %i', (initialStoreVersion) => {
-  it(
-    'nodes get only the totals that all of them understand',
-    onCluster(
-      async ({ synod, requests }) => {
-        const orders = await synod.collection('orders', { key: ['id'] });
-        await orders.insert({ id: 1, at: new Date(0), tags: ['x'] });
-        const reachesNode = async (options: object): Promise<boolean> => {
-          requests.length = 0;
-          expect(await orders.find({}).aggregate(options)).toMatchObject([{ count: 1 }]);
-          return requests.includes('query');
-        };
-        expect(await reachesNode({ sum: ['id'], sort: { count: 'desc' }, limit: 1 })).toBe(true);
-        for (const options of [{ each: 'tags' }, { avg: ['id'] }, { by: [PERIODS.day('at')] }])
-          expect(await reachesNode(options)).toBe(initialStoreVersion === 7);
-      },
-      { initialStoreVersion },
-    ),
-  );
-});
+it(
+  'nodes compute every kind of totals',
+  onCluster(async ({ synod, requests }) => {
+    const orders = await synod.collection('orders', { key: ['id'] });
+    await orders.insert({ id: 1, at: new Date(0), tags: ['x'] });
+    const top = { sum: ['id'], sort: { count: 'desc' }, limit: 1 };
+    for (const options of [top, { each: 'tags' }, { avg: ['id'] }, { by: [PERIODS.day('at')] }] as object[]) {
+      requests.length = 0;
+      expect(await orders.find({}).aggregate(options)).toMatchObject([{ count: 1 }]);
+      expect(requests).toContain('query');
+    }
+  }),
+);

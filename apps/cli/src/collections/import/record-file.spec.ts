@@ -53,7 +53,9 @@ it('any export reads back unchanged, also with fields that look like wrappers', 
 it('the sample of format 1 is read, and written again as it is', async () => {
   const { declaration, lines, warnings } = await readFile(SAMPLE);
   expect(declaration?.indexes[0]).toEqual({ name: 'byMail', fields: ['mail'], unique: true });
-  expect(formatDeclaration(declaration as Declaration) + lines.map(formatRecordLine).join('')).toBe(SAMPLE);
+  expect(formatDeclaration(declaration as Declaration) + lines.map(formatRecordLine).join('')).toBe(
+    SAMPLE.replace('"format":1', '"format":3'),
+  );
   expect(warnings).toEqual([]);
 });
 
@@ -66,7 +68,9 @@ it('the sample of format 3 keeps the words and the directions of its indexes', a
 it('the sample of format 2 keeps the options of its index, which are checked before any write', async () => {
   const sample = readFileSync(path.join(__dirname, '../../../testdata/collection-export-2.jsonl'), 'utf8');
   const { declaration, lines } = await readFile(sample);
-  expect(formatDeclaration(declaration as Declaration) + lines.map(formatRecordLine).join('')).toBe(sample);
+  expect(formatDeclaration(declaration as Declaration) + lines.map(formatRecordLine).join('')).toBe(
+    sample.replace('"format":2', '"format":3'),
+  );
   await expect(read(sample.replace('null', '[]'))).rejects.toThrow('line 1: in indexes.byMail.where');
   await expect(read(sample.replace('["mail"]}', '["mial"]}'))).rejects.toThrow('line 1: indexes.byMail.ignoreCase');
   await expect(read(sample.replace('where', 'were'))).rejects.toThrow('line 1: write the declaration');

@@ -2,7 +2,6 @@
 import type { FileRecord } from '@synod/engine';
 import {
   checkIndexPaths,
-  enteringArrays,
   type Definition,
   type Fields,
   type Layout,
@@ -146,7 +145,7 @@ function isExportLine(text: string, destination: Destination): boolean {
 /** Returns the encoded key of a record. Throws if the key or an index cannot hold the record's values. */
 function checkedKey(record: Fields, { layout, definition }: Destination): Place {
   const key = layout.recordPlace(definition.key, record);
-  for (const index of enteringArrays(definition).indexes) {
+  for (const index of definition.indexes) {
     layout.entriesOf(index, key, record);
     checkIndexPaths(layout, index, record);
   }

@@ -262,11 +262,6 @@ export function hasPart(condition: Condition, kind: Condition['kind']): boolean 
   return 'parts' in condition && condition.parts.some((part) => hasPart(part, kind));
 }
 
-/** Reports whether release 0.4.0 cannot read a condition. */
-export function hasNewerTests(condition: Condition): boolean {
-  return hasPart(condition, 'words') || hasPart(condition, 'some');
-}
-
 /** Returns each comparison of a field, with the field's whole path. */
 export function testsOf(condition: Condition): readonly (Test | ComparedField)[] {
   if (condition.kind === 'words') return condition.fields.map((field) => ({ field, ignoreCase: false }));

@@ -200,9 +200,9 @@ async function firstSteps(
     ),
   });
   const key = firstKeyOf(layout, planFor(readers[0] as LinkReader), { reverse: false, after: undefined });
-  const answer = await view.delegate(key, step, 'relations');
-  if (answer?.length === 0 && guess !== undefined) throw new WrongGuess();
-  return answer?.length ? decodeResults(answer) : undefined;
+  const answer = await view.delegate(key, step);
+  if (answer.length === 0 && guess !== undefined) throw new WrongGuess();
+  return answer.length > 0 ? decodeResults(answer) : undefined;
 }
 
 /** Runs the query of one parent to its end. */

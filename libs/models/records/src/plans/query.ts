@@ -1,8 +1,8 @@
-import { type Condition, EVERYTHING, hasNewerTests } from '../conditions/condition';
+import { type Condition, EVERYTHING } from '../conditions/condition';
 import { checkFieldName, conditionOf } from '../conditions/operators';
 import { describe, naming, QueryError } from '../field-error';
 import type { Layout } from '../layout';
-import { isOrdering, isPlainOrder, orderedField, type SortField } from '../ordering';
+import { isOrdering, orderedField, type SortField } from '../ordering';
 import { isPlain } from '../record-json';
 
 /** Checked arguments of `find`. */
@@ -61,11 +61,6 @@ export function queryOf(layout: Layout, where: unknown, options: unknown = {}): 
       throw new QueryError(`index is ${describe(index)}: pass a name`);
     return { condition, sort: sortOf(sort), select: select === undefined ? undefined : selectOf(select), scan, index };
   });
-}
-
-/** Reports whether a node needs the feature `words-and-orders` to run a query. */
-export function hasNewerForms({ condition, sort }: Pick<Query, 'condition' | 'sort'>): boolean {
-  return hasNewerTests(condition) || !sort.every(isPlainOrder);
 }
 
 /** Checks an option that lists fields, and returns a copy. */

@@ -1,4 +1,4 @@
-// One request runs the first step of a relation's query for many parents. It belongs to the store feature `relations`. The node answers for
+// One request runs the first step of a relation's query for many parents. The node answers for
 // as many parents as fit into the bounds of one step, and the client asks again for the rest.
 import { ByteReader, ByteWriter, SynodError } from '@synod/runtime';
 import { allEnded } from '../all-ended';

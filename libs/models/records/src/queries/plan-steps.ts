@@ -2,7 +2,6 @@ import type { Row } from '@synod/messages';
 import type { Timestamp } from '@synod/two-phase-commit';
 import type { Layout } from '../layout';
 import { fitsOneStep, type Plan } from '../plans/planner';
-import { hasNewerForms } from '../plans/query';
 import { type Course, type Mark, markAt, runsOf } from '../plans/runs';
 import type { RowView } from '../row-view';
 import { stepViewOf } from '../step-view';
@@ -74,7 +73,6 @@ export class PlanSteps implements Steps {
       ? await view.delegate?.(
           firstKeyOf(layout, plan, { reverse: goal.reverse, after: mark }),
           encodeStep(plan, guess, { goal, limits, mark }),
-          hasNewerForms(plan.query) ? 'words-and-orders' : undefined,
         )
       : undefined;
     if (answer !== undefined && answer.length > 0) {

@@ -1,5 +1,5 @@
 // A step that a node runs for a client. The request is JSON. It names the planner's choice, so a node never plans differently from its
-// client. Both encodings belong to the store feature `queries`.
+// client.
 import { ByteReader, ByteWriter } from '@synod/runtime';
 import type { Timestamp } from '@synod/two-phase-commit';
 import { conditionText } from '../conditions/condition';

@@ -18,16 +18,13 @@ export async function totalsOf(
   admit?: (groupCount: number, bytes: number) => void,
 ): Promise<Total[]> {
   const { layout } = scope;
-  const execution = new Execution({ ...scope, view: viewFor(aggregation, scope.view) }, plan, {
-    output: { ...aggregation, isExact: true },
-    reverse: false,
-  });
+  const execution = new Execution(scope, plan, { output: aggregation, reverse: false });
   const totals = new Totals(aggregation, plan.query.scan ? Infinity : GROUPS_BYTES_MAX);
   while (execution.goesOn()) {
     const { subtotals } = await execution.step(Number.MAX_SAFE_INTEGER);
-    const flaw = scope.view.delegate && totals.flawIn(subtotals);
-    if (flaw !== undefined) {
-      scope.warn?.(`a storage node ${flaw}, so this process adds up the records itself, which is slower`);
+    if (scope.view.delegate !== undefined && !totals.hasSameCalendar(subtotals)) {
+      const cause = 'a storage node has a version of Node with other rules for the time zone';
+      scope.warn?.(`${cause}, so this process adds up the records itself, which is slower`);
       // The node has checked the guess.
       return totalsOf({ ...scope, view: withoutNodes(scope.view), guess: undefined }, plan, aggregation, admit);
     }
@@ -41,13 +38,6 @@ export async function totalsOf(
       );
   }
   return naming(layout.name, () => totals.result());
-}
-
-/** Keeps the options that a node of release 0.4.0 would ignore from all nodes, until the upgrade is finalized. */
-function viewFor({ each, avg, periods }: Aggregation, view: RowView): RowView {
-  const delegate = view.delegate?.bind(view);
-  if (delegate === undefined || (each === undefined && avg.length === 0 && periods.length === 0)) return view;
-  return { ...withoutNodes(view), delegate: (key, step) => delegate(key, step, 'reports') };
 }
 
 /** Returns the same snapshot as a view whose steps run in this process. */

@@ -29,8 +29,8 @@ export interface Aggregation extends Readonly<Record<'by' | Measure, readonly st
   readonly periods: readonly Period[];
   readonly sort: readonly GroupOrder[];
   readonly limit: number | undefined;
-  /** Whether the client reads sums with all their digits. One of release 0.4.0 needs numbers. */
-  readonly isExact: boolean;
+  /** Without this field, a node of release 0.5.0 would round its sums. */
+  readonly isExact: true;
 }
 
 export type Total = { readonly group: Fields; readonly count: number } & Partial<Record<Measure, Fields>>;
@@ -40,7 +40,7 @@ const ZONE_LENGTH_MAX = 64;
 
 /** Checks an aggregation in the form of a step. `reportOf` reads the options of a caller. */
 export function aggregationOf(given: Fields): Aggregation {
-  const { each, by = [], periods = [], sum = [], avg = [], min = [], max = [], sort = [], limit, isExact } = given;
+  const { each, by = [], periods = [], sum = [], avg = [], min = [], max = [], sort = [], limit } = given;
   if (each !== undefined) checkFieldName(each, 'each');
   if (!Array.isArray(periods) || periods.length > PERIODS_MAX)
     throw new QueryError(`by takes up to ${PERIODS_MAX} of dayOf, weekOf and monthOf`);
@@ -59,7 +59,7 @@ export function aggregationOf(given: Fields): Aggregation {
     periods: periods.map(periodOf),
     sort: orderOf(sort, columnsOf(fields)),
     limit: limit as number | undefined,
-    isExact: isExact === true,
+    isExact: true,
   };
 }
 

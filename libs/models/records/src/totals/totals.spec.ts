@@ -18,7 +18,7 @@ const collectionOf = (records: Fields[]) =>
 
 /** @param misread changes each step, as a different node would read it */
 async function rowsOf(things: ArrayCollection, options: Fields, misread = (step: string) => step) {
-  const view: RowView = { ...things.view, delegate: async (key, step) => things.view.delegate?.(key, misread(step)) };
+  const view: RowView = { ...things.view, delegate: (key, step) => things.view.delegate!(key, misread(step)) };
   const scope = { layout: things.layout, warn: things.warn, view };
   return totalsTable(options, await totalsOf(scope, things.plan({}), reportOf(options))).rows;
 }
@@ -35,21 +35,6 @@ it('a step of totals ends after 4,096 groups, and the client joins the groups of
   const execution = new Execution(things, things.plan({}), { output: aggregationOf({ by: ['kind'] }), reverse: false });
   expect((await execution.step(Number.MAX_SAFE_INTEGER)).subtotals).toHaveLength(4_096);
   expect(await rowsOf(things, { by: ['kind'] })).toEqual(Array.from({ length: 5_000 }, (_, kind) => [kind, 2]));
-});
-
-it('a client of release 0.4.0 gets its sums as numbers', async () => {
-  const things = collectionOf([{ n: 0.1, big: 1n }, { n: 0.2 }]);
-  const execution = new Execution(things, things.plan({}), {
-    output: aggregationOf({ sum: ['n', 'big', 'none'] }),
-    reverse: false,
-  });
-  expect((await execution.step(10)).subtotals).toEqual([{ by: [], count: 2, sum: [0.3, 1n, null], min: [], max: [] }]);
-});
-
-it('the client adds up the records itself if a node rounds', async () => {
-  const things = collectionOf([{ n: 0.1 }, { n: 0.2 }]);
-  expect(await rowsOf(things, { sum: ['n'] }, (step) => step.replace('isExact', 'unknown'))).toEqual([[2, 0.3]]);
-  expect(things.warnings).toEqual([expect.stringContaining('earlier release')]);
 });
 
 it('days follow the rules of the client, whichever rules a node has', async () => {

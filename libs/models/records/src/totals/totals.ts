@@ -84,12 +84,10 @@ export class Totals {
     else this.elements.visit(record, (row) => this.addRow(row));
   }
 
-  /** Describes how a node's answer would break the invariant `sums-round-once` or `one-calendar`; undefined if it keeps both. */
-  flawIn(subtotals: readonly Subtotal[]): string | undefined {
-    const isRounded = subtotals.some(({ sum }) => sum.some((partial) => partial !== null && !Array.isArray(partial)));
-    if (isRounded) return 'of an earlier release cannot add exactly';
-    const differs = subtotals[0]?.offsets?.some((used, at) => this.calendars[at]?.agreesWith(used) === false);
-    return differs === true ? 'has a version of Node with other rules for the time zone' : undefined;
+  /** Reports whether a node has used the same rules for time zones as this process (invariant `one-calendar`). */
+  hasSameCalendar(subtotals: readonly Subtotal[]): boolean {
+    const offsets = subtotals[0]?.offsets ?? [];
+    return offsets.every((used, at) => this.calendars[at]?.agreesWith(used) !== false);
   }
 
   merge(other: Subtotal): void {
@@ -105,10 +103,10 @@ export class Totals {
     }
   }
 
+  /** Returns the groups with all digits of their sums (invariant `sums-round-once`). */
   subtotals(): Subtotal[] {
-    const { isExact, periods } = this.fields;
-    const subtotals = [...this.groups.values()].map((group) => this.subtotalOf(group, isExact ? 'partial' : 'result'));
-    if (subtotals[0] !== undefined && periods.length > 0)
+    const subtotals = [...this.groups.values()].map((group) => this.subtotalOf(group, 'partial'));
+    if (subtotals[0] !== undefined && this.fields.periods.length > 0)
       subtotals[0].offsets = this.calendars.map((calendar) => calendar?.usedOffsets() ?? {});
     return subtotals;
   }

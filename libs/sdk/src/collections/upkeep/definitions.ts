@@ -8,7 +8,6 @@ import {
   HIGHEST,
   type Index,
   indexPlace,
-  needOfIndexes,
   NULL,
   type Place,
   withDeclaration,
@@ -22,7 +21,6 @@ import { newestRow } from '../writes/single-write';
 /** Stores what a declaration adds to the definition. A process that adds nothing only reads. */
 export async function declare(context: Context, call: Call): Promise<void> {
   const { store, layout, reader, declared } = context;
-  await store.router.admit(needOfIndexes(declared), call);
   await store.spans.found(layout.prefix, call);
   const row = await changeDefinition(context, call, (stored) => {
     const changed = stored?.dropping ? stored : withDeclaration(layout.name, stored, declared);

@@ -5,7 +5,6 @@ import {
   conditionText,
   type Edit,
   type Fields,
-  hasNewerTests,
   recordOf,
   stringifyRecord,
 } from '@synod/records';
@@ -21,13 +20,12 @@ export interface Increment extends Edit {
 }
 
 /**
- * Increments a record outside a transaction, and returns it. If the leader declines, or the upgrade is unfinished, the increment runs as an
- * update. So every error about the record comes from the edit.
+ * Increments a record outside a transaction, and returns it. If the leader declines, the increment runs as an update.
+ * So every error about the record comes from the edit.
  */
 export async function incrementAlone(context: Context, increment: Increment, call: Call): Promise<Fields> {
   const { store, layout, reader } = context;
-  const feature = hasNewerTests(increment.condition) ? 'words-and-orders' : 'record-increments';
-  if (reader.known !== undefined && store.routing.store.supports(feature)) {
+  if (reader.known !== undefined) {
     const key = layout.keyAt(increment.place);
     const texts = { amounts: stringifyRecord(increment.amounts), condition: conditionText(increment.condition) };
     const { outcome, value, ts } = await store.direct.increment(
