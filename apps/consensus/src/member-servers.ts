@@ -12,6 +12,7 @@ import { checkedMember } from './services/http/health-checks';
 import { addJsonRoutes } from './services/http/json-routes';
 import { ServedMember, TOO_MANY } from './services/member';
 import { memberHashes, serveHashes } from './services/member-hashes';
+import { OlderClients } from './services/older-clients';
 
 /** Maximum number of unsent bytes per client stream. The limit is low to bound memory use with thousands of watch streams. */
 const CLIENT_QUEUE_BYTES_MAX = 256 * 1024;
@@ -111,11 +112,14 @@ export class MemberServers {
   /** Starts the client-facing server. */
   async serveClients(member: ConsensusNode): Promise<void> {
     this.member = new ServedMember(member);
+    const olderClients = new OlderClients(this.channels);
+    this.peers.addService('synod.consensus.v1.Forward', olderClients.handlers());
     addEtcdServices(this.clients, member, new Passwords(this.config.passwordCostLog2), {
       inside: this.node.nodeService(() => (member.host.isLeader ? this.takeover : undefined)),
       served: (us) => this.node.vitals.record('coordination', us),
       openFilesMax: openFilesLimit(),
       trace: { book: this.node.ports.tracer.book, peers: this.channels, nodes: this.serviceChannels },
+      olderClients,
     });
     if (this.config.jsonGateway) addJsonRoutes(this.clients);
     await this.node.listenForClients(this.clients);

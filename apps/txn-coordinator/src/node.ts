@@ -144,6 +144,7 @@ export class CoordinatorNode {
         inflightMax: this.options.inflightMax,
         schedule: { ...this.parts.ports, demandOf },
         clusterId: () => this.routing.cluster?.clusterId,
+        storeVersion: () => this.routing.store.version,
         failed: (error) => this.parts.fault(error),
       },
     );

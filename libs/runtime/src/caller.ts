@@ -1,3 +1,5 @@
+import type { Greeting } from './greeting';
+
 /** Credentials that arrived with a call or a connection. The transport has verified the certificate, but not the token. */
 export interface Caller {
   /** Address of the caller. */
@@ -7,6 +9,8 @@ export interface Caller {
   /** User name from the caller's certificate. */
   readonly commonName?: string | undefined;
   readonly token?: string | undefined;
+  /** Release that the caller of a stream of batches has named. */
+  readonly greeting?: Greeting | undefined;
   /** Name of the user, for accounts and logs. The guard sets it when it has verified the credentials. */
   user?: string | undefined;
 }

@@ -74,6 +74,7 @@ export const ERROR_REASONS = [
   'no-leader',
   'other-cluster',
   'quota-exceeded',
+  'outdated-sdk',
 ] as const;
 
 /** Cause of a failure, where a caller needs more than the kind. docs/reference/errors.md explains each. */

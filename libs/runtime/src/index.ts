@@ -144,3 +144,4 @@ export {
   type StoreFeature,
 } from './formats';
 export { COMMIT, RELEASE } from './release';
+export { GREETING_METADATA, greetingOf } from './greeting';

@@ -1,6 +1,7 @@
 import type { Caller, Identify } from './caller';
 import type { Cancel, Clock, Timers } from './clock';
 import { SynodError } from './errors';
+import { checkGreeting } from './greeting';
 import { verifiedOrigin } from './origin';
 import type { Scheduler, Starter } from './overload/scheduler';
 import { type Demand, exceedsShare, type Lane, SHED, type Task, URGENT, type Work } from './overload/task';
@@ -77,6 +78,8 @@ interface ServerOptions<Req, Res> {
   readonly identify?: Identify;
   /** Returns the id of this node's cluster, or undefined while the id is unknown. */
   readonly clusterId?: () => string | undefined;
+  /** Returns the cluster's store version, or undefined while it is unknown. An SDK that does not support it is refused. */
+  readonly storeVersion?: () => number | undefined;
   /** Returns a sentence about what the node waits for, if anything. Heartbeats carry it, so that a client's error can name the cause. */
   readonly obstacle?: () => string | undefined;
   /** Reports whether the open requests may never end. The server then sends no heartbeats, so that its clients go elsewhere. */
@@ -180,6 +183,7 @@ class ServedConnection<Req, Res extends { readonly kind: string }> implements Co
     let body: Res | ErrorResponse;
     try {
       if (clusterId !== undefined) checkCluster(request.clusterId, clusterId());
+      this.checkRelease(request);
       body = await this.handle(request, task ?? URGENT);
     } catch (error) {
       if (!(error instanceof SynodError)) failed?.(error);
@@ -206,6 +210,14 @@ class ServedConnection<Req, Res extends { readonly kind: string }> implements Co
   countLargeWrite(change: 1 | -1): void {
     this.server.largeWriters += Math.sign(this.largeWrites + change) - Math.sign(this.largeWrites);
     this.largeWrites += change;
+  }
+
+  /** Checks every request, because a connection outlasts an upgrade. An SDK names its cluster, and a client of plain gRPC need not. */
+  private checkRelease({ clusterId }: Numbered<Req>): void {
+    const { storeVersion } = this.server;
+    const greeting = this.connection.caller?.greeting;
+    if (storeVersion !== undefined && greeting !== undefined && clusterId !== undefined)
+      checkGreeting(greeting, storeVersion());
   }
 
   /** Returns this connection's share of the lane for writes; undefined if the sender need not hold back. */

@@ -16,6 +16,7 @@ import { withLearnerCheck } from './guards/learning';
 import { lockService } from './locks/lock';
 import { maintenanceService } from './maintenance';
 import { ServedMember } from './member';
+import type { OlderClients } from './older-clients';
 import { identifying, secured } from './guards/secure-calls';
 import { storeAdminService } from './store-admin';
 import { timestampOracleService } from './timestamp-oracle';
@@ -37,6 +38,7 @@ interface ProcessParts {
   readonly served?: KvStreamPorts['served'];
   readonly openFilesMax?: number;
   readonly trace?: TraceParts;
+  readonly olderClients?: OlderClients;
 }
 
 /** Registers the client-facing gRPC services on a server. The node registers the timestamp stream separately. */
@@ -44,7 +46,7 @@ export function addEtcdServices(
   server: Pick<GrpcServer, 'addService'>,
   node: ConsensusNode,
   passwords: Passwords,
-  { inside, served, openFilesMax = Infinity, trace }: ProcessParts = {},
+  { inside, served, openFilesMax = Infinity, trace, olderClients }: ProcessParts = {},
 ): void {
   const member = new ServedMember(node);
   const bids = new BidAdmission(node.ports.clock);
@@ -70,7 +72,7 @@ export function addEtcdServices(
     server.addService(name, behindRules(name, handlers), options);
   const kv = behindRules('etcdserverpb.KV', kvService(member));
   server.addService('etcdserverpb.KV', scheduled(kv, node.ports.scheduler), etcds);
-  add('etcdserverpb.Watch', watchService(member));
+  add('etcdserverpb.Watch', watchService(member, olderClients));
   add('etcdserverpb.Lease', leaseService(member, bids));
   add('etcdserverpb.Cluster', clusterService(member));
   add('etcdserverpb.Maintenance', maintenanceService(member));
@@ -84,7 +86,7 @@ export function addEtcdServices(
   // request as a single call.
   const stream = 'synod.consensus.v1.KvStream';
   server.addService(stream, checked(stream, kvStreamService(kv, member, { ...node.ports, served })));
-  add('synod.consensus.v1.StoreAdmin', storeAdminService(member), {});
+  add('synod.consensus.v1.StoreAdmin', storeAdminService(member, olderClients), {});
   add('synod.consensus.v1.Watchers', watchersService(member), {});
   add('synod.consensus.v1.Tunnel', tunnelService(tunnelPortsOf(member), relaysMaxFor(openFilesMax)), {});
   if (inside !== undefined) server.addService('synod.node.v1.Node', checked('synod.node.v1.Node', inside));

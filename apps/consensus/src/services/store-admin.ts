@@ -2,11 +2,12 @@ import { integerFromWire } from '@synod/messages';
 import { forgetBackup, recordBackup, setQuota, type SettingsChange, STORE_VERSION, StoreAdmin } from '@synod/metadata';
 import type { ServiceHandlers } from '@synod/rpc';
 import type { ServedMember } from './member';
+import type { OlderClients } from './older-clients';
 
 type Handlers = Required<ServiceHandlers<'synod.consensus.v1.StoreAdmin'>>;
 
 /** Serves the gRPC service `StoreAdmin`, with which operators change the nodes and settings of the store. */
-export function storeAdminService({ node }: ServedMember): Handlers {
+export function storeAdminService({ node }: ServedMember, olderClients?: OlderClients): Handlers {
   const admin = new StoreAdmin(node.coordination);
   return {
     DrainNode: ({ nodeId }) => admin.drain(nodeId).then(() => ({})),
@@ -18,7 +19,8 @@ export function storeAdminService({ node }: ServedMember): Handlers {
       setQuota(node.coordination, namespace, integerFromWire(bytes, 'bytes', 0)).then(() => ({})),
     RemoveQuota: ({ namespace }) => setQuota(node.coordination, namespace, undefined).then(() => ({})),
     FinalizeUpgrade: async () => {
-      await admin.finalizeUpgrade(node.members.flatMap(({ nodeId }) => nodeId ?? []));
+      const members = node.members.flatMap(({ nodeId }) => nodeId ?? []);
+      await admin.finalizeUpgrade(members, await olderClients?.obstacle(node));
       return { storeVersion: STORE_VERSION };
     },
     RecordBackup: async ({ place, host, followed, momentMs, followerId, silentRevision, leaves }) => {

@@ -10,13 +10,14 @@ import { callerOf } from './guards/caller-of';
 import { decodeWatch } from './wire/decode';
 import { encodeWatch } from './wire/encode';
 import { statusText, type ServedMember } from './member';
+import type { OlderClients } from './older-clients';
 import { Pulses } from './pulses';
 import { endWithRight } from './guards/end-with-right';
 import { refuseExcess } from './guards/secure-watch';
 
 type Create = Extract<WatchStreamRequest, { readonly kind: 'create' }>;
 
-export function watchService(member: ServedMember): ServiceHandlers<'etcdserverpb.Watch'> {
+export function watchService(member: ServedMember, olderClients?: OlderClients): ServiceHandlers<'etcdserverpb.Watch'> {
   const pulses = new Pulses(member.node.ports);
   return {
     Watch: (requests, responses, context) => {
@@ -25,7 +26,10 @@ export function watchService(member: ServedMember): ServiceHandlers<'etcdserverp
       context.signal.addEventListener('abort', () => stream.close(), { once: true });
       return member.stream(
         context,
-        () => serve(member, stream, requests, context).finally(pulses.add(responses, context)),
+        () =>
+          serve(member, stream, requests, context)
+            .finally(pulses.add(responses, context))
+            .finally(olderClients?.add(context)),
         (error) => stream.cancelAll(error.message),
       );
     },

@@ -50,6 +50,7 @@ export class DispatchService implements BackgroundTask {
       // A poll may wait for long, and costs nothing meanwhile.
       schedule: { scheduler: ports.scheduler, clock: ports.clock, demandOf: () => ({ lane: 'read', bytes: 0 }) },
       clusterId: () => store.routing.cluster?.clusterId,
+      storeVersion: () => store.routing.store.version,
       failed: (error) => ports.log.error('a dispatcher failed', { error: String(error) }),
     });
   }

@@ -168,6 +168,7 @@ export class StorageNode implements RequestNode {
       schedule: { scheduler: ports.scheduler, clock: ports.clock, demandOf, refused },
       answered: this.accounts.record.bind(this.accounts),
       clusterId: () => this.routing.cluster?.clusterId,
+      storeVersion: () => this.routing.store.version,
       obstacle: () => this.groupCommit.obstacle(),
       // A write may wait for the disk although its shard has another leader.
       isStuck: () => this.hosting && this.replicas.replication.hasHungDisk && this.replicas.led().length === 0,

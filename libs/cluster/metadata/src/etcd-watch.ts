@@ -1,5 +1,5 @@
 import { type etcdserverpb, type mvccpb, serviceDefinition } from '@synod/messages';
-import { type Cancel, type ClientStream, onAbort, SynodError, type Timers } from '@synod/runtime';
+import { type Cancel, type ClientStream, GREETING_METADATA, onAbort, SynodError, type Timers } from '@synod/runtime';
 import type { Member } from './etcd-member';
 import { byRevision, rangeEndToWire } from './etcd-messages';
 import type { EtcdSession } from './etcd-session';
@@ -187,7 +187,7 @@ class WatchStream {
     };
     this.stream = ports.channels.openStream(address, WATCH, handler, {
       idempotent: true,
-      metadata: { ...metadata, [PULSE.header]: 'true' },
+      metadata: { ...metadata, ...GREETING_METADATA, [PULSE.header]: 'true' },
     });
   }
 

@@ -109,8 +109,11 @@ export class StoreAdmin {
     return child.shard;
   }
 
-  /** @param consensusMembers node ids of the consensus members, which must all be running */
-  finalizeUpgrade(consensusMembers: readonly string[] = []): Promise<void> {
+  /**
+   * @param consensusMembers node ids of the consensus members, which must all be running
+   * @param clientsObstacle reason why the connected programs forbid it, if they do
+   */
+  finalizeUpgrade(consensusMembers: readonly string[] = [], clientsObstacle?: string): Promise<void> {
     return this.change(({ settings, nodes, registrations }) => {
       if (settings.storeVersion >= STORE_VERSION) return {};
       const old = registrations
@@ -126,6 +129,7 @@ export class StoreAdmin {
       for (const { nodeId, state } of nodes) {
         if (state !== 'removed') checkUp('storage-shard', nodeId, `synod node remove ${nodeId}`);
       }
+      if (clientsObstacle !== undefined) refuse(`cannot finalize: ${clientsObstacle}`);
       const mayBeDamaged = !storeSupports(settings.storeVersion, 'comparison-after-upgrade');
       return { settings: { storeVersion: STORE_VERSION, ...(mayBeDamaged && { comparesAfterUpgrade: true }) } };
     });

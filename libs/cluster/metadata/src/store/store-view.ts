@@ -83,6 +83,11 @@ export class StoreView {
     return (this.current ??= this.read(this.mirror.get(this.settingsKey), settingsCodec) ?? DEFAULT_SETTINGS);
   }
 
+  /** Store version of the cluster; undefined until the records have been read. */
+  get version(): number | undefined {
+    return this.ready ? this.settings.storeVersion : undefined;
+  }
+
   get splitLimits(): SplitLimits {
     return (this.limits ??= this.limitsAfter(ANY_CHANGE));
   }

@@ -3,6 +3,8 @@ import {
   type Caller,
   type Connection,
   type ConnectionHandler,
+  GREETING_METADATA,
+  greetingOf,
   type Identify,
   type Log,
   parseRelayed,
@@ -100,7 +102,8 @@ function dial<Up, Down>(
       },
     };
     const pool = protocol.travelsAlone && name;
-    call = channels.dial(address, name, events, token === undefined ? {} : { token }, pool);
+    const metadata = token === undefined ? GREETING_METADATA : { ...GREETING_METADATA, token };
+    call = channels.dial(address, name, events, metadata, pool);
   } catch (error) {
     cancelLimit();
     setImmediate(() => connection.ended(error instanceof Error ? error.message : String(error)));
@@ -130,7 +133,7 @@ function serve<Up, Down>(
     };
     // Read the credentials once, because every request on the stream needs them.
     const { peer, node, commonName, token }: Caller = context;
-    const caller = { peer, node, commonName, token };
+    const caller = { peer, node, commonName, token, greeting: greetingOf(context) };
     const decode = (bytes: Uint8Array): Up[] => {
       checkEntries(policy, asBuffer(bytes));
       return protocol.up.decode(bytes);
