@@ -1,9 +1,9 @@
 import type { MessageCounts } from '@synod/messages';
 import { decodeSettings, RATE_MAX, restricts, type Settings } from '@synod/queues';
 import type { Timestamp } from '@synod/two-phase-commit';
-import { byTime, type Item, itemOf, type Range, RANGES } from './item';
+import { type Item, itemOf, type Range, RANGES } from './item';
 import { Lanes } from './lanes';
-import { SortedList } from './sorted-list';
+import { Timeline } from './timeline';
 import { type Budget, Window } from './window';
 
 /** Number of remembered starts at which a queue with a rate waits until some expire. A dispatcher must keep them all. */
@@ -28,10 +28,10 @@ export class Backlog {
   /** Time that the cluster has certainly reached. Invariant `never-early`: only this field decides whether something is due. */
   nowMs = 0;
   private readonly lanes = new Lanes();
-  private readonly delayed = new SortedList<Item>(byTime);
-  private readonly leased = new SortedList<Item>(byTime);
-  private readonly held = new SortedList<Item>(byTime);
-  private readonly dead = new SortedList<Item>(byTime);
+  private readonly delayed = new Timeline<Item>();
+  private readonly leased = new Timeline<Item>();
+  private readonly held = new Timeline<Item>();
+  private readonly dead = new Timeline<Item>();
   private readonly offers = new Map<Item, Holder>();
   private readonly fenced = new Set<Item>();
 
@@ -103,8 +103,8 @@ export class Backlog {
   /** Offers leases that have ended and dead letters that have expired. They run no handler, so no limit applies. */
   offerChores(holder: Holder, count: number): Item[] {
     const items: Item[] = [];
-    const collect = (list: SortedList<Item>, untilMs: number): void => {
-      for (const item of list) {
+    const collect = (list: Timeline<Item>, untilMs: number): void => {
+      for (const item of list.values()) {
         if (item.atMs > untilMs || items.length === count) return;
         if (!this.offers.has(item)) items.push(item);
       }
@@ -125,18 +125,16 @@ export class Backlog {
 
   /** Returns the next time at which there may be more to offer. */
   wakeAtMs(): number {
-    const next = (list: SortedList<Item>, afterMs = 0): number =>
-      (list.firstAfter(({ atMs }) => atMs + afterMs <= this.nowMs)?.atMs ?? Infinity) + afterMs;
+    const next = (list: Timeline<Item>, afterMs = 0): number => list.timeAfter(this.nowMs - afterMs) + afterMs;
     const { deadLetterTtlMs = Infinity } = this.settings;
     return Math.min(next(this.delayed), next(this.leased), next(this.dead, deadLetterTtlMs), this.lanes.wakeAtMs());
   }
 
   counts(): MessageCounts {
     const { nowMs, held, windows } = this;
-    const isPast = ({ atMs }: Item): boolean => atMs <= nowMs;
-    const running = this.leased.countAfter(isPast);
-    const delayed = this.delayed.size + held.countAfter(isPast);
-    const oldest = windows.due.items.find((item) => item.kind === 'queued' || (item.atMs > 0 && isPast(item)));
+    const running = this.leased.countAfter(nowMs);
+    const delayed = this.delayed.size + held.countAfter(nowMs);
+    const oldest = windows.due.find((item) => item.kind === 'queued' || (item.atMs > 0 && item.atMs <= nowMs));
     return {
       waiting: windows.due.items.size + held.size - running - delayed,
       delayed,
@@ -186,7 +184,7 @@ export class Backlog {
   }
 
   private evict(window: Window): void {
-    const last = window.items.findLast((item) => this.mayForget(item));
+    const last = window.findLast((item) => this.mayForget(item));
     if (last === undefined) return;
     this.remove(window, last);
     if (window.covers(last.key)) window.bound = last.key;

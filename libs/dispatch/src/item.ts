@@ -55,11 +55,12 @@ export function timeOf(timestamp: Timestamp): number {
   return Number(timestamp >> LOGICAL_BITS);
 }
 
-export function byTime(a: Pick<Item, 'atMs' | 'key'>, b: Pick<Item, 'atMs' | 'key'>): boolean {
-  return a.atMs === b.atMs ? a.key < b.key : a.atMs < b.atMs;
+export function compareKeys(a: string, b: string): number {
+  if (a === b) return 0;
+  return a < b ? -1 : 1;
 }
 
 /** Order in which due messages start. A key begins with the due time. */
-export function byPriority(a: Item, b: Item): boolean {
-  return a.priority === b.priority ? a.key < b.key : a.priority < b.priority;
+export function byPriority(a: Item, b: Item): number {
+  return a.priority - b.priority || compareKeys(a.key, b.key);
 }

@@ -1,6 +1,7 @@
+import BTree from 'sorted-btree';
 import type { Limits, Settings } from '@synod/queues';
-import { byPriority, byTime, type Item } from './item';
-import { SortedList } from './sorted-list';
+import { byPriority, type Item } from './item';
+import { Timeline } from './timeline';
 
 /** Part of a message in the limits. A `start` is the record that a lease leaves behind for the rate. */
 export type Role = 'ready' | 'offered' | 'leased' | 'start';
@@ -9,7 +10,7 @@ export type Role = 'ready' | 'offered' | 'leased' | 'start';
 class Usage {
   offered = 0;
   leased = 0;
-  readonly starts = new SortedList<Item>(byTime);
+  readonly starts = new Timeline<Item>();
 
   count(item: Item, role: Exclude<Role, 'ready'>, change: 1 | -1): void {
     if (role !== 'start') this[role] += change;
@@ -21,15 +22,15 @@ class Usage {
   opensAtMs({ concurrency = Infinity, rate }: Limits, nowMs: number): number {
     if (this.offered + this.leased >= concurrency) return Infinity;
     if (rate === undefined) return 0;
-    const isOld = ({ atMs }: Item): boolean => atMs + rate.perMs <= nowMs;
-    if (this.offered + this.starts.countAfter(isOld) < rate.max) return 0;
-    return (this.starts.firstAfter(isOld)?.atMs ?? Infinity) + rate.perMs;
+    const sinceMs = nowMs - rate.perMs;
+    if (this.offered + this.starts.countAfter(sinceMs) < rate.max) return 0;
+    return this.starts.timeAfter(sinceMs) + rate.perMs;
   }
 }
 
 /** Due messages with one limit key. */
 class Lane extends Usage {
-  readonly ready = new SortedList(byPriority);
+  readonly ready = new BTree<Item, undefined>(undefined, byPriority);
   /** Entry of the lane in `Lanes.heads`. */
   head: Item | undefined;
   /** Order of the lane in `Lanes.throttled`. */
@@ -47,9 +48,9 @@ export class Lanes {
   private readonly total = new Usage();
   private readonly lanes = new Map<string, Lane>();
   /** First message of each lane that is within its limits. */
-  private readonly heads = new SortedList(byPriority);
+  private readonly heads = new BTree<Item, undefined>(undefined, byPriority);
   /** Lanes that wait for their rate. */
-  private readonly throttled = new SortedList<Lane>(byTime);
+  private readonly throttled = new Timeline<Lane>();
   /** Lanes whose place in `heads` and `throttled` is out of date. */
   private readonly changed = new Set<Lane>();
 
@@ -61,7 +62,7 @@ export class Lanes {
 
   advance(nowMs: number): void {
     this.nowMs = nowMs;
-    for (const lane of this.throttled) {
+    for (const lane of this.throttled.values()) {
       if (lane.atMs > nowMs) break;
       this.changed.add(lane);
     }
@@ -75,14 +76,14 @@ export class Lanes {
     if (role !== 'ready') {
       lane.count(item, role, change);
       this.total.count(item, role, change);
-    } else if (change > 0) lane.ready.add(item);
+    } else if (change > 0) lane.ready.set(item, undefined);
     else lane.ready.delete(item);
   }
 
   next(): Item | undefined {
     const { settings, nowMs } = this;
     this.placeChanged();
-    return settings.paused || this.total.opensAtMs(settings, nowMs) > nowMs ? undefined : this.heads.first;
+    return settings.paused || this.total.opensAtMs(settings, nowMs) > nowMs ? undefined : this.heads.minKey();
   }
 
   /** Returns the next time at which a rate lets a message start. */
@@ -102,8 +103,8 @@ export class Lanes {
     const { perKey } = this.settings;
     this.throttled.delete(lane);
     lane.atMs = lane.key === '' || perKey === undefined ? 0 : lane.opensAtMs(perKey, this.nowMs);
-    lane.head = lane.atMs <= this.nowMs ? lane.ready.first : undefined;
-    if (lane.head !== undefined) this.heads.add(lane.head);
+    lane.head = lane.atMs <= this.nowMs ? lane.ready.minKey() : undefined;
+    if (lane.head !== undefined) this.heads.set(lane.head, undefined);
     else if (lane.ready.size > 0) this.throttled.add(lane);
     else if (lane.offered + lane.leased + lane.starts.size === 0) this.lanes.delete(lane.key);
   }

@@ -1,5 +1,5 @@
-import type { Item } from './item';
-import { SortedList } from './sorted-list';
+import BTree from 'sorted-btree';
+import { compareKeys, type Item } from './item';
 
 /** Estimated memory of an item without its texts, and of the lane that its limit key may need. */
 const ITEM_BYTES = 160;
@@ -17,7 +17,7 @@ export interface Budget {
 
 /** First rows of one range: all of them, as long as the budget lasts. */
 export class Window {
-  readonly items = new SortedList<Item>((a, b) => a.key < b.key);
+  readonly items = new BTree<string, Item>(undefined, compareKeys);
   /** First key from which rows may be missing; undefined if none is. */
   bound: string | undefined;
   private readonly used = { itemBytes: 0, valueBytes: 0 };
@@ -39,18 +39,27 @@ export class Window {
   }
 
   get(key: string): Item | undefined {
-    const item = this.items.firstAfter((other) => other.key < key);
-    return item?.key === key ? item : undefined;
+    return this.items.get(key);
+  }
+
+  find(matches: (item: Item) => boolean): Item | undefined {
+    for (const item of this.items.values()) if (matches(item)) return item;
+    return undefined;
+  }
+
+  findLast(matches: (item: Item) => boolean): Item | undefined {
+    for (const [, item] of this.items.entriesReversed()) if (matches(item)) return item;
+    return undefined;
   }
 
   add(item: Item): void {
     if (this.budget.valueBytes <= 0) item.value = undefined;
-    this.items.add(item);
+    this.items.set(item.key, item);
     this.charge(bytesOf(item), item.value?.length ?? 0);
   }
 
   delete(item: Item): void {
-    this.items.delete(item);
+    this.items.delete(item.key);
     this.charge(-bytesOf(item), -(item.value?.length ?? 0));
   }
 
