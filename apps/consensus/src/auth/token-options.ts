@@ -1,12 +1,14 @@
 import { createPublicKey, createPrivateKey, createSecretKey, type KeyObject } from 'node:crypto';
 import { readFileSync } from 'node:fs';
-import { SIGN_METHODS, type JwtOptions, type SignMethod } from './jwt-tokens';
+import { KEY_TYPES, type JwtOptions, type SignMethod } from './jwt-tokens';
 
 /** Type of the tokens that a member issues. For JWT, also the algorithm and the keys. */
 export type TokenOptions = { readonly kind: 'simple' } | ({ readonly kind: 'jwt' } & JwtOptions);
 
 const DURATION_MS = { ms: 1, s: 1_000, m: 60_000, h: 3_600_000 } as const;
 const DEFAULT_TTL_MS = 5 * DURATION_MS.m;
+/** Curve of each ECDSA algorithm. Source: RFC 7518, §3.4. */
+const CURVES: Partial<Record<SignMethod, string>> = { ES256: 'prime256v1', ES384: 'secp384r1', ES512: 'secp521r1' };
 
 /**
  * Parses the value of etcd's flag `--auth-token`: `simple`, or `jwt,sign-method=RS256,pub-key=FILE,priv-key=FILE,ttl=10m`. Without
@@ -27,12 +29,12 @@ export function readTokenOptions(text: string): TokenOptions {
     options.set(name, value);
   }
   const method = options.get('sign-method');
-  if (!isSignMethod(method)) throw new Error(`sign-method: expected one of ${Object.keys(SIGN_METHODS).join(', ')}`);
+  if (!isSignMethod(method)) throw new Error(`sign-method: expected one of ${Object.keys(KEY_TYPES).join(', ')}`);
   return { kind, method, ttlMs: durationOf(options.get('ttl')), ...keysOf(method, options) };
 }
 
 function isSignMethod(name: string | undefined): name is SignMethod {
-  return name !== undefined && Object.hasOwn(SIGN_METHODS, name);
+  return name !== undefined && Object.hasOwn(KEY_TYPES, name);
 }
 
 function durationOf(text: string | undefined): number {
@@ -48,9 +50,10 @@ function keysOf(
   options: ReadonlyMap<string, string>,
 ): Pick<JwtOptions, 'verifyingKey' | 'signingKey'> {
   const [privateFile, publicFile] = [options.get('priv-key'), options.get('pub-key')];
-  if (SIGN_METHODS[method].kind === 'hmac') {
+  if (KEY_TYPES[method] === 'secret') {
     if (privateFile === undefined) throw new Error(`${method} needs priv-key, the secret that all members share`);
     const secret = createSecretKey(readFileSync(privateFile));
+    if (secret.symmetricKeySize === 0) throw new Error(`${privateFile} is empty, so anybody could sign tokens`);
     return { verifyingKey: secret, signingKey: secret };
   }
   const signingKey = privateFile === undefined ? undefined : keyIn(privateFile, createPrivateKey);
@@ -71,7 +74,7 @@ function keyIn(file: string, read: (pem: Buffer) => KeyObject): KeyObject {
   }
 }
 
-function fits(method: SignMethod, { asymmetricKeyType }: KeyObject): boolean {
-  const types = { rsa: ['rsa'], 'rsa-pss': ['rsa', 'rsa-pss'], ecdsa: ['ec'], eddsa: ['ed25519'], hmac: [] };
-  return (types[SIGN_METHODS[method].kind] as string[]).includes(asymmetricKeyType ?? '');
+function fits(method: SignMethod, { asymmetricKeyType, asymmetricKeyDetails }: KeyObject): boolean {
+  if (asymmetricKeyType !== KEY_TYPES[method]) return false;
+  return asymmetricKeyType !== 'ec' || asymmetricKeyDetails?.namedCurve === CURVES[method];
 }

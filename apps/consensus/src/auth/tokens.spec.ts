@@ -88,6 +88,7 @@ describe('signed tokens', () => {
       `${header}.${root}.${signature}`,
       `${none}.${payload}.`,
       `${header}.${payload}`,
+      `${header}.${payload}.`,
       '',
       'x',
       `${token}.x`,
@@ -95,6 +96,15 @@ describe('signed tokens', () => {
     expect(forged.map((each) => tokens.identify(each))).toEqual(forged.map(() => undefined));
     wallMs += 600_000;
     expect(tokens.identify(token)).toBeUndefined();
+  });
+
+  it('stay valid if release 0.5.0 has issued them', () => {
+    const token = [
+      'eyJhbGciOiJIUzI1NiIsInR5cCI6IkpXVCJ9',
+      'eyJleHAiOjQwMDAwMDAwMDAsInJldmlzaW9uIjo3LCJ1c2VybmFtZSI6ImFubiJ9',
+      'I1YScYFFqhSlkLsLEWOhivK5REs8MRWkE-demu6i_4Q',
+    ].join('.');
+    expect(provider(`jwt,sign-method=HS256,priv-key=${secret}`).identify(token)).toEqual({ user: 'ann', revision: 7n });
   });
 
   // Everybody may know the public key. Nobody must be able to sign a token with it.
@@ -116,6 +126,8 @@ describe('signed tokens', () => {
     ['jwt,sign-method=RS256,key=x', 'one of'],
     [`jwt,sign-method=RS256,priv-key=${secret}`, 'does not contain a readable key'],
     [`jwt,sign-method=ES256,priv-key=${rsa.privateKey}`, 'do not fit ES256'],
+    [`jwt,sign-method=ES384,priv-key=${ec.privateKey}`, 'do not fit ES384'],
+    [`jwt,sign-method=HS256,priv-key=${file('empty', '')}`, 'is empty'],
     [`jwt,sign-method=RS256,priv-key=${rsa.privateKey},ttl=soon`, 'ttl'],
   ])('cannot be configured with %s', (text, reason) => {
     expect(() => readTokenOptions(text)).toThrow(reason);
