@@ -1,5 +1,5 @@
-import { isS3 } from '@synod/files';
-import { escapeGlob, type JobId, type PipelineGraph } from '@synod/mapreduce';
+import { escapeGlob, isS3 } from '@synod/files';
+import type { JobId, PipelineGraph } from '@synod/mapreduce';
 import type { JobSettings } from '@synod/engine';
 import {
   type Acceptance,

@@ -13,3 +13,14 @@ export { S3Files } from './s3/s3-files';
 export { AllFiles, filesOf, readWhole } from './all-files';
 export { isS3, resolvePlace } from './places';
 export { inParallel } from './in-parallel';
+// Patterns of file names.
+export {
+  escapeGlob,
+  everythingBelow,
+  isHiddenName,
+  parseGlob,
+  plainNameCount,
+  unescapeGlob,
+  type Glob,
+  type GlobSegment,
+} from './glob';

@@ -1,6 +1,6 @@
 import { copyFile, mkdir, readdir, readFile } from 'node:fs/promises';
 import path from 'node:path';
-import { isHiddenName } from '@synod/mapreduce';
+import { isHiddenName } from '@synod/files';
 import { SynodError } from '@synod/runtime';
 import type { Document } from './sequential-reference';
 

@@ -49,16 +49,6 @@ export type {
 export { WorkerLedger, type Inventory } from './worker/ledger';
 export { advanceFence, claimFence, type Fence, type FenceRow, type FenceVerdict } from './worker/fence';
 // Input: documents, splits and records.
-export {
-  escapeGlob,
-  everythingBelow,
-  isHiddenName,
-  parseGlob,
-  plainNameCount,
-  unescapeGlob,
-  type Glob,
-  type GlobSegment,
-} from './glob';
 export { planSplits, type DocumentRange, type Split } from './splits';
 export {
   recordChunks,

@@ -1,7 +1,6 @@
 // Converts inputs and outputs from the submitter's texts, and into the master's messages.
 import type { CollectionOutput, PreparedProgram } from '@synod/engine';
-import { resolvePlace } from '@synod/files';
-import { escapeGlob } from '@synod/mapreduce';
+import { escapeGlob, resolvePlace } from '@synod/files';
 import { collectionOf, collectionPrefix, type mapreduceV1, type Namespace } from '@synod/messages';
 import { checkName, recordsPrefix } from '@synod/records';
 import { SynodError } from '@synod/runtime';

@@ -1,14 +1,20 @@
-import { type Entry, type FileInfo, type FileSystem, inParallel, isS3, isTransient, type Source } from '@synod/files';
 import {
+  type Entry,
   escapeGlob,
   everythingBelow,
+  type FileInfo,
+  type FileSystem,
   type Glob,
   type GlobSegment,
+  inParallel,
   isHiddenName,
+  isS3,
+  isTransient,
   parseGlob,
   plainNameCount,
+  type Source,
   unescapeGlob,
-} from '@synod/mapreduce';
+} from '@synod/files';
 import { SynodError } from '@synod/runtime';
 import { type FolderFilter, passes, undecidedColumn } from '../input/folder-columns';
 import { refuseTable, refuseTableAround } from './lake-tables';

@@ -1,6 +1,5 @@
 import { randomBytes } from 'node:crypto';
-import { type AllFiles, resolvePlace } from '@synod/files';
-import { escapeGlob } from '@synod/mapreduce';
+import { type AllFiles, escapeGlob, resolvePlace } from '@synod/files';
 import { SynodError } from '@synod/runtime';
 import { findFiles } from '../files/glob-walk';
 import { jobOutput, resolveOutput } from '../files/job-output';
