@@ -57,9 +57,8 @@ beforeAll(async () => {
   place = await Place.find();
   receiver = await OtlpReceiver.listen();
   application = new TracedApplication(receiver);
-  // The coordinator and the master use the second gRPC engine.
   cluster = await place.start(IN_CAMPAIGN ? OBSERVED : ['--secure', '--single', '--shards=16'], {
-    env: { ...receiver.env, SYNOD_GRPC_ENGINE: 'grpc-js' },
+    env: receiver.env,
   });
   certsDir = cluster.certsDir ?? '';
   synod = await connect({ endpoints: cluster.consensus, certsDir });

@@ -10,7 +10,6 @@ import {
   consensusTlsSettings,
   countSetting,
   defaultHttpAddress,
-  grpcEngineSetting,
   loadConfig,
   readSecurity,
   UsageError,
@@ -23,7 +22,6 @@ const SETTINGS = {
   ).optional(),
   consensusCredentials: credentialsSetting(),
   ...consensusTlsSettings(),
-  grpcEngine: grpcEngineSetting(),
   jobFolders: z
     .union([z.string(), z.array(z.string())], { error: 'folders are wanted, with commas' })
     .transform((given) => (typeof given === 'string' ? given.split(',') : given).filter((folder) => folder !== ''))

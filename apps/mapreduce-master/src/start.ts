@@ -29,7 +29,7 @@ export async function startMapReduceMaster(context: ServiceContext): Promise<Run
     const ports = { ...node.ports, fault: node.end };
     const channels = node.channels();
     const server = node.clientServer({
-      engine: config.grpcEngine,
+      engine: 'grpc-js',
       limitsGarbage: true,
       drainMs: DRAIN_MS,
     });

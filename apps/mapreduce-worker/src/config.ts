@@ -10,7 +10,6 @@ import {
   countSetting,
   defaultHttpAddress,
   derivedCountSetting,
-  grpcEngineSetting,
   loadConfig,
   nodeMemoryMb,
   readSecurity,
@@ -23,7 +22,6 @@ const SETTINGS = {
   consensus: addressesSetting('members of the coordination service').optional(),
   consensusCredentials: credentialsSetting(),
   ...consensusTlsSettings(),
-  grpcEngine: grpcEngineSetting(),
   masters: addressesSetting('masters to work for; those that are registered with the cluster if absent').optional(),
   slots: derivedCountSetting(
     `tasks at once, each in a process of its own (default ${FULL_SIZE.slots}; 1 on a small machine)`,

@@ -31,13 +31,13 @@ const SHUFFLE_QUEUE_BYTES = 4 * 1024 * 1024;
 /** Starts a MapReduce worker, which runs tasks in child processes and sends map outputs to reducers. */
 export async function startMapReduceWorker(context: ServiceContext): Promise<Running> {
   const config = readConfig(context);
-  const { nodeId, consensus, masters, slots, grpcEngine: engine } = config;
+  const { nodeId, consensus, masters, slots } = config;
   return openNode(context, { ...FOLDER, ...commonOptions(config) }, async (node) => {
     const { ports } = node;
     const scratch = await emptyScratch(node);
-    const channels = node.channels(engine);
+    const channels = node.channels('grpc-js');
     // Close the port without delay. The master reassigns this worker's tasks as soon as the port refuses connections.
-    const server = node.clientServer({ engine, limits: { queueBytesMax: SHUFFLE_QUEUE_BYTES }, drainMs: 0 });
+    const server = node.clientServer({ engine: 'grpc-js', limits: { queueBytesMax: SHUFFLE_QUEUE_BYTES }, drainMs: 0 });
 
     const outputs = new MapOutputs();
     let shuffledBytes = 0;

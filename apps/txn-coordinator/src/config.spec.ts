@@ -15,16 +15,10 @@ it('listens on loopback, and advertises where it listens, unless told otherwise'
   });
 });
 
-it('serves gRPC with grpc-js, unless another engine is chosen', () => {
-  expect(readConfig({ argv, env: {} }).grpcEngine).toBe('grpc-js');
-  expect(readConfig({ argv: [...argv, '--grpc-engine', 'built-in'], env: {} }).grpcEngine).toBe('built-in');
-});
-
 it.each([
   [['--listen', '0.0.0.0:2700'], {}, /--listen 0\.0\.0\.0:2700 .*--insecure-listen/],
   [['--http-listen', '10.0.0.1:3700'], {}, /--http-listen/],
   [[], { SYNOD_SESSIONS_MAX: 'many' }, /SYNOD_SESSIONS_MAX.*whole number/],
-  [['--grpc-engine', 'fast'], {}, /--grpc-engine "fast": one of built-in, grpc-js/],
   [['--consenus', 'x'], {}, /unknown argument --consenus/],
 ])('refuses %j with %j, naming the culprit', (flags, env, message) => {
   expect(() => readConfig({ argv: [...argv, ...flags], env })).toThrow(message);

@@ -5,7 +5,6 @@ import {
   type ConfigSources,
   consensusTlsSettings,
   countSetting,
-  grpcEngineSetting,
   loadConfig,
   readSecurity,
 } from '@synod/service-kit';
@@ -17,7 +16,6 @@ const settings = {
   consensusCredentials: credentialsSetting(),
   ...consensusTlsSettings(),
   zone: zoneSetting('zone of this machine; clients prefer a coordinator near the leader of a shard'),
-  grpcEngine: grpcEngineSetting(),
   inflightMax: countSetting('requests being handled at once, before RESOURCE_EXHAUSTED', {
     min: 1,
     max: 1_000_000,

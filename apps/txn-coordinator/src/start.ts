@@ -26,7 +26,7 @@ export async function startTxnCoordinator(context: ServiceContext): Promise<Runn
   return openNode(context, { ...FOLDER, ...commonOptions(config) }, async (node) => {
     const channels = node.channels();
     const server = node.clientServer({
-      engine: config.grpcEngine,
+      engine: 'grpc-js',
       limitsGarbage: true,
       tracing: 'explicit',
       pacesReads: 'batches',

@@ -19,7 +19,7 @@ export { hostNames } from './host-names';
 // Network transport between nodes.
 export { grpcTransport, type GrpcTransportOptions } from './transport/grpc-transport';
 // Common parts of both ends.
-export { GRPC_ENGINES, type GrpcEngine } from './server/server-engine';
+export type { GrpcEngine } from './server/server-engine';
 export { TlsMaterial } from './tls/tls-material';
 export type { NamedFile, TlsFiles } from './tls/tls-files';
 export { clientTlsFiles, nodeTlsFiles } from './tls/certs-folder';

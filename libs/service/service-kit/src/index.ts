@@ -14,7 +14,6 @@ export {
   derivedSizeSetting,
   endpointsSetting,
   fileSetting,
-  grpcEngineSetting,
   insecureListenSetting,
   LOG_LEVELS,
   NODE_ID,

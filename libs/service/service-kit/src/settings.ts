@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { type Endpoint, GRPC_ENGINES, type GrpcEngine, localAddress, parseAddress, parseEndpoint } from '@synod/rpc';
+import { type Endpoint, localAddress, parseAddress, parseEndpoint } from '@synod/rpc';
 import { hostSetting } from './host-setting';
 
 /** Returns the schema for an address setting: `host:port` or `[ipv6]:port`. */
@@ -170,17 +170,6 @@ export function certsDirSetting(): z.ZodType<string | undefined> {
 
 export function insecureListenSetting(): z.ZodType<boolean> {
   return switchSetting('accept connections from other machines without TLS and users');
-}
-
-/**
- * Returns the schema of the setting that selects the HTTP/2 implementation for gRPC. The default, `grpc-js`, suits services with a low call
- * rate.
- */
-export function grpcEngineSetting(): z.ZodType<GrpcEngine> {
-  return z
-    .enum(GRPC_ENGINES, { error: `one of ${GRPC_ENGINES.join(', ')}` })
-    .default('grpc-js')
-    .describe(`HTTP/2 implementation for gRPC: ${GRPC_ENGINES.join(' or ')}`);
 }
 
 export const LOG_LEVELS = ['debug', 'info', 'warn', 'error'] as const;

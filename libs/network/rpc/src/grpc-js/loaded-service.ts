@@ -40,8 +40,5 @@ export function protosFolder(start: string): string {
     if (existsSync(path.join(folder, 'protos/synod'))) return path.join(folder, 'protos');
     if (folder === path.dirname(folder)) break;
   }
-  throw new SynodError(
-    'failed-precondition',
-    `there is no folder protos in or above ${start}; install Synod again, or use --grpc-engine built-in`,
-  );
+  throw new SynodError('failed-precondition', `there is no folder protos in or above ${start}; install Synod again`);
 }
