@@ -79,7 +79,6 @@ function boundaries({ name, root, layer }, { inTests, servesClient = false }) {
       message: 'Import a project by its @synod name. Its other files are private, and its `testing` is for tests.',
     },
     { regex: '/older-formats/', message: 'Import the code for older formats through the index of its folder.' },
-    { regex: '/schema-search/', message: "Import the search for a schema's input through the index of its folder." },
   ].filter(({ group }) => group === undefined || group.length > 0);
   if (!inTests) {
     patterns.push({

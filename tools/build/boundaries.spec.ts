@@ -60,11 +60,6 @@ const planted: readonly (readonly [name: string, filePath: string, text: string]
     'apps/txn-coordinator/src/planted.ts',
     "import { connect } from '@synod/client'; connect;",
   ],
-  [
-    "a file that passes by the entrance of the search for a schema's input",
-    'libs/sdk/src/planted.ts',
-    "import { search } from './deprecated/schema-search/search'; search;",
-  ],
   ['an integration that imports a kit', 'libs/integrations/src/planted.ts', "import { x } from '@synod/routing'; x;"],
   ['an integration that bundles the SDK', 'libs/integrations/src/planted.ts', "import { x } from '@synod/sdk'; x;"],
   [

@@ -16,8 +16,8 @@ export interface Draft {
 /** Argument `change` of an update. */
 export interface Change {
   readonly apply: (record: Fields) => unknown;
-  /** Fields that the caller has set by name; undefined for a function. */
-  readonly assigned: readonly string[] | undefined;
+  /** Whether the change is an object that sets no field. */
+  readonly isEmpty: boolean;
 }
 
 const OPERATOR_OR_PATH = /^\$|\./;
@@ -28,8 +28,8 @@ export function encodeDraft(layout: Layout, declared: Declaration, value: unknow
   return { place: layout.recordPlace(declared.key, record), json, record };
 }
 
-export function changeOf({ layout, declared }: OpenCollection, change: unknown): Change {
-  if (typeof change === 'function') return { apply: change as Change['apply'], assigned: undefined };
+export function changeOf({ layout }: OpenCollection, change: unknown): Change {
+  if (typeof change === 'function') return { apply: change as Change['apply'], isEmpty: false };
   if (!isPlain(change))
     throw layout.error('invalid-argument', 'an update takes a function, or an object with the fields to replace');
   const operator = Object.keys(change).find((field) => OPERATOR_OR_PATH.test(field));
@@ -40,13 +40,11 @@ export function changeOf({ layout, declared }: OpenCollection, change: unknown):
       { reason: 'update-operator', field: operator },
     );
   const fields = Object.fromEntries(Object.entries(change).filter(([, value]) => value !== undefined));
-  // An object with the key is a record that the caller has read, so its fields are not all new.
-  const isRecord = declared.key.every((field) => Object.hasOwn(fields, field));
   const apply = (record: Fields): Fields => {
     refuseOperators(layout.name, record, fields, 'pass a function, or call increment');
     return { ...record, ...fields };
   };
-  return { apply, assigned: isRecord ? undefined : Object.keys(fields) };
+  return { apply, isEmpty: Object.keys(fields).length === 0 };
 }
 
 /**

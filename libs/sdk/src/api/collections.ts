@@ -104,7 +104,8 @@ export type DerivedInput<Input, Derived> = Input extends unknown
 export interface CollectionDeclaration<T = AnyRecord, K = readonly string[], I = IndexDeclarations, Input = T> {
   /**
    * Description of the stored record, which checks each record that this handle writes. It may fill in defaults, trim texts and coerce
-   * dates. Convert other input before the call, and compute fields in `derive`.
+   * dates. Convert other input before the call, and compute fields in `derive`. A write fails with `invalid-argument` if the schema
+   * changes or refuses its own output.
    */
   readonly schema?: RecordSchema<Input, T>;
   /** Fields that identify a record. They cannot change later. */

@@ -4,6 +4,7 @@ import { type Call, SynodError, type WaitPorts } from '@synod/runtime';
 import { SnapshotView, type StoreClient } from '@synod/store-client';
 import type { RecordSchema } from '../api/collections';
 import type { Calls } from '../calls';
+import type { ConversionCheck } from '../schema/conversions';
 import type { OutsideWrites } from '../store/outside-writes';
 import type { Shares } from './live/shares';
 import type { RecordTurns } from './turns/record-turns';
@@ -18,8 +19,7 @@ export interface ClientParts {
   readonly shares: Shares;
   /** Turns at the records that are being written, by the keys of their rows. */
   readonly turns: Map<string, RecordTurns>;
-  /** Collections for which the client has warned about the search for a schema's input. */
-  readonly searched: Set<string>;
+  readonly conversions: ConversionCheck;
   /** Number of rows that an iteration fetches at a time. */
   readonly pageRows: number;
   readonly warn: (text: string) => void;

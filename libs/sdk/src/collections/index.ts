@@ -17,6 +17,7 @@ import {
 } from '@synod/records';
 import type { Call } from '@synod/runtime';
 import type { Collection, CollectionOptions, Collections } from '../api/collections';
+import { ConversionCheck } from '../schema/conversions';
 import { infoOf, StoredCollection } from './collection';
 import { type ClientParts, type Context, inSnapshot } from './context';
 import { declarationOf } from './declaration';
@@ -25,8 +26,13 @@ import { begin, flagOf } from './options';
 import { declare } from './upkeep/definitions';
 import { newestRow } from './writes/single-write';
 
-export function openCollections(client: Omit<ClientParts, 'shares' | 'turns' | 'searched'>): Collections {
-  const parts: ClientParts = { ...client, shares: new Shares(), turns: new Map(), searched: new Set() };
+export function openCollections(client: Omit<ClientParts, 'shares' | 'turns' | 'conversions'>): Collections {
+  const parts: ClientParts = {
+    ...client,
+    shares: new Shares(),
+    turns: new Map(),
+    conversions: new ConversionCheck(client.waits),
+  };
   const collection = async (name: string, declaration?: unknown, options?: CollectionOptions): Promise<Collection> => {
     const layout = Layout.in(parts.namespace, name);
     return declaration === undefined

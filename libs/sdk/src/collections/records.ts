@@ -139,7 +139,7 @@ export class ScopedRecords<S extends Scope = Scope>
         this.checkBesideKey(key, row);
         const changed = this.returned(change.apply(recordOf(row)), 'an update');
         return {
-          draft: await updatedDraft(context, row, changed, change),
+          draft: await updatedDraft(context, row, changed),
           expiry: expiry ?? { deadline: row.deadline },
         };
       };
@@ -161,9 +161,7 @@ export class ScopedRecords<S extends Scope = Scope>
         this.checkBesideKey(key, row);
         const changed = this.returned(apply(row && recordOf(row)), 'an upsert');
         const given = isPlain(changed) ? { ...keyFields, ...changed } : changed;
-        const draft = await (row
-          ? updatedDraft(context, row, given, { assigned: undefined })
-          : draftOf(context, given));
+        const draft = await (row ? updatedDraft(context, row, given) : draftOf(context, given));
         if (draft.place === place) return { draft, expiry: expiry ?? { deadline: row?.deadline } };
         throw layout.error(
           'invalid-argument',
@@ -189,7 +187,7 @@ export class ScopedRecords<S extends Scope = Scope>
       };
       const decideAsUpdate = async (row: Row | undefined): Promise<Replacement> => {
         const { draft, expiry } = decide(row);
-        const checked = await updatedDraft(context, row as Row, draft.record, { assigned: undefined });
+        const checked = await updatedDraft(context, row as Row, draft.record);
         checkKeepsSums(context, amounts, draft.record, checked.record);
         return { draft: checked, expiry };
       };

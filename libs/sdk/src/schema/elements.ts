@@ -1,11 +1,4 @@
-import { groupsOf, idOf, isSame, leavesOf, textOf } from './paths';
-
-/** Element of another array that is a version of this one. */
-export interface Partner {
-  readonly at: number;
-  /** Whether only the order speaks for the pair. */
-  readonly isGuess: boolean;
-}
+import { groupsOf, idOf, leavesOf, textOf } from './paths';
 
 interface Element {
   readonly at: number;
@@ -17,22 +10,18 @@ interface Element {
 const COMPARISONS_MAX = 250_000;
 
 /**
- * Finds the partner of each element by its content, because callers and schemas both sort, add and remove elements. Elements that agree in
- * all comparable values come first, then those that are more like each other than like any other, and the rest in order.
+ * Returns for each element the position of its version in another array. Goes by content, because callers sort, add and remove elements.
+ * Elements that agree in all comparable values come first, then those that are more like each other than like any other, and the rest in order.
  */
-export function partnersOf(ours: readonly unknown[], theirs: readonly unknown[]): (Partner | undefined)[] {
-  const partners = ours.map((): Partner | undefined => undefined);
+export function partnersOf(ours: readonly unknown[], theirs: readonly unknown[]): (number | undefined)[] {
+  const partners = ours.map((): number | undefined => undefined);
   const [ourMarks, theirMarks] = [ours.map(marksOf), theirs.map(marksOf)];
   const [left, right] = [elementsOf(ourMarks, theirMarks), elementsOf(theirMarks, ourMarks)];
   const pair = (mine: readonly Element[], others: readonly Element[]): void => {
-    const isGuess =
-      mine.length > others.length
-        ? !areAlike(ours, mine)
-        : !areAlike(theirs, others) && (mine.length < others.length || !areAlike(ours, mine));
     for (const [at, element] of mine.entries()) {
       const other = others[at];
       if (other === undefined) return;
-      partners[element.at] = { at: other.at, isGuess };
+      partners[element.at] = other.at;
       left.delete(element);
       right.delete(other);
     }
@@ -61,10 +50,6 @@ function elementsOf(ours: readonly string[][], theirs: readonly string[][]): Set
 
 function signatureOf({ marks }: Element): string {
   return marks.join();
-}
-
-function areAlike(array: readonly unknown[], [first, ...rest]: readonly Element[]): boolean {
-  return first === undefined || rest.every(({ at }) => isSame(array[at], array[first.at]));
 }
 
 /** Returns the one element that shares the most values; undefined after a tie. */

@@ -18,7 +18,7 @@ export function originsOf(record: unknown, storedRecord: unknown): Map<string, O
     origins.set(idOf(path), { path, storedPath, isUntouched });
     const partners = !isUntouched && Array.isArray(given) && Array.isArray(stored) && partnersOf(given, stored);
     for (const step of stepsOf(given)) {
-      const from = partners ? partners[step as number]?.at : step;
+      const from = partners ? partners[step as number] : step;
       if (from !== undefined)
         visit(childOf(given, step), childOf(stored, from), [...path, step], [...storedPath, from]);
     }

@@ -4,7 +4,6 @@ import * as v from 'valibot';
 import { z } from 'zod';
 import type { AnyRecord, RecordSchema } from '../api/collections';
 import { inMemory } from '../testing/memory-collections';
-import { checkUpdate } from './update';
 
 type Change = AnyRecord | ((record: AnyRecord) => AnyRecord);
 
@@ -16,7 +15,6 @@ const LINES = [{ n: 1, note: 'newer' }, { n: 2 }];
 const NEWER = { newer: 1, newest: 2, lines: LINES };
 const VARIANTS = [named({ kind: z.literal('card'), number: z.string() }), named({ kind: z.literal('cash') })] as const;
 
-// A handle with `derive` has only the plain path, so the same results show that no case needs the search.
 describe.each([
   ['without derive', {}],
   ['with derive', { derive: () => ({}) }],
@@ -76,6 +74,20 @@ describe.each([
       { kind: 'cash', newer: 1 },
     ],
     [
+      'keeps a newer field in a strict union',
+      z.union([VARIANTS[0].strict(), VARIANTS[1].strict()]),
+      { kind: 'cash', newer: 1 },
+      { name: 'b' },
+      { name: 'b', kind: 'cash', newer: 1 },
+    ],
+    [
+      'keeps a stored field that a transform removes',
+      named({ old: z.string().optional() }).transform(({ id, name }) => ({ id, name })),
+      { old: 'x' },
+      { name: 'b' },
+      { name: 'b', old: 'x' },
+    ],
+    [
       'lets the schema sort a changed array',
       named({ tags: z.array(z.string()).transform((tags) => tags.toSorted()) }),
       { tags: ['b'] },
@@ -108,6 +120,7 @@ describe.each([
     ['an invalid value', named({ text: z.string().trim() }), { text: ' a' }, { text: 1 }, /fails its schema: text/],
     ['an invalid stored record', named({ level: z.number() }), {}, { name: 'b' }, /fails its schema: level/],
     ['a change of a newer field', named({}), { newer: 1 }, { newer: 2 }, /"newer" is stored, but not in the schema/],
+    ['a cycle', named({}), {}, (it) => Object.assign(it, { self: it }), /contains itself/],
     ['a new field in a strict object', named({}).strict(), { newer: 1 }, { admin: true }, /fails its schema.*admin/],
     [
       'the field of a former variant in a strict object',
@@ -123,24 +136,28 @@ describe.each([
   });
 });
 
-it('the plain check shows a schema only the changed record, the stored one, and its own output', async () => {
-  const inputs: unknown[] = [];
-  const schema = z.preprocess(
-    (input) => {
+it(
+  'an update shows a schema only the changed record, the stored one, and its own output',
+  inMemory(async (client) => {
+    const inputs: unknown[] = [];
+    const record = (input: unknown): unknown => {
       inputs.push(input);
       return input;
-    },
-    named({ text: z.string().trim() }),
-  );
-  const stored = { ...KEY, name: 'a', text: 'a', newer: 1 };
-  const given = { ...stored, text: ' b' };
-  await checkUpdate(schema, () => stored, given);
-  expect(inputs).toEqual([given, stored, { ...KEY, name: 'a', text: 'b' }]);
-});
+    };
+    const stored = { ...KEY, name: 'a', text: 'a', newer: 1 };
+    await client.things({}, [stored]);
+    const things = await client.things({ schema: z.preprocess(record, named({ text: z.string().trim() })) });
+    await things.update(KEY, { text: ' b' });
+    expect(inputs).toEqual([{ ...stored, text: ' b' }, stored, { ...KEY, name: 'a', text: 'b' }]);
+  }),
+);
 
-it('the plain check does not put an unknown field back by position if the schema sorts the array', async () => {
-  const lines = z.array(z.object({ n: z.number() })).transform((all) => all.toSorted((a, b) => a.n - b.n));
-  const stored = { ...KEY, name: 'a', lines: LINES };
-  const verdict = await checkUpdate(named({ lines }), () => stored, reversed(stored));
-  expect(verdict).toEqual({ kind: 'converted', field: ['lines', 0, 'n'] });
-});
+it(
+  'an update does not put an unknown field back by position if the schema sorts the array',
+  inMemory(async (client) => {
+    const lines = z.array(z.object({ n: z.number() })).transform((all) => all.toSorted((a, b) => a.n - b.n));
+    await client.things({}, [{ ...KEY, name: 'a', lines: LINES }]);
+    const things = await client.things({ schema: named({ lines }) });
+    await expect(things.update(KEY, reversed)).rejects.toThrow('the field "lines.n" as it is stored');
+  }),
+);

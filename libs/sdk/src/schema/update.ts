@@ -6,15 +6,10 @@
 import { FieldError, type Fields, isPlain } from '@synod/records';
 import type { RecordSchema } from '../api/collections';
 import { type Alteration, alterationsOf, isReplacement, isTidying } from './alterations';
+import type { ConversionCheck } from './conversions';
 import { originsOf } from './origins';
 import { type Assignment, hasCycle, idOf, isSame, leavesOf, type Path, valueAt, withValues } from './paths';
-import { pathOf, type Trial, trial, unknownFieldsOf } from './validation';
-
-/** Stored fields that the schema has left out of its output for `input`. */
-export interface Stripped {
-  readonly input: unknown;
-  readonly fields: readonly Path[];
-}
+import { firstPathOf, type Trial, trial, unknownFieldsOf } from './validation';
 
 /**
  * Result of the check of an update.
@@ -24,9 +19,9 @@ export interface Stripped {
  * - `converted`: the schema does not describe the stored record, because it converts or computes a field
  */
 export type Verdict =
-  | { readonly kind: 'valid'; readonly value: unknown; readonly stripped?: Stripped }
+  | { readonly kind: 'valid'; readonly value: unknown }
   | { readonly kind: 'invalid'; readonly refusal: Trial; readonly unfit?: Path | undefined }
-  | { readonly kind: 'erasing'; readonly field: Path; readonly stripped: Stripped }
+  | { readonly kind: 'erasing'; readonly field: Path }
   | { readonly kind: 'converted'; readonly field: Path };
 
 /** Result of a schema for a record without the fields that a strict object has refused. */
@@ -40,7 +35,12 @@ interface LenientTrial extends Trial {
  * @param given stored record with the caller's changes
  * @throws {FieldError} if the record contains itself
  */
-export async function checkUpdate(schema: RecordSchema, readStored: () => Fields, given: unknown): Promise<Verdict> {
+export async function checkUpdate(
+  schema: RecordSchema,
+  conversions: ConversionCheck,
+  readStored: () => Fields,
+  given: unknown,
+): Promise<Verdict> {
   checkNoCycle(given);
   const first = await trial(schema, given);
   if (first.issues === undefined && (!isPlain(given) || isSame(first.value, given)))
@@ -72,20 +72,12 @@ export async function checkUpdate(schema: RecordSchema, readStored: () => Fields
     }
   }
 
-  const converted = await convertedField(schema, result.value);
+  const converted = await conversions.convertedField(schema, result.value);
   if (converted !== undefined) return { kind: 'converted', field: converted };
-  const fields = kept.filter(({ output }) => output === undefined).map(({ path }) => path);
-  const stripped = { input: result.input, fields };
-  const erased = fields.find((path) => !isUntouched(path));
-  if (erased !== undefined) return { kind: 'erasing', field: erased, stripped };
+  const erased = kept.find(({ path, output }) => output === undefined && !isUntouched(path));
+  if (erased !== undefined) return { kind: 'erasing', field: erased.path };
   const values = kept.map((alteration): Assignment => [alteration.path, alteration.given]);
-  return { kind: 'valid', value: withValues(result.value, values), stripped };
-}
-
-/** Returns a field in which a schema refuses or changes its own output; undefined if the schema describes that output. */
-export async function convertedField(schema: RecordSchema, output: unknown): Promise<Path | undefined> {
-  const { value, issues } = await trial(schema, output);
-  return issues === undefined ? alterationsOf(output, value)[0]?.field : firstPathOf(issues);
+  return { kind: 'valid', value: withValues(result.value, values) };
 }
 
 /** @throws {FieldError} if a record contains itself, so that it cannot be copied */
@@ -126,8 +118,4 @@ function leavesAlone(stored: Fields, { value, issues }: Trial, path: Path): bool
 /** Returns a field in which the schema refuses or replaces the stored record. */
 function unfit(stored: Fields, { value, issues }: Trial): Path | undefined {
   return issues === undefined ? alterationsOf(stored, value).find(isReplacement)?.field : firstPathOf(issues);
-}
-
-function firstPathOf([issue]: NonNullable<Trial['issues']>): Path {
-  return issue === undefined ? [] : pathOf(issue);
 }

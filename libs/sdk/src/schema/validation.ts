@@ -1,12 +1,10 @@
 import type { RecordSchema, SchemaResult } from '../api/collections';
-import { type Assignment, type Path, withValues } from './paths';
+import { type Path, withValues } from './paths';
 
 export type Issue = NonNullable<SchemaResult['issues']>[number];
 
 /** Result of a schema for one input. */
 export interface Trial extends SchemaResult {
-  /** Remedy for the issues. */
-  readonly advice?: string;
   readonly thrown?: { readonly error: unknown };
 }
 
@@ -19,21 +17,25 @@ interface VendorIssue extends Issue {
 
 const ISSUES_MAX = 5;
 
-/** Runs a schema over a changed copy of a record. A transform may throw for a value that it does not expect, so this counts as an issue. */
-export async function trial(schema: RecordSchema, record: unknown, changes?: Iterable<Assignment>): Promise<Trial> {
+/** Runs a schema over a copy of a record. A transform may throw for a value that it does not expect, so this counts as an issue. */
+export async function trial(schema: RecordSchema, record: unknown): Promise<Trial> {
   try {
-    const { value, issues } = await schema['~standard'].validate(withValues(record, changes));
+    const { value, issues } = await schema['~standard'].validate(withValues(record));
     return issues === undefined ? { value } : { issues };
   } catch (error) {
     return { issues: [{ message: String(error) }], thrown: { error } };
   }
 }
 
-export function pathOf({ path = [] }: Issue): Path {
+function pathOf({ path = [] }: Issue): Path {
   return Array.from(path, (step) => {
     const key = typeof step === 'object' ? step.key : step;
     return typeof key === 'number' ? key : String(key);
   });
+}
+
+export function firstPathOf([issue]: readonly Issue[]): Path {
+  return issue === undefined ? [] : pathOf(issue);
 }
 
 /** Returns the fields that a strict object has refused because it does not know them. */

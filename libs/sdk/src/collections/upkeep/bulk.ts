@@ -40,7 +40,7 @@ export class BulkChange {
     private readonly context: Context,
     private readonly change: Change,
   ) {
-    if (change.assigned?.length === 0) this.mistake = 'all fields of the change are undefined';
+    if (change.isEmpty) this.mistake = 'all fields of the change are undefined';
   }
 
   readonly decide: Decide = async (row) => {
@@ -51,7 +51,7 @@ export class BulkChange {
       if (!isSame(argument, recordOf(row))) this.mistake ??= 'the function changed its argument, but did not return it';
       return undefined;
     }
-    const draft = await updatedDraft(context, row, record, change);
+    const draft = await updatedDraft(context, row, record);
     // A schema may change only the order of the fields.
     const isUnchanged = context.schema ? isSame(draft.record, recordOf(row)) : draft.json === jsonOf(row);
     // A field such as `updatedAt` changes at every write, and must not hide that the function has had no effect.

@@ -321,7 +321,7 @@ describe('a collection with derive', () => {
   it.each<[string, z.ZodType, unknown, unknown]>([
     ['a number', z.number().transform((euros) => euros * 100), 5, 500],
     ['a text to a date', z.string().transform((text) => new Date(text)), '2030-01-31', new Date('2030-01-31')],
-  ])('refuses a schema that converts %s, and never searches', (_name, field, input, output) =>
+  ])('refuses a schema that converts %s', (_name, field, input, output) =>
     inMemory(async (client) => {
       const things = await open(client, () => ({}), { schema: z.object({ id: z.number(), field }) });
       const error = refusal(/the field "field" as it is stored.*convert input before the call/);

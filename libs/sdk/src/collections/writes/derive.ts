@@ -1,8 +1,7 @@
 import { isPromise } from 'node:util/types';
 import type { Row } from '@synod/messages';
 import { type Amounts, describe, type Draft, type Fields, isPlain, naming, recordOf } from '@synod/records';
-import type { SynodError } from '@synod/runtime';
-import { type Assignment, childOf, fieldText, isSame, type Path, valueAt, withValues } from '../../schema/paths';
+import { type Assignment, childOf, fieldText, isSame, valueAt, withValues } from '../../schema/paths';
 import { checkNoCycle } from '../../schema/update';
 import type { Context, Derive } from '../context';
 
@@ -12,10 +11,6 @@ interface Derivation {
   /** Result of `derive`. */
   readonly fields: Fields;
 }
-
-/** Remedy for a schema that does not describe the stored record. */
-export const CONVERSION_ADVICE =
-  'convert input before the call, and compute fields in derive; see "Schemas and derived fields" in docs/develop/collections.md';
 
 /**
  * Runs `derive`, and then the schema. If the schema fills in a default or tidies a value, both run once more on its output. Invariant
@@ -97,10 +92,4 @@ export function checkKeepsSums({ layout }: Context, amounts: Amounts, summed: Fi
   if (lost === undefined) return;
   const effect = sumIn(record, lost) === undefined ? 'removes' : 'replaces';
   throw layout.error('invalid-argument', `the schema or derive ${effect} ${fieldText([lost])} of the increment`);
-}
-
-/** Returns the error for a schema that converts a field. Only a handle without `derive` may search for the input of such a schema. */
-export function conversionError({ layout }: Context, field: Path): SynodError {
-  const problem = `the schema changes or refuses ${fieldText(field)} as it is stored, which a collection with derive does not allow`;
-  return layout.error('invalid-argument', `${problem}: ${CONVERSION_ADVICE}`);
 }

@@ -1,34 +1,40 @@
 import type { Row } from '@synod/messages';
-import { allEnded, type Change, type Draft, encodeDraft, FieldError, recordOf } from '@synod/records';
+import { allEnded, type Draft, encodeDraft, FieldError, recordOf } from '@synod/records';
 import { SynodError } from '@synod/runtime';
 import type { RecordSchema } from '../../api/collections';
-import { searchIfNeeded } from '../../deprecated/schema-search';
-import { fieldText, isSame, type Path } from '../../schema/paths';
-import { checkUpdate, convertedField, erasure } from '../../schema/update';
-import { issuesText, type Trial, trial } from '../../schema/validation';
-import { type Context, hasKind, warnOnce } from '../context';
-import { CONVERSION_ADVICE, conversionError, derivedDraft } from './derive';
+import { fieldText, hasCycle, isSame, type Path, withValues } from '../../schema/paths';
+import { checkUpdate, erasure } from '../../schema/update';
+import { type Issue, issuesText, type Trial } from '../../schema/validation';
+import { type Context, hasKind } from '../context';
+import { derivedDraft } from './derive';
 
 // A record becomes a draft in three steps: `derive`, the schema, and the encoding.
+
+/** Remedy for a schema that does not describe the stored record. */
+const CONVERSION_ADVICE = 'convert input before the call, and compute fields in derive; see docs/develop/schemas.md';
 
 /**
  * Returns the draft of a new record.
  * @param row row that a put replaces; only `derive` reads it
  */
 export async function draftOf(context: Context, given: unknown, row?: Row): Promise<Draft> {
-  const { schema, derive } = context;
-  if (derive === undefined) {
-    const answer = schema?.['~standard'].validate(given) ?? { value: given };
-    return encoded(context, 'then' in answer ? await answer : answer);
-  }
-  return derivedDraft(context, derive, { given, row }, async (record) => {
-    const draft = encoded(context, schema === undefined ? { value: record } : await trial(schema, record));
-    if (schema === undefined || isSame(draft.record, record)) return draft;
-    // Without this check, a converting schema would fail only at the first update.
-    const converted = await convertedField(schema, draft.record);
-    if (converted !== undefined) throw conversionError(context, converted);
-    return draft;
-  });
+  const { derive } = context;
+  if (derive === undefined) return checkedDraft(context, given);
+  return derivedDraft(context, derive, { given, row }, (record) => checkedDraft(context, withValues(record)));
+}
+
+/** Runs the schema on a new record. If the output differs, the schema runs on the output too, so that a conversion fails before any update. */
+async function checkedDraft(context: Context, record: unknown): Promise<Draft> {
+  const { schema, conversions } = context;
+  if (schema === undefined) return encoded(context, { value: record });
+  // The comparison needs a copy, because a transform may change its argument. A cycle is no mistake if the schema strips its field.
+  const input = hasCycle(record) ? undefined : withValues(record);
+  const answer = schema['~standard'].validate(record);
+  const draft = encoded(context, 'then' in answer ? await answer : answer);
+  if (isSame(draft.record, input)) return draft;
+  const converted = await conversions.convertedField(schema, draft.record);
+  if (converted !== undefined) throw conversionError(context, converted);
+  return draft;
 }
 
 /** Returns the drafts of new records. An error names the position of the first bad one. */
@@ -43,17 +49,12 @@ export function draftsOf(context: Context, records: readonly unknown[]): Promise
 }
 
 /** Returns the draft of the record that a change has made of a row. */
-export async function updatedDraft(
-  context: Context,
-  row: Row,
-  given: unknown,
-  change: Pick<Change, 'assigned'>,
-): Promise<Draft> {
+export async function updatedDraft(context: Context, row: Row, given: unknown): Promise<Draft> {
   const { layout, schema, derive, declared } = context;
   const check = async (record: unknown): Promise<Draft> => {
     let result: Trial = { value: record };
     try {
-      if (schema !== undefined) result = await checkedUpdate(context, schema, row, record, change);
+      if (schema !== undefined) result = await checkedUpdate(context, schema, row, record);
     } catch (error) {
       throw error instanceof FieldError ? layout.error(error.kind, error.message) : error;
     }
@@ -66,25 +67,14 @@ export async function updatedDraft(
 }
 
 /** Returns the record to store, or the schema's refusal. */
-async function checkedUpdate(
-  context: Context,
-  schema: RecordSchema,
-  row: Row,
-  given: unknown,
-  { assigned }: Pick<Change, 'assigned'>,
-): Promise<Trial> {
-  const verdict = await checkUpdate(schema, () => recordOf(row), given);
-  const isPlainlyValid = verdict.kind === 'valid' && !verdict.stripped?.fields.length;
-  if (!isPlainlyValid && context.derive === undefined) {
-    const update = { stored: recordOf(row), given, assigned, clock: context.waits.clock };
-    const found = await searchIfNeeded(schema, update, verdict, (field) => warnOfSearch(context, field));
-    if (found !== undefined) return found;
-  }
+async function checkedUpdate(context: Context, schema: RecordSchema, row: Row, given: unknown): Promise<Trial> {
+  const verdict = await checkUpdate(schema, context.conversions, () => recordOf(row), given);
   switch (verdict.kind) {
     case 'valid':
       return { value: verdict.value };
     case 'invalid':
-      return verdict.refusal;
+      if (verdict.unfit === undefined || verdict.refusal.thrown !== undefined) return verdict.refusal;
+      throw refusalError(context, verdict.refusal.issues ?? [], verdict.unfit);
     case 'erasing':
       throw erasure(verdict.field);
     case 'converted':
@@ -92,22 +82,23 @@ async function checkedUpdate(
   }
 }
 
-/** Warns once for each collection, however many of its fields need the search. */
-function warnOfSearch(context: Context, field: Path): void {
-  const { layout, searched } = context;
-  if (searched.has(layout.name)) return;
-  searched.add(layout.name);
-  const effect = "so an update must guess the schema's input, which is deprecated and can store a wrong value";
-  warnOnce(context, `the schema converts, computes or removes ${fieldText(field)}, ${effect}: ${CONVERSION_ADVICE}`);
+function encoded(context: Context, { value, issues, thrown }: Trial): Draft {
+  if (thrown !== undefined) throw thrown.error;
+  if (issues !== undefined) throw refusalError(context, issues);
+  return encodeDraft(context.layout, context.declared, value);
 }
 
-function encoded({ layout, declared }: Context, { value, issues, advice, thrown }: Trial): Draft {
-  if (thrown !== undefined) throw thrown.error;
-  if (issues !== undefined)
-    throw layout.error(
-      'invalid-argument',
-      `the record fails its schema: ${issuesText(issues)}${advice ? `; ${advice}` : ''}`,
-      { cause: issues },
-    );
-  return encodeDraft(layout, declared, value);
+/** @param unfit field in which the stored record fails the schema too, as it does if the schema has converted its input */
+function refusalError({ layout }: Context, issues: readonly Issue[], unfit?: Path): SynodError {
+  const problem = `the record fails its schema: ${issuesText(issues)}`;
+  const advice = unfit && `; ${mismatchText(unfit)}: correct it in the update, or ${CONVERSION_ADVICE}`;
+  return layout.error('invalid-argument', problem + (advice ?? ''), { cause: issues });
+}
+
+function conversionError({ layout }: Context, field: Path): SynodError {
+  return layout.error('invalid-argument', `${mismatchText(field)}: ${CONVERSION_ADVICE}`);
+}
+
+function mismatchText(field: Path): string {
+  return `the schema changes or refuses ${fieldText(field)} as it is stored`;
 }

@@ -25,7 +25,7 @@ export async function updateMatches(
   given: unknown,
   call: Call,
 ): Promise<BulkProgress> {
-  const { apply, assigned } = changeOf(context, given);
+  const { apply, isEmpty } = changeOf(context, given);
   // A function that awaits could write one of the matches, and the call would then start again without end.
   const applyAtOnce = (record: Fields): unknown => {
     const changed = apply(record);
@@ -35,7 +35,7 @@ export async function updateMatches(
       'in a transaction, the function of updateMany must not return a promise',
     );
   };
-  const change = new BulkChange(context, { apply: applyAtOnce, assigned });
+  const change = new BulkChange(context, { apply: applyAtOnce, isEmpty });
   const progress = await editMatches(context, scope, query, change.decide, call);
   if (change.mistake !== undefined && progress.changed === 0)
     warnOnce(context, `a bulk change has changed no record, because ${change.mistake}`);
