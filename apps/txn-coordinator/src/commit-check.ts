@@ -1,6 +1,6 @@
 import { checkAttemptNumber, checkHandle, checkTransaction, type Footprint } from '@synod/messages';
 import { SynodError } from '@synod/runtime';
-import type { TxnAttempt, TxnHandle } from '@synod/two-phase-commit';
+import { beginTsOf, type TxnAttempt, type TxnHandle } from '@synod/two-phase-commit';
 
 /**
  * Checks a commit request before any shard receives a part of it.
@@ -9,6 +9,9 @@ import type { TxnAttempt, TxnHandle } from '@synod/two-phase-commit';
 export function checkCommit(transaction: Footprint & { readonly attempt: TxnAttempt }, shardCount: number): void {
   checkTransaction(transaction);
   checkAnchor(transaction.attempt.txn, shardCount);
+  if (beginTsOf(transaction.attempt.txn) === undefined) {
+    throw invalid('txn.id has no begin timestamp: upgrade the SDK of this program');
+  }
   if (transaction.attempt.priority === 0n) {
     throw invalid('attempt.priority is 0: it is the first read timestamp of the transaction');
   }

@@ -25,7 +25,7 @@ import { CommitSpan } from './commit-span';
 import type { Lockstep } from './lockstep';
 import type { CoordinatorOptions } from './options';
 
-export type Shards = Pick<ShardRouter, 'send' | 'admit'>;
+export type Shards = Pick<ShardRouter, 'send'>;
 type VoteRequest = RequestOf<'prepare' | 'commit-one-phase'>;
 
 const NO_WORK: Footprint = { reads: [], ranges: [], writes: [] };

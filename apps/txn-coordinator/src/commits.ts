@@ -1,15 +1,9 @@
-import {
-  addsData,
-  COORDINATOR_REQUESTS,
-  type Footprint,
-  type RequestOf,
-  valueBytesOf,
-  type Write,
-} from '@synod/messages';
+import { addsData, type Footprint, type RequestOf, valueBytesOf, type Write } from '@synod/messages';
 import { divide, noSpace, type Routing } from '@synod/routing';
-import { SynodError, UNLIMITED, type Call } from '@synod/runtime';
+import { SynodError, type Call } from '@synod/runtime';
 import type { AttemptOutcome } from '@synod/store-client';
 import {
+  beginTsOf,
   type DecisionRecord,
   outcomeOf,
   type Reply,
@@ -54,7 +48,6 @@ export class Commits {
     const { routing } = this.ports;
     if (routing.mayBeNew(attempt.txn.anchor)) await routing.readMap();
     checkCommit({ attempt, ...footprint }, routing.shardCount);
-    await this.ports.shards.admit(COORDINATOR_REQUESTS.commit.needs(footprint), UNLIMITED);
     const driver =
       this.drivers.get(nameOf(attempt.txn, attempt.attempt)) ?? this.drive(attempt, footprint, call?.origin);
     const told = this.told(attempt, await driver.answer);
@@ -77,6 +70,9 @@ export class Commits {
     this.checkRoute(txn.anchor);
     const record = await this.askAnchor({ kind: 'status', shard: txn.anchor, txn });
     if (record.state !== 'none' && outcomeOf(attempt, record) !== 'undecided') return final(record);
+    // Old data: releases up to 0.5.0 committed an id without a timestamp under another id, so a missing record proves nothing.
+    if (beginTsOf(txn) === undefined)
+      throw new SynodError('outcome-unknown', `transaction ${txn.id} has no record; read its keys to find out`);
     this.ports.probes.sometimes('outcome-decided-by-asking');
     const proposal = { state: 'aborted', attempt } as const;
     // Return the stored decision instead of the proposed abort, because the transaction may have committed in the meantime.

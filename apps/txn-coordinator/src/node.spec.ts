@@ -11,6 +11,7 @@ import { type MessageFate, ORACLE_NODES } from '@synod/routing/testing';
 import { type Channels, noProbes, type Numbered, RequestStream, SynodError } from '@synod/runtime';
 import { formatHandle, OutcomeUnknownError } from '@synod/store-client';
 import { MemoryCluster, type TestClient } from '@synod/store-client/testing';
+import { datedTxnId } from '@synod/two-phase-commit';
 import { CoordinatorNode } from './node';
 import type { CoordinatorOptions } from './options';
 
@@ -48,7 +49,7 @@ function bench(count = 2, options: Partial<CoordinatorOptions> = {}, channels?: 
     return node;
   });
   const client = cluster.client();
-  /** Log of coordinator-to-shard requests, excluding reads. */
+  /** Log of coordinator-to-shard requests, excluding reads and the requests that confirm and protect them. */
   const asked: StorageRequest[] = [];
   const state: { road: Road; coordinatorRoad: (direction: 'up' | 'down') => MessageFate } = {
     road: () => 'delivered',
@@ -63,7 +64,7 @@ function bench(count = 2, options: Partial<CoordinatorOptions> = {}, channels?: 
     // tests lose answers to only one of the coordinators.
     if (direction === 'up') {
       byId.set(`${server}/${id}`, body);
-      if (body.kind !== 'read') asked.push(body);
+      if (!['read', 'attest', 'hold'].includes(body.kind)) asked.push(body);
       return state.road(body, 'up');
     }
     const request = byId.get(`${server}/${id}`);
@@ -126,7 +127,7 @@ describe('commit', () => {
     await cluster.time.advance(6_000_000);
     asked.length = 0;
     const stream = new RequestStream(cluster.ports('caller'), coordinatorProtocol(), 'txn-coordinator-1:2700');
-    const txn = { id: 'f'.repeat(32), anchor: second };
+    const txn = { id: datedTxnId(1n), anchor: second };
     const answer = stream.request({ kind: 'outcome', txn, attempt: 1 }, { timeoutUs: 5_000_000 });
     await expect(cluster.time.until(answer)).rejects.toThrow(/this coordinator cannot reach .* which leads/);
     expect(asked).toEqual([]);
@@ -323,7 +324,7 @@ describe('outcome', () => {
     const all = bench(1);
     const { cluster, client } = all;
     await cluster.time.until(client.routing.ready());
-    const txn = { id: 'ab'.repeat(16), anchor: first };
+    const txn = { id: datedTxnId(1n), anchor: first };
     const { outcome } = await cluster.time.until(client.outcome(txn, 1));
     expect(outcome).toEqual({ state: 'aborted', attempt: 1 });
     const writes = [
@@ -342,7 +343,7 @@ describe('outcome', () => {
   it('of a commit that is in progress here waits for it, rather than abort it', async () => {
     const all = bench(1);
     const { cluster } = all;
-    const attempt = { txn: { id: 'cd'.repeat(16), anchor: first }, attempt: 1, priority: 1n };
+    const attempt = { txn: { id: datedTxnId(1n), anchor: first }, attempt: 1, priority: 1n };
     const writes = [
       { key: Buffer.from(firstKey), value: Buffer.from('x') },
       { key: Buffer.from(secondKey), value: Buffer.from('y') },
@@ -362,6 +363,18 @@ describe('outcome', () => {
     expect(await cluster.time.until(ask(all, { kind: 'commit', attempt, reads: [], ranges: [], writes }))).toEqual(
       commit,
     );
+  });
+
+  it('of an id without a timestamp is that of its record, and unknown without one', async () => {
+    const all = bench(1);
+    const { time, shards } = all.cluster;
+    const txn = { id: '7'.repeat(32), anchor: first };
+    const outcome = () => time.until(ask(all, { kind: 'outcome', txn, attempt: 1 }));
+    await time.until(all.client.routing.ready());
+    await expect(outcome()).rejects.toMatchObject({ kind: 'outcome-unknown' });
+    const [attempt, writes] = [{ txn, attempt: 1, priority: 1n }, [{ key: firstKey, value: Buffer.from('x') }]];
+    shards[first]!.state.commitOnePhase({ attempt, reads: [], writes }, all.cluster.nextTs());
+    expect(await outcome()).toMatchObject({ outcome: { state: 'committed' } });
   });
 
   it('of a transaction whose coordinator died can be had from another one', async () => {
@@ -414,13 +427,14 @@ describe('a coordinator', () => {
       /1048577 bytes/,
     ],
     ['an id that is not hex', { txn: { id: 'nope', anchor: 0 } }, /32 lower-case hex/],
-    ['an anchor that does not exist', { txn: { id: '0'.repeat(32), anchor: SHARDS } }, /anchor is 8/],
+    ['an id without a timestamp', { txn: { id: '0'.repeat(32), anchor: 0 } }, /no begin timestamp/],
+    ['an anchor that does not exist', { txn: { id: datedTxnId(1n), anchor: SHARDS } }, /anchor is 8/],
     ['attempt 0', { attempt: 0 }, /count from 1/],
   ])('refuses a commit with %s', async (_what, change, message) => {
     const all = bench(1);
     await all.cluster.time.until(all.client.routing.ready());
     const { txn, attempt, writes } = {
-      txn: { id: '0'.repeat(32), anchor: 0 },
+      txn: { id: datedTxnId(1n), anchor: 0 },
       attempt: 1,
       writes: [write('a')],
       ...(change as object),
@@ -447,7 +461,7 @@ describe('a coordinator', () => {
     const commit = (id: string, valueBytes: number): Promise<unknown> =>
       ask(all, {
         kind: 'commit',
-        attempt: { txn: { id: id.repeat(32), anchor: first }, attempt: 1, priority: 1n },
+        attempt: { txn: { id: datedTxnId(1n, id.repeat(8)), anchor: first }, attempt: 1, priority: 1n },
         reads: [],
         ranges: [],
         writes: [
@@ -476,7 +490,7 @@ describe('a coordinator', () => {
     const commit = (id: string): Promise<unknown> =>
       ask(all, {
         kind: 'commit',
-        attempt: { txn: { id: id.repeat(32), anchor: first }, attempt: 1, priority: 1n },
+        attempt: { txn: { id: datedTxnId(1n, id.repeat(8)), anchor: first }, attempt: 1, priority: 1n },
         reads: [],
         ranges: [],
         writes: [write(firstKey)],
@@ -588,13 +602,3 @@ function ask(
   );
   return stream.request(request, { timeoutUs: 30_000_000 });
 }
-
-it('during an upgrade, no shard hears of a transaction if one of its parts needs a new feature', async () => {
-  const { cluster, nodes, asked } = bench(1);
-  const running = nodes[0]!.transactions.run(async (transaction) => {
-    transaction.increment(firstKey, 1);
-    transaction.put(secondKey, 'plain');
-  });
-  await expect(cluster.time.until(running)).rejects.toThrow('an increment in a transaction needs a finished upgrade');
-  expect(asked).toEqual([]);
-});

@@ -26,7 +26,6 @@ import { Lockstep } from './lockstep';
 import { COORDINATOR_DEFAULTS, type CoordinatorOptions } from './options';
 import { AUDIENCES, authorizeOutcome } from './request-access';
 import { ThinTransactions } from './thin-transactions';
-import { UndatedTransactions } from './older-formats';
 
 export interface CoordinatorIdentity {
   readonly nodeId: string;
@@ -76,8 +75,6 @@ export class CoordinatorNode {
   private readonly timestamps: TimestampClient;
   private readonly holds: SnapshotHolds;
   private readonly commits: Commits;
-  /** Entry for requests whose transaction id comes from a client. */
-  private readonly undated: UndatedTransactions;
   private readonly registration: Registration;
   private readonly options: CoordinatorOptions;
 
@@ -100,7 +97,6 @@ export class CoordinatorNode {
     this.holds = new SnapshotHolds(ports, this.routing.store, this.router);
     const reader = new SnapshotReader(this.router);
     const { routing, router, timestamps, commits, holds } = this;
-    this.undated = new UndatedTransactions({ commits, shards: router, routing, timestamps }, this.options);
     this.transactions = new TransactionClient(ports, {
       routing,
       router,
@@ -112,7 +108,7 @@ export class CoordinatorNode {
     });
     this.thin = new ThinTransactions(
       identity.nodeId,
-      { ...ports, routing, router, reader, timestamps, commits: this.undated, holds },
+      { ...ports, routing, router, reader, timestamps, commits, holds },
       this.options,
     );
     this.links = new LinkReport(ports.clock, () => routing.routes.broken());
@@ -203,10 +199,10 @@ export class CoordinatorNode {
       case 'commit':
         permit.checkFootprint(request);
         permit.checkOwnTxn(request.attempt.txn);
-        return { kind: 'outcome', ...(await this.undated.commit(request.attempt, request, work)) };
+        return { kind: 'outcome', ...(await this.commits.commit(request.attempt, request, work)) };
       case 'outcome':
         authorizeOutcome(request.txn, permit);
-        return { kind: 'outcome', ...(await this.undated.outcome(request.txn, request.attempt)) };
+        return { kind: 'outcome', ...(await this.commits.outcome(request.txn, request.attempt)) };
     }
   }
 }

@@ -84,7 +84,7 @@ export class ThinTransactions {
       readonly reader: SnapshotReader;
       readonly holds: SnapshotHolds;
       readonly timestamps: TimestampClient;
-      readonly commits: Pick<Commits, 'commit' | 'outcome'>;
+      readonly commits: Commits;
     },
     private readonly options: CoordinatorOptions,
   ) {}

@@ -301,7 +301,6 @@ describe('a backup with collections', () => {
 
   it('restores an expired row after its dependents, also after an interruption', async () => {
     const [folder, target] = [await saved(), storeOf(2)];
-    target.cluster.finalizeUpgrade();
     const stop: OnProgress = ({ phase, fraction }) => {
       if (phase === 'restoring' && fraction > 0.5) throw new Error('stopped');
     };

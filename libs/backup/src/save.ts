@@ -119,9 +119,8 @@ async function copyShards(
   });
 }
 
-async function piecesOf({ router }: StoreClient, shard: ShardId, pieceBytes: number): Promise<ScanRange[]> {
-  if (!router.routing.store.supports('jobs-on-the-store')) return [ALL_KEYS];
-  return await surveyRoot(
+function piecesOf({ router }: StoreClient, shard: ShardId, pieceBytes: number): Promise<ScanRange[]> {
+  return surveyRoot(
     router,
     router.routing.map,
     { shard, ...ALL_KEYS, limit: PAGE_ROWS, pieceBytes },

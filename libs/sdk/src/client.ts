@@ -109,7 +109,7 @@ export function createClient(ports: Ports, options: ClientOptions): Client {
       namespace,
       kv: stored.kv,
       executor: new Executor(store),
-      open: (buffered, call) => stored.transactions.open(buffered, call),
+      open: (buffered) => stored.transactions.open(buffered),
       snapshot: (work, options) => stored.transactions.snapshot(work, options),
       transaction: (...args) => stored.transactions.run(...args),
     },

@@ -26,8 +26,7 @@ const ITERATIONS: Record<string, Open> = {
 
 async function filled(): Promise<{ client: MemoryClient; things: Collection }> {
   const client = new MemoryClient(1);
-  const { synod, time, cluster } = client;
-  cluster.finalizeUpgrade();
+  const { synod, time } = client;
   const things: Collection = await time.until(synod.collection('things', { key: ['id'] }));
   for (let id = 0; id < 8; id++) await time.until(Promise.all([synod.kv.put(`k${id}`, ''), things.put({ id })]));
   return { client, things };

@@ -174,15 +174,6 @@ it('queues and schedules of one name are separate', async () => {
   expect(await settle(staging.queues.schedules())).toMatchObject([{ name: 'nightly', queue: 'reports' }]);
 });
 
-it('queues and collections of a namespace wait for the end of an upgrade', async () => {
-  const memory = new MemoryClient();
-  const staging = memory.connect('staging');
-  for (const call of [staging.queues.counts('mail'), staging.collection('things', { key: ['id'] })].map((it) =>
-    it.catch(String),
-  ))
-    expect(await memory.time.until<unknown>(call, 600_000_000)).toMatch(/in a namespace needs a finished upgrade/);
-});
-
 it('a job names its places in the store with the prefixes of its namespace', () => {
   const staging = Namespace.of('staging');
   const spec = jobSpec({ program: 'wordcount', input: 'collection:notes', output: 'store:counts/' }, staging);

@@ -13,7 +13,6 @@ it('a traced collection names itself and each operation, also in a transaction, 
     within: (_: unknown, work: () => unknown) => work(),
   };
   const client = new MemoryClient();
-  client.cluster.finalizeUpgrade();
   const synod = traced(client.synod, tracing as unknown as SpanTracer, 'shop');
   const use = async (): Promise<unknown> => {
     const things = await synod.collection('things', { key: ['id'] });

@@ -16,8 +16,7 @@ const START_US_MAX = 10_000_000;
 const PARALLEL_MAX = 256;
 
 /**
- * Has the leader of each shard take a timestamp and log a command that changes no key. A node of release 0.4 or earlier only confirms
- * that a majority follows it. Ends within 15 s.
+ * Has the leader of each shard take a timestamp and log a command that changes no key. Ends within 15 s.
  * @returns the shards that have failed or were not asked in time, in the order of their numbers
  */
 export async function unwritableShards(

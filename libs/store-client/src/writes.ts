@@ -71,8 +71,7 @@ export class Writes {
 
   /** Reports whether `send` can put a successor behind a plan. A commit across shards has only one timestamp, so it takes none. */
   takesSuccessor(plan: ConditionalWrite): boolean {
-    const { store, map } = this.parts.routing;
-    return store.supports('chains') && shardOfMutation(map, plan) !== undefined;
+    return shardOfMutation(this.parts.routing.map, plan) !== undefined;
   }
 }
 

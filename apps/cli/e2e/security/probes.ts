@@ -10,6 +10,7 @@ import {
   prefixRange,
   type Service,
 } from '@synod/metadata';
+import { datedTxnId } from '@synod/two-phase-commit';
 import { type Suspect, type Fixtures, LEASE, SECRET_KEY, STOLEN_WORKER, SUSPECTS } from './secure-cluster';
 
 /** Valid request for testing an access check. The check must accept the callers in `admits` and reject all other test callers. */
@@ -239,7 +240,7 @@ function storeProbes({ clusterId, readTs, transaction, shard }: Fixtures) {
   const increments = [{ key }];
   const written = { key, value };
   const mutations = [{ key, put: value }];
-  const handleOf = (user: string) => ({ id: ownedTxnId('1'.repeat(32), user), anchor: shard });
+  const handleOf = (user: string) => ({ id: ownedTxnId(datedTxnId(BigInt(readTs)), user), anchor: shard });
   const txn = handleOf('root');
   const commitAs = (user: string) => ({
     shard,

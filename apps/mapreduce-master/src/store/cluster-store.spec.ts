@@ -7,12 +7,10 @@ const JOB = { token: undefined, settings: {} } as AcceptedJob;
 const KEYS = Array.from({ length: 100 }, (_, index) => `in/${100 + index}`);
 const leading = () => Promise.resolve();
 
-async function bench({ finalized = true, keys = KEYS } = {}) {
+async function bench({ keys = KEYS } = {}) {
   const cluster = new MemoryCluster();
   const { time } = cluster;
   const client = cluster.client();
-  // The doubles of the shards answer scans, but no lists.
-  jest.spyOn(client.routing.store, 'supports').mockImplementation((feature) => finalized && feature !== 'lists');
   await time.until(Promise.all(keys.map((key) => client.kv.put(key, 'text'))));
   const rows = { prefix: Buffer.from('in/'), readTs: cluster.nextTs(), token: undefined };
   const keysOf = ({ split }: SizedSplit) =>
@@ -55,13 +53,6 @@ describe('the splits of an input', () => {
     await expect(time.until(refused)).rejects.toMatchObject({ kind: 'not-found' });
     expect(await time.until(store.split(rows, () => 50))).toMatchObject([{ bytes: 0 }]);
   });
-});
-
-it('during an upgrade, each shard is one split, an output waits, and pipelines are refused', async () => {
-  const { time, store, rows } = await bench({ finalized: false });
-  expect(await time.until(store.split(rows, () => 1))).toHaveLength(8);
-  await expect(store.openOutput('a', JOB, leading)).rejects.toThrow('synod upgrade finalize');
-  expect(() => store.allowPipelines()).toThrow('synod upgrade finalize');
 });
 
 describe('a closed output', () => {

@@ -1,5 +1,4 @@
 import { collectionOf } from '@synod/messages';
-import { SynodError } from '@synod/runtime';
 import type { StoreClient } from '@synod/store-client';
 import { InputSurvey, missingCollection } from './input-survey';
 import type { InputRows, JobStore } from './job-store';
@@ -26,10 +25,6 @@ export function clusterStore(client: StoreClient, connect: (token: string) => St
     return asJob(rows.token, ({ router }) => use(new InputSurvey(router, routing, rows)));
   }
   return {
-    allowPipelines() {
-      if (!routing.store.supports('pipelines'))
-        throw new SynodError('failed-precondition', 'pipelines need a finished upgrade; run "synod upgrade finalize"');
-    },
     checkInput: (rows) => survey(rows, (input) => input.check()),
     async checkOutput({ token, settings: { outputCollection } }) {
       if (outputCollection !== undefined)
@@ -40,12 +35,6 @@ export function clusterStore(client: StoreClient, connect: (token: string) => St
     split: (rows, splitBytesFor) => survey(rows, (input) => input.splits(splitBytesFor)),
     sample: (rows) => survey(rows, (input) => input.sample()),
     async openOutput(id, { token, settings: { outputCollection } }, confirm) {
-      // Storage nodes of an earlier release would show the job's rows in scans, and deny the job access to the rows.
-      if (!routing.store.supports('jobs-on-the-store'))
-        throw new SynodError(
-          'unavailable',
-          'output into the store needs a finished upgrade; run "synod upgrade finalize"',
-        );
       await asJob(token, async (job) => {
         if (outputCollection !== undefined) await checkCollection(job, outputCollection.collection);
         await openOutput(job, id, confirm);

@@ -144,7 +144,6 @@ export class InputSurvey {
   }
 
   private async divide(whole: Piece, limit: number, pieceBytes: number): Promise<Piece[]> {
-    if (!this.routing.store.supports('jobs-on-the-store')) return [whole]; // Storage nodes of an earlier release do not know the request.
     const pieces = await surveyRoot(this.router, this.routing.map, { ...whole, limit, pieceBytes });
     return pieces.map((piece) => ({ ...piece, shard: whole.shard }));
   }

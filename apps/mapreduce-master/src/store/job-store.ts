@@ -16,8 +16,6 @@ export interface InputRows {
 
 /** Store operations that the master needs. The master may repeat any call, either after a transient error or after a leader change. */
 export interface JobStore {
-  /** @throws {SynodError} `failed-precondition` while a master of an earlier release could take over, and would ignore pipelines */
-  allowPipelines(): void;
   /** Returns the timestamp of a new snapshot. The snapshot contains all writes that were acknowledged before this call. */
   openSnapshot(): Promise<bigint>;
   /** Protects a snapshot from garbage collection until the caller calls `release` on the result. */
@@ -44,7 +42,6 @@ export interface JobStore {
 
 /** Placeholder for a master that runs without a cluster. */
 export const noStore: JobStore = {
-  allowPipelines: () => undefined,
   checkInput: refuse,
   checkOutput: refuse,
   openSnapshot: refuse,

@@ -52,7 +52,6 @@ export class MasterBench {
   /** Value of `--scratch` for the masters that are added from now on. */
   scratch: string | undefined = this.at('scratch');
   readonly store: JobStore = {
-    allowPipelines: () => undefined,
     checkInput: () => Promise.resolve(),
     checkOutput: () => Promise.resolve(),
     openSnapshot: () => Promise.resolve(42n),

@@ -43,7 +43,7 @@ import { SpreadExpiry } from '../maintenance/splits/spread-expiry';
 import { QuotaGuard } from '../maintenance/usage/quota-guard';
 import { QuotaMeter } from '../maintenance/usage/quota-meter';
 import { NodeAccounts } from '../requests/accounts/node-accounts';
-import { authorize, checkFeature, countRefused, demandOf, runAtShard } from '../requests/dispatch';
+import { authorize, countRefused, demandOf, runAtShard } from '../requests/dispatch';
 import type { RequestNode } from '../requests/declaration';
 import { declarationOf } from '../requests/table';
 import { NodeWatches } from '../requests/watches/node-watches';
@@ -259,7 +259,6 @@ export class StorageNode implements RequestNode {
     const request = authorize(asked, permit);
     const { obstacle } = this.withdrawal;
     if (obstacle !== undefined && !('needsNoData' in declaration)) throw new SynodError('unavailable', obstacle);
-    checkFeature(request, this.routing.store);
     if (this.mayBeNew(request.shard) || declaration.otherShards?.(request).some(this.mayBeNew) === true)
       await this.routing.readMap();
     try {

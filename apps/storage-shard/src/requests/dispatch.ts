@@ -1,6 +1,5 @@
-import { mutationBytes, type StorageRequest, type Mutation, upgradeAdvice, type Write } from '@synod/messages';
-import type { StoreView } from '@synod/metadata';
-import { type Demand, KEY_COST_BYTES, SynodError, URGENT, type Work } from '@synod/runtime';
+import { mutationBytes, type StorageRequest, type Mutation, type Write } from '@synod/messages';
+import { type Demand, KEY_COST_BYTES, URGENT, type Work } from '@synod/runtime';
 import type { Audience, Permit } from '@synod/access';
 import type { ShardHost } from '../leader/shard-host';
 import type { Answer } from './declaration';
@@ -24,16 +23,6 @@ export function demandOf(request: StorageRequest): Demand | undefined {
 export function countRefused(hosts: ReadonlyMap<number, ShardHost>, request: StorageRequest): void {
   if (request.kind === 'list' || request.kind === 'query' || declarationOf(request).countsAs !== undefined)
     hosts.get(request.shard)?.load.recordRefused(request);
-}
-
-/**
- * Rejects a request that would put a command into the log that the previous release cannot read, while an upgrade is in progress.
- * @throws {SynodError} `unavailable`. The client retries on this error, which helps if the upgrade has finished but this node does not know
- * that yet.
- */
-export function checkFeature(request: StorageRequest, store: Pick<StoreView, 'supports'>): void {
-  const need = declarationOf(request).needs?.(request);
-  if (need !== undefined && !store.supports(need.feature)) throw new SynodError('unavailable', upgradeAdvice(need));
 }
 
 /**

@@ -8,7 +8,6 @@ import type { FollowEvent, FollowOptions } from './options';
 
 function aStore(place = new FollowedFolder('memory')) {
   const cluster = new MemoryCluster(2);
-  cluster.finalizeUpgrade();
   cluster.oracleHasClock = true;
   const [client, { time }] = [cluster.client(), cluster];
   const events: FollowEvent[] = [];

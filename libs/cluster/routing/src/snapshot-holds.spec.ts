@@ -6,12 +6,12 @@ import { SnapshotHolds } from './snapshot-holds';
 const SECOND_US = 1_000_000;
 const FLOOR = 5n;
 
-function bench(upgraded = true) {
+function bench() {
   const time = new ManualTime();
   const asked: bigint[] = [];
   const holds = new SnapshotHolds(
     { clock: time, timers: time, log: silentLog },
-    { settings: DEFAULT_SETTINGS, supports: () => upgraded },
+    { settings: DEFAULT_SETTINGS },
     {
       send: async (request) => {
         if (request.kind !== 'hold') throw new Error(`unexpected ${request.kind}`);
@@ -47,10 +47,4 @@ it('an expired snapshot does not keep a younger snapshot from being held', async
   await time.advance(5 * SECOND_US);
   expect(asked).toEqual([1n, 10n]);
   expect(open.map(({ lost }) => lost)).toEqual([true, false]);
-});
-
-it('nodes of the previous release receive no request', async () => {
-  const { time, asked, holds } = bench(false);
-  await holds.during(10n, () => time.advance(5 * SECOND_US));
-  expect(asked).toEqual([]);
 });

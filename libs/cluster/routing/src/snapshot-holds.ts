@@ -35,7 +35,7 @@ export class SnapshotHolds {
 
   constructor(
     private readonly ports: Pick<ClientPorts, 'clock' | 'timers' | 'log'>,
-    private readonly store: Pick<StoreView, 'settings' | 'supports'>,
+    private readonly store: Pick<StoreView, 'settings'>,
     private readonly router: Pick<ShardRouter, 'send'>,
   ) {}
 
@@ -85,8 +85,7 @@ export class SnapshotHolds {
   private async renew(hold: OpenHold): Promise<void> {
     const { ts } = hold;
     const nowUs = this.ports.clock.monotonicUs();
-    // Nothing is collected during an upgrade, and nodes of the previous release do not know the request.
-    if (!this.store.supports('garbage-collection') || (this.lease.ts <= ts && nowUs < this.lease.renewAtUs)) return;
+    if (this.lease.ts <= ts && nowUs < this.lease.renewAtUs) return;
     try {
       const answer = await this.router.send({ kind: 'hold', shard: SAFE_POINT_SHARD, readTs: ts });
       this.lease = { ts, renewAtUs: nowUs + (answer.leaseMs * 1_000) / RENEWALS_PER_LEASE };

@@ -26,7 +26,6 @@ export class QueueBench {
 
   constructor(budget?: Budget) {
     this.cluster.oracleHasClock = true;
-    this.cluster.finalizeUpgrade();
     this.dispatchers = new Dispatchers(this.store, this.ports, budget);
   }
 

@@ -83,7 +83,6 @@ export {
   type RequestDeclaration,
   type TouchedKeys,
 } from './requests/declaration';
-export { upgradeAdvice } from './requests/needs';
 export {
   type AnswerTo,
   COORDINATOR_REQUESTS,

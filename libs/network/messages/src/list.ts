@@ -32,7 +32,7 @@ export interface ListResult {
   readonly linked?: readonly Row[] | undefined;
   /** First key of the next page; undefined after the last page. Even a page without rows can have a next page. */
   readonly resume: Buffer | undefined;
-  /** Whether the page has ended early, after many keys that are newer than its timestamp. Nodes up to 0.4.0 never say so. */
+  /** Whether the page has ended early, after many keys that are newer than its timestamp. */
   readonly behind?: true | undefined;
   /** Shards that the node has not read, because it does not lead them. */
   readonly skippedShards: readonly ShardId[];

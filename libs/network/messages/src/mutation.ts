@@ -5,7 +5,7 @@ import type { ReadVersion, Write } from './transaction';
 /** Atomic change outside any transaction. */
 export type Mutation = KeyMutation | ConditionalWrite;
 
-/** Writes to several keys of one collection or hash tag, which take effect at one timestamp if all checks pass. Needs store version 5. */
+/** Writes to several keys of one collection or hash tag, which take effect at one timestamp if all checks pass. */
 export interface ConditionalWrite {
   readonly kind: 'conditional';
   /** Key by which the mutation is routed and queued. */
@@ -13,7 +13,7 @@ export interface ConditionalWrite {
   /** Versions that keys must have. The version 0 means that the key does not exist, whether or not it was deleted. */
   readonly checks: readonly ReadVersion[];
   readonly writes: readonly Write[];
-  /** Mark of a write that runs only if the mutation directly before it in its batch was written. Needs store version 6. */
+  /** Mark of a write that runs only if the mutation directly before it in its batch was written. */
   readonly follows?: true;
   /** Each write has an expiry of its own. */
   readonly ttlMs?: undefined;
@@ -27,7 +27,7 @@ export type KeyMutation = ValueChange & {
    * key has one.
    */
   readonly ttlMs?: number | undefined;
-  /** Timestamp at which the key expires, in place of `ttlMs`. Needs store version 6. */
+  /** Timestamp at which the key expires, in place of `ttlMs`. */
   readonly deadline?: Timestamp | undefined;
 };
 
@@ -45,13 +45,13 @@ type ValueChange =
       readonly kind: 'increment';
       readonly key: Buffer;
       readonly by: number;
-      /** Mark of an increment whose result has the key's deadline. Needs store version 6. */
+      /** Mark of an increment whose result has the key's deadline. */
       readonly reportDeadline?: true;
     }
   | { readonly kind: 'append'; readonly key: Buffer; readonly value: Buffer }
-  /** Writes the key's value again. The outcome is `mismatch` if the key does not exist. Needs store version 4. */
+  /** Writes the key's value again. The outcome is `mismatch` if the key does not exist. */
   | { readonly kind: 'renew'; readonly key: Buffer }
-  /** Deletes the key. The outcome is `mismatch` if the key does not exist. Needs store version 6. */
+  /** Deletes the key. The outcome is `mismatch` if the key does not exist. */
   | { readonly kind: 'delete-if-exists'; readonly key: Buffer };
 
 /** All outcomes of a mutation. Shards store an outcome as its index in this list, so the order must never change. */

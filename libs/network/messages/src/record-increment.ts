@@ -5,7 +5,7 @@ import { checkBatchLength, checkKey, checkTimestamp } from './limits';
 import type { MutationBatch } from './mutation';
 import { required } from './required';
 
-/** Addition to fields of one record, which the leader of its shard computes. Needs store version 6. */
+/** Addition to fields of one record, which the leader of its shard computes. */
 export interface RecordIncrement {
   readonly key: Buffer;
   /** Version of the collection's definition that the sender knows. */

@@ -5,7 +5,7 @@ export interface ReadVersion {
   readonly key: Buffer;
   /** Timestamp of the commit that wrote or deleted the key; 0 if the key never existed. */
   readonly version: Timestamp;
-  /** Mark of a live check, which a shard compares as it does the checks of a conditional write. Needs store version 6. */
+  /** Mark of a live check, which a shard compares as it does the checks of a conditional write. */
   readonly live?: true;
 }
 

@@ -1,6 +1,6 @@
 import { required } from './required';
 import type { storageV1 } from './gen/types';
-import { ERROR_REASONS, type ErrorKind, type ErrorReason, type RemoteError } from '@synod/runtime';
+import { ERROR_REASONS, type ErrorKind, type RemoteError } from '@synod/runtime';
 import type { Decision, DecisionRecord, TxnAttempt, TxnHandle } from '@synod/two-phase-commit';
 import type { Expiry, Footprint, Write } from './transaction';
 import { wireInt64 } from './wire-int64';
@@ -148,9 +148,7 @@ export function errorFromWire(error: WireRemoteError | null | undefined): Remote
   const { kind, message, hint, reason: sent, namespace, oldestId, creditBytes } = required(error, 'error');
   // A later release may send a kind of error that this release does not know. The request may have had an effect, so use `outcome-unknown`.
   const known = KINDS.has(kind) ? (kind as ErrorKind) : 'outcome-unknown';
-  const reason = (ERROR_REASONS as readonly string[]).includes(sent)
-    ? (sent as ErrorReason)
-    : reasonInWording(known, message);
+  const reason = ERROR_REASONS.find((each) => each === sent);
   return {
     kind: known,
     message,
@@ -160,14 +158,4 @@ export function errorFromWire(error: WireRemoteError | null | undefined): Remote
     ...(oldestId && { oldestId }),
     ...(creditBytes && { creditBytes }),
   };
-}
-
-/**
- * Returns the reason of an error from a released server that sends none: 0.2.0 knows no reasons, and 0.4.0 lacks `too-large`. Clients of
- * 0.2.0 read the same words, so servers must keep them.
- */
-function reasonInWording(kind: ErrorKind, message: string): ErrorReason | undefined {
-  if (kind === 'not-leader' && message.includes('has no leader')) return 'no-leader';
-  if (kind === 'invalid-argument' && message.endsWith('bytes: read fewer')) return 'too-large';
-  return message.endsWith('if the cluster was restored or replaced, connect again') ? 'other-cluster' : undefined;
 }

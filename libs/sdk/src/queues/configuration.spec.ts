@@ -1,4 +1,3 @@
-import { DEFAULT_SETTINGS, settingsCodec, settingsKey } from '@synod/metadata';
 import { aQueue } from '../testing/memory-queues';
 
 const numbers = (count: number): number[] => [...Array(count).keys()];
@@ -183,20 +182,4 @@ it("a queue beyond the dispatcher's memory says so in its counts, and runs whole
   await pass();
   expect(ran).toEqual(numbers(22));
   expect(await settle(queues.counts('mail'))).toMatchObject({ waiting: 0, capped: false });
-});
-
-it('a queue works before the upgrade to dispatchers is finalized, and refuses settings until then', async () => {
-  const { client, queues, dispatchers, enqueue, settle, pass } = aQueue();
-  client.cluster.coordination.put(settingsKey(), settingsCodec.encode({ ...DEFAULT_SETTINGS, storeVersion: 4 }));
-  const ran: unknown[] = [];
-  await enqueue(1);
-  expect(await settle(queues.counts('mail'))).toMatchObject({ waiting: 1 });
-  queues.work('mail', ({ data }) => ran.push(data));
-  await expect(settle(queues.pause('mail'))).rejects.toThrow('synod upgrade finalize');
-  await pass();
-  expect([ran, dispatchers.all.length]).toEqual([[1], 0]);
-  client.cluster.finalizeUpgrade();
-  await enqueue(2, 3);
-  await pass();
-  expect([ran, dispatchers.all.length]).toEqual([[1, 2, 3], 1]);
 });

@@ -44,7 +44,6 @@ export async function changeSettings(
   change: (settings: Settings) => Settings,
   limits: () => CallOptions,
 ): Promise<Settings> {
-  await dispatch.require('a setting of a queue', calls.begin(limits()));
   const value = await store.transaction(async (tx) => {
     const none = encodeSettings({ paused: false });
     const before = (await tx.get(keys.settings, { lock: true })) ?? none;
@@ -52,8 +51,6 @@ export async function changeSettings(
     if (after === before) return after;
     if (after === none) tx.delete(keys.settings);
     else tx.put(keys.settings, after);
-    // No message has this key. The deletion wakes the workers of store version 4, whose watch the cluster may now refuse.
-    tx.delete(keys.due);
     return after;
   }, limits());
   try {

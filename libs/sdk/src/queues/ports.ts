@@ -1,5 +1,5 @@
 import type { Namespace } from '@synod/messages';
-import type { Call, Clock, Random, Timers } from '@synod/runtime';
+import type { Clock, Random, Timers } from '@synod/runtime';
 import type { BufferedTransaction, Executor } from '@synod/store-client';
 import type { KeyValues } from '../api/key-values';
 import type { Synod } from '../api/synod';
@@ -16,7 +16,7 @@ export interface Store extends Pick<Synod, 'snapshot'> {
   readonly kv: KeyValues;
   readonly executor: Executor;
   /** Gives a transaction of the executor the calls that an application has. */
-  open(buffered: BufferedTransaction, call: Call): StoreTransaction;
+  open(buffered: BufferedTransaction): StoreTransaction;
   transaction<T>(work: (tx: StoreTransaction) => Promise<T>, options?: TransactionOptions): Promise<T>;
 }
 

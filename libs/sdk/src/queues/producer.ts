@@ -82,7 +82,7 @@ export class Producer {
     const call = this.calls.begin(limits());
     const { isDone } = await this.store.executor.commitPlan(
       plan,
-      async (tx) => (await this.writeAll(this.store.open(tx, call), [request], limits)) > 0,
+      async (tx) => (await this.writeAll(this.store.open(tx), [request], limits)) > 0,
       call,
     );
     return { id: request.id ?? request.uid, duplicate: !isDone };
@@ -159,12 +159,10 @@ export class Producer {
 
   /** Plans the one write that adds a message. Returns undefined if the message needs a transaction. */
   private async planAlone(request: Request, limits: () => CallOptions): Promise<TransitionPlan | undefined> {
-    const { executor } = this.store;
     const { start, id, group, replace, policy } = request;
     // A transaction brings its own time, so a message that needs one must not wait for the clock first.
     if (group !== undefined || !isInline(request.data)) return undefined;
-    if (id !== undefined && (replace || policy.resultTtlMs !== undefined || !executor.hasConditionalWrites))
-      return undefined;
+    if (id !== undefined && (replace || policy.resultTtlMs !== undefined)) return undefined;
     const isDelayed = start.delayMs > 0 || start.runAtMs > 0;
     const nowMs = (isDelayed ? undefined : this.clock.recentMs()) ?? (await this.clock.read(limits()));
     const dueAtMs = isDelayed ? dueTime(start, nowMs) : (this.latestMs = Math.max(this.latestMs, nowMs));

@@ -1,6 +1,4 @@
 import { SynodError } from '@synod/runtime';
-import type { KeyValues } from '../sdk';
-import { MemoryClient } from '../testing/memory-client';
 import { inMemory } from '../testing/memory-collections';
 
 const [SOON, LATER] = [new Date('2030-01-01T00:00:00.001Z'), new Date('2031-01-01')];
@@ -43,21 +41,6 @@ it(
     expect([await kv.deleteIfExists('n'), (await kv.incrementEntry('n')).value]).toEqual([false, 1]);
   }),
 );
-
-// A node of 0.3.0 would ignore the new fields, and so store a permanent key.
-it.each<[string, (kv: KeyValues) => Promise<unknown>]>([
-  ['put with expiresAt', (kv) => kv.put('k', 'v', { expiresAt: SOON })],
-  ['renew with expiresAt', (kv) => kv.renew('k', { expiresAt: SOON })],
-  ['incrementEntry', (kv) => kv.incrementEntry('k')],
-  ['deleteIfExists', (kv) => kv.deleteIfExists('k')],
-])('at store version 5, %s fails and sends nothing', async (_name, call) => {
-  const client = new MemoryClient();
-  client.cluster.finalizeUpgrade(5);
-  const { end } = await client.endOf(call(client.synod.kv));
-  expect(end).toMatchObject({ kind: 'failed-precondition', message: expect.stringContaining('finalize') as unknown });
-  expect(client.requests).toEqual([]);
-  expect((await client.endOf(client.synod.kv.delete('k'))).end).toBe('done');
-});
 
 it(
   'a deleteRange that fails halfway reports an unknown outcome, and the next one does the rest',

@@ -54,8 +54,6 @@ export class StoredKeyValues implements KeyValues {
   async getEntry(given: Bytes, options?: GetOptions): Promise<Entry | undefined> {
     const call = this.calls.begin(options);
     const key = keyOf(this.prefix, given);
-    // A node of an earlier release leaves out the deadline.
-    await this.store.router.require('key-deadlines', 'getEntry', { call });
     const { value, version, deadline } = await this.fetch(key, options, call);
     return value && versionedEntryOf({ key: this.prefix.remove(key), value, version, deadline });
   }

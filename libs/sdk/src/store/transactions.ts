@@ -1,6 +1,6 @@
 import type { KeyPrefix, ScanRange } from '@synod/messages';
 import type { RangeOptions } from '@synod/routing';
-import { type Call, isTooLarge, SynodError } from '@synod/runtime';
+import { isTooLarge, SynodError } from '@synod/runtime';
 import { type BufferedTransaction, oneShot, type StoreClient, type TransactionRow } from '@synod/store-client';
 import type { Entries, Entry, KeyRange, ListOptions } from '../api/key-values';
 import type { Bytes } from '../api/options';
@@ -33,7 +33,7 @@ export type StoreTransaction = Omit<Transaction, 'enqueue' | 'cancel'> & {
 /** Implements `Synod.transaction`, `Synod.snapshot` and `Synod.execute`. */
 export class Transactions {
   constructor(
-    private readonly store: Pick<StoreClient, 'transactions' | 'router'>,
+    private readonly store: Pick<StoreClient, 'transactions'>,
     private readonly calls: Calls,
     private readonly pageRows: number,
     private readonly losses: JsonLosses,
@@ -42,8 +42,8 @@ export class Transactions {
 
   async run<T>(work: (tx: StoreTransaction) => Promise<T>, options: TransactionOptions | undefined): Promise<T> {
     checkFunction(work, 'the work of a transaction');
-    return this.commit(options, async (buffered, call) => {
-      const tx = this.open(buffered, call);
+    return this.commit(options, async (buffered) => {
+      const tx = this.open(buffered);
       const value = await work(tx);
       checkReadsEnded(tx);
       return value;
@@ -56,11 +56,9 @@ export class Transactions {
     const at = options?.at;
     if (at !== undefined) checkBigint(at, 'at');
     return (
-      await this.store.transactions.read(
-        (buffered) => work(guard(this.calls, SNAPSHOT, this.open(buffered, call))),
-        at,
-        { call },
-      )
+      await this.store.transactions.read((buffered) => work(guard(this.calls, SNAPSHOT, this.open(buffered))), at, {
+        call,
+      })
     ).value;
   }
 
@@ -72,20 +70,18 @@ export class Transactions {
     };
   }
 
-  open(buffered: BufferedTransaction, call: Call): OpenTransaction {
-    return new OpenTransaction(buffered, this.calls, this.pageRows, this.losses, this.prefix, () =>
-      this.store.router.require('key-deadlines', 'getEntry', { call }),
-    );
+  open(buffered: BufferedTransaction): OpenTransaction {
+    return new OpenTransaction(buffered, this.calls, this.pageRows, this.losses, this.prefix);
   }
 
   private async commit<T>(
     options: TransactionOptions | undefined,
-    work: (buffered: BufferedTransaction, call: Call) => Promise<T>,
+    work: (buffered: BufferedTransaction) => Promise<T>,
   ): Promise<T> {
     const call = this.calls.begin(options);
     const maxAttempts = options?.attemptsMax;
     if (maxAttempts !== undefined && maxAttempts !== Infinity) checkInteger(maxAttempts, 'attemptsMax', 1);
-    return (await this.store.transactions.run((buffered) => work(buffered, call), { call, maxAttempts })).value;
+    return (await this.store.transactions.run(work, { call, maxAttempts })).value;
   }
 }
 
@@ -113,8 +109,6 @@ export class OpenTransaction implements StoreTransaction {
     private readonly pageRows: number,
     private readonly losses: JsonLosses,
     private readonly prefix: KeyPrefix,
-    /** Throws if a node may leave out the deadline of a key. */
-    private readonly requireDeadlines: () => Promise<void>,
   ) {}
 
   get timestamp(): bigint {
@@ -123,7 +117,7 @@ export class OpenTransaction implements StoreTransaction {
 
   within(prefix: KeyPrefix): StoreTransaction {
     if (prefix === this.prefix) return this;
-    return new OpenTransaction(this.buffered, this.calls, this.pageRows, this.losses, prefix, this.requireDeadlines);
+    return new OpenTransaction(this.buffered, this.calls, this.pageRows, this.losses, prefix);
   }
 
   get(key: Bytes, options?: ReadOptions): Promise<string | undefined> {
@@ -138,9 +132,8 @@ export class OpenTransaction implements StoreTransaction {
     return this.read(key, options, asJson<T>);
   }
 
-  async getEntry(key: Bytes, options?: ReadOptions): Promise<Entry | undefined> {
-    const reading = this.read(key, options, (own, _value, row) => versionedEntryOf({ ...row, key: own }));
-    return (await Promise.all([reading, this.requireDeadlines()]))[0];
+  getEntry(key: Bytes, options?: ReadOptions): Promise<Entry | undefined> {
+    return this.read(key, options, (own, _value, row) => versionedEntryOf({ ...row, key: own }));
   }
 
   entries(range?: KeyRange | Bytes, options?: ListOptions): Entries<Entry> {

@@ -1,13 +1,8 @@
 import type { AnyRecord, Collection, CollectionDeclaration } from '../api/collections';
 import { MemoryClient } from './memory-client';
 
-/** Client whose cluster supports collections. */
+/** Client with shorthands for the tests of collections. */
 export class MemoryCollections extends MemoryClient {
-  constructor(pageRows?: number) {
-    super(pageRows);
-    this.cluster.finalizeUpgrade();
-  }
-
   /** Declares the collection `things` with the key `id`, and stores records in it. */
   readonly things = async (
     declaration: Partial<CollectionDeclaration<unknown>> = {},

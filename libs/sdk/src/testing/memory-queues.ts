@@ -6,11 +6,10 @@ import { StoreClient } from '@synod/store-client';
 import { timeOf } from '../store/time';
 import { MemoryClient } from './memory-client';
 
-/** Returns a client whose cluster supports queues, with shorthands for the queue `mail`. */
+/** Returns a client whose cluster has dispatchers, with shorthands for the queue `mail`. */
 export function aQueue(budget?: Budget) {
   const client = new MemoryClient();
   const { cluster, time, synod, warnings } = client;
-  cluster.finalizeUpgrade();
   cluster.oracleHasClock = true;
   const ports = cluster.ports('dispatcher:0');
   const dispatchers = new Dispatchers(new StoreClient(cluster.coordination, () => ORACLE_NODES, ports), ports, budget);

@@ -31,11 +31,7 @@ const SCAN_ROWS_MAX = 1_000;
 
 /** Commits the transitions of messages. */
 export class Executor {
-  constructor(private readonly store: Pick<StoreClient, 'routing' | 'writes'>) {}
-
-  get hasConditionalWrites(): boolean {
-    return this.store.routing.store.supports('dispatchers');
-  }
+  constructor(private readonly store: Pick<StoreClient, 'writes'>) {}
 
   /**
    * @param transition may run several times. If it reads only one known key, it must refuse every other value of that key.
@@ -71,7 +67,7 @@ export class Executor {
     if (writes.length === 1 && reads.every(({ key }) => key.equals(write.key)))
       return read ? { kind: 'compare-and-set', expected: read.value, ...write } : { kind: 'put', ...write };
     const checks = reads.flatMap(({ key, version }) => (version === undefined ? [] : { key, version }));
-    if (checks.length < reads.length || !this.hasConditionalWrites) return undefined;
+    if (checks.length < reads.length) return undefined;
     const mutation = { kind: 'conditional', key: write.key, checks, writes } as const;
     try {
       checkConditional(mutation, 'the transition');

@@ -34,7 +34,6 @@ async function clientIn(cluster: MemoryCluster, answers: Answer[]) {
   const { time } = cluster;
   const { routing, router, timestamps, holds } = cluster.client();
   await time.until(routing.ready());
-  jest.spyOn(routing.store, 'supports').mockImplementation((feature) => feature === 'live-checks');
   const ports = cluster.ports('client:1');
   const [groups, beginnings]: [string[], bigint[]] = [[], []];
   const answer = async (): Promise<AttemptOutcome> => {

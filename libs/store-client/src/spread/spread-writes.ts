@@ -79,12 +79,11 @@ export class SpreadWrites {
 
   /**
    * Commits a write that `DirectClient.mutate` has found to be `spread`.
-   * @returns `refused` if the write has had no effect, as always until an upgrade to live checks is finalized
+   * @returns `refused` if the write has had no effect
    * @throws {SynodError} `outcome-unknown` if the write may have taken effect; any other error kind means that it had no effect
    */
   async commit(write: ConditionalWrite, call: Call): Promise<Result> {
     const { ports, router } = this.parts;
-    if (!router.routing.store.supports('live-checks')) return 'refused';
     const shards = [...divide(router.routing.map, { reads: write.checks, ranges: [], writes: write.writes }).keys()];
     const member: Member = { write, shards, origin: call.origin ?? '', txn: undefined, aborts: 0 };
     try {

@@ -19,12 +19,6 @@ it.each<[string, Partial<Progress>, Abort, Partial<NextAttempt>]>([
   ],
   ['also pauses after a later conflict', { attempt: 2 }, refused(read), { pauses: true, queuesAt: read }],
   ['only pauses if no key is the cause', {}, refused(undefined), { pauses: true, queuesAt: undefined }],
-  [
-    'only pauses in a cluster without claims',
-    { hasClaims: false },
-    refused(read),
-    { pauses: true, queuesAt: undefined },
-  ],
   ['runs a hundredth time', { runs: 98 }, refused(read), { action: 'run-again' }],
   ['gives up after a hundred runs', { runs: 99 }, refused(read), { action: 'give-up' }],
   ["gives up at its caller's limit", { runsMax: 1 }, refused(read), { action: 'give-up' }],
@@ -40,7 +34,5 @@ it.each<[string, Partial<Progress>, Abort, Partial<NextAttempt>]>([
   ["counts that run against its caller's limit", { runsMax: 1 }, outdated(1), { action: 'give-up' }],
   ['counts a run that has met a new index', {}, outdated(0), { action: 'run-again', runs: 1 }],
 ])('a transaction %s', (_, progress, abort, next) => {
-  expect(afterAbort({ attempt: 1, runs: 0, runsMax: undefined, hasClaims: true, ...progress }, abort)).toMatchObject(
-    next,
-  );
+  expect(afterAbort({ attempt: 1, runs: 0, runsMax: undefined, ...progress }, abort)).toMatchObject(next);
 });

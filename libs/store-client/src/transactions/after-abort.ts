@@ -9,8 +9,6 @@ export interface Progress {
   readonly runs: number;
   /** Limit on the runs, if the caller has chosen one. */
   readonly runsMax: number | undefined;
-  /** Whether the cluster has claims. */
-  readonly hasClaims: boolean;
 }
 
 /** End of an attempt that has certainly written nothing. */
@@ -33,14 +31,14 @@ export interface NextAttempt {
 
 /** Decides what a transaction does after an abort. */
 export function afterAbort(progress: Progress, abort: Abort): NextAttempt {
-  const { attempt, runs, runsMax, hasClaims } = progress;
+  const { attempt, runs, runsMax } = progress;
   const counted = { action: isLastRun(progress) ? 'give-up' : 'run-again', runs: runs + 1 } as const;
   if (abort.kind === 'outdated') {
     // A run that removes keys makes progress, so only a limit that the caller has chosen counts it.
     const isFree = runsMax === undefined && abort.expiredKeyCount > 0;
     return { ...(isFree ? { action: 'run-again', runs } : counted), pauses: false, queuesAt: undefined };
   }
-  const queuesAt = hasClaims ? abort.key : undefined;
+  const queuesAt = abort.key;
   // After the first conflict, the queue takes the place of a pause.
   const pauses = queuesAt === undefined || attempt > 1;
   return {

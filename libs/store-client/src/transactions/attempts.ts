@@ -191,10 +191,7 @@ export class Attempts<T> {
   /** Ends the present attempt with its claims, and returns the decision about the next one. */
   private abort(abort: Abort): NextAttempt {
     const { claims, runs, options } = this;
-    const next = afterAbort(
-      { attempt: claims.attempt, runs, runsMax: options.maxAttempts, hasClaims: claims.areSupported },
-      abort,
-    );
+    const next = afterAbort({ attempt: claims.attempt, runs, runsMax: options.maxAttempts }, abort);
     this.runs = next.runs;
     this.abortCount++;
     claims.release();

@@ -1,5 +1,4 @@
 import {
-  COORDINATOR_REQUESTS,
   coordinatorProtocol,
   type CoordinatorRequest,
   type CoordinatorResponse,
@@ -54,9 +53,8 @@ export class Committer {
    * @throws {SynodError} `outcome-unknown` if the attempt may have committed; the caller must then ask for the result with `outcome`. Any
    * other error means that the commit did not start.
    */
-  async commit(attempt: TxnAttempt, footprint: Footprint, call: Call, delivery?: Delivery): Promise<AttemptOutcome> {
+  commit(attempt: TxnAttempt, footprint: Footprint, call: Call, delivery?: Delivery): Promise<AttemptOutcome> {
     const request = { kind: 'commit', attempt, ...footprint } as const;
-    await this.router.admit(COORDINATOR_REQUESTS.commit.needs(request), call);
     const rules = { tryTimeoutUs: COMMIT_TRY_US, delivery, isPatient: true };
     return this.failover.ask(this.near(attempt.txn), request, call, rules);
   }

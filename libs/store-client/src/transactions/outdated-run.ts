@@ -24,7 +24,7 @@ export function checkNotOutdated(transaction: BufferedTransaction, beginTs: Time
   if (keys.length > 0 || transaction.needsNewerDefinition) throw new OutdatedRun(keys);
 }
 
-/** Waits until expired keys are gone. A get makes the leader delete its key, but a leader of release 0.3.0 leaves that to its sweep. */
+/** Waits until expired keys are gone. A get makes the leader delete its key. */
 export async function awaitDeletion(
   direct: Pick<DirectClient, 'get'>,
   keys: readonly Buffer[],

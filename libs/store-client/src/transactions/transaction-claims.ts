@@ -77,11 +77,6 @@ export class TransactionClaims {
     private readonly mayClaim: (claim: Claim) => boolean = () => true,
   ) {}
 
-  /** Whether the cluster has claims. Before the end of an upgrade, transactions only back off. */
-  get areSupported(): boolean {
-    return this.parts.routing.store.supports('claims');
-  }
-
   private get leaseMs(): number {
     // The claim at the first shard of a range must outlast the requests to all others.
     const networkMs = Math.floor(((LEASE_ROUND_TRIPS + this.widestRange) * this.parts.router.roundTripUs()) / 1_000);
@@ -98,10 +93,8 @@ export class TransactionClaims {
    */
   async lock(keys: readonly Buffer[]): Promise<Timestamp | undefined> {
     const call = this.call();
-    const { router, routing, timestamps } = this.parts;
+    const { router, timestamps } = this.parts;
     await router.ready({ call });
-    // A new client may not know the store version yet.
-    if (!(routing.store.ready ? this.areSupported : await router.supports('claims', { call }))) return undefined;
     const claims = keys.map((key) => ({ key, shared: false }));
     for (const claim of claims) this.want(claim);
     return (await this.take(this.place(claims), call)) ? timestamps.nextFor(call) : undefined;

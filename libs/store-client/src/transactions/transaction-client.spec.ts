@@ -237,9 +237,12 @@ describe('a lost commit', () => {
 /** Returns a cluster without coordinators, and the kinds of all requests that the client sends to shards. */
 function withoutCoordinators() {
   const cluster = new MemoryCluster();
+  /** Kinds of the requests to leaders. */
   const asked: string[] = [];
   cluster.network.fate = ({ protocol, direction, message }) => {
-    if (protocol.includes('Storage') && direction === 'up') asked.push((message as { body: Sent }).body.kind);
+    if (!protocol.includes('Storage') || direction !== 'up') return 'delivered';
+    const { kind } = (message as { body: Sent }).body;
+    if (kind !== 'attest') asked.push(kind);
     return 'delivered';
   };
   return { cluster, time: cluster.time, client: cluster.client(), asked };
@@ -291,15 +294,11 @@ describe('a scan in a transaction', () => {
     [{ prefix: '{t' }, 8],
     [{ prefix: '{}{t}' }, 8],
   ])('over %j asks %i of 8 shards', async (range, count) => {
-    const { time, client, asked } = withoutCoordinators();
+    const { cluster, time, client } = withoutCoordinators();
+    const shards = cluster.shards.map((shard) => jest.spyOn(shard, 'handle'));
     await time.until(client.transaction((txn) => txn.scan(range)));
-    expect(asked).toHaveLength(count);
-  });
-
-  it('must stay within one tag if the transaction writes, until the upgrade is finalized', async () => {
-    const { time, client } = withoutCoordinators();
-    const work = client.transaction((txn) => txn.scan({ prefix: 'a' }).then(() => txn.put('a', '1')));
-    await expect(time.until(work)).rejects.toThrow('needs a finished upgrade');
+    const listed = shards.filter(({ mock }) => mock.calls.some(([{ kind }]) => kind === 'list'));
+    expect(listed).toHaveLength(count);
   });
 
   it('is limited to 100 ranges if the transaction writes', async () => {

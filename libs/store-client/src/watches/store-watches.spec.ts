@@ -4,7 +4,6 @@ import type { WatchOptions } from './store-watches';
 
 function aStore() {
   const cluster = new MemoryCluster();
-  cluster.finalizeUpgrade();
   serveMemoryCoordinator(cluster, 'coordinator-1', 'coordinator-1:2600');
   const client = cluster.client();
   const { time } = cluster;

@@ -34,7 +34,7 @@ const DEVICES: Record<string, () => jest.SpyInstance> = {
   waves: () => jest.spyOn(Waves.prototype, 'join').mockImplementation((send) => Promise.resolve().then(send)),
   lockstep: () => jest.spyOn(Lockstep.prototype, 'join').mockImplementation((request) => request),
   'local turns': () => jest.spyOn(LocalTurns.prototype, 'take').mockResolvedValue(() => undefined),
-  claims: () => jest.spyOn(TransactionClaims.prototype, 'areSupported', 'get').mockReturnValue(false),
+  claims: () => jest.spyOn(TransactionClaims.prototype, 'queue').mockResolvedValue(),
 };
 
 const range = (count: number): number[] => Array.from({ length: count }, (_, at) => at);

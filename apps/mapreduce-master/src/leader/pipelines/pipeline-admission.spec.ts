@@ -84,13 +84,6 @@ it('the output of a later stage is reserved, with the folders above and below it
   await master.submit(into('x/y'));
 });
 
-it('a pipeline needs a finished upgrade', async () => {
-  jest.spyOn(bench.store, 'allowPipelines').mockImplementation(() => {
-    throw new SynodError('failed-precondition', 'finalize');
-  });
-  await expect(submitPipeline(master, joinStages(bench))).rejects.toThrow('finalize');
-});
-
 it.each([
   [undefined, 'start the masters with --scratch'],
   ['in/a/scratch', 'cannot write scratch data; check --scratch'],

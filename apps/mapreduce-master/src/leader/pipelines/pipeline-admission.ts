@@ -35,7 +35,6 @@ export class PipelineAdmission {
    */
   async admit(id: JobId, submission: Submission<PipelineSpec>): Promise<{ graph: Graph; searched: boolean }> {
     const { spec, owner, checkPath } = submission;
-    this.ports.store.allowPipelines();
     await this.jobs.claim(id, owner, outputFoldersOf(spec), checkPath);
     try {
       this.reserve(id, spec);

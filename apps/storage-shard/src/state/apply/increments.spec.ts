@@ -1,6 +1,4 @@
-import type { StorageRequest } from '@synod/messages';
 import { LOGICAL_BITS } from '@synod/metadata';
-import { checkFeature } from '../../requests/dispatch';
 import { committed, handleOf, onePhaseOf, prepareOf, resolveOf } from '../../testing/requests';
 import { ShardBench } from '../../testing/shard-bench';
 import { decodeCommand, encodeCommand, encodedMutationsOf } from '../commands';
@@ -51,17 +49,6 @@ describe('an increment in a transaction', () => {
     expect(await bench.ask(commit)).toMatchObject({ record: { state: 'aborted' } });
     expect(bench.host(0).stateMachine.rows.newest(Buffer.from('0/m'))).toBeUndefined();
   });
-});
-
-it.each<StorageRequest>([
-  adding(onePhaseOf(0, { txn: 'a' }), 1),
-  adding(prepareOf(0, { txn: 'a' }), 1),
-  { ...onePhaseOf(0, { txn: 'a' }), writes: [{ key: KEY, value: KEY, ttlMs: 1 }] },
-  { kind: 'mutate', shard: 0, session: 1n, sequence: 1, mutations: [{ kind: 'renew', key: KEY }], wait: false },
-  { kind: 'claim', shard: 0, priority: 1n, attempt: 1, claims: [], leaseMs: 1, wait: false },
-])('a node rejects $kind with a new format until the upgrade is finalized', (request) => {
-  expect(() => checkFeature(request, { supports: () => false })).toThrow('synod upgrade finalize');
-  expect(() => checkFeature(request, { supports: () => true })).not.toThrow();
 });
 
 describe('the formats of store version 4 never change:', () => {

@@ -37,7 +37,6 @@ export class StoreBench {
 
   constructor(public guard: Guard = openGuard) {
     const { cluster } = this;
-    cluster.finalizeUpgrade();
     cluster.oracleHasClock = true;
     serveMemoryCoordinator(cluster, 'coordinator-1', 'coordinator-1:2700');
     const ports = cluster.ports('dispatcher:0');

@@ -10,7 +10,6 @@ import {
   type MutationResult,
   type NewestValue,
   type RecordIncrement,
-  STORAGE_REQUESTS,
   VALUE_BYTES_MAX,
 } from '@synod/messages';
 import { type Call, type Delivery, originOfBatch, orWithin, SynodError, UNLIMITED } from '@synod/runtime';
@@ -68,7 +67,6 @@ export class DirectClient {
     this.gets = new ShardBatcher(ports, router, { send: (batch) => this.sendGets(batch) });
     this.mutations = new ShardBatcher<Mutation, Mutated>(ports, router, {
       send: (batch) => (batch.operations.some(isSuccessor) ? this.sendChains(batch) : this.sendMutations(batch)),
-      needs: (mutation) => STORAGE_REQUESTS.mutate.needs({ mutations: [mutation] }),
       place: (mutation) => shardOfMutation(router.routing.map, mutation) ?? SPREAD,
       addsData: (mutation, namespace) =>
         namespace === undefined ? addsData(mutation) : growsNamespace(mutation, namespace),
@@ -101,7 +99,7 @@ export class DirectClient {
   }
 
   /**
-   * Runs the increment of a record at most once, as `mutate` does. The caller must have validated it, and checked the store version.
+   * Runs the increment of a record at most once, as `mutate` does. The caller must have validated it.
    * @returns a result whose outcome is `written` or `declined`
    */
   increment(increment: RecordIncrement, given = UNLIMITED): Promise<Incremented> {

@@ -10,7 +10,6 @@ let client: ReturnType<MemoryNodes['client']>;
 
 beforeEach(async () => {
   cluster = new MemoryNodes(2);
-  cluster.finalizeUpgrade();
   client = cluster.client();
   await cluster.time.until(client.routing.ready());
   writeAll('old');

@@ -16,8 +16,6 @@ import type { ShardRequestOptions, ShardRouter } from '../pipeline/shard-router'
 
 /** Number of rows up to which every node is asked for a whole page. Such a page never needs a second request. */
 const WHOLE_PAGE_ROWS = 64;
-/** Minimum number of rows to request from a shard of a release without lists. */
-const SHARD_ROWS_MIN = 16;
 /** Maximum number of rows in one request. */
 const REQUEST_ROWS_MAX = 1_000;
 /** Page size limit in bytes. A page ends when its keys and values reach this total size. */
@@ -42,8 +40,6 @@ interface Source {
   readonly behind?: true | undefined;
 }
 
-type Listed = ListResult & { readonly kind: 'listed' | 'scan' };
-
 export interface ScanLimits extends ShardRequestOptions {
   /** Maximum number of rows in a page. */
   readonly limit: number;
@@ -54,7 +50,7 @@ export interface ScanLimits extends ShardRequestOptions {
    * has left the client's queue, because the nodes must step over every key that is written after the timestamp.
    */
   readonly readTs: Timestamp | (() => Promise<Timestamp>);
-  /** Whether to read from the last key to the first. Needs store version 4. */
+  /** Whether to read from the last key to the first. */
   readonly reverse?: boolean | undefined;
   /** Whether the values may be left out. */
   readonly keysOnly?: boolean | undefined;
@@ -192,7 +188,7 @@ export class MergedScan {
   private async fetch(source: Source, options: PageLimits): Promise<void> {
     const { router, reverse, sources } = this;
     const { start, end } = source.rest as ScanRange;
-    const ask = (to: Addressees): Promise<Listed> => this.list(to, { start, end }, options);
+    const ask = (to: Addressees): Promise<ListResult> => this.list(to, { start, end }, options);
     const answers =
       source.part === undefined
         ? [await router.divider.inOrder({ start, end, reverse }, options, ask)]
@@ -203,13 +199,21 @@ export class MergedScan {
     sources.splice(sources.indexOf(source), 1, ...next);
   }
 
-  private sourceOf({ answer, part, beyond }: { answer: Listed; part?: Part; beyond?: ScanRange | undefined }): Source {
+  private sourceOf({
+    answer,
+    part,
+    beyond,
+  }: {
+    answer: ListResult;
+    part?: Part;
+    beyond?: ScanRange | undefined;
+  }): Source {
     const { reverse, range } = this;
     const { rows, resume } = answer;
     if (resume === undefined)
       return { part, rest: beyond, rows, taken: 0, resume: reverse ? beyond?.end : beyond?.start, hasMore: false };
     const rest = reverse ? { start: range.start, end: successor(resume) } : { start: resume, end: range.end };
-    return { part, rest, rows, taken: 0, resume, hasMore: answer.kind === 'listed', behind: answer.behind };
+    return { part, rest, rows, taken: 0, resume, hasMore: true, behind: answer.behind };
   }
 
   /**
@@ -225,25 +229,18 @@ export class MergedScan {
     return { ...source, rows, rest, resume: this.reverse ? rest?.end : rest?.start, hasMore: false };
   }
 
-  private async list(to: Addressees, { start, end }: ScanRange, options: PageLimits): Promise<Listed> {
+  private async list(to: Addressees, { start, end }: ScanRange, options: PageLimits): Promise<ListResult> {
     const { router, reverse } = this;
     const { limit: pageRows, readTs, keysOnly = false, onLinked } = options;
     const { shard, otherShards, epochs } = to;
     const share = Math.min(REQUEST_ROWS_MAX, Math.ceil((2 * pageRows * (1 + otherShards.length)) / this.shardCount));
-    if (reverse || epochs !== undefined || router.routing.store.supports('lists')) {
-      const limit = Math.min(pageRows, Math.max(WHOLE_PAGE_ROWS, share));
-      const withLinked = onLinked && true;
-      const answer = await router.send(
-        { kind: 'list', shard, otherShards, epochs, start, end, limit, readTs, reverse, keysOnly, withLinked },
-        options,
-      );
-      if (onLinked) answer.linked?.forEach(onLinked);
-      return answer;
-    }
-    // During an upgrade, the nodes may not know the request `list`.
-    const limit = Math.max(SHARD_ROWS_MIN, share);
-    const { kind, rows, more } = await router.send({ kind: 'scan', shard, start, end, limit, readTs }, options);
-    const last = more ? rows.at(-1) : undefined;
-    return { kind, rows, resume: last && successor(last.key), skippedShards: otherShards };
+    const limit = Math.min(pageRows, Math.max(WHOLE_PAGE_ROWS, share));
+    const withLinked = onLinked && true;
+    const answer = await router.send(
+      { kind: 'list', shard, otherShards, epochs, start, end, limit, readTs, reverse, keysOnly, withLinked },
+      options,
+    );
+    if (onLinked) answer.linked?.forEach(onLinked);
+    return answer;
   }
 }

@@ -2,7 +2,7 @@ import type { ConditionalWrite, Mutation } from '@synod/messages';
 
 const predecessors = new WeakMap<Mutation, Mutation>();
 
-/** Returns a write that takes effect only directly after `previous`. Pass both to `mutate` in one turn, and check the store version. */
+/** Returns a write that takes effect only directly after `previous`. Pass both to `mutate` in one turn. */
 export function following(previous: ConditionalWrite, write: ConditionalWrite): ConditionalWrite {
   const successor = { ...write, follows: true } as const;
   predecessors.set(successor, previous);

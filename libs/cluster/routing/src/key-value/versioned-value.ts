@@ -6,7 +6,7 @@ export interface VersionedValue {
   readonly value: Buffer | undefined;
   /** Commit timestamp of the value, or of the deletion; 0 if the key was never written. */
   readonly version: Timestamp;
-  /** Timestamp at which the key expires. Nodes report it from store version 4 on. */
+  /** Timestamp at which the key expires. */
   readonly deadline?: Timestamp | undefined;
   /** True if a transaction has its turn at the key. */
   readonly claimed?: true;

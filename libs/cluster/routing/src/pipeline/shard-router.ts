@@ -1,6 +1,6 @@
 // A call passes four stages on the way to its shards. Each has a folder.
-//   1. admit    refuses what the cluster cannot do yet, bounds memory, and ends each call at its deadline. In an overload, one rule
-//               (`AdmissionWindow`) limits the work that leaves a queue.
+//   1. admit    bounds memory, and ends each call at its deadline. In an overload, one rule (`AdmissionWindow`) limits the work
+//               that leaves a queue.
 //   2. divide   finds the shards of the keys, and again after `wrong-shard`. No other stage knows that shards split.
 //   3. batch    gives the operations for a shard one request, and sends the requests of a busy client in waves
 //   4. send     finds and confirms the leader, and repeats a request under one `Backoff` and one `RetryBudget`
@@ -14,7 +14,6 @@ import {
   storageProtocol,
   type StorageRequest,
   type StorageResponse,
-  upgradeAdvice,
 } from '@synod/messages';
 import type { ClusterRecord } from '@synod/metadata';
 import {
@@ -87,24 +86,20 @@ export class ShardRouter {
   /**
    * Sends a request to the leader of a shard. A `get-recent` request goes to a near replica first.
    * @throws {SynodError} `outcome-unknown` if a write may have taken effect; `unavailable` or `overloaded` if no leader answered in time;
-   * the errors of `admit`; otherwise the error that the leader returned
+   * otherwise the error that the leader returned
    */
   send<const R extends StorageRequest>(request: R, options: ShardRequestOptions = {}): Promise<AnswerTo<R>> {
     const { routing, ports, failover, attested } = this;
     const { kind, shard } = request;
-    const { needs, writtenBytes } = declarationOf(request);
+    const { writtenBytes } = declarationOf(request);
     const call = callOf(options, this.ports.clock);
-    const admitted = this.admit(needs?.(request), call);
-    if (admitted !== undefined) return admitted.then(() => this.send(request, { ...options, call }));
     const target =
       kind === 'get-recent' ? routing.anyReplica(shard, ports.random.below(1 << 16)) : routing.shard(shard);
     const tryTimeoutUs = TRY_TIMEOUT_US + TRY_US_PER_BYTE * (writtenBytes?.(request) ?? 0);
     const rules = { tryTimeoutUs, delivery: options.delivery, isPatient: true };
-    if (routing.store.supports('attested-reads')) {
-      if (wantsAttester(request))
-        return attested.read(request, (read) => failover.ask(target, read, call, rules), call) as Promise<AnswerTo<R>>;
-      if (FREQUENT.has(kind)) attested.measure(shard);
-    }
+    if (wantsAttester(request))
+      return attested.read(request, (read) => failover.ask(target, read, call, rules), call) as Promise<AnswerTo<R>>;
+    if (FREQUENT.has(kind)) attested.measure(shard);
     return failover.ask(target, request, call, rules);
   }
 
@@ -128,7 +123,7 @@ export class ShardRouter {
   /** Checks a feature as `admit` does, for a call whose requests do not show that it needs one. */
   async require(feature: StoreFeature, name: string, options: ShardRequestOptions): Promise<void> {
     if (!(await this.supports(feature, options)))
-      throw new SynodError('failed-precondition', upgradeAdvice({ feature, name }));
+      throw new SynodError('failed-precondition', `${name} needs a finished upgrade; run "synod upgrade finalize"`);
   }
 
   /** Reports whether the cluster has a feature. A negative answer of the cache is checked, because the cache may be stale. */
@@ -196,7 +191,7 @@ export class ShardRouter {
   }
 }
 
-/** Returns a request without an effect that every release answers. */
+/** Returns a request without an effect. */
 export function emptyRead(shard: ShardId): StorageRequest {
   return { kind: 'read', shard, keys: [], readTs: 0n };
 }

@@ -92,7 +92,7 @@ it('a node that is down keeps its direct address, and is forgotten with its regi
   expect([probed, routes.broken()]).toEqual([[], []]);
 });
 
-it("the refusal of an earlier release proves a direct link, but a member's refusal proves no relay", async () => {
+it("a refusal proves a direct link, but a member's refusal proves no relay", async () => {
   const old = bench({ [NODE]: 'unimplemented', [VIA.c1]: 'ok' });
   await old.check();
   const refusing = bench({ [NODE]: 'unavailable', [VIA.c1]: 'overloaded', [VIA.c2]: 'permission-denied' });

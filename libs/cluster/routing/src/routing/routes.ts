@@ -213,7 +213,7 @@ export class Routes {
   /** Reports whether a node answers on a new connection. */
   private async probe(node: NodeRegistration, member: Member | undefined, limitUs: number): Promise<boolean> {
     const end = await this.echo(node, member, limitUs);
-    // A refusal is an answer too, as from an earlier release. On a relayed connection, it may come from the member.
+    // A refusal is an answer too. On a relayed connection, it may come from the member.
     return end === 'echo' || (end === 'refusal' && member === undefined);
   }
 

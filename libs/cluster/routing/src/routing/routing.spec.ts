@@ -1,17 +1,18 @@
 import { clusterCodec, clusterKey, nodesPrefix, spanCodec, spanKey, storePrefix } from '@synod/metadata';
 import type { StorageRequest } from '@synod/messages';
-import { SynodError } from '@synod/runtime';
+import { type Numbered, SynodError } from '@synod/runtime';
 import { MemoryNodes, storageAddress, STORAGE_NODES } from '../testing/memory-nodes';
 import type { Routing } from './routing';
 
 const STORAGE = '/synod.storage.v1.Storage/Exchange';
 const nothing = (shard: number): StorageRequest => ({ kind: 'read', shard, keys: [], readTs: 0n });
 
-/** Records the destination node of each storage request. Returns the list, which grows as requests are sent. */
+/** Records the destination node of each request to a leader. Returns the list, which grows as requests are sent. */
 function watchRequests(cluster: MemoryNodes): string[] {
   const sent: string[] = [];
-  cluster.network.fate = ({ protocol, direction, server }) => {
-    if (protocol === STORAGE && direction === 'up') sent.push(server);
+  cluster.network.fate = ({ protocol, direction, server, message }) => {
+    if (protocol === STORAGE && direction === 'up' && (message as Numbered<StorageRequest>).body.kind !== 'attest')
+      sent.push(server);
     return 'delivered';
   };
   return sent;

@@ -102,7 +102,7 @@ export class MemoryNodes {
     this.coordination.put(nodeKey(service, nodeId), nodeCodec.encode(node));
   }
 
-  /** Raises the store version from 1 to the present one, which watches and queues need. */
+  /** Sets the store version. */
   finalizeUpgrade(storeVersion = STORE_VERSION): void {
     this.coordination.put(settingsKey(), settingsCodec.encode({ ...DEFAULT_SETTINGS, storeVersion }));
   }
@@ -139,6 +139,7 @@ export class MemoryNodes {
   private found(): void {
     const cluster = { clusterId: 'memory', shardCount: this.shardCount, hash: SLOT_HASH };
     this.coordination.put(clusterKey(), clusterCodec.encode(cluster));
+    this.finalizeUpgrade();
     for (const node of STORAGE_NODES) this.register('storage-shard', node, storageAddress(node));
     const nodes = STORAGE_NODES.map((nodeId) => ({ nodeId, incarnation: `of-${nodeId}` }));
     for (const placement of initialPlacements(this.shardCount, 3, nodes)) {

@@ -30,7 +30,7 @@ export function routerOver(
   time = new ManualTime(),
 ): ShardRouter {
   const ports = { clock: time, timers: time };
-  Object.assign(routing, { store: { supports: () => true }, mapReplaced: new AbortController().signal });
+  Object.assign(routing, { mapReplaced: new AbortController().signal });
   const divider = new Divider(ports, routing as Routing);
   return { routing, send, divider, pages: new Turnstile(ports, 1), ready: () => undefined } as unknown as ShardRouter;
 }

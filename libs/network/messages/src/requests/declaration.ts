@@ -31,8 +31,6 @@ export interface RequestDeclaration<R, Res extends Message> {
   readonly answers: readonly Res['kind'][];
   /** Reports whether an answer of the right kind fits this one request. */
   readonly accepts?: (request: R, answer: Res) => boolean;
-  /** Returns the newest feature that the request uses. Both sides refuse the request until the upgrade to that feature is finalized. */
-  readonly needs?: (request: R) => Need | undefined;
   /** Keys among whose shards the sender divides the request. The node checks rights and ownership by them. */
   readonly keys?: TouchedKeys<R>;
   /** Returns the number of bytes that the node must log. */

@@ -20,31 +20,7 @@ it.each<[string, string, StorageRequest, StorageResponse]>([
   expect(check(request, answer)).toThrow(expect.objectContaining({ kind }) as Error);
 });
 
-it('a request for packed rows accepts the plain rows of an earlier release too', () => {
+it('a request for packed rows accepts plain rows too', () => {
   expect(check({ ...scan, packed: true }, packed)).not.toThrow();
   expect(check({ ...scan, packed: true }, { kind: 'scan', rows: [], more: false })).not.toThrow();
-});
-
-it('a batch needs the newest feature of its mutations, in any order', () => {
-  const mutations: Mutation[] = [
-    { kind: 'put', key, value: key },
-    { kind: 'put', key, value: key, ttlMs: 1 },
-    { kind: 'renew', key },
-    { kind: 'conditional', key, checks: [], writes: [] },
-  ];
-  [undefined, 'time-to-live', 'key-deadlines', 'ordered-span'].forEach((feature, at) => {
-    const some = mutations.slice(0, at + 1);
-    for (const request of [mutate(...some), mutate(...some.toReversed())])
-      expect(declarationOf(request).needs?.(request)?.feature).toBe(feature);
-  });
-});
-
-it.each<Mutation>([
-  { kind: 'put', key, value: key, deadline: 1n },
-  { kind: 'renew', key, deadline: 1n },
-  { kind: 'increment', key, by: 1, reportDeadline: true },
-  { kind: 'delete-if-exists', key },
-])('a batch with an extended $kind needs store version 6, also after a conditional write', (mutation) => {
-  const request = mutate({ kind: 'conditional', key, checks: [], writes: [] }, mutation);
-  expect(declarationOf(request).needs?.(request)?.feature).toBe('extended-mutations');
 });

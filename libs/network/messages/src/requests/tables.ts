@@ -9,7 +9,6 @@ import type { StorageRequest, StorageResponse } from '../storage';
 import type { Footprint } from '../transaction';
 import { type WatchedKeys, watchedRange } from '../watch';
 import type { Message, RequestDeclaration, RequestTable, TouchedKeys } from './declaration';
-import { COLLECTION, needOfFootprint, needOfMutations } from './needs';
 
 /** Rights follow from the keys, so each request to a shard must declare them, even if it has none. */
 type WithKeys = { readonly keys: object };
@@ -34,7 +33,6 @@ export function valueBytesOf({ writes }: Footprint): number {
 
 const VOTE: Omit<RequestDeclaration<Footprint, StorageResponse>, 'answers'> & WithKeys = {
   effect: 'idempotent',
-  needs: needOfFootprint,
   keys: {
     reads: ({ reads }) => reads.map(({ key }) => key),
     scans: ({ ranges }) => ranges,
@@ -49,7 +47,6 @@ export const STORAGE_REQUESTS = {
   read: {
     effect: 'read',
     answers: ['read'],
-    needs: ({ newest }) => newest && { feature: 'live-checks', name: 'a read of the newest versions' },
     accepts: ({ keys }, answer) => 'values' in answer && answer.values.length === keys.length,
     keys: BY_KEYS,
   },
@@ -59,30 +56,13 @@ export const STORAGE_REQUESTS = {
     accepts: ({ packed }, { kind }) => packed === true || kind === 'scan',
     keys: BY_RANGE,
   },
-  list: {
-    effect: 'read',
-    answers: ['listed'],
-    // Before the upgrade, a sender reads forwards with `scan`.
-    needs: ({ reverse }) => (reverse ? { feature: 'lists', name: 'a list in reverse' } : undefined),
-    keys: BY_RANGE,
-  },
-  query: {
-    effect: 'read',
-    answers: ['queried'],
-    needs: () => ({ feature: 'queries', name: 'a query at a node' }),
-    keys: BY_COLLECTION,
-  },
+  list: { effect: 'read', answers: ['listed'], keys: BY_RANGE },
+  query: { effect: 'read', answers: ['queried'], keys: BY_COLLECTION },
   survey: { effect: 'read', answers: ['surveyed'], keys: BY_RANGE },
-  changes: {
-    effect: 'read',
-    answers: ['changes'],
-    needs: () => ({ feature: 'watches', name: 'a watch' }),
-    keys: BY_WATCHED_KEYS,
-  },
+  changes: { effect: 'read', answers: ['changes'], keys: BY_WATCHED_KEYS },
   mutate: {
     effect: 'idempotent',
     answers: ['mutated'],
-    needs: needOfMutations,
     keys: { reads: ({ mutations }) => checkedKeysOf(mutations), writes: ({ mutations }) => writesOf(mutations) },
     writtenBytes: ({ mutations }) => {
       let bytes = 0;
@@ -93,7 +73,6 @@ export const STORAGE_REQUESTS = {
   increment: {
     effect: 'idempotent',
     answers: ['incremented'],
-    needs: () => ({ feature: 'record-increments', name: 'an increment at the leader' }),
     // Like the increment of a key, each needs free space and the right to read.
     keys: { writes: ({ increments }) => increments.map(({ key }) => ({ key, value: undefined, by: 0 })) },
   },
@@ -103,18 +82,16 @@ export const STORAGE_REQUESTS = {
   status: { effect: 'read', answers: ['record'], keys: {} },
   resolve: { effect: 'idempotent', answers: ['resolved'], keys: {} },
   // The next three change no data, so a lost answer leaves no outcome in doubt.
-  claim: { effect: 'read', answers: ['claimed'], needs: () => ({ feature: 'claims', name: 'a claim' }), keys: {} },
+  claim: { effect: 'read', answers: ['claimed'], keys: {} },
   release: { effect: 'read', answers: ['released'], keys: {} },
   'found-span': {
     effect: 'read',
     answers: ['span-founded'],
-    needs: () => COLLECTION,
     keys: { writes: ({ key }) => [{ key, value: undefined }] },
   },
   inherit: {
     effect: 'idempotent',
     answers: ['inherited'],
-    needs: () => ({ feature: 'splits', name: 'a split' }),
     keys: {},
     writtenBytes: ({ command }) => command.length,
   },
@@ -132,7 +109,7 @@ export const STORAGE_REQUESTS = {
 
 export const COORDINATOR_REQUESTS = {
   begin: { effect: 'read', answers: ['begun'] },
-  commit: { effect: 'once', answers: ['outcome'], needs: needOfFootprint },
+  commit: { effect: 'once', answers: ['outcome'] },
   outcome: { effect: 'idempotent', answers: ['outcome'] },
 } as const satisfies RequestTable<CoordinatorRequest, CoordinatorResponse>;
 

@@ -1,4 +1,4 @@
-import { BATCH_OPERATIONS_MAX, type Need } from '@synod/messages';
+import { BATCH_OPERATIONS_MAX } from '@synod/messages';
 import {
   AdmissionWindow,
   type Call,
@@ -34,8 +34,6 @@ export type Deferred = 'locked' | 'again';
 export interface BatchKind<Op, Result> {
   /** Sends a batch and returns its results in order. If there are fewer results than operations, the remaining operations did not run. */
   readonly send: (batch: Batch<Op>) => Promise<readonly (Result | Deferred)[]>;
-  /** Returns the feature that an operation needs. Without it, the operation fails before it can spoil a batch. */
-  readonly needs?: (operation: Op) => Need | undefined;
   /** Returns the shard of an operation, or its result if no single shard can run it. By default, its key decides. */
   readonly place?: (operation: Op) => ShardId | { readonly result: Result };
   /** Reports whether an operation needs free disk space; or, given a namespace, room in its quota. */
@@ -118,9 +116,8 @@ export class ShardBatcher<Op, Result> {
    */
   run(key: Buffer, operation: Op, size: number, call: Call): Promise<Result> {
     const { router } = this;
-    const wait =
-      router.routing.cluster === undefined ? router.ready({ call }) : router.admit(this.kind.needs?.(operation), call);
-    if (wait !== undefined) return wait.then(() => this.run(key, operation, size, call));
+    if (router.routing.cluster === undefined)
+      return router.ready({ call }).then(() => this.run(key, operation, size, call));
     return new Promise((resolve, reject) => {
       // prettier-ignore
       const entry: Entry<Op, Result> = {

@@ -146,10 +146,7 @@ export class Divider {
   }
 
   private byLeader(shards: readonly ShardId[]): ShardId[][] {
-    const { routing } = this;
-    // A node of a release without lists reads one shard for each request.
-    const hasLists = routing.store.supports('lists');
-    return grouped(shards, (shard) => (hasLists && routing.firstNodeOf(shard)) || shard).map(([, group]) => group);
+    return grouped(shards, (shard) => this.routing.firstNodeOf(shard) || shard).map(([, group]) => group);
   }
 
   /** Returns the handler for the failure of a request that was divided by `map`. */

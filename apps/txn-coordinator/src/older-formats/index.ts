@@ -1,2 +1,0 @@
-// Code for the clients of earlier releases.
-export { UndatedTransactions } from './undated-transactions';
