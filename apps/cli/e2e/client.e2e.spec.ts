@@ -411,7 +411,7 @@ describe('synod status and ring', () => {
       readonly balance: readonly { replicas: number; leaders: number }[];
     }
     const ring = await eventually('every shard of the ring to be led', async () => {
-      const shown = JSON.parse((await printed(['ring', '--json'])).toString()) as Ring;
+      const shown = JSON.parse((await printed(['shards', '--json'])).toString()) as Ring;
       return shown.balance.reduce((sum, { leaders }) => sum + leaders, 0) === 16 && shown;
     });
     expect(ring.slots).toBe(16_384);

@@ -87,7 +87,7 @@ export interface CoordinationHostOptions {
   readonly machine: EtcdStateMachine;
   /** Background tasks to notify of Paxos and state machine events. `CoordinationHost` registers its own tasks here too. */
   readonly tasks: BackgroundTasks;
-  readonly members: Pick<Membership, 'numberOf' | 'includes' | 'progressOf' | 'change' | 'allSpeak'>;
+  readonly members: Pick<Membership, 'numberOf' | 'includes' | 'progressOf' | 'change'>;
   /** Link for forwarding requests to the leader. Used only while another member is the leader. */
   readonly link: LeaderLink;
   readonly hasHungDisk?: () => boolean;
@@ -169,7 +169,7 @@ export class CoordinationHost {
 
     // These parts work while this member leads. They serve this member's own requests and those that other members forward.
     const commands = new MemberCommands(group, authorities, store);
-    const separation = new Separation(ports, keySpaces, store, members, commands);
+    const separation = new Separation(ports, keySpaces, store, commands);
     const leaseCommands = new LeaseCommands(ports, commands, alarms);
     const lessor = new Lessor(ports, keySpaces, store, leaseCommands);
     const self = (): bigint => members.numberOf(nodeId);

@@ -90,7 +90,6 @@ export class ConsensusNode {
     this.links = new LeaderLinks(
       { ...ports, transport: peerTransport, urgentTransport },
       membership.addresses,
-      (member) => replicas.versionOf(member),
       (member) => replicas.isResponsive(member),
       () => tasks.leaderChanged(),
     );

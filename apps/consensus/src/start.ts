@@ -20,7 +20,7 @@ import { DATA_FOLDER } from './data-format';
 import { diskLatencies, exposeAsEtcd } from './metrics/etcd-metrics';
 import { checkInitialState } from './health/initial-check';
 import { LeaderChanges } from './metrics/leader-changes';
-import { exposeNode, firstSyncHistogram } from './metrics/node-metrics';
+import { exposeNode } from './metrics/node-metrics';
 import { DamageWatch } from './disk/damage-watch';
 import { NodeStorage } from './disk/node-storage';
 import { QuorumProbe } from './health/quorum-probe';
@@ -37,7 +37,7 @@ export async function startConsensus(context: ServiceContext): Promise<Running> 
   return openNode(context, nodeOptions(config, outputs), async (node) => {
     const { data, log, metrics, readiness } = node;
     const latencies = diskLatencies(metrics);
-    const disk = timedDisk(openDisk(data.folder), metrics, latencies.log, firstSyncHistogram(metrics));
+    const disk = timedDisk(openDisk(data.folder), metrics, latencies.log);
     const ports = { ...node.ports, disk };
     const servers = new MemberServers(config, node);
     readiness.follow(() => 'waiting for all initial members');

@@ -29,4 +29,4 @@ export { definitionsAt } from './collections/span-definitions';
 
 // Reads and writes of queues.
 export { Executor, perform, planOf, type TransitionPlan } from './queues/executor';
-export { BARE_COUNTS, findQueues, type FoundQueue, queueOf, readPage } from './queues/pages';
+export { BARE_COUNTS, findQueues, type FoundQueue, readPage } from './queues/pages';

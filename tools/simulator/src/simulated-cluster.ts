@@ -5,7 +5,7 @@ import { type LogLimits } from '@synod/groups';
 import { stateDigest } from '@synod/groups/testing';
 import type { NodePorts, SimNode, World } from '@synod/simulation';
 import { TableStore } from '@synod/store';
-import { type StoreReader, STORE_VERSION, storeSupports, type Tracer } from '@synod/runtime';
+import { type StoreReader, storeSupports, type Tracer } from '@synod/runtime';
 import { Passwords } from '../../../apps/consensus/src/auth/passwords';
 import { ClusterPlanner } from '../../../apps/consensus/src/leader/cluster-planner';
 import { ConsensusNode } from '../../../apps/consensus/src/node';
@@ -184,8 +184,7 @@ export class SimulatedCluster {
     return new ReplicaWatcher({
       isDestroyed: ({ nodeId = '', incarnation }) =>
         this.disksLost.has(nodeId) && incarnation !== this.incarnationOf(nodeId),
-      mayShrink: () =>
-        this.shrinks || !storeSupports(this.shape.initialStoreVersion ?? STORE_VERSION, 'joint-configurations'),
+      mayShrink: () => this.shrinks,
     });
   }
 

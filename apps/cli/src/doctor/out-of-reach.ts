@@ -21,15 +21,12 @@ export async function withOutOfReach<Node extends NodeFacts>(
   const behind = nodes.filter(({ address }) => address !== undefined && !target.endpoints.includes(address));
   const silent = behind.filter(({ down }) => down !== undefined);
   if (silent.length === 0 || target.endpoints.length === 0) return [...nodes];
-  // Members of earlier releases have no tunnel. Many nodes are unlikely to fail within the few seconds that a registration outlasts them.
-  const areAllSilent = silent.length > 1 && silent.length === behind.length;
   const running = await withChannels({ ...target, tunnel: true }, (tunnelled) =>
     Promise.all(
       silent.map(async (node) => {
-        const failure = await failureOf(node, tunnelled);
-        if (failure !== undefined) return failure.kind === 'unimplemented' && areAllSilent ? [node] : [];
+        if (!(await answers(node, tunnelled))) return [];
         // The node may have started since the first check.
-        return (await failureOf(node, direct)) === undefined ? [] : [node];
+        return (await answers(node, direct)) ? [] : [node];
       }),
     ),
   );
@@ -37,8 +34,8 @@ export async function withOutOfReach<Node extends NodeFacts>(
   return nodes.map((node) => (hidden.has(node) ? { ...node, down: undefined, outOfReach: node.down } : node));
 }
 
-/** Returns the error of a health check; undefined if the node answers. */
-async function failureOf({ address = '', service }: NodeFacts, channels: Channels): Promise<SynodError | undefined> {
+/** Reports whether a node answers a health check. */
+async function answers({ address = '', service }: NodeFacts, channels: Channels): Promise<boolean> {
   try {
     await channels.callUnary(
       address,
@@ -46,9 +43,9 @@ async function failureOf({ address = '', service }: NodeFacts, channels: Channel
       {},
       { deadlineMs: CHECK_MS, idempotent: true, serverRole: service },
     );
-    return undefined;
+    return true;
   } catch (error) {
-    if (error instanceof SynodError) return error;
+    if (error instanceof SynodError) return false;
     throw error;
   }
 }

@@ -1,5 +1,4 @@
 import { outlineShards, Roster, type ShardOutline, type SpannedState, splitLimitsOf } from '@synod/metadata';
-import { storeSupports } from '@synod/runtime';
 import { splitsOf } from '../store/splits/split-progress';
 import { SYNOD } from '../terminal';
 import { countText, sizeText } from '../units';
@@ -11,7 +10,6 @@ const NAMED_MAX = 32;
 /** Recommends splits of hashed shards. Ordered shards split by themselves, and with `--shards auto` all do. */
 export function dueSplits(store: SpannedState): Finding[] {
   const { settings } = store;
-  if (!storeSupports(settings.storeVersion, 'splits')) return [];
   const { splitBytes, splitLoad } = splitLimitsOf(store);
   const hashed = outlineShards(store).filter(({ slots }) => slots !== undefined);
   const splitting = new Set(splitsOf(store).flatMap(({ parent, child }) => [parent, child]));
@@ -71,7 +69,7 @@ function overdueSplits(shards: readonly ShardOutline[], splitBytes: number): Fin
 function recommend(shards: readonly ShardOutline[], what: string): Finding[] {
   if (shards.length === 0) return [];
   const numbers = shards.slice(0, NAMED_MAX).map(({ shard }) => shard);
-  const advice = `Upgrade all programs with an SDK before 0.3.0, then run "${SYNOD} shards split ${numbers.join(' ')}".`;
+  const advice = `Run "${SYNOD} shards split ${numbers.join(' ')}".`;
   return [warning('split-due', what, advice)];
 }
 

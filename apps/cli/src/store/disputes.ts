@@ -102,15 +102,12 @@ function settle(nodeId: string, key: Buffer | undefined, options: EndpointOption
 
 /** Asks the leaders for their disputes, because reports may lag. A shard without a leader does not hide the other shards. */
 async function findDisputes(
-  { store: { routing, router } }: Client,
+  { store: { router } }: Client,
   only: number | undefined,
 ): Promise<{ pages: Map<number, DisputePage>; failures: Error[] }> {
   const shardCount = (await router.readMap()).shards.length;
   if (only !== undefined && only >= shardCount)
     throw new UsageError(`--shard is ${only}: the shards are 0 to ${shardCount - 1}`);
-  // Nodes of an earlier release do not know the request.
-  if (!(await routing.store.readSupports('disputed-rows')))
-    throw new SynodError('failed-precondition', `disputes need a finished upgrade; run "${SYNOD} upgrade finalize"`);
   const shards = only === undefined ? Array.from({ length: shardCount }, (_, shard) => shard) : [only];
   const answers = await Promise.allSettled(
     shards.map(async (shard) => [shard, await readDispute(router, shard)] as const),

@@ -1,5 +1,4 @@
 import { remainingMoves, type RemainingMove, type StoreState } from '@synod/metadata';
-import { storeSupports } from '@synod/runtime';
 import { SYNOD } from '../terminal';
 import { countText, durationText, sizeText } from '../units';
 import { summarizeNodes } from './node-summary';
@@ -58,7 +57,6 @@ export class MoveProgress {
 
 /** Returns a message that says why replica moves are stopped and how to resume them; undefined if moves are allowed. */
 export function haltOf({ settings }: StoreState): string | undefined {
-  if (!storeSupports(settings.storeVersion, 'moves')) return `halted until "${SYNOD} upgrade finalize"`;
   return settings.paused ? `paused until "${SYNOD} moves resume"` : undefined;
 }
 

@@ -5,7 +5,6 @@ import {
   remainingMoves,
   type SpannedState,
   splitsForNodes,
-  splitsUnasked,
   type StoreState,
 } from '@synod/metadata';
 import { table } from '../format';
@@ -56,7 +55,7 @@ export function followMoves(
 }
 
 function automaticSplits(store: SpannedState): Progress | undefined {
-  if (!splitsUnasked(store.settings) || store.settings.paused) return undefined;
+  if (store.settings.autoSplits !== true || store.settings.paused) return undefined;
   const outlines = outlineShards(store);
   const running = splitsOf(store).find(({ child }) => outlines[child]?.slots !== undefined);
   if (running !== undefined) return { share: 0, text: splitText(running) };

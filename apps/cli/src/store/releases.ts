@@ -10,7 +10,7 @@ const NO_SAMPLES = Number.MAX_SAFE_INTEGER;
 /** Program that a node runs. Both fields are absent if the node did not answer. */
 export interface Release {
   readonly release?: string;
-  /** Commit of the node's package. Absent before 0.3.0, and for a program that runs from a clone. */
+  /** Commit of the node's package. Absent for a program that runs from a clone. */
   readonly commit?: string;
 }
 

@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
 import type { ClusterStatus } from '@synod/client';
 import { SLOT_COUNT } from '@synod/consistent-hashing';
-import { bySpan, outlineShards, Roster, type ShardMember, splitsUnasked, underReplicated } from '@synod/metadata';
+import { bySpan, outlineShards, Roster, type ShardMember, underReplicated } from '@synod/metadata';
 import { boundAt, type Definition, spanText } from '@synod/records';
 import { systemClock } from '@synod/runtime';
 import { readableText } from '@synod/service-kit';
@@ -18,7 +18,6 @@ type Definitions = ReadonlyMap<string, Definition>;
 
 export function shardsCommand(): Command {
   return viewCommand('shards', 'Show the span, replicas, leader, size and load of each shard.')
-    .alias('ring')
     .addCommand(splitCommand())
     .action((options: ViewOptions) =>
       withClient(options, async ({ store }) => {
@@ -67,7 +66,7 @@ function ringOf({ cluster, shards, store }: ClusterStatus, definitions?: Definit
   return {
     hash: cluster.hash,
     slots: SLOT_COUNT,
-    autoSplits: splitsUnasked(store.settings),
+    autoSplits: store.settings.autoSplits === true,
     shards: outlineShards(store).map(({ shard, span, slots, splitsFrom, report }) => ({
       shard,
       // An ordered shard owns no slot, and neither does the child of an unfinished split.

@@ -32,8 +32,8 @@ interface Attendance {
  * absent member cannot clear it. Invariant `absent-member-blocks-nothing`.
  *
  * - NOSPACE is cleared. A member that returns without space raises it again. The other members enforce their own quotas.
- * - CORRUPT is replaced by a mark. A marked member stops by itself, but one of an earlier release may go on serving its wrong state.
- *   CORRUPT is raised for as long as such a member follows the log.
+ * - CORRUPT is replaced by a mark. A marked member stops by itself. If it goes on following the log instead, it may serve its wrong
+ *   state, so CORRUPT is raised again.
  * - An alarm that an operator raised stays, and so does a CORRUPT alarm that names no member.
  *
  * Differs from etcd, where every alarm stays until an operator clears it.

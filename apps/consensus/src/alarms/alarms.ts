@@ -8,8 +8,8 @@ import type { Alarm, AlarmChange, Revision } from '../state/requests';
 import type { ApplyResult } from '../state/results';
 
 /**
- * Returns the mark of an outvoted member, which makes that member replace its data. The mark is an automatic alarm without a type: every
- * release can store it, and it forbids nothing.
+ * Returns the mark of an outvoted member, which makes that member replace its data. The mark is an automatic alarm without a type, so it
+ * forbids nothing.
  */
 export function suspended(member: bigint): Alarm {
   return { member, type: 'none', automatic: true };

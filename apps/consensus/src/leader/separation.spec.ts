@@ -5,6 +5,7 @@ import { ClusterBench } from '../testing/cluster-bench';
 import { put, remove, under } from '../testing/state-bench';
 import { spanOf } from '../state/span';
 import { WatchStream, type WatchStreamResponse } from '../watch/watch-stream';
+import { Separation } from './separation';
 
 const RESERVED = { key: Buffer.from('\0synod/'), rangeEnd: Buffer.from('\0synod0') };
 const random = { below: () => 0, bytes: (size: number) => Buffer.alloc(size) };
@@ -24,9 +25,13 @@ it('in a new cluster, the first change of a client has revision 2, whatever the 
   expect(await bench.time.until(bench.host.range(under('\0synod/')))).toMatchObject({ count: 1n });
 });
 
-it('after an upgrade, the leader separates the key spaces once every member knows the command', async () => {
+it('the leader separates the key spaces of a cluster that began with a single one', async () => {
   const bench = new ClusterBench(['n1', 'n2', 'n3']);
-  bench.hasOlderMember = true;
+  // The cluster begins under a leader that lets requests pass, and proposes no separation.
+  const oldLeader = [
+    jest.spyOn(Separation.prototype, 'lead').mockReturnValue(),
+    jest.spyOn(Separation.prototype, 'comesFirst', 'get').mockReturnValue(false),
+  ];
   await bench.lead('n1');
   await bench.time.until(bench.host.put(put('a', '1'), 'client'));
   await bench.time.until(bench.host.put(put('\0synod/x', '1'), 'service'));
@@ -54,7 +59,8 @@ it('after an upgrade, the leader separates the key spaces once every member know
   await bench.time.advance(5_000_000);
   expect(await bench.time.until(bench.host.range(under('')))).toMatchObject({ count: 2n });
 
-  bench.hasOlderMember = false;
+  for (const spy of oldLeader) spy.mockRestore();
+  await bench.lead('n2');
   await bench.time.advance(2_000_000);
   expect(await bench.time.until(bench.host.range(under('')))).toMatchObject({ count: 1n, revision: 4n });
   await bench.time.until(bench.host.put(put('\0synod/x', '2'), 'service'));

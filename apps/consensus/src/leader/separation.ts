@@ -1,16 +1,15 @@
 import type { Cancel, Log, StoreReader, Timers } from '@synod/runtime';
 import type { BackgroundTask } from '../background-task';
-import type { Membership } from '../membership/membership';
 import type { MemberCommands } from '../commands/member-commands';
 import type { KeySpaces } from '../state/key-spaces';
 
-/** First peer protocol version that supports the `separate` command, which moves internal keys to their own key space. */
-const PEER_VERSION = 2;
 const CHECK_US = 1_000_000;
 
 /**
- * Moves Synod's internal keys to a separate key space, once per cluster; see `KeySpaces`. In a new cluster, the leader starts the move
- * immediately. After an upgrade, the leader first waits until every member runs a release that supports the move.
+ * Moves Synod's internal keys to a separate key space, once per cluster; see `KeySpaces`. In a new cluster, the move is the
+ * first command.
+ *
+ * Old rows: a cluster that began with peer protocol 1 may still have a single key space. Its first leader of this release moves the keys.
  */
 export class Separation implements BackgroundTask {
   private leads = false;
@@ -23,7 +22,6 @@ export class Separation implements BackgroundTask {
     private readonly ports: { readonly timers: Timers; readonly log: Log },
     private readonly keySpaces: KeySpaces,
     private readonly store: StoreReader,
-    private readonly members: Pick<Membership, 'allSpeak'>,
     private readonly commands: MemberCommands,
   ) {}
 
@@ -42,11 +40,6 @@ export class Separation implements BackgroundTask {
    * must be the first in the log.
    */
   get comesFirst(): boolean {
-    return this.isNew && this.members.allSpeak(PEER_VERSION, true);
-  }
-
-  /** Whether this is a new cluster, in which nothing has happened yet. */
-  private get isNew(): boolean {
     if (!this.maybeNew) return false;
     const { revision, separated } = this.keySpaces.clients.meta(this.store);
     return (this.maybeNew = revision === 1n && !separated);
@@ -54,14 +47,11 @@ export class Separation implements BackgroundTask {
 
   private async check(): Promise<void> {
     if (!this.leads || this.proposing || this.keySpaces.areSeparate(this.store)) return;
-    // In a new cluster, some members may not be connected yet. They have just been installed, so they run the same release.
-    const { isNew } = this;
-    if (this.members.allSpeak(PEER_VERSION, isNew)) {
-      this.proposing = true;
-      const applied = await this.commands.propose({ kind: 'separate' });
-      this.proposing = false;
-      if (applied && !isNew) this.ports.log.info('separated the keys of the cluster from the keys of clients');
-    }
+    const isNew = this.comesFirst;
+    this.proposing = true;
+    const applied = await this.commands.propose({ kind: 'separate' });
+    this.proposing = false;
+    if (applied && !isNew) this.ports.log.info('separated the keys of the cluster from the keys of clients');
     this.cancelNext();
     this.cancelNext = this.ports.timers.after(CHECK_US, () => void this.check());
   }

@@ -9,7 +9,7 @@ const KEY = Buffer.concat([RESERVED_PREFIX, Buffer.from('members-verified')]);
 
 /**
  * Log position from which a full corruption check has found all members equal. A member whose snapshot is older is no longer a copy.
- * The position is an ordinary internal key, so that new leaders know it and all releases can apply it.
+ * The position is an ordinary internal key, so that new leaders know it.
  */
 export class VerifiedPosition {
   constructor(

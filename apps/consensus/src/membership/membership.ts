@@ -10,8 +10,6 @@ import { listedMembers, nextStep } from './replacements';
 
 /** Maximum number of attempts at a membership change. An attempt fails if it loses a race with a concurrent change. */
 const CONFLICTS_MAX = 5;
-/** First version of the peer protocol whose members know joint configurations. */
-const JOINT_PEER_VERSION = 3;
 
 export interface MembershipOptions {
   readonly nodeId: NodeId;
@@ -21,7 +19,7 @@ export interface MembershipOptions {
     ReconfigurableGroup<unknown>,
     'configuration' | 'status' | 'progressOf' | 'change' | 'established'
   >;
-  readonly replicas: Pick<ReplicaHost, 'isResponsive' | 'setPeer' | 'forgetPeer' | 'versionOf'>;
+  readonly replicas: Pick<ReplicaHost, 'isResponsive' | 'setPeer' | 'forgetPeer'>;
   /** Whether to reject changes that could leave the cluster without a quorum (etcd: strict-reconfig-check). */
   readonly strict: boolean;
 }
@@ -102,19 +100,6 @@ export class Membership {
   }
 
   /**
-   * Reports whether all members, including learners, support at least the given version of the peer protocol.
-   * @param ifUnknown result to assume for members that are not connected
-   */
-  allSpeak(version: number, ifUnknown: boolean): boolean {
-    const { nodeId: self, replicas } = this.options;
-    return this.members.every(({ nodeId }) => {
-      if (nodeId === self) return true;
-      const spoken = nodeId === undefined ? undefined : replicas.versionOf(nodeId);
-      return spoken === undefined ? ifUnknown : spoken >= version;
-    });
-  }
-
-  /**
    * Changes the cluster membership. Must be called on the leader.
    * @returns the new configuration
    * @throws {EtcdError} if the change is not allowed
@@ -130,8 +115,7 @@ export class Membership {
         addressOf: (member: GroupMember) => this.peerAddress(member),
         strict,
       };
-      // A member that is down may have any release. Decision 0016 explains why it can still read the log.
-      const { next, isLast } = nextStep(view, operation, this.allSpeak(JOINT_PEER_VERSION, true) ? 'joint' : 'single');
+      const { next, isLast } = nextStep(view, operation);
       if (next === view.configuration) return next;
       const result = await group.change(next);
       if (result.kind === 'conflict') conflicts++;

@@ -24,7 +24,6 @@ const text = (members: readonly GroupMember[]): string =>
 /** Log of a cluster whose leader carries out membership changes. */
 class Log {
   readonly configurations: GroupConfiguration[];
-  steps: 'joint' | 'single' = 'joint';
   /** Incarnations of the folders that do not run. */
   down = ['d3'];
 
@@ -48,7 +47,7 @@ class Log {
         progressOf: () => 1_000,
         strict: true,
       };
-      const step = nextStep(view, operation, this.steps);
+      const step = nextStep(view, operation);
       ({ isLast } = step);
       if (step.next === this.current) break;
       expect(mayFollow(step.next, this.current)).toBe(true);
@@ -94,15 +93,6 @@ describe('a voter that lost its disk', () => {
     log.down = ['d3', 'd4'];
     for (const node of [3, 4]) log.change(take(node, `new${node}`));
     expect(log.change({ kind: 'promote', replicaId: 7 }).at(-1)).toBe('1 2 3 5 6? 7');
-  });
-
-  it('leaves first if a member does not know joint configurations', () => {
-    const early = new Log();
-    early.steps = 'single';
-    expect(early.change(take(3, 'new'))).toEqual(['1 2 4?']);
-    const late = rejoining();
-    late.steps = 'single';
-    expect(late.change({ kind: 'promote', replicaId: 4 })).toEqual(['1 2 4?', '1 2 4']);
   });
 
   it('is removed if a leader of an earlier release has promoted the new replica beside it', () => {

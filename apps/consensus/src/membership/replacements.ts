@@ -32,10 +32,9 @@ function replacedVoters({ members }: GroupConfiguration): GroupMember[] {
 /**
  * Returns the next step of a membership change. etcd's rules judge the listed members; this function adds the replaced voters.
  * @param view view of a configuration that is not joint
- * @param steps `single` if a member does not know joint configurations. A lost voter then leaves before its replacement votes.
  * @throws {EtcdError} if the change is not allowed
  */
-export function nextStep(view: MemberView, operation: MemberOperation, steps: 'joint' | 'single'): Step {
+export function nextStep(view: MemberView, operation: MemberOperation): Step {
   const { configuration } = view;
   const replaced = replacedVoters(configuration);
   const surplus = operation.kind === 'take' ? surplusMember(view, operation.incarnation) : undefined;
@@ -45,13 +44,13 @@ export function nextStep(view: MemberView, operation: MemberOperation, steps: 'j
   const wanted = nextConfiguration({ ...view, configuration: listed }, operation);
   if (wanted === listed) return { next: configuration, isLast: true };
   const hasLeft = ({ replicaId, learner }: GroupMember): boolean => !learner && !voters(wanted).includes(replicaId);
-  const lost = operation.kind === 'take' && steps === 'joint' ? listed.members.filter(hasLeft) : [];
+  const lost = operation.kind === 'take' ? listed.members.filter(hasLeft) : [];
   const kept = [...replaced, ...lost].filter(({ nodeId }) => wanted.members.some(onNode(nodeId)));
   const members = [...kept, ...wanted.members].sort((a, b) => a.replicaId - b.replicaId);
 
   const promoted = members.find(({ replicaId }) => operation.kind === 'promote' && replicaId === operation.replicaId);
   const predecessor = promoted && kept.find(onNode(promoted.nodeId));
-  if (promoted !== undefined && predecessor !== undefined && steps === 'joint')
+  if (promoted !== undefined && predecessor !== undefined)
     return {
       next: withReplaced({ ...configuration, members }, predecessor.replicaId, promoted, 'removed'),
       isLast: true,
@@ -64,7 +63,9 @@ export function nextStep(view: MemberView, operation: MemberOperation, steps: 'j
 
 /**
  * Returns the other member of the node that runs with the folder `incarnation`, if that member is no longer needed. This is a replacement
- * whose predecessor has come back, or a predecessor that a leader of an earlier release left behind at the promotion.
+ * whose predecessor has come back.
+ *
+ * Old rows: it may also be a predecessor that a leader of peer protocol 1 or 2 left behind at the promotion.
  */
 function surplusMember({ configuration, isConnected }: MemberView, incarnation: string): GroupMember | undefined {
   const running = configuration.members.find((member) => member.incarnation === incarnation);

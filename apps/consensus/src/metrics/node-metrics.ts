@@ -41,9 +41,3 @@ export function exposeNode(metrics: Metrics, node: ConsensusNode, repair: SelfRe
     { labels: {}, value: repair.corruption === undefined ? 0 : 1 },
   ]);
 }
-
-/** Adds the histogram that release 0.1.0 had for the durable writes of the log, with its buckets. */
-export function firstSyncHistogram(metrics: Metrics): { observe(seconds: number): void } {
-  const buckets = [0.0001, 0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.5, 1];
-  return metrics.histogram('synod_fsync_seconds', 'Deprecated: use synod_wal_sync_seconds.', buckets);
-}

@@ -54,9 +54,6 @@ interface Gathered extends Traced {
   readonly waiter: Waiter;
 }
 
-/** Error of a batch that was not proposed, because a member of an earlier release has become the leader. */
-class TakesNoBatches extends Error {}
-
 /**
  * Sends requests to the current leader, which may be this member itself. Repeats a failed request only if the request had no effect or is
  * harmless to execute twice.
@@ -165,7 +162,7 @@ export class LeaderAccess {
   /** Sends the commands that return no values to the leader as one request, and every other command by itself. */
   private forward(gathered: readonly Gathered[]): void {
     const { leader = this.self } = this.group.status();
-    const mayShare = gathered.length > 1 && leader !== this.self && this.link.takesBatches(leader);
+    const mayShare = gathered.length > 1 && leader !== this.self;
     const shared: Gathered[] = [];
     for (const each of gathered) {
       if (mayShare && each.span === undefined && hasSmallResult(decodeCommand(each.command).command)) {
@@ -186,7 +183,7 @@ export class LeaderAccess {
     } catch (error) {
       const wasFull = error instanceof EtcdError && error.code === 'too-many-requests';
       for (const each of gathered) {
-        if (error instanceof TakesNoBatches || (wasFull && isRelease(each.command))) this.forwardAlone(each);
+        if (wasFull && isRelease(each.command)) this.forwardAlone(each);
         else this.fail(each, error);
       }
     }
@@ -222,10 +219,8 @@ export class LeaderAccess {
 
   private attempt(request: LeaderRequest, timeoutUs: number): Promise<LeaderResponse> {
     const { leader } = this.group.status();
-    if (leader !== undefined && leader !== this.self) {
-      if (request.kind === 'propose-all' && !this.link.takesBatches(leader)) throw new TakesNoBatches();
+    if (leader !== undefined && leader !== this.self)
       return this.whileLeading(leader, this.link.ask(leader, request, timeoutUs));
-    }
     return this.within(timeoutUs, this.leaderOperations.answer(request));
   }
 

@@ -18,9 +18,6 @@ import { decodeCommand } from '../state/command-codec';
 /** Maximum number of forwarded requests in progress on this member. It exceeds the sum of what the links of six followers can carry. */
 const FORWARDED_INFLIGHT_MAX = 65_536;
 
-/** First version of the peer protocol with the request `propose-all`. */
-const BATCHES_VERSION = 3;
-
 /** Error for a connection that broke after a request was sent. The leader may have executed the request. */
 export class LinkBroken extends SynodError {
   constructor(cause: SynodError) {
@@ -37,8 +34,6 @@ export interface LeaderLink {
    * @throws {SynodError} see `RequestStream.request`
    */
   ask(leader: NodeId, request: LeaderRequest, timeoutUs: number): Promise<LeaderResponse>;
-  /** Reports whether a member knows the request `propose-all`. */
-  takesBatches(member: NodeId): boolean;
   /** Reports whether requests do not reach a member, although its heartbeats arrive. */
   cannotCall(member: NodeId): boolean;
   /** Checks the link to a member in the background, because an answer is late. */
@@ -85,8 +80,6 @@ export class LeaderLinks implements LeaderLink {
     private readonly ports: LinkPorts,
     /** Peer address of each member, by node id. Updated when the members change. */
     private readonly addresses: ReadonlyMap<NodeId, string>,
-    /** Returns the version of the peer protocol that a member speaks; undefined if the member is not connected. */
-    private readonly versionOf: (member: NodeId) => number | undefined = () => undefined,
     isResponsive: (member: NodeId) => boolean = () => false,
     /** Called when `cannotCall` has become true for a member. */
     failed: () => void = () => undefined,
@@ -100,10 +93,6 @@ export class LeaderLinks implements LeaderLink {
 
   suspect(member: NodeId): void {
     this.checks.suspect(member);
-  }
-
-  takesBatches(member: NodeId): boolean {
-    return (this.versionOf(member) ?? 0) >= BATCHES_VERSION;
   }
 
   async ask(leader: NodeId, request: LeaderRequest, timeoutUs: number): Promise<LeaderResponse> {

@@ -53,7 +53,7 @@ export class Leases {
     ttlSeconds: bigint,
     caller: Caller = 'client',
   ): Promise<{ readonly revision: Revision; readonly id: LeaseId; readonly ttlSeconds: bigint }> {
-    const { proposals, keySpaces, store, gatekeeper } = this.parts;
+    const { proposals, gatekeeper } = this.parts;
     const isService = identityOf(caller) === 'service';
     if (!isService) proposals.admit(0);
     // With a chosen id, a node could take the place of another node's expired lease.
@@ -66,9 +66,7 @@ export class Leases {
     const raised = ttlSeconds < this.ttlMinSeconds ? this.ttlMinSeconds : ttlSeconds;
     for (;;) {
       const chosen = id === 0n ? this.drawId() : id;
-      // Members of older releases cannot read `forCluster`. The key spaces are separated only when no such member is left.
-      const understood = gatekeeper.secure || keySpaces.areSeparate(store);
-      const forCluster = isService && understood ? ({ forCluster: true } as const) : {};
+      const forCluster = isService ? ({ forCluster: true } as const) : {};
       const grant = { kind: 'lease-grant', id: chosen, ttlSeconds: raised, ...forCluster } as const;
       const result = await proposals.propose(grant, caller);
       if (id === 0n && result.kind === 'refused' && result.error === 'lease-exists') continue;

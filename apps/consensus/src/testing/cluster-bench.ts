@@ -127,8 +127,6 @@ export class ClusterBench {
   /** Whether to drop the leader's reply to the next forwarded request. The leader still executes the request. */
   loseNextForwardedAnswer = false;
   readonly leaderships: string[] = [];
-  /** Whether to simulate a member whose release predates the separate key space for internal keys. */
-  hasOlderMember = false;
   private readonly log = new SharedLog();
   private seed = 0;
 
@@ -183,7 +181,6 @@ export class ClusterBench {
     const store = new MemoryStore();
     const random: Random = { below: () => 0, bytes: (size) => Buffer.alloc(size, ++this.seed) };
     const link: LeaderLink = {
-      takesBatches: () => true,
       cannotCall: () => false,
       suspect: () => undefined,
       ask: async (leader, request) => {
@@ -218,7 +215,6 @@ export class ClusterBench {
           const instance = this.member(`n${member}`).group.status().appliedThrough;
           return { instance, hasAll: instance === this.log.commands.length };
         },
-        allSpeak: () => !this.hasOlderMember,
         change: () => Promise.reject(new SynodError('unimplemented', 'the members of this cluster are fixed')),
       },
       link,

@@ -29,7 +29,7 @@ export interface Lock {
   /** Lease ids of the holder, and then of the first waiters. */
   queue: string[];
   waiterCount: number;
-  /** Process that holds the lock; absent for an election, for etcdctl and for older clients. */
+  /** Process that holds the lock; absent for an election, and for other clients of etcd. */
   holder?: { host: Shown; pid: number; sinceMs: number } | undefined;
 }
 

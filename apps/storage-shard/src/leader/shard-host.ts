@@ -55,11 +55,8 @@ export interface ShardHostParts {
   readonly lockPatience: Patience;
   readonly watches: WatchHooks;
   readonly recentGets: RecentGetCounts;
-  /** Returns the retention time. Returns undefined during an upgrade, when garbage collection is disabled. */
-  readonly retentionMs: () => number | undefined;
-  /** Reports whether all replicas understand a commit that lists its participants. */
-  readonly listsParticipants: () => boolean;
-  readonly hasOrderedSpan: () => Promise<boolean>;
+  /** Returns the retention time. */
+  readonly retentionMs: () => number;
   /** Reports whether a key may belong to this shard. What splits have left of these keys is in its `Ownership`. */
   readonly owns: (key: Buffer) => boolean;
   /** Reports whether a key of a range may belong to this shard. */

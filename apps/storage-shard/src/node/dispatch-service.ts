@@ -1,7 +1,6 @@
 import { type Guard, identifyWith, type Permit } from '@synod/access';
 import { type Budget, Dispatchers } from '@synod/dispatch';
 import {
-  type ChangesRequest,
   CLIENT_METHODS,
   dispatchProtocol,
   findNamespaces,
@@ -13,10 +12,10 @@ import {
   QUEUES_PREFIX,
   watchedRange,
 } from '@synod/messages';
-import { decodeSettings, QueueKeys, restricts } from '@synod/queues';
+import { QueueKeys } from '@synod/queues';
 import type { ClientPorts } from '@synod/routing';
 import { type Caller, type Scheduler, serveRequests, SynodError, UNLIMITED, type Work } from '@synod/runtime';
-import { BARE_COUNTS, findQueues, queueOf, readPage, type StoreClient } from '@synod/store-client';
+import { BARE_COUNTS, findQueues, readPage, type StoreClient } from '@synod/store-client';
 import type { ShardId } from '@synod/two-phase-commit';
 import type { BackgroundTask } from '../maintenance/background-task';
 import type { RequestNode } from '../requests/declaration';
@@ -84,21 +83,6 @@ export class DispatchService implements BackgroundTask {
     return [...byQueue].flatMap(([queue, counts]) => (counts === undefined ? [] : { queue, ...counts }));
   }
 
-  /**
-   * Shuts the workers of store version 4 out of a queue that is paused or has limits. They find their messages by a watch of `due/`.
-   * Returns undefined for any other watch.
-   * @throws {SynodError} `failed-precondition`
-   */
-  checkWatch({ keys: { key, isPrefix }, shard, otherShards }: ChangesRequest): Promise<void> | undefined {
-    const keys = isPrefix ? queueOf(key) : undefined;
-    if (keys?.due !== key.toString() || ![shard, ...otherShards].includes(this.shardOf(keys))) return undefined;
-    return this.store.direct.get(Buffer.from(keys.settings)).then(({ value }) => {
-      if (!restricts(decodeSettings(value?.toString()))) return;
-      const reason = 'the queue is paused or has limits, which this worker would ignore; upgrade synod in this process';
-      throw new SynodError('failed-precondition', reason);
-    });
-  }
-
   private async handle(request: QueueRequest, caller: Caller | undefined, work: Work): Promise<QueueResponse> {
     const permit = await this.guard.admit(
       caller,
@@ -135,9 +119,9 @@ export class DispatchService implements BackgroundTask {
   }
 
   private async discover(): Promise<void> {
-    const { routing, router, timestamps } = this.store;
+    const { router, timestamps } = this.store;
     const nowUs = this.ports.clock.monotonicUs();
-    if (nowUs - this.discoveredUs < DISCOVERY_US || !routing.store.supports('dispatchers')) return;
+    if (nowUs - this.discoveredUs < DISCOVERY_US) return;
     this.discoveredUs = nowUs;
     const paging = { readTs: await timestamps.nextFor(UNLIMITED), keysOnly: true };
     const firstKeys = async (prefix: string, start: Buffer, limit: number): Promise<Buffer[]> =>

@@ -181,7 +181,7 @@ it('a mutation whose keys lie on several shards gets an error, and does not look
   expect(results).toMatchObject([{ written: false, error: { kind: 'wrong-shard' } }]);
 });
 
-describe('Mutate with the fields of store version 6', () => {
+describe('Mutate with deadlines and deletions', () => {
   const key = Buffer.from('n');
   const counted = { key, change: 'increment', increment: '2', deadline: '9000000', reportDeadline: true } as const;
 
@@ -192,11 +192,6 @@ describe('Mutate with the fields of store version 6', () => {
     expect((await mutate([counted])).results).toMatchObject([{ number: 2, deadline: '9000000' }]);
     for (const written of [true, false])
       expect((await mutate([{ key, change: 'deleteIfExists' }])).results).toMatchObject([{ written }]);
-  });
-
-  it('fails before the upgrade is finalized', async () => {
-    const { mutate } = await served();
-    expect((await mutate([counted])).results).toMatchObject([{ error: { kind: 'failed-precondition' } }]);
   });
 
   it('refuses report_deadline without an increment', async () => {

@@ -1,4 +1,3 @@
-import { DEFAULT_SETTINGS, settingsCodec, settingsKey } from '@synod/metadata';
 import { type SimNode, World } from '@synod/simulation';
 import type { StorageNode } from './storage-node';
 import { commitOf, handleOf, onePhaseOf, prepareOf, readOf } from '../testing/requests';
@@ -49,21 +48,6 @@ describe('storage nodes', () => {
       expect(await valueOf(cluster, 0, key)).toBe('during');
     },
   );
-
-  it('refuse a time to live while an upgrade is unfinished', async () => {
-    const cluster = await bootstrapped(1);
-    cluster.coordination.put(settingsKey(), settingsCodec.encode(DEFAULT_SETTINGS));
-    const mutations = [{ kind: 'increment', key: Buffer.from(cluster.keyOf(0)), by: 1, ttlMs: 1 }] as const;
-    const request = {
-      kind: 'mutate',
-      shard: 0,
-      session: await cluster.now(),
-      sequence: 1,
-      mutations,
-      wait: false,
-    } as const;
-    await expect(cluster.ask(request)).rejects.toThrow('synod upgrade finalize');
-  });
 
   it('resume from their logs when all lose power at once', async () => {
     const cluster = await bootstrapped(5);

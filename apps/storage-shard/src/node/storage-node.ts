@@ -3,15 +3,7 @@ import { type BootstrappedCluster, foundSpan, Registration, type StoreChange } f
 import { type Caller, Patience, serveRequests, SynodError, URGENT, type Work } from '@synod/runtime';
 import { type AnswerTo, storageProtocol, type StorageRequest, type StorageResponse } from '@synod/messages';
 import type { GroupStatus, NodeId, ReconfigurableGroup } from '@synod/groups';
-import {
-  DirectClient,
-  OrderedSpan,
-  RecentReader,
-  Routing,
-  ShardRouter,
-  SnapshotHolds,
-  TimestampClient,
-} from '@synod/routing';
+import { DirectClient, RecentReader, Routing, ShardRouter, SnapshotHolds, TimestampClient } from '@synod/routing';
 import { StoreWatches } from '@synod/store-client';
 import type { ShardId } from '@synod/two-phase-commit';
 import { REST_US_MAX } from '../maintenance/active-shards';
@@ -353,11 +345,8 @@ export class StorageNode implements RequestNode {
       router: this.local,
       watches: this.watches,
       recentGets: this.recentGets,
-      retentionMs: () =>
-        this.routing.store.supports('garbage-collection') ? this.routing.store.settings.retentionMs : undefined,
-      listsParticipants: () => this.routing.store.supports('listed-participants'),
+      retentionMs: () => this.routing.store.settings.retentionMs,
       owns: (key) => isChild || this.routing.map.rootOf(key) === shard,
-      hasOrderedSpan: () => new OrderedSpan(this.router).exists(),
       overlaps: (range) => isChild || this.routing.map.rootsOf(range).includes(shard),
       addressOf: (node) => this.routing.find('storage-shard', node)?.address,
       ...(shardOptions === undefined ? {} : { options: shardOptions }),

@@ -135,7 +135,6 @@ async function send(request: StorageRequest, work: Work = URGENT): Promise<strin
   const node: Partial<RequestNode> = {
     replicas: { hosts },
     watches: new NodeWatches(() => hosts, host.parts.ports),
-    dispatch: { checkWatch: () => undefined },
     hostOf: () => host,
   };
   const declaration = declarationOf(request);

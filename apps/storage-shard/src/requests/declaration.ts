@@ -63,7 +63,6 @@ export interface RequestNode {
   readonly router: Pick<ShardRouter, 'send' | 'listHere' | 'divider' | 'waits'>;
   readonly watches: NodeWatches;
   readonly accounts: Pick<NodeAccounts, 'steps'>;
-  readonly dispatch: { checkWatch(request: RequestOf<'changes'>): Promise<void> | undefined };
   readonly admission: { readonly pong: AnswerTo<'ping'> };
   readonly digests: { readonly exchange: { answer(request: RequestOf<'digest'>): Answer<'digest'> } };
   readonly withdrawal: { expel(request: RequestOf<'expel'>): Answer<'expel'> };

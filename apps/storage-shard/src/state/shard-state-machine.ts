@@ -1,15 +1,7 @@
 import { invariant } from '@synod/invariant';
 import type { StateMachine } from '@synod/groups';
 import { type BatchResult, isDefinitionKey, writesOf } from '@synod/messages';
-import {
-  crc32,
-  type PointStore,
-  type PointTransaction,
-  STORE_VERSION,
-  readRange,
-  SynodError,
-  storeSupports,
-} from '@synod/runtime';
+import { crc32, type PointStore, type PointTransaction, STORE_VERSION } from '@synod/runtime';
 import {
   beganBefore,
   type Change,
@@ -83,6 +75,9 @@ export interface LockEvent {
   readonly lock: Lock;
 }
 
+/** First store version in which a new cluster stores each value once. */
+const FIRST_VERSION_WITHOUT_DUPLICATES = 4;
+
 /**
  * Replicated state machine of a shard. Applies mutations and the steps of two-phase commit to the shard's rows. Results depend only on the
  * log, so every replica computes the same results.
@@ -94,7 +89,7 @@ export class ShardStateMachine implements StateMachine<ShardResult> {
   rows!: ShardRowsReader;
   /**
    * Highest timestamp applied, including commit timestamps. Invariant `shard-timestamps-increase`: every later write has a higher one.
-   * It is no bound for the stored versions: release 0.1 did not keep it, so a shard of that release has 0 until its next write.
+   * Old rows: folder format 1 did not keep it, so such a shard has 0 until its next write. It is thus no bound for the stored versions.
    */
   highestTs: Timestamp = 0n;
   sessions = new Sessions();
@@ -114,7 +109,7 @@ export class ShardStateMachine implements StateMachine<ShardResult> {
     /** Store version in which the cluster was created. The default is safe for a reader: it loses no version of an older layout. */
     initialStoreVersion = STORE_VERSION,
   ) {
-    this.beganWithDuplicates = !storeSupports(initialStoreVersion, 'begins-in-current-layout');
+    this.beganWithDuplicates = initialStoreVersion < FIRST_VERSION_WITHOUT_DUPLICATES;
   }
 
   get limits(): GcLimits {
@@ -122,8 +117,10 @@ export class ShardStateMachine implements StateMachine<ShardResult> {
   }
 
   /**
-   * Whether the shard still has the layout of store versions 1 and 2, in which the history holds a duplicate of each newest version. The
-   * answer depends only on the cluster's record and the shard's log, so all replicas change their layout at the same log entry: the cutover.
+   * Whether the history still holds a duplicate of each newest version.
+   *
+   * Old rows: a cluster that began in store version 1 to 3 has this layout until the cutover. The answer depends only on the cluster's
+   * record and the shard's log, so all replicas change their layout at the same log entry.
    */
   get keepsDuplicates(): boolean {
     return this.beganWithDuplicates && this.memory.limits.cutoverTs === undefined;
@@ -135,13 +132,8 @@ export class ShardStateMachine implements StateMachine<ShardResult> {
   }
 
   async preload(prefix: Buffer, store: PointStore): Promise<void> {
-    const keys = new RowKeys(prefix);
-    const rows = new ShardRowsReader(store, keys, this.memory);
-    const [prepared, sessions] = await Promise.all([
-      rows.allPrepared(),
-      rows.allSessions(),
-      rejectFirstLayout(store, keys),
-    ]);
+    const rows = new ShardRowsReader(store, new RowKeys(prefix), this.memory);
+    const [prepared, sessions] = await Promise.all([rows.allPrepared(), rows.allSessions()]);
     this.preloaded = { prefix, prepared, sessions };
   }
 
@@ -425,14 +417,4 @@ export class ShardStateMachine implements StateMachine<ShardResult> {
       this.events.push({ kind: 'released', lock: before.lock });
     }
   }
-}
-
-/** Rejects a snapshot from a node with folder format 1. Reads would not find its values, because they lie in rows of another kind. */
-async function rejectFirstLayout(store: PointStore, keys: RowKeys): Promise<void> {
-  const former = await readRange(store, { ...keys.all(ROWS.formerVersions), limit: 1 });
-  if (former.length === 0) return;
-  throw new SynodError(
-    'failed-precondition',
-    'a storage node of an earlier release sent a snapshot; upgrade all storage nodes, then start this node again',
-  );
 }

@@ -1,6 +1,6 @@
 import { ManualTime } from '@synod/metadata/testing';
 import { isJobRowKey, isOrderedKey, type StorageRequest, type StorageResponse } from '@synod/messages';
-import { noProbes, Patience, silentLog, STORE_VERSION, storeSupports, SynodError } from '@synod/runtime';
+import { noProbes, Patience, silentLog, STORE_VERSION, SynodError } from '@synod/runtime';
 import { MemoryStore } from '@synod/runtime/testing';
 import type { ShardId, Timestamp } from '@synod/two-phase-commit';
 import { LOCK_ABANDONED_US } from '../leader/recovery/recovery';
@@ -39,8 +39,7 @@ export class ShardBench {
   readonly reached = new Set<string>();
   /** Last timestamp that the oracle has issued. Tests may change it. */
   clock: Timestamp = 0n;
-  /** Retention time; undefined simulates an unfinished upgrade. */
-  retentionMs: number | undefined = 1_000;
+  retentionMs = 1_000;
   /** While true, the timestamp oracle does not answer. */
   oracleHeld = false;
   private heldOracle: (() => void)[] = [];
@@ -156,10 +155,8 @@ export class ShardBench {
         timestamps,
         router: { send: (request) => this.route(request.shard, request) as never },
         retentionMs: () => this.retentionMs,
-        listsParticipants: () => storeSupports(this.initialStoreVersion, 'listed-participants'),
         owns: (key) => key.toString('latin1').startsWith(`${shard}/`) || isJobRowKey(key) || isOrderedKey(key),
         overlaps: ({ start }) => made.parts.owns(start),
-        hasOrderedSpan: () => Promise.resolve(this.lateShards.length > 0),
         addressOf: (node) => `${node}:2500`,
         options,
       });

@@ -89,7 +89,7 @@ export { bySpan, outlineShards, type ShardOutline, type SpannedState } from './s
 export { Roster, votersOf } from './store/roster';
 export { disputedShards, uncomparedShards } from './store/comparisons';
 export { underReplicated } from './store/under-replication';
-export { splitsForNodes, splitsUnasked } from './store/growth';
+export { splitsForNodes } from './store/growth';
 export { orderSplit, publishSplit } from './store/split-orders';
 export { presentSpans, spanCodec, spanKey, spansAfter, spansPrefix, type SpanPlacement } from './store/spans';
 export {

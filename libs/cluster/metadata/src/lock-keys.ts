@@ -39,7 +39,7 @@ export function encodeHolder({ host, pid, since }: LockHolder): Buffer {
   return Buffer.from(JSON.stringify({ host, pid, since: since.toISOString() }));
 }
 
-/** Returns the holder that the value of a lock's key names. Returns undefined for the keys of elections, etcdctl and older clients. */
+/** Returns the holder that the value of a lock's key names. Returns undefined for the keys of elections, and of other clients of etcd. */
 export function decodeHolder(value: Buffer): LockHolder | undefined {
   try {
     const { host, pid, since } = HOLDER.parse(JSON.parse(value.toString('utf8', 0, HOLDER_BYTES_MAX)));

@@ -25,9 +25,9 @@ export interface StoreSettings {
   readonly splitLoad?: number | undefined;
   /** Time from which a query or a list is logged as slow; by default `SLOW_QUERY_MS_DEFAULT`. */
   readonly slowQueryMs?: number | undefined;
-  /** Whether an upgrade has left a store version whose engine could damage rows. Each shard then compares its replicas once. */
+  /** Old rows: whether the cluster ran at store version 1 to 3, whose engine could damage rows. Each shard then compares its replicas once. */
   readonly comparesAfterUpgrade?: boolean | undefined;
-  /** Whether hashed shards split by themselves, which shuts out SDKs before 0.3.0. Only the bootstrap sets it, for `--shards auto`. */
+  /** Whether hashed shards split by themselves. Only the bootstrap sets it, for `--shards auto`. */
   readonly autoSplits?: boolean | undefined;
   /** Whether any namespace has a quota. Only then do the storage nodes follow the quotas' records. Only `setQuota` sets it. */
   readonly hasQuotas?: boolean | undefined;

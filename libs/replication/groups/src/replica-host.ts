@@ -346,11 +346,6 @@ export class ReplicaHost {
     return this.peers.roundTrips.quorumUs;
   }
 
-  /** Returns the version of the peer protocol that a node speaks; undefined if the node is not connected. */
-  versionOf(nodeId: NodeId): number | undefined {
-    return this.peers.versionOf(nodeId);
-  }
-
   statuses(): GroupStatus[] {
     return [...this.groups_.values()].map((group) => group.status());
   }

@@ -74,7 +74,7 @@ export async function findQueues(
 }
 
 /** Returns the queue to which a key belongs, if there is one. */
-export function queueOf(key: Buffer): QueueKeys | undefined {
+function queueOf(key: Buffer): QueueKeys | undefined {
   const namespace = Namespace.ofKey(key);
   const name = queueNameOf(namespace.keys.remove(key));
   return name === undefined ? undefined : new QueueKeys(name, namespace);

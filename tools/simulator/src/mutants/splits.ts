@@ -14,11 +14,11 @@ export const SPLITS_MUTANTS: readonly Mutant[] = [
     area: 'growth',
     breaks: 'A hashed shard splits by itself only with --shards auto.',
     file: 'libs/cluster/metadata/src/store/growth.ts',
-    find: 'autoSplits === true && ',
-    replace: '',
+    find: 'state.settings.autoSplits !== true',
+    replace: 'false',
     test: {
       file: 'libs/cluster/metadata/src/store/growth.spec.ts',
-      title: 'a shard splits for nodes only with auto, and after a finished upgrade',
+      title: 'a shard splits for nodes only with auto',
     },
   },
   {

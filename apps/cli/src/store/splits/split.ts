@@ -1,7 +1,6 @@
 import { Command } from 'commander';
 import { outlineShards, readStoreState, type ShardOutline, type SpannedState } from '@synod/metadata';
 import { spanText } from '@synod/records';
-import { storeSupports } from '@synod/runtime';
 import { confirm } from '../../confirmation';
 import { type EndpointOptions, withClient, withEndpoints } from '../../session';
 import { SYNOD } from '../../terminal';
@@ -14,14 +13,10 @@ interface SplitOptions extends EndpointOptions {
   readonly yes?: boolean;
 }
 
-const WARNING = `A split cannot be undone, and it shuts out programs with an SDK before 0.3.0. They get an error for the keys
-that move, and for lists, watches and backups. Upgrade these programs first.
-`;
-
 export function splitCommand(): Command {
   return (
     withEndpoints(new Command('split'))
-      .description('Split hashed shards in half, and wait. This cannot be undone, and shuts out SDKs before 0.3.0.')
+      .description('Split hashed shards in half, and wait. This cannot be undone.')
       .argument('<shard...>', 'numbers of the shards', (text, earlier: number[] | undefined) => [
         ...(earlier ?? []),
         parseCount(text),
@@ -34,13 +29,10 @@ export function splitCommand(): Command {
 
 function split(shards: readonly number[], options: SplitOptions): Promise<void> {
   return withClient(options, async ({ etcd }) => {
-    const before = await readStoreState(etcd);
-    if (!storeSupports(before.settings.storeVersion, 'splits'))
-      throw new Error(`a split needs a finished upgrade; see "${SYNOD} upgrade"`);
-    const outlines = outlineShards(before);
+    const outlines = outlineShards(await readStoreState(etcd));
     const cuts = [...new Set(shards)].map((shard) => ({ shard, slot: cutOf(shard, outlines) }));
-    process.stderr.write(WARNING);
-    if (options.yes !== true) await confirm(`Split ${countText(cuts.length, 'shard')}?`, 'nothing was split');
+    if (options.yes !== true)
+      await confirm(`A split cannot be undone. Split ${countText(cuts.length, 'shard')}?`, 'nothing was split');
     const children: number[] = [];
     for (const cut of cuts) children.push((await order(etcd, ADMIN.SplitShard, cut)).child);
     const { descriptors } = await followStore(etcd, (store) => progressOf(store, children));

@@ -42,7 +42,7 @@ export class GcRequests {
     private readonly state: ShardStateMachine,
     private readonly leadership: Leadership,
     private readonly timestamps: TimestampSource,
-    private readonly retentionMs: () => number | undefined,
+    private readonly retentionMs: () => number,
   ) {}
 
   /**
@@ -53,7 +53,8 @@ export class GcRequests {
     checkTimestamp(readTs, 'readTs');
     if (shard !== SAFE_POINT_SHARD)
       throw new SynodError('invalid-argument', `shard is ${shard}: send holds to shard ${SAFE_POINT_SHARD}`);
-    const retentionMs = this.admit();
+    this.leadership.current();
+    const retentionMs = this.retentionMs();
     const nowTs = await this.timestamps.next(1);
     const ageMaxMs = retentionMs + Math.min(PROTECTION_MAX_MS, PROTECTION_RETENTIONS_MAX * retentionMs);
     if (readTs < nowTs - spanOf(ageMaxMs)) throw snapshotExpired(readTs);
@@ -69,7 +70,7 @@ export class GcRequests {
   async raise(request: RequestOf<'raise-floor'>): Promise<AnswerTo<'raise-floor'>> {
     for (const field of ['safePoint', 'horizon', 'clockTs'] as const) checkTimestamp(request[field], field);
     if (request.cutoverTs !== undefined) checkTimestamp(request.cutoverTs, 'cutoverTs');
-    this.admit();
+    this.leadership.current();
     this.clockTs = later(this.clockTs, request.clockTs);
     const before = this.state.limits;
     // A wrong horizon would break an invariant on every replica. A correct horizon fails only here, on a deposed leader.
@@ -118,14 +119,6 @@ export class GcRequests {
     if (highestTs > limits.horizon) return false;
     const { done = false } = await rows.endedTxns(limits.horizon, this.idLimitTs, 1).next();
     return done;
-  }
-
-  /** Checks that this replica is the leader and that garbage collection is enabled. Returns the retention time in milliseconds. */
-  private admit(): number {
-    this.leadership.current();
-    const retentionMs = this.retentionMs();
-    if (retentionMs !== undefined) return retentionMs;
-    throw new SynodError('failed-precondition', 'the store collects nothing before `synod upgrade finalize`');
   }
 }
 

@@ -1,5 +1,5 @@
 import { DEFAULT_SETTINGS } from '@synod/metadata';
-import { silentLog, STORE_VERSION, type StoreFeature, storeSupports, SynodError } from '@synod/runtime';
+import { silentLog, STORE_VERSION, SynodError } from '@synod/runtime';
 import type { Timestamp } from '@synod/two-phase-commit';
 import { prefixOf } from '../../state/shard-groups';
 import { ROWS } from '../../state/rows/shard-rows';
@@ -21,20 +21,16 @@ import { GcRequests } from './gc-requests';
 import { spanOf } from '../../state/rows/timestamps';
 
 const EXPIRED = { kind: 'expired' };
-const store = {
-  settings: { ...DEFAULT_SETTINGS, retentionMs: 1_000 },
-  supports: (feature: StoreFeature): boolean => storeSupports(store.settings.storeVersion, feature),
-};
+const store = { settings: { ...DEFAULT_SETTINGS, retentionMs: 1_000 } };
 let bench: ShardBench;
 let driver: SafePointDriver;
 let routing: { shardCount: number; store: typeof store; readMap: () => Promise<unknown> };
 
 beforeEach(() => createCluster(STORE_VERSION));
 
-function createCluster(storeVersion: number, lateShards: readonly number[] = []): void {
-  bench = new ShardBench(2, { collectRows: 2, sessionRetentionMs: 5_000 }, storeVersion, lateShards);
+function createCluster(initialStoreVersion: number, lateShards: readonly number[] = []): void {
+  bench = new ShardBench(2, { collectRows: 2, sessionRetentionMs: 5_000 }, initialStoreVersion, lateShards);
   routing = { shardCount: 2 - lateShards.length, store, readMap: () => Promise.resolve() };
-  store.settings.storeVersion = storeVersion;
   const node = {
     replicas: { hosts: new Map([[0, { leads: true }]]) },
     routing,
@@ -173,14 +169,12 @@ it('a forgotten commit is neither repeated nor reported as aborted', async () =>
   await expect(bench.ask({ kind: 'status', shard: 0, txn })).rejects.toMatchObject(EXPIRED);
 });
 
-it('the record of an undated id stays until the upgrade is finalized, and then expires for good', async () => {
+it('the record of an undated id stays until the cutover, and then expires for good', async () => {
   createCluster(2);
   const commit = () => bench.ask(onePhaseOf(0, { txn: 'undated', priority: bench.now(), writes: { '0/a': 'x' } }));
   await commit();
   const record = committed(bench.clock);
-  await pass(5);
   expect(await commit()).toEqual({ kind: 'record', record });
-  store.settings.storeVersion = STORE_VERSION;
   await pass(6);
   await bench.failOver(0);
   expect(await commit()).toMatchObject({ kind: 'conflict', final: false });
@@ -231,26 +225,18 @@ it('a new cluster stores its first value once, also after a restart', async () =
   expect(versionRows()).toBe(2);
 });
 
-it('a cluster that began in store version 3 stores values twice until its first round, as that release does', async () => {
-  createCluster(3);
-  await write({ '0/a': 'x' });
-  expect(versionRows()).toBe(2);
-  await pass(4);
-  await bench.failOver(0);
-  await write({ '0/b': 'x' });
-  expect(versionRows()).toBe(2);
-});
-
-it('values are stored twice until the upgrade is finalized, and once afterwards', async () => {
-  createCluster(2);
-  await write({ '0/a': 'x' });
-  await pass(8);
-  expect(versionRows()).toBe(2);
-  store.settings.storeVersion = STORE_VERSION;
-  await pass(2);
-  await write({ '0/b': 'x' });
-  expect(versionRows()).toBe(2);
-});
+it.each([1, 2, 3])(
+  'a cluster that began in store version %i stores values twice until its first round',
+  async (version) => {
+    createCluster(version);
+    await write({ '0/a': 'x' });
+    expect(versionRows()).toBe(2);
+    await pass(4);
+    await bench.failOver(0);
+    await write({ '0/b': 'x' });
+    expect(versionRows()).toBe(2);
+  },
+);
 
 it('the collection of a deletion does not abort a transaction that has read the deletion', async () => {
   const deletedTs = await write({ '0/a': undefined });
@@ -266,15 +252,6 @@ it('a deposed leader that has not collected a deletion gives no final refusal', 
   await write({ '0/a': undefined });
   const answer = await bench.ask(onePhaseOf(0, { txn: bench.now(), reads: { '0/a': 0n }, writes: { '0/a': 'x' } }));
   expect(answer).toMatchObject({ kind: 'conflict', final: false });
-});
-
-it('nothing new enters the log before an upgrade is finalized', async () => {
-  bench.retentionMs = undefined;
-  await write({ '0/a': undefined });
-  const apply = jest.spyOn(bench.host(0).stateMachine, 'apply');
-  await expect(hold(1n)).rejects.toMatchObject({ kind: 'failed-precondition' });
-  await pass(8);
-  expect(apply).not.toHaveBeenCalled();
 });
 
 describe('a shard that is founded late', () => {

@@ -1,4 +1,3 @@
-import { DEFAULT_SETTINGS, settingsCodec, settingsKey } from '@synod/metadata';
 import { callWithin, type SynodError } from '@synod/runtime';
 import { World } from '@synod/simulation';
 import { StoreClient } from '@synod/store-client';
@@ -69,15 +68,6 @@ describe('the probe of writes', () => {
     const { applied } = bench.progress;
     expect(await bench.check(100)).toEqual([]);
     expect(bench.progress.applied - applied).toBeLessThan(10);
-  });
-
-  it('logs nothing that a replica of the first store version cannot read', async () => {
-    const bench = await Bench.started();
-    bench.cluster.coordination.put(settingsKey(), settingsCodec.encode(DEFAULT_SETTINGS));
-    await bench.put(30_000);
-    const before = bench.progress;
-    expect(await bench.check()).toEqual([]);
-    expect(bench.progress).toEqual(before);
   });
 
   it('fails while the leader gets no timestamp', async () => {

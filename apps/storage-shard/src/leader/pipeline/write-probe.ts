@@ -8,13 +8,12 @@ import { oracleBehind, type WritePipeline } from './write-pipeline';
 
 /** Time after which the caller learns which step hangs. The probe itself goes on. */
 const ANSWER_US = 2_000_000;
-/** Collection of no garbage. It has no timestamp, so an idle shard stays idle, and replicas of earlier releases can apply it. */
+/** Collection of no garbage. It has no timestamp, so an idle shard stays idle. */
 const NO_CHANGE: ShardCommand = { kind: 'collect', versions: [], txns: [], sessionExpiryTs: 0n };
 
 export interface WriteProbeParts {
   readonly shard: ShardId;
   readonly timestamps: TimestampSource;
-  readonly retentionMs: () => number | undefined;
   readonly ports: { readonly clock: Clock; readonly timers: Timers };
 }
 
@@ -49,7 +48,6 @@ export class WriteProbe {
     this.awaited = 'a timestamp';
     if ((await this.parts.timestamps.next(1)) <= highestTs) throw oracleBehind(highestTs);
     this.awaited = 'a majority of the replicas to store a write';
-    // In a store that collects no garbage yet, a replica may not know the command.
-    return this.parts.retentionMs() === undefined ? this.leadership.barrier() : this.pipeline.append(NO_CHANGE, 0);
+    return this.pipeline.append(NO_CHANGE, 0);
   }
 }

@@ -34,16 +34,10 @@ describe('the participants in a decision record', () => {
   it.each([
     ['the other shards', { otherShards: [1] }, [1]],
     ['no shard for a commit on one shard', { alone: true }, []],
-    ['only the anchor if an earlier coordinator names none', {}, [0]],
+    ['only the anchor if the request names none', {}, [0]],
   ])('a record lists %s', async (_, fields, expected) => {
     await bench.ask({ ...commit, ...fields });
     expect(listed()).toEqual(expected);
-  });
-
-  it('store version 3 logs no list', async () => {
-    bench = new ShardBench(2, {}, 3);
-    await bench.ask({ ...commit, otherShards: [1] });
-    expect(listed()).toEqual([0]);
   });
 
   it.each([[[0]], [[2]], [[1, 1]]])('a shard rejects the list %j', async (otherShards) => {

@@ -211,7 +211,7 @@ function responseTo(outcome: VoteOutcome | Yielded): AnswerTo<Prepare> {
       // The refusal is not final, because an earlier copy of the request may have committed before the split.
       return {
         kind: 'conflict',
-        reason: 'a shard has split during the commit (a client needs synod 0.3.0 or later to follow it)',
+        reason: 'a shard has split during the commit',
         final: false,
       };
     case 'yielded': {

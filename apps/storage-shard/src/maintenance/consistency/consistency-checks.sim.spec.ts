@@ -117,18 +117,6 @@ it('a shard compares its replicas after a repair, without waiting for the period
   expect(comparedThroughId).toBe(members.find(({ nodeId }) => nodeId === 's4')!.replicaId);
 });
 
-it('no replica is outvoted until the upgrade is finalized', async () => {
-  const bench = await ledByS1(6, 2);
-  bench.set({ storeVersion: 2 });
-  await bench.pass(1);
-  plant(bench, 's3');
-  await bench.pass(6);
-  expect(bench.voters).toEqual(['s1', 's2', 's3']);
-  expect(stalemates(bench)).toBeGreaterThan(0);
-  bench.set({});
-  await bench.until(() => wrong(bench).length === 0);
-});
-
 it('a new leader continues the pass of its predecessor', async () => {
   const bench = await ledByS1(5, 4);
   pad(bench, 2);

@@ -149,10 +149,9 @@ export class ConsistencyChecks implements BackgroundTask {
   }
 
   private async run(): Promise<never> {
-    const { routing, replicas } = this.node;
+    const { replicas } = this.node;
     for (;;) {
       await this.pause(this.periodUs);
-      if (!routing.store.supports('replica-digests')) continue;
       const unchanged = [...this.checkedTs].filter(
         ([shard, ts]) => replicas.leads(shard) && replicas.hosts.get(shard)?.stateMachine.highestTs === ts,
       );
@@ -199,14 +198,12 @@ export class ConsistencyChecks implements BackgroundTask {
 
   private async comparePart(check: Check, start: Buffer, disputes: DisputeKeeper): Promise<Check | undefined> {
     const { shard } = check;
-    const afterUpgrade = this.node.routing.store.supports('comparison-after-upgrade');
     const { part, singleCount } = await this.collect(check, start);
     if (part === undefined || part.digests.length < 2) return undefined;
     const { digests, voterCount } = part;
     const proof = check.proof ?? {
       snapshotThrough: Math.max(...digests.map((each) => each.snapshotThrough)),
       highestId: Math.max(...digests.map((each) => each.replicaId)),
-      afterUpgrade,
     };
     // A learner takes part only while its move compares, so it may miss the later parts.
     const hasNewest = digests.some(({ replicaId }) => replicaId >= proof.highestId);
@@ -227,10 +224,8 @@ export class ConsistencyChecks implements BackgroundTask {
     // After an upgrade, every replica may have a few wrong rows. Removing the first odd replica would leave no majority for the others.
     const needsAll =
       verdict.kind === 'no-majority' || disputes.dispute !== undefined || this.proofs.isOwedAfterUpgrade(shard);
-    if (needsAll && this.node.routing.store.supports('disputed-rows'))
-      next = await disputes.record(() => this.list(shard, start));
-    else if (verdict.kind === 'outvoted') await this.expel(shard, part.instance, verdict.odd);
-    else this.warnOfStalemate(shard, part);
+    if (needsAll) next = await disputes.record(() => this.list(shard, start));
+    else await this.expel(shard, part.instance, verdict.odd);
     return { shard, start: next, equal: false, allAnswered, proof, singleCount };
   }
 
@@ -267,16 +262,6 @@ export class ConsistencyChecks implements BackgroundTask {
     }
   }
 
-  private warnOfStalemate(shard: ShardId, { digests }: PartDigests): void {
-    const hashes = digests.map(
-      (each) => `${each.nodeId}=${each.hash.toString(16)}${this.isCopy(shard, each) ? ' (copy)' : ''}`,
-    );
-    this.ports.log.error(
-      'the replicas of a shard differ, and no majority agrees, so all are kept; run "synod upgrade finalize", then "synod disputes"',
-      { shard, digests: hashes.join(', ') },
-    );
-  }
-
   private isDisputed(shard: ShardId): boolean {
     return this.node.replicas.hosts.get(shard)?.disputes.dispute !== undefined;
   }
@@ -293,8 +278,6 @@ export class ConsistencyChecks implements BackgroundTask {
   }
 
   private isCopy(shard: ShardId, { snapshotThrough }: { readonly snapshotThrough: number }): boolean {
-    // The previous release does not report its snapshots, so any replica may be a copy during an upgrade.
-    if (!this.node.routing.store.supports('outvoting')) return true;
     return snapshotThrough > this.proofs.verifiedThrough(shard);
   }
 

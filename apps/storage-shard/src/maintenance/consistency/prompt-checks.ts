@@ -30,7 +30,7 @@ export class PromptChecks implements BackgroundTask {
   ) {}
 
   tick(): void {
-    if (this.stopped || !this.node.routing.store.supports('disputed-rows')) return;
+    if (this.stopped) return;
     for (const { shard, host } of this.node.replicas.activeLeaders()) {
       const { disputes } = host;
       if (this.busy.has(shard) || !this.isDue(shard, disputes)) continue;
@@ -49,7 +49,7 @@ export class PromptChecks implements BackgroundTask {
 
   needs(shard: ShardId): boolean {
     const host = this.node.replicas.hosts.get(shard);
-    if (host?.leads !== true || !this.node.routing.store.supports('disputed-rows')) return false;
+    if (host?.leads !== true) return false;
     return host.disputes.dispute !== undefined || this.digests.proofs.isOwed(shard);
   }
 

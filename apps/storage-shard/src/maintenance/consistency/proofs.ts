@@ -8,8 +8,6 @@ export interface Proof {
   readonly snapshotThrough: number;
   /** Highest replica id of a voter. */
   readonly highestId: number;
-  /** Whether the upgrade was finalized. */
-  readonly afterUpgrade: boolean;
 }
 
 /** Tells which replicas have proved equal to all voters, from this node's own comparisons and from the shards' reports. */
@@ -31,7 +29,7 @@ export class Proofs {
   addIfAlone(shard: ShardId): boolean {
     const [voter, ...others] = votersOf(this.node.replicas.groups.get(shard));
     if (voter === undefined || others.length > 0) return false;
-    this.add(shard, { snapshotThrough: this.verifiedThrough(shard), highestId: voter.replicaId, afterUpgrade: true });
+    this.add(shard, { snapshotThrough: this.verifiedThrough(shard), highestId: voter.replicaId });
     return true;
   }
 
@@ -79,14 +77,13 @@ export class Proofs {
     return hasNewVoter || hasRebuiltVoter || this.isOwedAfterUpgrade(shard);
   }
 
+  /** Old rows: the engine of store versions 1 to 3 could damage rows, so each shard compares its replicas once after the upgrade. */
   isOwedAfterUpgrade(shard: ShardId): boolean {
     return this.node.routing.store.settings.comparesAfterUpgrade === true && !this.isComparedAfterUpgrade(shard);
   }
 
   private isComparedAfterUpgrade(shard: ShardId): boolean {
-    return (
-      this.latest.get(shard)?.afterUpgrade === true || this.node.routing.reportOf(shard)?.comparedAfterUpgrade === true
-    );
+    return this.latest.has(shard) || this.node.routing.reportOf(shard)?.comparedAfterUpgrade === true;
   }
 
   private comparedThroughId(shard: ShardId): number {

@@ -11,7 +11,7 @@ it('idle shards take turns, and the horizon never passes the last answer of any 
   const settled = Array.from({ length: SHARDS }, () => 0n);
   const asked: number[] = [];
   let [nowTs, horizon, overtakes] = [spanOf(3_600_000), 0n, 0];
-  const store = { settings: DEFAULT_SETTINGS, supports: () => true };
+  const store = { settings: DEFAULT_SETTINGS };
   const node = {
     replicas: { hosts: new Map([[0, { leads: true }]]) },
     routing: { shardCount: SHARDS, store, readMap: () => Promise.resolve() },
@@ -54,7 +54,7 @@ it('the horizon waits for an old transaction at the child of a split', async () 
   const time = new ManualTime();
   // Shards 0 and 1 are hashed, shard 2 is the first shard of the collections, and shard 3 is its child.
   const [map, settled] = [{ hashedCount: 2 }, [900n, 900n, 900n, 5n]];
-  const store = { settings: DEFAULT_SETTINGS, supports: () => true };
+  const store = { settings: DEFAULT_SETTINGS };
   const node = {
     replicas: { hosts: new Map([[0, { leads: true }]]) },
     routing: { shardCount: settled.length, map, store, readMap: () => Promise.resolve() },

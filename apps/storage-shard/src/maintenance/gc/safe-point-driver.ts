@@ -19,7 +19,7 @@ interface DrivingNode {
   readonly routing: {
     readonly shardCount: number;
     readMap(): Promise<unknown>;
-    readonly store: Pick<Routing['store'], 'settings' | 'supports'>;
+    readonly store: Pick<Routing['store'], 'settings'>;
   };
   readonly timestamps: TimestampSource;
 }
@@ -53,11 +53,7 @@ export class SafePointDriver implements BackgroundTask {
 
   tick(): void {
     const { replicas, routing } = this.node;
-    if (
-      this.running ||
-      !routing.store.supports('garbage-collection') ||
-      replicas.hosts.get(SAFE_POINT_SHARD)?.leads !== true
-    ) {
+    if (this.running || replicas.hosts.get(SAFE_POINT_SHARD)?.leads !== true) {
       this.waitingSinceUs = undefined;
       return;
     }
@@ -91,13 +87,12 @@ export class SafePointDriver implements BackgroundTask {
     const { horizon, clockTs } = this;
     const nowTs = await this.node.timestamps.next(1);
     const wanted = this.idle ? 0n : later(0n, nowTs - spanOf(retentionMs));
-    const proposedTs = this.node.routing.store.supports('values-stored-once') ? nowTs : undefined;
     // One log orders all protections and safe points, so a protection either stops this safe point or is refused.
     const { safePoint, cutoverTs } = await this.raise(SAFE_POINT_SHARD, {
       safePoint: wanted,
       horizon,
       clockTs,
-      cutoverTs: proposedTs,
+      cutoverTs: nowTs,
     });
     this.clockTs = nowTs;
     const reports = await this.raiseAll({ safePoint, horizon, clockTs, cutoverTs });

@@ -5,7 +5,7 @@ import type { Cancel } from '@synod/runtime';
 import type { ShardId } from '@synod/two-phase-commit';
 import type { BackgroundTask } from '../background-task';
 import type { ConsistencyChecks } from '../consistency/consistency-checks';
-import { nextAction, successors, nextSingleAction } from './next-action';
+import { nextAction, successors } from './next-action';
 import type { TaskNode } from '../replicas/shard-replicas';
 
 type Group = ReconfigurableGroup<unknown>;
@@ -98,13 +98,8 @@ export class Mover implements BackgroundTask {
     // The report must never lag by more than one step. Otherwise clients could lose track of all members. A reported configuration is also
     // established, so no crash can undo a demotion after the erasure.
     if (this.node.routing.reportOf(shard)?.version !== group.configuration.version) return undefined;
-    // A leader that knows only store version 2 could not continue a move that has removed a voter before the promotion.
-    const lost =
-      step.kind === 'promote' && !this.node.routing.store.supports('repair-before-promotion')
-        ? []
-        : this.lostVoters(group);
-    const decide = this.node.routing.store.supports('joint-configurations') ? nextAction : nextSingleAction;
-    const action = decide(leaderView(group, this.node.replicas.replication), group.status(), step, lost);
+    const view = leaderView(group, this.node.replicas.replication);
+    const action = nextAction(view, group.status(), step, this.lostVoters(group));
     this.pollLater();
     switch (action.kind) {
       case 'wait':
@@ -155,7 +150,7 @@ export class Mover implements BackgroundTask {
   private dueStep(shard: ShardId, { configuration }: Group): MoveStep | undefined {
     const { store } = this.node.routing;
     const step = nextStep(configuration, store.targetOf(shard)?.move);
-    if (step === undefined || !store.supports('moves')) return undefined;
+    if (step === undefined) return undefined;
     return store.settings.paused && step.kind !== 'remove' ? undefined : step;
   }
 

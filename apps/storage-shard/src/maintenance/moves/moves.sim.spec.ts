@@ -1,3 +1,5 @@
+import { withChanged } from '@synod/membership';
+import { isJoint } from '@synod/paxos';
 import { slotPrefix } from '@synod/groups';
 import { SynodError } from '@synod/runtime';
 import { recoverDisk } from '../disk/disk-recovery';
@@ -70,13 +72,8 @@ describe('a repair', () => {
 });
 
 describe('a moving shard', () => {
-  it.each([
-    [4, ['s1 s2 s3', 's1 s2 s3 s4?', 's1 s2? s3 s4', 's1 s3 s4']],
-    [3, ['s1 s2 s3', 's1 s2 s3 s4?', 's1 s2 s3 s4', 's1 s2? s3 s4', 's1 s3 s4']],
-  ])('never has fewer than three voters, in store version %i', async (storeVersion, reports) => {
+  it('never has fewer than three voters', async () => {
     const bench = await filled(1);
-    bench.set({ storeVersion });
-    await bench.pass(0.1);
     const seen = new Set<string>();
     const move = bench.order('s2', 's4');
     await bench.until(() => {
@@ -88,7 +85,7 @@ describe('a moving shard', () => {
       );
       return bench.isDone(move);
     });
-    expect([...seen]).toEqual(reports);
+    expect([...seen]).toEqual(['s1 s2 s3', 's1 s2 s3 s4?', 's1 s2? s3 s4', 's1 s3 s4']);
     await bench.expectOn('s1', 's3', 's4');
   });
 
@@ -265,24 +262,19 @@ describe('a moving shard', () => {
     await bench.expectOn('s1', 's2', 's3');
   });
 
-  it('keeps a lost voter until the promotion, while the previous release may lead', async () => {
+  it('ends a move that a leader of store version 3 has left with four voters', async () => {
     const bench = await filled(16);
-    bench.set({ storeVersion: 2 });
-    bench.lose('s1');
-    bench.order('s1', 's4');
-    await bench.until(() => bench.voters.includes('s4'));
-    expect(bench.voters).toEqual(['s1', 's2', 's3', 's4']);
-    await bench.until(() => !bench.voters.includes('s1'));
-  });
-
-  it('waits until the upgrade is finalized', async () => {
-    const bench = await filled(8, 1);
-    bench.set({ storeVersion: 1 });
-    bench.order('s1', 's4');
-    await bench.pass(2);
-    expect(bench.report.version).toBe(0);
-    bench.set({});
-    await bench.expectOn('s2', 's3', 's4');
+    await bench.elect('s1');
+    const group = bench.node('s1').host!.groups.get(0)!;
+    const change = group.change.bind(group);
+    // Such a leader promoted the learner alone, where the present one begins a joint configuration.
+    jest.spyOn(group, 'change').mockImplementation((next) => {
+      const learner = group.configuration.members.find(({ nodeId }) => nodeId === 's4')!;
+      return change(isJoint(next) ? withChanged(group.configuration, { ...learner, learner: false }) : next);
+    });
+    bench.order('s2', 's4');
+    await bench.until(() => bench.voters.length === 4);
+    await bench.expectOn('s1', 's3', 's4');
   });
 
   it('fails a scan that reaches the disk after the replica was erased', async () => {
@@ -320,16 +312,16 @@ describe('a damaged replica', () => {
     await bench.expectOn('s2', 's3', 's4');
   });
 
-  it('is expelled from three voters, but not from two, in store version 3', async () => {
+  it('is removed if it is a learner', async () => {
     const bench = await filled(30, 1);
-    bench.set({ storeVersion: 3 });
-    await bench.pass(0.1);
+    bench.node('s4').kill('process');
+    bench.order('s1', 's4');
+    await bench.until(() => bench.report.members.length === 4);
     const { leader, members } = bench.report;
-    const [first, second] = members.filter(({ nodeId }) => nodeId !== leader);
-    const expel = (replicaId: number) =>
-      bench.settle(bench.node(leader).host!.handle({ kind: 'expel', shard: 0, replicaId }));
-    await expect(expel(first!.replicaId)).resolves.toEqual({ kind: 'expelled' });
-    await expect(expel(second!.replicaId)).rejects.toMatchObject({ kind: 'unavailable' });
+    const { replicaId } = members.find(({ learner }) => learner)!;
+    const host = bench.node(leader).host!;
+    expect(await bench.settle(host.handle({ kind: 'expel', shard: 0, replicaId }))).toEqual({ kind: 'expelled' });
+    expect(host.groups.get(0)!.configuration.members.map((member) => member.replicaId)).not.toContain(replicaId);
   });
 
   it('is reported as the last copy if the only other member is a learner', async () => {

@@ -1,5 +1,5 @@
 import type { GroupMember, NodeId, ReconfigurableGroup } from '@synod/groups';
-import { isReady, leaderView, type Standing, withChanged, withoutMember } from '@synod/membership';
+import { keepsQuorum, leaderView, type Standing, withChanged, withoutMember } from '@synod/membership';
 import type { RequestOf, AnswerTo } from '@synod/messages';
 import type { Registration } from '@synod/metadata';
 import { hasQuorum } from '@synod/paxos';
@@ -83,13 +83,12 @@ export class Withdrawal implements BackgroundTask, Standing {
 
   /**
    * Makes a voter replace its rows by this leader's snapshot. The voter keeps its vote, so the shard tolerates as many failures as before
-   * (invariant `tolerance-never-drops`). A learner is removed instead, and so is a voter below store version 4.
+   * (invariant `tolerance-never-drops`). A learner is removed instead.
    */
   private async discard(group: ShardGroup, replicaId: number): Promise<boolean> {
     const { configuration } = group;
     const voter = votersOf(group).find((member) => member.replicaId === replicaId);
-    if (voter === undefined || !this.node.routing.store.supports('joint-configurations'))
-      return this.remove(group, replicaId);
+    if (voter === undefined) return this.removeLearner(group, replicaId);
     const marked = withChanged(configuration, { ...voter, rebuildAfter: group.status().chosenThrough });
     if ((await group.change(marked)).kind !== 'changed') return false;
     // The voter stops at the first change. It needs a snapshot from later in the log, even if the shard is idle.
@@ -97,16 +96,12 @@ export class Withdrawal implements BackgroundTask, Standing {
     return true;
   }
 
-  /**
-   * Removes another node's replica from a shard, unless the shard would lose its majority. Returns true if the replica is no longer a
-   * member.
-   */
-  private async remove(group: ShardGroup, replicaId: number): Promise<boolean> {
+  /** Removes a learner from a shard. Returns true if the replica is no longer a member. */
+  private async removeLearner(group: ShardGroup, replicaId: number): Promise<boolean> {
     if (!group.configuration.members.some((member) => member.replicaId === replicaId)) return true;
-    // Unlike a move, this removal skips the demotion. A crash can make the other voters forget the removal, so they must be a majority
-    // of the present voters too.
+    // Without a quorum that has caught up, the change would block the shard's writes.
     const view = leaderView(group, this.node.replicas.replication);
-    if (!hasQuorum(group.configuration, (voter) => voter.replicaId !== replicaId && isReady(view, voter))) return false;
+    if (!keepsQuorum(view, group.configuration)) return false;
     return (await group.change(withoutMember(group.configuration, replicaId))).kind === 'changed';
   }
 

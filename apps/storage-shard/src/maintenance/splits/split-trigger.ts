@@ -1,5 +1,5 @@
 import { placeOfKey, slotsOf, type Span } from '@synod/messages';
-import { orderSplit, splitsUnasked } from '@synod/metadata';
+import { orderSplit } from '@synod/metadata';
 import type { Key } from '@synod/two-phase-commit';
 import type { ShardHost } from '../../leader/shard-host';
 import { keyBytes } from '../../state/rows/key-text';
@@ -30,7 +30,7 @@ export class SplitTrigger implements BackgroundTask {
   tick(): void {
     const { routing, replicas } = this.node;
     const { map, store } = routing;
-    const splitsHashed = splitsUnasked(store.settings);
+    const splitsHashed = store.settings.autoSplits === true;
     if (!(map.hasOrderedSpan || splitsHashed) || store.settings.paused) return;
     const { splitBytes, splitLoad } = store.splitLimits;
     for (const { shard, host } of replicas.activeLeaders()) {

@@ -7,9 +7,7 @@ export const changes: NodeRequest<'changes'> = {
   cost: PAGE,
   async runAtNode(node, request, work) {
     node.hostOf(request.shard).checkHasSpan();
-    const result = await node.watches.changes(request, work);
-    await node.dispatch.checkWatch(request);
-    return { kind: 'changes', ...result };
+    return { kind: 'changes', ...(await node.watches.changes(request, work)) };
   },
 };
 

@@ -5,10 +5,9 @@ import {
   type AnswerTo,
   TRANSACTION_KEYS_MAX,
 } from '@synod/messages';
-import { SynodError, tooLarge } from '@synod/runtime';
-import type { NodeRequest, RequestOf, ShardRequest } from '../declaration';
+import { tooLarge } from '@synod/runtime';
+import type { NodeRequest, ShardRequest } from '../declaration';
 import { checkKeys } from './checks';
-import type { RequestHost } from '../../leader/shard-host';
 
 const NEWEST: Pick<ShardRequest<'get' | 'get-recent'>, 'callers' | 'cost' | 'countsAs' | 'validate'> = {
   callers: ['store-user', 'txn-coordinator', 'storage-shard'],
@@ -45,26 +44,9 @@ export const read: ShardRequest<'read'> = {
   },
   run(host, request, work) {
     const answer = (): Promise<AnswerTo<'read'>> => host.reads.read(request, work);
-    if (request.probesWrite) return host.writeProbe.run().then(answer);
-    return beginsOlderBackup(request) ? checkNoCollections(host).then(answer) : answer();
+    return request.probesWrite ? host.writeProbe.run().then(answer) : answer();
   },
 };
-
-const RESTORE_MARKER = Buffer.from('\0synod/restore');
-
-/** Recognizes `synod backup` of store versions up to 4 by its first read. Its scans look like those of applications, which must go on. */
-function beginsOlderBackup({ keys }: RequestOf<'read'>): boolean {
-  const [key] = keys;
-  return keys.length === 1 && key?.[0] === 0 && key.equals(RESTORE_MARKER);
-}
-
-async function checkNoCollections({ parts }: RequestHost): Promise<void> {
-  if (!(await parts.hasOrderedSpan())) return;
-  throw new SynodError(
-    'failed-precondition',
-    'the cluster has collections, which this "synod backup" would leave out; use the release of the cluster',
-  );
-}
 
 /**
  * Request for the highest ballots that this node's replicas have promised. The answer need not wait for the disk: a promise in memory only

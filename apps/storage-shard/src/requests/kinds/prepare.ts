@@ -55,9 +55,7 @@ export const commitOnePhase: ShardRequest<'commit-one-phase'> = {
   run(host, request) {
     const { alone, otherShards = alone ? [] : undefined } = request;
     // An anchor that has prepared goes on to commit, so it never answers `prepared`.
-    return vote(host, request, host.parts.listsParticipants() ? otherShards : undefined) as Promise<
-      AnswerTo<'commit-one-phase'>
-    >;
+    return vote(host, request, otherShards) as Promise<AnswerTo<'commit-one-phase'>>;
   },
 };
 

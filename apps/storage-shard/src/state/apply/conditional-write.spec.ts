@@ -7,7 +7,7 @@ import {
   type Write,
 } from '@synod/messages';
 import { STORE_VERSION } from '@synod/runtime';
-import { aborted, handleOf, onePhaseOf, prepareOf, readOf, resolveOf } from '../../testing/requests';
+import { aborted, handleOf, onePhaseOf, prepareOf, resolveOf } from '../../testing/requests';
 import { ShardBench } from '../../testing/shard-bench';
 import { decodeCommand, encodeCommand, encodedMutationsOf } from '../commands';
 import { spanOf } from '../rows/timestamps';
@@ -158,14 +158,4 @@ it('a row does not expire while a dependent is locked, and then takes the depend
     deletion,
     deletion,
   ]);
-});
-
-it('the first read of an older backup is refused once there are collections', async () => {
-  const read = readOf(0, ['\0synod/restore'], 1n);
-  const allowing = (each: ShardBench): ShardBench => {
-    jest.spyOn(each.host(0).parts, 'owns').mockReturnValue(true);
-    return each;
-  };
-  await expect(allowing(bench).ask(read)).rejects.toThrow('would leave out');
-  expect(await allowing(new ShardBench(1)).ask(read)).toMatchObject({ kind: 'read' });
 });

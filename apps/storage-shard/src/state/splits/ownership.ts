@@ -73,9 +73,9 @@ export class Ownership {
   }
 }
 
-/** Only the users of earlier releases read this error. A present client follows the split. */
+/** Returns the error that makes a client read the map of shards again. */
 export function hasSplit(shard: ShardId): SynodError {
-  return new SynodError('wrong-shard', `shard ${shard} has split, which needs the package synod 0.3.0 or later`);
+  return new SynodError('wrong-shard', `shard ${shard} has split`);
 }
 
 export function windowOf(span: Span): KeyWindow {

@@ -28,10 +28,9 @@ it.each([
   expect([1, 2, 4, 8, 16, 32].find((count) => splitsForNodes(aStore(nodeCount, count)).length === 0)).toBe(shardCount);
 });
 
-it('a shard splits for nodes only with auto, and after a finished upgrade', () => {
+it('a shard splits for nodes only with auto', () => {
   expect(splitsForNodes(aStore(5, 1))).toEqual([{ shard: 0, cut: placeOfSlot(8_192) }]);
   expect(splitsForNodes(aStore(5, 1, { autoSplits: undefined }))).toEqual([]);
-  expect(splitsForNodes(aStore(5, 1, { storeVersion: 4 }))).toEqual([]);
 });
 
 it('nodes that are down, or needed for the replicas, cause no split', () => {

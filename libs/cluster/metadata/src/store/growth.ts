@@ -1,7 +1,5 @@
 import { SLOT_COUNT } from '@synod/consistent-hashing';
 import { placeOfSlot } from '@synod/messages';
-import { storeSupports } from '@synod/runtime';
-import type { StoreSettings } from '../store-records';
 import { Roster } from './roster';
 import { outlineShards, type SpannedState } from './shard-outlines';
 import type { StoreState } from './store-state';
@@ -15,18 +13,13 @@ export interface DueSplit {
   readonly cut: string;
 }
 
-/** Reports whether hashed shards may split without an operator's order. */
-export function splitsUnasked({ autoSplits, storeVersion }: StoreSettings): boolean {
-  return autoSplits === true && storeSupports(storeVersion, 'splits');
-}
-
 /**
  * Returns the splits that give each storage node a share of the hashed keys. There are none while every node is needed for the replicas
  * of a single shard. Each half of a split may be due again.
  * @param leavingCount number of nodes that may be about to leave
  */
 export function splitsForNodes(state: SpannedState, leavingCount = 0): DueSplit[] {
-  if (!splitsUnasked(state.settings)) return [];
+  if (state.settings.autoSplits !== true) return [];
   const nodeCount = receiverCount(state) - leavingCount;
   if (nodeCount <= state.settings.replicas) return [];
   const widthMax = Math.max(1, SLOT_COUNT / (SHARDS_PER_NODE * nodeCount));
@@ -56,12 +49,11 @@ export class Growth {
     state: SpannedState,
     nowUs: number,
   ): { lastingNodes: number | undefined; splits: DueSplit[]; nextInUs: number } {
-    const { storeVersion, graceMs, replicas, paused, lastingNodes = 0 } = state.settings;
+    const { graceMs, replicas, paused, lastingNodes = 0 } = state.settings;
     const holderCount = state.nodes.filter((node) => node.state === 'active' && node.gone !== true).length;
     if (holderCount > this.holderCount) this.grewAtUs = nowUs;
     this.holderCount = holderCount;
-    if (holderCount <= replicas || !storeSupports(storeVersion, 'splits'))
-      return { lastingNodes: undefined, splits: [], nextInUs: Infinity };
+    if (holderCount <= replicas) return { lastingNodes: undefined, splits: [], nextInUs: Infinity };
     const leftUs = this.grewAtUs + 1_000 * graceMs - nowUs;
     const receivers = receiverCount(state);
     const count = Math.max(Math.min(lastingNodes, holderCount), receivers - (leftUs > 0 ? 1 : 0));

@@ -25,14 +25,14 @@ export function nextStep({ version, members }: Configuration, move: ShardMove | 
   const stepsDone = version - move.version;
   const leaving = members.find(({ replicaId }) => replicaId === remove);
   const removal = leaving && ({ kind: 'remove', replicaId: leaving.replicaId } as const);
-  // A voter is a learner two versions after the step began: after a joint configuration and its end, or after a promotion and a demotion.
-  // Without a replacement, the demotion alone takes one version.
+  // A voter is a learner two versions after the step began, when the joint configuration has ended. Without a replacement, the demotion
+  // alone takes one version. Old rows: below store version 4, the two versions were a promotion and a demotion.
   const removesAt = (step: number): boolean =>
     stepsDone === step || (stepsDone === step + 1 && leaving?.learner === true);
   if (add === undefined) return removesAt(0) ? removal : undefined;
   const added = members.find((member) => isSameFolder(member, add));
   if (added === undefined) return stepsDone === 0 ? { kind: 'add', ...add } : undefined;
-  // Below store version 4, the leader may remove a lost voter just before the promotion. The move then ends with the promotion.
+  // Old rows: below store version 4, a leader may have removed a lost voter just before the promotion. The move then ends with the promotion.
   const replaces = stepsDone === 1 ? leaving?.replicaId : undefined;
   if (added.learner)
     return stepsDone === 1 || stepsDone === 2 ? { kind: 'promote', replicaId: added.replicaId, replaces } : undefined;

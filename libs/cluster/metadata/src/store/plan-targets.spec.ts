@@ -22,7 +22,7 @@ const led = ({ shards }: ModelStore) => tally(shards.map(({ report }) => report.
 const moves = ({ shards }: ModelStore) => shards.flatMap(({ target }) => target?.move ?? []);
 const fewestVoters = ({ shards }: ModelStore) => Math.min(...shards.map(({ report }) => votersOf(report).length));
 
-/** Promotes the learner of each shard without demoting a voter, as a leader does below store version 4. */
+/** Promotes the learner of each shard without demoting a voter, as a leader did below store version 4. */
 function promoteInSingleStep(store: ModelStore): void {
   store.shards = store.shards.map(({ report, target }) => ({
     report: {
@@ -66,7 +66,6 @@ describe('a new node', () => {
 
   it.each<[string, (store: ModelStore) => unknown]>([
     ['moves are paused', (store) => (store.settings.paused = true)],
-    ['the upgrade is not finalized', (store) => (store.settings.storeVersion = 1)],
     ['its disk is full', (store) => store.start(aStorageNode('s4', { full: true }))],
   ])('gets nothing while %s', (_, hinder) => {
     const store = aStore(3);

@@ -1,6 +1,5 @@
 import { planPlacement, planSwaps, relieveLeaders, type RingNode, spreadLeaders } from '@synod/consistent-hashing';
 import { invariant } from '@synod/invariant';
-import { storeSupports } from '@synod/runtime';
 import { isSameFolder, nextStep } from './move';
 import {
   type NodeFolder,
@@ -46,8 +45,7 @@ interface Gap extends ShardState {
 export function planTargets(state: StoreState, hotspots?: ReadonlySet<string>): ShardTarget[] {
   const roster = new Roster(state);
   const gaps = findGaps(state, roster);
-  const mayMove = storeSupports(state.settings.storeVersion, 'moves') && !state.settings.paused;
-  const started = mayMove ? startMoves(gaps, roster, wantedReplicas(state)) : undefined;
+  const started = state.settings.paused ? undefined : startMoves(gaps, roster, wantedReplicas(state));
   const moves = gaps.map((gap) => gap.running ?? started?.get(gap));
   const candidates = gaps.map((gap) => leaderCandidates(gap, moves[gap.shard], roster, state.settings.leaderZone));
   const incumbents = gaps.map((gap) => incumbentOf(gap, candidates[gap.shard] ?? []));

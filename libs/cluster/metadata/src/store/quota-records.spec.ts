@@ -8,9 +8,9 @@ import { readStoreState } from './store-state';
 const put = (coordination: MemoryCoordination, key: Buffer, value: Buffer | string) =>
   coordination.transaction({ compare: [], success: [{ kind: 'put', key, value: Buffer.from(value) }], failure: [] });
 
-async function aCluster(storeVersion = STORE_VERSION) {
+async function aCluster() {
   const coordination = new MemoryCoordination();
-  await put(coordination, settingsKey(), settingsCodec.encode({ ...DEFAULT_SETTINGS, storeVersion }));
+  await put(coordination, settingsKey(), settingsCodec.encode({ ...DEFAULT_SETTINGS, storeVersion: STORE_VERSION }));
   return coordination;
 }
 
@@ -65,8 +65,8 @@ it.each([
   await expect(setQuota(await aCluster(), name, bytes)).rejects.toMatchObject({ kind: 'invalid-argument' });
 });
 
-it('a quota waits for the end of an upgrade, because an older node would not enforce it', async () => {
-  await expect(setQuota(await aCluster(6), 'shop', 5_000)).rejects.toThrow('synod upgrade finalize');
+it('a quota needs a store that has started', async () => {
+  await expect(setQuota(new MemoryCoordination(), 'shop', 5_000)).rejects.toThrow('start the storage nodes');
 });
 
 it('at the limit of quotas, one can still be changed', async () => {

@@ -4,10 +4,10 @@
 //   quotas/parts/<namespace>/<shard, 5 digits>  QuotaPart    written by the shard's leader
 import * as z from 'zod';
 import { Namespace } from '@synod/messages';
-import { FORMATS, storeSupports, SynodError } from '@synod/runtime';
+import { FORMATS, SynodError } from '@synod/runtime';
 import { codec, decodeIfValid, type MetadataCodec, prefixRange, reserved } from '../metadata';
 import type { Coordination, CoordinationEntry, Operation } from '../port';
-import { DEFAULT_SETTINGS, settingsCodec, settingsKey } from '../store-records';
+import { settingsCodec, settingsKey } from '../store-records';
 
 export interface QuotaLimit {
   readonly format: number;
@@ -74,7 +74,7 @@ export function usedBytesOf(parts: ReadonlyMap<number, QuotaPart>): number {
 /**
  * Sets the quota of a namespace.
  * @param bytes undefined removes the quota, if there is one
- * @throws {SynodError} `invalid-argument`; `failed-precondition` during an upgrade, or if there are too many quotas
+ * @throws {SynodError} `invalid-argument`; `failed-precondition` if the store has not started, or if there are too many quotas
  */
 export async function setQuota(coordination: Coordination, name: string, bytes: number | undefined): Promise<void> {
   Namespace.of(name);
@@ -83,9 +83,9 @@ export async function setQuota(coordination: Coordination, name: string, bytes: 
   const key = quotaLimitKey(name);
   for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
     const { stored, limits } = await readLimits(coordination);
-    const settings = stored === undefined ? DEFAULT_SETTINGS : settingsCodec.decode(stored);
-    if (!storeSupports(settings.storeVersion, 'quotas'))
-      refuse('quotas need a store that has started, and a finished upgrade; run `synod upgrade finalize`');
+    if (stored === undefined)
+      refuse('quotas need a store that has started; start the storage nodes, and see `synod status`');
+    const settings = settingsCodec.decode(stored);
     const otherCount = limits.filter((entry) => !entry.key.equals(key)).length;
     if (bytes !== undefined && otherCount >= QUOTAS_MAX) refuse(`a cluster can have ${QUOTAS_MAX} quotas; remove one`);
     const change: Operation[] =
@@ -98,7 +98,7 @@ export async function setQuota(coordination: Coordination, name: string, bytes: 
     const hasQuotas = bytes !== undefined || otherCount > 0 || undefined;
     // Like all commands of operators, this one is serialized by the record of the settings.
     const { succeeded } = await coordination.transaction({
-      compare: [{ key: settingsKey(), target: 'mod-revision', equals: stored?.modRevision ?? 0n }],
+      compare: [{ key: settingsKey(), target: 'mod-revision', equals: stored.modRevision }],
       success: [
         ...change,
         { kind: 'put', key: settingsKey(), value: settingsCodec.encode({ ...settings, hasQuotas }) },

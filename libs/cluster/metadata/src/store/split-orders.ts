@@ -1,5 +1,5 @@
 import { ORDERED_SPAN, placeOfSlot, slotsOf, type Span } from '@synod/messages';
-import { storeSupports, SynodError } from '@synod/runtime';
+import { SynodError } from '@synod/runtime';
 import type { Coordination } from '../port';
 import { foundShard } from './found-span';
 import { presentSpans, spanCodec, spanKey, type SpanPlacement } from './spans';
@@ -18,9 +18,7 @@ const SHARD_COUNT_MAX = 0x10000;
 export async function orderSplit(coordination: Coordination, parent: number, cut?: string): Promise<SpanPlacement> {
   for (;;) {
     const state = await readStoreState(coordination);
-    const { shards, descriptors, settings } = state;
-    if (!storeSupports(settings.storeVersion, 'splits'))
-      throw refusal('a split needs a finished upgrade; run "synod upgrade finalize"');
+    const { shards, descriptors } = state;
     if (shards[parent] === undefined)
       throw new SynodError('not-found', `shard ${parent} does not exist; see "synod shards"`);
     const running = descriptors.find((each) => each.parent === parent && each.pending === true);

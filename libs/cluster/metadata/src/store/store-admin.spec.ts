@@ -99,7 +99,6 @@ it('finalizeUpgrade waits until every node is upgraded or removed', async () => 
   const { admin } = bench;
   bench.start('t1', { service: 'txn-coordinator', ...old });
   for (const nodeId of ['s2', 's3', 's4']) bench.start(nodeId);
-  await expectRefusal(bench, admin.drain('s1'), /synod upgrade finalize/);
   await expectRefusal(bench, admin.finalizeUpgrade(), /still runs on s1, t1/);
   bench.start('t1', { service: 'txn-coordinator' });
   bench.stop('s1');

@@ -48,9 +48,6 @@ export class StoreAdmin {
     return this.change((state) => {
       const node = findNode(state, nodeId);
       if (node.state !== 'active') return {};
-      if (!storeSupports(state.settings.storeVersion, 'moves')) {
-        refuse(`cannot drain ${nodeId}: replicas cannot move during an upgrade; run \`synod upgrade finalize\` first`);
-      }
       checkEnoughRemain(state, node, 'drain');
       return { node: { ...node, state: 'draining' } };
     });

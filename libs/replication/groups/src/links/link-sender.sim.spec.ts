@@ -19,7 +19,7 @@ class SlowLinks {
   /** Method whose connections lose all messages, without closing. */
   stuck: 'Exchange' | 'Express' | undefined;
 
-  constructor(private readonly release: 'current' | 'earlier' = 'current') {
+  constructor() {
     this.cluster = new WordCluster(1, { transportOf: (ports, name) => this.transportOf(ports, name) });
   }
 
@@ -49,7 +49,7 @@ class SlowLinks {
         this.entryBytes += bytes;
         timers.after(bytes * US_PER_BYTE, () => {
           queue.shift();
-          if (!(touchesLeader && protocol.name.endsWith(`/${this.stuck}`))) handler.receive(this.asReleased(first));
+          if (!(touchesLeader && protocol.name.endsWith(`/${this.stuck}`))) handler.receive(first);
           deliverFirst();
         });
       };
@@ -67,13 +67,6 @@ class SlowLinks {
       serve: (protocol: PeerProtocol, accept: (connection: Connection<PeerMessage>) => Handler) =>
         transport.serve(protocol, (connection) => slowed(protocol, accept(connection))),
     } as unknown as Transport;
-  }
-
-  private asReleased(message: PeerMessage): PeerMessage {
-    if (this.release === 'current' || message.kind !== 'hello') return message;
-    const hello = { ...message };
-    delete hello.hasExpress;
-    return hello;
   }
 }
 
@@ -119,11 +112,8 @@ it('a read succeeds under load although the express connections have failed sile
   expect(await cluster.settle(read)).toMatchObject({ kind: 'ready' });
 });
 
-it.each([
-  ['for small entries', 'current', 1_000],
-  ['to a peer of an earlier release', 'earlier', VALUE_BYTES / 4],
-] as const)('a node opens no express connection %s', async (_, release, bytes) => {
-  const links = await new SlowLinks(release).start();
-  for (let count = 0; count < 3; count++) expect(await links.cluster.settle(links.propose(bytes))).toBe('applied');
+it('a node opens no express connection for small entries', async () => {
+  const links = await new SlowLinks().start();
+  for (let count = 0; count < 3; count++) expect(await links.cluster.settle(links.propose(1_000))).toBe('applied');
   expect(links.expressDials).toBe(0);
 });

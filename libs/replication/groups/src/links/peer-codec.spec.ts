@@ -44,7 +44,6 @@ const rare = fc.oneof(
     incarnation: 'd',
     speaks: 1,
     understands: 1,
-    hasExpress: true,
   }),
   inGroup(record({ kind: kind('pre-vote', 'take-over'), ballot })),
   inGroup(
@@ -57,7 +56,7 @@ const rare = fc.oneof(
 );
 
 describe('the codec between peers', () => {
-  it('writes the same bytes as the general codec of earlier releases, and reads them back', () => {
+  it('writes the same bytes as the general codec, and reads them back', () => {
     const property = fc.property(fc.array(fc.oneof(frequent, rare), { maxLength: 5 }), (batch) => {
       const bytes = general.encode(batch);
       expect(Buffer.compare(codec.encode(batch), bytes)).toBe(0);

@@ -56,9 +56,10 @@ export function generalCodec(name: BatchName): Codec<PeerMessage> {
 function toWire(message: PeerMessage): peerV1.PeerMessage {
   switch (message.kind) {
     case 'hello': {
-      const { clusterId, nodeId, incarnation, address = '', speaks, understands, hasExpress } = message;
+      const { clusterId, nodeId, incarnation, address = '', speaks, understands } = message;
+      // A node of 0.5.0 opens no express connection to a peer without `hasExpress`.
       return {
-        hello: { clusterId, nodeId, incarnation, address, speaks, understands, ...(hasExpress && { hasExpress }) },
+        hello: { clusterId, nodeId, incarnation, address, speaks, understands, hasExpress: true },
       };
     }
     case 'heartbeat': {
@@ -93,7 +94,7 @@ function toWire(message: PeerMessage): peerV1.PeerMessage {
 }
 
 const fromWire = fromWireByMember<peerV1.PeerMessage__Output, PeerMessage>('the peer message', {
-  hello: ({ clusterId, nodeId, incarnation, address, speaks, understands, hasExpress }) => ({
+  hello: ({ clusterId, nodeId, incarnation, address, speaks, understands }) => ({
     kind: 'hello',
     clusterId,
     nodeId,
@@ -101,7 +102,6 @@ const fromWire = fromWireByMember<peerV1.PeerMessage__Output, PeerMessage>('the 
     speaks,
     understands,
     ...(address === '' ? {} : { address }),
-    ...(hasExpress && { hasExpress }),
   }),
   heartbeat: ({ ledVersion, sentUs, echoUs, sentBytes, receivedBytes, ...flags }) => {
     const receipt = { sentBytes: Number(sentBytes) || undefined, receivedBytes: Number(receivedBytes) || undefined };

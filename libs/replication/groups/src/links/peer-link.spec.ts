@@ -43,13 +43,10 @@ function servingNode(release?: PeerRelease): {
 
 it('a node accepts a peer of its cluster', () => {
   const node = servingNode();
-  expect(node.links.versionOf('n2')).toBeUndefined();
   node.deliver(HELLO);
   expect(node.connected).toEqual([{ nodeId: 'n2', incarnation: 'd2' }]);
-  expect(node.links.versionOf('n2')).toBe(1);
   // A newer release may connect if it still understands this release.
   node.deliver({ ...HELLO, speaks: 9 });
-  expect(node.links.versionOf('n2')).toBe(9);
   expect([node.connected.length, node.log, node.closed]).toEqual([2, [], 1]); // The new connection replaces the old one.
 });
 
@@ -84,8 +81,8 @@ it('a peer cannot take over the connection of another peer', () => {
   const node = servingNode();
   const certified = (nodeId: string): Caller => ({ peer: 'host:1', node: { role: 'storage-shard', nodeId } });
   node.deliver(HELLO, certified('n2'));
-  node.deliver({ ...HELLO, speaks: 2 }, certified('n3'));
-  expect([node.connected.length, node.closed, node.links.versionOf('n2')]).toEqual([1, 1, 1]);
+  node.deliver({ ...HELLO, incarnation: 'd3' }, certified('n3'));
+  expect([node.connected.length, node.closed, node.links.peer('n2')?.incarnation]).toEqual([1, 1, 'd2']);
   expect(node.log).toEqual(['rejecting a peer whose certificate names another node']);
 });
 

@@ -84,9 +84,7 @@ interface Open {
   readonly connection: Connection<PeerMessage>;
   /** Identity of the node at the other end. Absent until that node has sent its hello message. Messages before the hello are ignored. */
   peer: Peer | undefined;
-  /** Version of the peer protocol that the other node speaks; 0 until its hello message arrives. */
-  speaks: number;
-  /** Absent before the hello, and for a peer of a release without express connections. */
+  /** Absent before the hello. */
   sender?: LinkSender;
   /** Arrival of the first express message since the last message on this connection. */
   overtakenAtUs?: number | undefined;
@@ -160,8 +158,7 @@ export class PeerLinks {
    * @returns false if the message was certainly not sent: the peer is not connected, or its queue is full
    */
   send(nodeId: NodeId, message: PeerMessage): boolean {
-    const open = this.open.get(nodeId);
-    return open?.peer !== undefined && (open.sender ?? open.connection).send(message);
+    return this.open.get(nodeId)?.sender?.send(message) ?? false;
   }
 
   /** Returns the number of bytes that this node has exchanged with a peer since the start. */
@@ -187,12 +184,6 @@ export class PeerLinks {
     return [...this.open].filter(([, open]) => open.peer !== undefined).map(([nodeId]) => nodeId);
   }
 
-  /** Returns the version of the peer protocol that a node speaks; undefined if the node is not connected. */
-  versionOf(nodeId: NodeId): number | undefined {
-    const open = this.open.get(nodeId);
-    return open?.peer === undefined ? undefined : open.speaks;
-  }
-
   stop(): void {
     this.stopped = true;
     for (const cancel of this.redials.values()) cancel();
@@ -215,7 +206,7 @@ export class PeerLinks {
         if (portRefused === true) this.refused(nodeId);
       },
     });
-    const open: Open = { connection, peer: undefined, speaks: 0 };
+    const open: Open = { connection, peer: undefined };
     const abandon = (): void => {
       connection.close();
       this.connectionClosed(nodeId, open);
@@ -318,7 +309,7 @@ export class PeerLinks {
   }
 
   private accept(connection: Connection<PeerMessage>): { receive(m: PeerMessage): void; closed(reason: string): void } {
-    const open: Open = { connection, peer: undefined, speaks: 0 };
+    const open: Open = { connection, peer: undefined };
     return {
       receive: (message) => {
         if (open.peer !== undefined) {
@@ -360,9 +351,7 @@ export class PeerLinks {
     this.rejections.delete(message.nodeId);
     const { nodeId, incarnation, address } = message;
     open.peer = { nodeId, incarnation, ...(address === undefined ? {} : { address }) };
-    open.speaks = message.speaks;
-    if (message.hasExpress)
-      open.sender = new LinkSender(open.connection, (handler) => this.dialExpress(nodeId, handler));
+    open.sender = new LinkSender(open.connection, (handler) => this.dialExpress(nodeId, handler));
     this.open.set(message.nodeId, open);
     this.traffics.set(nodeId, { earlier: this.traffic(nodeId), latest: open.connection.traffic ?? NO_TRAFFIC });
     this.events.connected(open.peer);
@@ -387,7 +376,7 @@ export class PeerLinks {
   }
 
   private hello(): PeerMessage {
-    return { kind: 'hello', ...this.self, ...this.release, hasExpress: true };
+    return { kind: 'hello', ...this.self, ...this.release };
   }
 }
 

@@ -16,21 +16,21 @@ export interface PeerRelease {
   readonly understands: number;
 }
 
-/** Clock readings by which two peers measure their round trip. Absent in the heartbeats of earlier releases. */
+/** Clock readings by which two peers measure their round trip. */
 export interface Echo {
   readonly sentUs?: number | undefined;
   /** The receiver's latest `sentUs`, plus the time since it arrived. */
   readonly echoUs?: number | undefined;
 }
 
-/** Total sizes of the log entries on a connection; see `LinkLoad`. Absent in the heartbeats of earlier releases. */
+/** Total sizes of the log entries on a connection; see `LinkLoad`. */
 export interface Receipt {
   readonly sentBytes?: number | undefined;
   /** The receiver's latest `sentBytes`. */
   readonly receivedBytes?: number | undefined;
 }
 
-/** Facts by which nodes decide who should not lead; see `Fitness`. Absent in the heartbeats of earlier releases. */
+/** Facts by which nodes decide who should not lead; see `Fitness`. */
 export interface FitnessFlags {
   readonly unfit?: true | undefined;
   /** Whether the sender's calls do not reach the receiver. */
@@ -53,8 +53,6 @@ export type PeerMessage =
       readonly incarnation: string;
       /** Address at which the sender serves its peers. Absent if the sender does not report it. */
       readonly address?: string;
-      /** Whether the sender accepts express connections and sends receipts. */
-      readonly hasExpress?: true;
     } & PeerRelease)
   /** Heartbeat, which shows that the sender is running. `ledVersion` changes whenever the sender starts or stops leading a group. */
   | ({ readonly kind: 'heartbeat'; readonly ledVersion: number } & Echo & Receipt & FitnessFlags)

@@ -61,7 +61,7 @@ export class Fitness {
     private readonly service: ServiceReach | undefined,
   ) {}
 
-  /** Reports whether a peer is fit to lead a group, and would hear of a transfer from this node. A peer of an earlier release always is. */
+  /** Reports whether a peer is fit to lead a group, and would hear of a transfer from this node. */
   mayLead(nodeId: NodeId, configuration: GroupConfiguration): boolean {
     if (this.flags.get(nodeId)?.cannotVote === true) return false;
     const { unfit, cutOff = [] } = this.flags.get(nodeId) ?? NO_FLAGS;

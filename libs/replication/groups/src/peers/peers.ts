@@ -125,11 +125,6 @@ export class Peers {
     return this.failures.slowness(group);
   }
 
-  /** Returns the version of the peer protocol that a node speaks; undefined if the node is not connected. */
-  versionOf(nodeId: NodeId): number | undefined {
-    return this.links.versionOf(nodeId);
-  }
-
   /**
    * Sends a message to another replica. If the peer is not connected or its queue is full, the message is lost. Paxos resends all messages
    * that it still needs.

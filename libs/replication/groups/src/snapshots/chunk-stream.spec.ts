@@ -32,7 +32,7 @@ it('the sender fills the window, repeats no chunk, and keeps at most 16 in fligh
   expect(await request(6, 1_000)).toHaveLength(16);
 });
 
-it('a receiver of an earlier release gets one chunk for each request', async () => {
+it('a receiver that names no window gets one chunk for each request', async () => {
   const request = aStream();
   expect([await request(0, 0), await request(1, 0)]).toEqual([[1], [2]]);
 });

@@ -12,7 +12,7 @@ export interface SnapshotRequest {
   readonly snapshotId: string;
   /** Last key that the receiver already has, without the group's prefix. Empty for the first chunk. */
   readonly after: Buffer;
-  /** Number of chunks after that key that the sender may have in flight. Earlier releases send 0, which means 1. */
+  /** Number of chunks after that key that the sender may have in flight. A value of 0 means 1. */
   readonly window: number;
 }
 
