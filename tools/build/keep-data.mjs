@@ -88,6 +88,26 @@ async function load(file) {
   return createRequire(outfile)(outfile);
 }
 
+/** Returns the checkout's store client, with short calls for raw keys. The checkouts up to 0.5.0 export such a client themselves. */
+async function connectToStore(options) {
+  const { connect, openClient, SynodClient } = await load(
+    inCheckout('libs/sdk/src/index.ts', 'libs/cluster/client/src/index.ts', 'libs/client/src/index.ts'),
+  );
+  if (SynodClient !== undefined) return connect(options);
+  const { rangeOf } = await load(inCheckout('libs/cluster/routing/src/index.ts'));
+  const { store, close } = await openClient(options);
+  const { direct, router, routing, spans, timestamps, transactions } = store;
+  const kv = {
+    put: (key, value, ttlMs) => direct.mutate({ kind: 'put', key, value, ttlMs }),
+    delete: (key) => direct.mutate({ kind: 'put', key, value: undefined }),
+    async *rows({ readTs, prefix }) {
+      for await (const { rows } of store.pages(rangeOf({ prefix }), { limit: 1_000, readTs })) yield* rows;
+    },
+  };
+  const transaction = (work) => transactions.run(work);
+  return { kv, transaction, close, direct, router, routing, spans, timestamps, transactions };
+}
+
 function start(service, id, port, own) {
   const program = inCheckout(`dist/apps/${service}/main.js`);
   const listen = ['--listen', address(port), '--http-listen', address(port + 1), '--log-level', 'error'];
@@ -333,9 +353,6 @@ function pack(archive, names) {
 }
 
 symlinkSync(inCheckout('node_modules'), path.join(folder, 'node_modules'));
-const { connect } = await load(
-  inCheckout('libs/sdk/src/index.ts', 'libs/cluster/client/src/index.ts', 'libs/client/src/index.ts'),
-);
 const twoPhaseCommit = await load(
   inCheckout('libs/algorithms/two-phase-commit/src/index.ts', 'libs/two-phase-commit/src/index.ts'),
 );
@@ -346,7 +363,7 @@ try {
   start('txn-coordinator', 't1', 5, ['--consensus', address(0)]);
   startStorage();
   await ready([10, 13, 16, 5]);
-  client = await connect({ endpoints: [address(0)] });
+  client = await connectToStore({ endpoints: [address(0)] });
   if (flags.namespace) {
     sdk = await load(inCheckout('libs/sdk/src/sdk.ts', 'libs/cluster/client/src/sdk.ts'));
     shop = await sdk.connect({ endpoints: [address(0)], namespace: 'shop' });
@@ -401,7 +418,7 @@ try {
   };
   writeFileSync(`${sample}.json`, `${JSON.stringify(kept, null, 2)}\n`);
 } finally {
-  client?.close();
+  await client?.close();
   await shop?.close();
   await stop([...running.keys()], 'SIGKILL');
   rmSync(folder, { recursive: true });

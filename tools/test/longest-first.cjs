@@ -23,7 +23,6 @@ const LONGEST_FIRST = [
   'apps/consensus/e2e/consensus',
   'apps/cli/e2e/single',
   'apps/consensus/e2e/etcd-settings',
-  'apps/cli/e2e/released-clients',
   'apps/mapreduce-master/e2e/jobs',
 ];
 

@@ -1,5 +1,5 @@
 import { freePorts } from '@synod/harness';
-import { connect } from '../src';
+import { connect } from '../src/sdk';
 
 it('a client waits for a cluster as long as it is told, also beyond the time limit of one call', async () => {
   const [port] = await freePorts(1);

@@ -27,5 +27,3 @@ export type { TakenMessage } from './queues/remote/poll';
 export { RemoteQueues } from './queues/remote/remote-queues';
 export type { StoreTransaction } from './store/transactions';
 export { keyOf as storedKey } from './store/values';
-
-export * from './deprecated';

@@ -1,6 +1,6 @@
 import { readAccounts, readQuotas } from '@synod/accounts';
 import { CertsFolder } from '@synod/certificates';
-import { type Client, NodeClient, openClient, tlsMismatch } from '@synod/client';
+import { type Client, NodeClient, openClient } from '@synod/client';
 import { ORDERED_SPAN, serviceDefinition, slotsOf } from '@synod/messages';
 import {
   type BrokenLink,
@@ -22,6 +22,7 @@ import {
   type StoreState,
   withAge,
 } from '@synod/metadata';
+import { tlsMismatch } from '@synod/routing';
 import { type Channels, SynodError } from '@synod/runtime';
 import { type Target, withChannels } from '../session';
 import { readAlarms } from '../store/alarms';

@@ -1,11 +1,10 @@
 import type { Command } from 'commander';
-import type { ClusterStatus } from '@synod/client';
 import { SLOT_COUNT } from '@synod/consistent-hashing';
 import { bySpan, outlineShards, Roster, type ShardMember, underReplicated } from '@synod/metadata';
 import { boundAt, type Definition, spanText } from '@synod/records';
 import { systemClock } from '@synod/runtime';
 import { readableText } from '@synod/service-kit';
-import { definitionsAt } from '@synod/store-client';
+import { type ClusterStatus, definitionsAt } from '@synod/store-client';
 import { table } from '../format';
 import { withClient } from '../session';
 import { sizeText } from '../units';

@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import type { Client, ClusterStatus } from '@synod/client';
+import type { Client } from '@synod/client';
 import { serviceDefinition } from '@synod/messages';
 import {
   type AgedBackup,
@@ -18,6 +18,7 @@ import {
   wantedReplicas,
   withAge,
 } from '@synod/metadata';
+import type { ClusterStatus } from '@synod/store-client';
 import { escapeBytes, table } from '../format';
 import { type Target, withChannels, withClient } from '../session';
 import { colorsOf, SYNOD, type TextStream } from '../terminal';

@@ -63,5 +63,3 @@ export { firstSeparator, LINE_SEPARATORS, WORD_SEPARATORS, type Separators } fro
 export { hashKey, partitionOf } from './partition';
 export { escapeDocumentName } from './document-name';
 export { partName } from './part-name';
-// Names of release 0.1.0.
-export type { Emit, MapRecord, MapReduceJob } from './deprecated';

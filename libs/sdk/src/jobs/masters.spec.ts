@@ -1,12 +1,21 @@
 import path from 'node:path';
 import { formatAddress, GrpcChannels, GrpcServer, type ServiceHandlers } from '@synod/rpc';
 import type { Routes } from '@synod/routing';
-import { type Channels, silentLog, SynodError } from '@synod/runtime';
+import {
+  type Channels,
+  silentLog,
+  SynodError,
+  systemClock,
+  systemRandom,
+  systemTimers,
+  type TokenSource,
+  UNLIMITED,
+} from '@synod/runtime';
 import { MemoryCluster } from '@synod/store-client/testing';
+import type { JobProgress } from './job-progress';
 import type { JobRequest } from './job-request';
 import { jobSpec } from './job-spec';
-import { MapReduceClient } from '../deprecated';
-import { Masters } from './masters';
+import { lastOf, Masters } from './masters';
 
 type Handlers = ServiceHandlers<'synod.mapreduce.v1.MapReduce'>;
 
@@ -23,10 +32,18 @@ async function master(handlers: Handlers): Promise<string> {
   return formatAddress(await server.listen('127.0.0.1:0'));
 }
 
-function client(...masters: string[]): MapReduceClient {
+function connect(addresses: readonly string[], tokens?: TokenSource): Masters {
   const channels = new GrpcChannels();
   cleanups.push(() => channels.close());
-  return new MapReduceClient(channels, () => masters);
+  const ports = { clock: systemClock, timers: systemTimers, random: systemRandom, channels, tokens };
+  return new Masters(ports, () => addresses);
+}
+
+const client = (...addresses: string[]): Masters => connect(addresses);
+
+/** Submits the job, and watches it to its end. */
+async function run(masters: Masters, onProgress?: (progress: JobProgress) => void): Promise<JobProgress> {
+  return lastOf(masters.watch(await masters.submit(request)), onProgress);
 }
 
 const request: JobRequest = { program: 'wordcount', input: 'in/*', output: 'out' };
@@ -49,7 +66,7 @@ describe('running a job', () => {
       },
     });
     const states: string[] = [];
-    const job = await client(address).run(request, { onProgress: ({ state }) => states.push(state) });
+    const job = await run(client(address), ({ state }) => states.push(state));
     expect(specs).toMatchObject([
       { files: { glob: path.resolve('in/*') }, output: path.resolve('out'), builtIn: 'BUILT_IN_PROGRAM_WORDCOUNT' },
     ]);
@@ -68,11 +85,7 @@ describe('running a job', () => {
       },
     });
     const tokens = { token: 't', renewToken: (): Promise<string> => Promise.resolve((tokens.token += '+')) };
-    const channels = new GrpcChannels();
-    cleanups.push(() => channels.close());
-    expect(await new MapReduceClient(channels, () => [address], tokens).run(request)).toMatchObject({
-      state: 'succeeded',
-    });
+    expect(await run(connect([address], tokens))).toMatchObject({ state: 'succeeded' });
   });
 
   it('reports a denial as definite only if no earlier answer was lost', async () => {
@@ -91,7 +104,7 @@ describe('running a job', () => {
         yield succeeded;
       },
     });
-    await client('127.0.0.1:1', address).run(request);
+    await run(client('127.0.0.1:1', address));
   });
 
   it('repeats a submission at the next master under the same request id', async () => {
@@ -102,14 +115,14 @@ describe('running a job', () => {
         return { jobId: 'j' };
       },
     };
-    expect(await client(await master(handlers), await master(handlers)).submit(request)).toMatchObject({ jobId: 'j' });
+    expect(await client(await master(handlers), await master(handlers)).submit(request)).toBe('j');
     expect(asked).toEqual([asked[0], asked[0]]);
   });
 
   it('bypasses a forwarding standby only if the leader has a known address', async () => {
     const leader = await master({ SubmitJob: () => ({ jobId: 'direct' }) });
     const standby = await master({ SubmitJob: () => ({ jobId: 'forwarded', leader }) });
-    const twice = async (jobs: MapReduceClient) => [await jobs.submit(request), await jobs.submit(request)].map(String);
+    const twice = async (jobs: Masters) => [await jobs.submit(request), await jobs.submit(request)];
     expect(await twice(client(standby, leader))).toEqual(['forwarded', 'direct']);
     expect(await twice(client(standby))).toEqual(['forwarded', 'forwarded']);
   });
@@ -118,7 +131,7 @@ describe('running a job', () => {
     const hint = await master({ SubmitJob: () => ({ jobId: 'j' }) });
     const SubmitJob = jest.fn(() => Promise.reject(new SynodError('not-leader', 'standby', { hint })));
     const jobs = client(await master({ SubmitJob }));
-    expect([await jobs.submit(request), await jobs.submit(request)].map(String)).toEqual(['j', 'j']);
+    expect([await jobs.submit(request), await jobs.submit(request)]).toEqual(['j', 'j']);
     expect(SubmitJob).toHaveBeenCalledTimes(1);
   });
 
@@ -132,7 +145,7 @@ describe('running a job', () => {
         yield succeeded;
       },
     });
-    expect((await client(address).run(request)).state).toBe('succeeded');
+    expect((await run(client(address))).state).toBe('succeeded');
   });
 
   it.each(['overloaded', 'unauthenticated'] as const)(
@@ -145,7 +158,7 @@ describe('running a job', () => {
           throw new SynodError(kind, 'no');
         },
       });
-      await expect(client(address).run(request)).rejects.toMatchObject({ kind: 'outcome-unknown' });
+      await expect(run(client(address))).rejects.toMatchObject({ kind: 'outcome-unknown' });
     },
   );
 
@@ -158,7 +171,7 @@ describe('running a job', () => {
       },
     });
     const jobs = client(standby, await master({ SubmitJob: () => ({ jobId: 'j' }) }));
-    await expect(jobs.submit(request, caller.signal)).rejects.toThrow('given up');
+    await expect(jobs.submit(request, { ...UNLIMITED, signal: caller.signal })).rejects.toThrow('given up');
   });
 
   it('rejects as the job failed', async () => {
@@ -168,7 +181,7 @@ describe('running a job', () => {
         yield { job: { state: 'JOB_STATE_FAILED', failureKind: 'not-found', reason: 'no file matches in/*' } };
       },
     });
-    await expect(client(address).run(request)).rejects.toMatchObject({
+    await expect(run(client(address))).rejects.toMatchObject({
       kind: 'not-found',
       message: 'no file matches in/*',
     });

@@ -72,11 +72,6 @@ export class Masters {
     this.target = { name: 'the MapReduce master', candidates: addresses, led: true, leader: undefined };
   }
 
-  /** Address of the master that is believed to lead. */
-  get leader(): string | undefined {
-    return this.target.leader;
-  }
-
   /** Ends all watches, and stops repeating calls. The jobs keep running. */
   close(): void {
     this.failover.close();

@@ -1,7 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type JobProgress, type JobRequest, MapReduceClient } from '@synod/client';
+import { type JobProgress, type JobRequest, lastOf, Masters } from '@synod/client';
 import { addressesOf, type Supervisor } from '@synod/launcher';
 import type { GrpcChannels } from '@synod/rpc';
+import { systemClock, systemRandom, systemTimers } from '@synod/runtime';
 import { READY_MS } from '../store/synod-cluster';
 import { familyCpuUs, familyOf, peakMemoryBytes, usageOf } from '../store/system';
 import { type Runner, secondsOf } from './race';
@@ -15,18 +16,19 @@ const IDLE = { bytesPerSecond: 2e6, secondsMax: 300 } as const;
 
 /** Factory for benchmark runners that submit jobs to Synod. A runner measures the time from submission until the client sees the job end. */
 export class SynodJobs {
-  private readonly client: MapReduceClient;
+  private readonly masters: Masters;
 
   constructor(
     private readonly supervisor: Supervisor,
     channels: GrpcChannels,
     private readonly say: (text: string) => void,
   ) {
-    this.client = new MapReduceClient(channels, () => addressesOf(supervisor.plan, 'mapreduce-master'));
+    const ports = { clock: systemClock, timers: systemTimers, random: systemRandom, channels };
+    this.masters = new Masters(ports, () => addressesOf(supervisor.plan, 'mapreduce-master'));
   }
 
   runner(request: JobRequest, name = 'Synod'): Runner {
-    return { name, run: (output) => secondsOf(() => this.client.run({ ...request, output })) };
+    return { name, run: (output) => secondsOf(() => this.run({ ...request, output })) };
   }
 
   /** Returns a runner that measures the processor time of all nodes and their executors, instead of the time that passes. */
@@ -38,7 +40,7 @@ export class SynodJobs {
   async processorSeconds(requests: readonly JobRequest[]): Promise<number> {
     const used = (): number => this.supervisor.running().reduce((sum, { pid }) => sum + familyCpuUs(pid), 0);
     const before = used();
-    for (const request of requests) await this.client.run(request);
+    for (const request of requests) await this.run(request);
     // The executors of the job end, and spare ones start.
     await sleep(SETTLE_MS);
     return (used() - before) / 1e6;
@@ -46,7 +48,7 @@ export class SynodJobs {
 
   /** Runs a job, and returns the time that passes. Waits afterwards, so that no executor starts while the next runner works. */
   async seconds(request: JobRequest): Promise<number> {
-    const seconds = await secondsOf(() => this.client.run(request));
+    const seconds = await secondsOf(() => this.run(request));
     await sleep(SETTLE_MS);
     return seconds;
   }
@@ -59,7 +61,7 @@ export class SynodJobs {
       peak = Math.max(peak, ...workers.flatMap(({ pid }) => familyOf(pid).slice(1)).map(peakMemoryBytes));
     };
     const timer = setInterval(sample, MEMORY_SAMPLE_MS);
-    await this.client.run(request).finally(() => clearInterval(timer));
+    await this.run(request).finally(() => clearInterval(timer));
     return peak;
   }
 
@@ -89,7 +91,7 @@ export class SynodJobs {
         if (victim !== undefined) killed = this.supervisor.kill(victim);
       };
       const seconds = await secondsOf(async () => {
-        const { mapsRerun, maps } = await this.client.run({ ...request, output }, { onProgress });
+        const { mapsRerun, maps } = await this.run({ ...request, output }, onProgress);
         this.say(`  ${mapsRerun} of ${maps.total} maps ran again`);
       });
       if (victim === undefined) throw new Error('the maps ended before a process could be killed; raise --megabytes');
@@ -100,5 +102,9 @@ export class SynodJobs {
       return seconds;
     };
     return { name: 'Synod', run };
+  }
+
+  private async run(request: JobRequest, onProgress?: (job: JobProgress) => void): Promise<JobProgress> {
+    return lastOf(this.masters.watch(await this.masters.submit(request)), onProgress);
   }
 }

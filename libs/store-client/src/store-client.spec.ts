@@ -1,19 +1,16 @@
 import fc from 'fast-check';
-import { DEFAULT_SETTINGS, settingsCodec, settingsKey } from '@synod/metadata';
 import type { StorageResponse } from '@synod/messages';
-import { ORACLE_NODES } from '@synod/routing/testing';
-import { MemoryCluster, serveMemoryCoordinator } from '@synod/store-client/testing';
-import { SynodClient } from './synod-client';
+import { rangeOf } from '@synod/routing';
+import { MemoryCluster } from './testing/memory-cluster';
 
 function bench(shardCount = 8) {
   const cluster = new MemoryCluster(shardCount);
-  serveMemoryCoordinator(cluster, 'txn-coordinator-1', 'txn-coordinator-1:2700');
-  return { cluster, client: new SynodClient(cluster.coordination, () => ORACLE_NODES, cluster.ports('client:0')) };
+  return { cluster, client: cluster.client() };
 }
 
 const text = (rows: readonly { key: Buffer }[]): string[] => rows.map(({ key }) => key.toString());
 
-describe('KeyValueClient', () => {
+describe('a store client', () => {
   it('puts, gets and deletes', async () => {
     const { cluster, client } = bench();
     const { kv } = client;
@@ -23,16 +20,6 @@ describe('KeyValueClient', () => {
     await cluster.time.until(kv.delete('k'));
     await cluster.time.until(kv.delete('never was'));
     expect(await cluster.time.until(kv.get('k'))).toBeUndefined();
-  });
-
-  it('sends a time to live only after the upgrade is finalized', async () => {
-    const { cluster, client } = bench();
-    const put = (storeVersion: number): Promise<void> => {
-      cluster.coordination.put(settingsKey(), settingsCodec.encode({ ...DEFAULT_SETTINGS, storeVersion }));
-      return cluster.time.until(client.kv.put('k', 'v', 1_000));
-    };
-    await expect(put(1)).rejects.toThrow('synod upgrade finalize');
-    await expect(put(2)).resolves.toBeUndefined();
   });
 
   it('scans a prefix over all shards in byte order, page by page from one snapshot', async () => {
@@ -51,7 +38,7 @@ describe('KeyValueClient', () => {
 
     const all: string[] = [];
     const walk = async (): Promise<void> => {
-      for await (const row of client.kv.rows({ prefix: 'user/', pageRows: 7 })) all.push(row.key.toString());
+      for await (const { rows } of client.pages(rangeOf({ prefix: 'user/' }), { limit: 7 })) all.push(...text(rows));
     };
     await cluster.time.until(walk());
     expect(all).toEqual([...names.slice(0, 30), 'user/030', 'user/030a', ...names.slice(31)]);
@@ -64,12 +51,12 @@ describe('KeyValueClient', () => {
     const request = jest.spyOn(client.router, 'send');
     const walk = async (): Promise<string[]> => {
       const rows = [];
-      for await (const row of client.kv.rows({ pageRows: 20 })) rows.push(row);
+      for await (const page of client.pages(rangeOf({}), { limit: 20 })) rows.push(...page.rows);
       return text(rows);
     };
     expect(await cluster.time.until(walk())).toEqual(names);
     const answers = await Promise.all(request.mock.results.map(({ value }) => value as Promise<StorageResponse>));
-    expect(answers.flatMap((answer) => (answer.kind === 'scan' ? answer.rows : [])).length).toBe(names.length);
+    expect(answers.flatMap((answer) => (answer.kind === 'listed' ? answer.rows : [])).length).toBe(names.length);
   });
 
   it('agrees with a sorted list on any range, limit and content', async () => {
@@ -109,8 +96,9 @@ describe('KeyValueClient', () => {
   });
 
   it.each([{ prefix: 'a', start: 'b' }, { limit: 0 }, { limit: 10_001 }])('refuses the scan %j', async (options) => {
-    const { client } = bench();
-    await expect(client.kv.scan(options)).rejects.toMatchObject({ kind: 'invalid-argument' });
+    const { cluster, client } = bench();
+    const scan = client.snapshot((snapshot) => snapshot.scan(options));
+    await expect(cluster.time.until(scan)).rejects.toMatchObject({ kind: 'invalid-argument' });
   });
 });
 
