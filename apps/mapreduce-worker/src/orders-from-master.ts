@@ -7,7 +7,7 @@ import {
   settingsFor,
   type SplitOrder,
 } from '@synod/engine';
-import { collectionOf, collectionPrefix, type mapreduceV1, required } from '@synod/messages';
+import { type mapreduceV1, required } from '@synod/messages';
 import { SynodError } from '@synod/runtime';
 import type { MapOutputs } from './map-outputs';
 import type { TaskOrder } from './pool/assignment';
@@ -70,7 +70,7 @@ function resultsOrder({ outputFile }: Task, { storeOutput }: mapreduceV1.JobProg
 function splitOrder(task: mapreduceV1.RunMap__Output, condition: string | undefined): SplitOrder {
   const { store } = task;
   if (store) {
-    const query = condition === undefined ? undefined : queryOrder(store, condition);
+    const query = condition === undefined ? undefined : queryOrder(required(store.query, 'query'), condition);
     return { kind: 'store', ...store, readTs: BigInt(store.readTs), bytes: Number(store.bytes), query };
   }
   const { folder, ranges } = required(task.files, 'files');
@@ -81,20 +81,7 @@ function splitOrder(task: mapreduceV1.RunMap__Output, condition: string | undefi
   };
 }
 
-/**
- * Converts a split with a condition. A master of 0.3.0 that has taken the job over sends no `query`. If that master has planned the job,
- * the split has adjacent ranges of records, which are the positions of a plan by the key.
- */
-export function queryOrder(
-  { query, ranges }: Pick<mapreduceV1.StoreSplit__Output, 'query' | 'ranges'>,
-  condition: string,
-): QueryOrder {
-  if (query)
-    return { ...query, condition, after: query.after.toString('latin1'), through: query.through.toString('latin1') };
-  const [first, last] = [ranges[0], ranges.at(-1)];
-  const collection = first && collectionOf(first.start);
-  if (first === undefined || last === undefined || collection === undefined)
-    throw new SynodError('unimplemented', "the master does not know conditions; upgrade it to this worker's release");
-  const placeOf = (key: Buffer): string => key.toString('latin1', collectionPrefix(collection).length);
-  return { collection, condition, choice: [0, 0], after: placeOf(first.start), through: placeOf(last.end) };
+/** Converts the split of an input with a condition. */
+export function queryOrder(query: mapreduceV1.QuerySplit__Output, condition: string): QueryOrder {
+  return { ...query, condition, after: query.after.toString('latin1'), through: query.through.toString('latin1') };
 }

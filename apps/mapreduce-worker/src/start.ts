@@ -84,7 +84,7 @@ export async function startMapReduceWorker(context: ServiceContext): Promise<Run
 /** Returns the folder for the files of jobs. No master needs those of an earlier process, so the folder lasts as long as the process. */
 async function emptyScratch(node: OpenNode): Promise<string> {
   const scratch = path.join(node.data.folder, 'scratch');
-  // Only earlier releases have the folder `bundles`.
+  // Old data: earlier releases left the folder `bundles`.
   for (const folder of [scratch, path.join(node.data.folder, 'bundles')])
     await rm(folder, { recursive: true, force: true });
   node.onStop('storage', () => rm(scratch, { recursive: true, force: true, maxRetries: 3 }));

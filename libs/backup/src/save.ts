@@ -42,7 +42,7 @@ export async function saveBackup(
   const writer = new PartWriter(folder, options.partBytes ?? PART_BYTES);
   // The client holds the snapshot, so the backup may take longer than the retention time.
   const { ts: timestamp } = await client.transactions.read(async (snapshot) => {
-    // A get of the marker would be taken for a backup of an earlier release, which a cluster with collections refuses.
+    // This is a scan, because a node of 0.5.0 refuses a get of the marker if the cluster has collections.
     if ((await snapshot.scan({ start: MARKER_KEY, end: `${MARKER_KEY}\0` })).rows.length > 0)
       throw new SynodError(
         'failed-precondition',

@@ -217,7 +217,7 @@ describe('the check before a drop', () => {
   );
 
   it(
-    'follows the count of the master, and refuses if the master is too old to count',
+    'follows the count of the master, and refuses if no master answers',
     inMemory(async (client) => {
       const shop = client.connect('shop');
       await journalJob(client);
@@ -227,8 +227,8 @@ describe('the check before a drop', () => {
       await expect(checkDroppable(shop)).rejects.toThrow('mr cancel j');
       count.mockResolvedValue({ count: 1, jobId: '' });
       await expect(checkDroppable(shop)).rejects.toThrow('ask its owner');
-      count.mockRejectedValue(new SynodError('unimplemented', 'no such method'));
-      await expect(checkDroppable(shop)).rejects.toThrow('upgrade the MapReduce masters');
+      count.mockRejectedValue(new SynodError('unavailable', 'no answer'));
+      await expect(checkDroppable(shop)).rejects.toThrow('start a MapReduce master');
     }),
   );
 

@@ -36,9 +36,8 @@ export async function checkDroppable(client: Client): Promise<void> {
   const { name } = client.namespace;
   const { count, jobId } = await client.masters.countRunning().catch((cause: unknown) => {
     if (!(cause instanceof SynodError) || cause.kind === 'permission-denied') throw cause;
-    const advice = cause.kind === 'unimplemented' ? 'upgrade the MapReduce masters' : 'start a MapReduce master';
     const problem = `a job of the namespace ${name} may be unfinished, so nothing was dropped`;
-    throw new SynodError(cause.kind, `${problem}; ${advice} (${cause.message})`, { cause });
+    throw new SynodError(cause.kind, `${problem}; start a MapReduce master (${cause.message})`, { cause });
   });
   if (count === 0) return;
   const advice = jobId === '' ? 'ask its owner or an operator to cancel it' : `run "synod mr cancel ${jobId}"`;

@@ -72,11 +72,9 @@ async function importFile(file: string, options: ImportOptions): Promise<void> {
       if (line.key.subarray(0, prefix.length).equals(prefix)) yield line;
   }
   try {
-    let [total, hasDeadlines] = [0, false];
-    for await (const { expiresAt } of lines())
-      [total, hasDeadlines] = [total + 1, hasDeadlines || expiresAt !== undefined];
+    let total = 0;
+    for await (const _ of lines()) total++;
     await withClient(options, async (client) => {
-      if (hasDeadlines) await client.store.router.require('key-deadlines', 'an import with deadlines', {});
       const bar = progressBar(process.stderr, 'importing');
       let counts: Imported = { written: 0, expired: 0, kept: 0 };
       const onProgress = (now: Imported): void => {

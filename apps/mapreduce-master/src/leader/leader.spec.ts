@@ -70,7 +70,6 @@ describe('a job', () => {
       'rows,store,42',
       'text,files,42',
     ]);
-    // A worker of an earlier release refuses these settings, instead of ignoring `source`.
     expect(JSON.parse(maps[0]!.program!.settings)).toMatchObject({
       params: { top: '3' },
       inputs: { text: {}, rows: {} },

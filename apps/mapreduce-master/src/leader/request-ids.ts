@@ -76,7 +76,7 @@ export class RequestIds {
     for (const id of [own, ...this.known.ids().filter((each) => each.endsWith(suffix))]) {
       const job = this.known.acceptanceOf(id);
       if (job?.owner !== submission.owner || job.requestId !== submission.requestId) continue;
-      // Release 0.4.0 stored no digest.
+      // Old data: the journals of 0.4.0 and earlier have no digest.
       if (job.digest === undefined ? id === own : isRepeat(submission, job)) return id;
       if (job.digest === undefined) continue;
       throw new SynodError(
@@ -96,7 +96,7 @@ function keyOf({ owner, requestId }: Submission): string {
     .digest('hex');
 }
 
-/** Clients and standbys of release 0.4.0 send no fingerprint, so one request can arrive with and without it. */
+/** The fingerprint is optional: a client of plain gRPC may send none. */
 function isRepeat(a: RequestIdentity, b: RequestIdentity): boolean {
   if (a.fingerprint !== undefined && b.fingerprint !== undefined) return a.fingerprint === b.fingerprint;
   return a.digest === b.digest;

@@ -223,8 +223,7 @@ export class Election {
   private async readTokenKeys(): Promise<Buffer[]> {
     const { key, rangeEnd } = prefixRange(jobTokensPrefix());
     const { entries } = await this.ports.coordination.range(key, rangeEnd);
-    // A token with a lease belongs to a master of an earlier release, and ends with that master.
-    return entries.filter(({ lease }) => lease === 0n).map((entry) => entry.key);
+    return entries.map((entry) => entry.key);
   }
 
   /**

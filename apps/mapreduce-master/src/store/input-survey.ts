@@ -28,8 +28,6 @@ const COUNTED_ROWS = 1_000;
  * Estimates omit recent writes, and are too coarse for small splits.
  */
 const SMALL_SPLIT_BYTES = 1 << 20;
-/** Size to assume for each shard during an upgrade, when storage nodes may be unable to estimate sizes. */
-const ASSUMED_BYTES = 1 << 20;
 /** Assumed size of a record, as a multiple of its entry in an index. */
 const RECORD_PER_ENTRY = 4;
 const PARALLEL_MAX = 16;
@@ -133,7 +131,7 @@ export class InputSurvey {
       const edges = later.map((heir) => Buffer.from(map.spanOf(heir)?.start ?? '', 'latin1'));
       return [range.start, ...edges]
         .flatMap((start, at) => visibleParts({ start, end: edges[at] ?? range.end }))
-        .map((part) => ({ ...part, shard, bytes: ASSUMED_BYTES }));
+        .map((part) => ({ ...part, shard }));
     });
     const pieces: Piece[] = [];
     while (waiting.length > 0) {
@@ -143,7 +141,7 @@ export class InputSurvey {
     return pieces;
   }
 
-  private async divide(whole: Piece, limit: number, pieceBytes: number): Promise<Piece[]> {
+  private async divide(whole: Omit<Piece, 'bytes'>, limit: number, pieceBytes: number): Promise<Piece[]> {
     const pieces = await surveyRoot(this.router, this.routing.map, { ...whole, limit, pieceBytes });
     return pieces.map((piece) => ({ ...piece, shard: whole.shard }));
   }

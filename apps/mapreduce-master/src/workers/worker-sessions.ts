@@ -127,14 +127,13 @@ export class WorkerSessions {
     this.ports.timers.after(0, () => this.disconnect(session, 'its queue is full'));
   }
 
-  private greet(session: Session, { hello, register }: WorkerMessage): void {
+  private greet(session: Session, { hello }: WorkerMessage): void {
     if (hello?.protocol === PROTOCOL_VERSION) {
       this.greeted.add(session);
       return this.welcome(session);
     }
-    // Version 1 had no Hello.
-    const reason = `the worker has protocol version ${hello?.protocol ?? 1} and the master ${PROTOCOL_VERSION}; run the same release on both`;
-    this.ports.log.warn('a worker was refused', { worker: (hello ?? register)?.nodeId, reason });
+    const reason = `the worker has protocol version ${hello?.protocol ?? 'unknown'} and the master ${PROTOCOL_VERSION}; run the same release on both`;
+    this.ports.log.warn('a worker was refused', { worker: hello?.nodeId, reason });
     session.connection.send({ refusal: { reason } });
     session.connection.close();
   }

@@ -69,7 +69,7 @@ async function firstPage(
   return { bytes: rows, bounds, rest: { ranges, limit: Math.min(fitting, PAGE_ROWS.max) } };
 }
 
-/** Converts a scan response to the packed format. Rows come unpacked from storage nodes of an earlier release, and after a split. */
+/** Converts a scan response to the packed format. Rows come unpacked if their root has split into several shards. */
 function packed(answer: StorageResponse & { kind: 'scan' | 'packed' }): StorageResponse & { kind: 'packed' } {
   if (answer.kind === 'packed') return answer;
   const last = answer.more ? answer.rows.at(-1) : undefined;

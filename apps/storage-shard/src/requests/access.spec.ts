@@ -85,7 +85,7 @@ it.each<[string, string[], (key: Buffer, name: string) => StorageRequest]>([
   [
     'committed range',
     READABLE,
-    (start, name) => commit({ ranges: [{ start, end: Buffer.from(`${name}z`), readTs: 1n, rowCount: 0 }] }),
+    (start, name) => commit({ ranges: [{ start, end: Buffer.from(`${name}z`), readTs: 1n }] }),
   ],
 ])('a user may send a %s only for %j', (_kind, allowed, requestOf) => {
   const names = ['r/k', 'w/k', 'rw/k', 'rw', 'other'];

@@ -128,7 +128,7 @@ export class Catalog {
   /** Returns the segments that begin between two timestamps, and the earlier ones that may contain the first timestamp. */
   async segmentsAround(fromTs: Timestamp, untilTs?: Timestamp): Promise<ListedSegment[]> {
     let segments: ListedSegment[] = [];
-    // One listing is enough, unless release 0.3.0 has written a segment that is longer than `SPAN_MAX`.
+    // One listing is enough, except for old data: release 0.3.0 wrote segments that are longer than `SPAN_MAX`.
     for await (const files of this.backwards(CHANGES, SPAN_MAX, fromTs, untilTs)) {
       segments = [...segmentsIn(files), ...segments];
       if (segments[0] !== undefined && segments[0].afterTs <= fromTs) break;

@@ -19,7 +19,7 @@ export class OrderedSpan {
   /**
    * Founds the span, unless it exists.
    * @param key prefix of a collection that the caller may write
-   * @throws {SynodError} `failed-precondition` during an upgrade; `permission-denied`; `unavailable`
+   * @throws {SynodError} `permission-denied`; `unavailable`
    */
   async found(key: Buffer, call: Call = UNLIMITED): Promise<void> {
     if (await this.exists(call)) return;

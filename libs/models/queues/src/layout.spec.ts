@@ -24,17 +24,14 @@ it('data lies in its row up to 4,096 bytes', () => {
   expect(texts.map(isInline)).toEqual([true, false, true, false]);
 });
 
-it.each(['attemptsMax', 'backoffMs', 'resultTtlMs'])(
-  'a row with its own %s looks leased to older workers',
-  (option) => {
-    for (const lease of [undefined, { token: 't', ms: 5 }]) {
-      const row = { ...ROW, data: undefined, [option]: 0, lease };
-      const value = encodeRow(row);
-      expect(JSON.parse(value)).toMatchObject({ lease: { token: 'reserved', ms: 1e15 } });
-      expect(decodeRow({ value })).toEqual({ format: 1, ...row });
-    }
-  },
-);
+it.each(['attemptsMax', 'backoffMs', 'resultTtlMs'])('a row with its own %s shows the reserved lease', (option) => {
+  for (const lease of [undefined, { token: 't', ms: 5 }]) {
+    const row = { ...ROW, data: undefined, [option]: 0, lease };
+    const value = encodeRow(row);
+    expect(JSON.parse(value)).toMatchObject({ lease: { token: 'reserved', ms: 1e15 } });
+    expect(decodeRow({ value })).toEqual({ format: 1, ...row });
+  }
+});
 
 it.each([
   { format: 2 },

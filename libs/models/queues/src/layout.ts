@@ -9,10 +9,7 @@ export const QUEUE_BYTES_MAX = 100;
 /** Size up to which data lies in the row of its message. Every lease rewrites that row, and the dispatcher keeps a copy. */
 const INLINE_BYTES_MAX = 4_096;
 const DIGITS = 15;
-/**
- * Lease that never ends. A worker that does not know a message's own `attemptsMax`, `backoffMs` and `resultTtlMs` would ignore them. So the
- * row of such a message shows this lease, which keeps that worker away, and has its true lease in `ownLease`.
- */
+/** Lease that the row format shows for a message with its own `attemptsMax`, `backoffMs` or `resultTtlMs`. The true lease is in `ownLease`. */
 const RESERVED = { token: 'reserved', ms: 1e15 };
 
 /** Message as its row has it. The row is a line of JSON with all fields but `data`, and then `data`. */

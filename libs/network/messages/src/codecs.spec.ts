@@ -16,7 +16,7 @@ const aborted = { state: 'aborted', attempt: 1 } as const;
 const work = {
   shard: 7,
   alone: true,
-  ranges: [{ start: Buffer.from('{a}'), end: Buffer.from('{a~'), readTs: TS, rowCount: 3 }],
+  ranges: [{ start: Buffer.from('{a}'), end: Buffer.from('{a~'), readTs: TS }],
   attempt,
   reads: [
     { key: Buffer.from([0, 255]), version: 0n },

@@ -68,7 +68,7 @@ const work = {
     fc.record({ key: bytes, version: uint64, live: fc.constant(true as const) }, { requiredKeys: ['key', 'version'] }),
   ),
   writes: few(write),
-  ranges: mostly(fc.constant([]), few(fc.record({ start: bytes, end: bytes, readTs: uint64, rowCount: uint32 }))),
+  ranges: mostly(fc.constant([]), few(fc.record({ start: bytes, end: bytes, readTs: uint64 }))),
 };
 const vote = { shard: uint32, alone: fc.boolean(), ...work };
 const decision = fc.oneof(

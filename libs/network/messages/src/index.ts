@@ -79,7 +79,6 @@ export {
   checkAnswer,
   type DeclaredProtocol,
   type Message,
-  type Need,
   type RequestDeclaration,
   type TouchedKeys,
 } from './requests/declaration';

@@ -14,7 +14,7 @@ it('both codecs carry the time limit of each request', () => {
   for (const codec of [up, general]) expect(codec.decode(up.encode(requests))).toEqual(requests);
 });
 
-it('a cancellation follows the requests of its batch, in a field that earlier releases skip', () => {
+it('a cancellation follows the requests of its batch, in a field of its own', () => {
   const batch = [...requests, { id: 1, body: cancellation!, cancels: true as const }];
   expect(up.decode(up.encode(batch))).toEqual(batch);
   expect(messageCodec('synod.storage.v1.ExchangeRequest').decode(up.encode(batch)).requests).toHaveLength(2);

@@ -125,7 +125,7 @@ export type StorageRequest =
       readonly readTs: Timestamp;
       /** Whether to return the newest versions, also those above `readTs`. Only clients of 0.4.0 ask for that. */
       readonly newest?: true | undefined;
-      /** Whether the leader first shows that the shard can write. Nodes up to release 0.4 ignore this field. */
+      /** Whether the leader first shows that the shard can write. */
       readonly probesWrite?: true | undefined;
     } & KeysRequest)
   /** Reads the keys in `[start, end)` that exist at the timestamp `readTs`, in byte order. Returns at most `limit` rows and about 1 MiB. */
@@ -136,10 +136,7 @@ export type StorageRequest =
       readonly end: Buffer;
       readonly limit: number;
       readonly readTs: Timestamp;
-      /**
-       * True to request the rows in the compact `packed` format. A node of an earlier release ignores this field and sends a `scan`
-       * response.
-       */
+      /** True to request the rows in the compact `packed` format. */
       readonly packed?: true;
     }
   /**
@@ -170,7 +167,7 @@ export type StorageRequest =
   | ({
       readonly kind: 'commit-one-phase';
       readonly afterTs: Timestamp;
-      /** The other participants. Absent if there are none, or if the coordinator runs an earlier release. */
+      /** The other participants. Absent if there are none. */
       readonly otherShards?: readonly ShardId[] | undefined;
     } & VoteRequest)
   /**

@@ -35,8 +35,6 @@ export interface ReadRange {
   /** End of the range, excluded. */
   readonly end: Buffer;
   readonly readTs: Timestamp;
-  /** Number of keys that existed in the range at `readTs`. Only nodes below store version 5 need it. */
-  readonly rowCount: number;
 }
 
 /** Reads and writes of a transaction attempt, on all shards or on one shard. */

@@ -66,11 +66,10 @@ export function footprintFromWire(message: Pick<storageV1.PrepareRequest__Output
         ? { key, version: BigInt(version) }
         : { key: liveKey, version: BigInt(version), live: true },
     ),
-    ranges: message.ranges.map(({ start, end, readTs, rowCount }) => ({
+    ranges: message.ranges.map(({ start, end, readTs }) => ({
       start,
       end,
       readTs: BigInt(readTs),
-      rowCount,
     })),
     writes: message.writes.map(writeFromWire),
   };

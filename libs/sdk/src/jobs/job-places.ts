@@ -60,7 +60,6 @@ export function inputIn(places: readonly string[]): Input | undefined {
   return store ?? { files: places };
 }
 
-/** With several paths, `glob` stays empty. A master of 0.2.0 then refuses the job, instead of reading only one of them. */
 function fileInput(files: string | readonly string[]): mapreduceV1.FileInput {
   const globs = [files].flat().map((glob) => resolvePlace(glob, escapeGlob(process.cwd())));
   return globs.length === 1 ? { glob: globs[0]! } : { globs };

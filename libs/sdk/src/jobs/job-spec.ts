@@ -46,7 +46,6 @@ export function jobSpec(given: JobRequest, namespace: Namespace = Namespace.DEFA
     throw invalid(`${splitBytes} is not a valid size of a split`);
   const params = paramTexts(own?.params ?? {}, request.params ?? {});
   const sideFiles = readSideFiles(own?.sideFiles ?? {}, request.sideFiles ?? {});
-  // A master of an earlier release refuses these settings, so they are absent unless the job needs them.
   const extras = {
     ...(Object.keys(params).length > 0 && { params }),
     ...(sideFiles.length > 0 && { sideFiles: true }),

@@ -23,7 +23,7 @@ export class ById {
     return isUnindexed ? this.search(now, (row) => row.id === id) : this.follow(now, place);
   }
 
-  /** Returns the message of a place, even if a worker of an earlier release has moved it. */
+  /** Returns the message of a place. Old data: a worker of 0.2.1 may have moved the message, and left the place. */
   async follow(now: Snapshot, { name, key = '' }: Partial<Place> = {}): Promise<Found | undefined> {
     if (name === undefined) return undefined;
     return (await readAt(now, this.keys, this.keys.prefix + key, name)) ?? this.search(now, (row) => row.name === name);

@@ -120,7 +120,7 @@ async function inBatches(verb: string, work: (progress: Progress) => Promise<voi
   }
 }
 
-/** Deletes the places whose messages a worker of an earlier release has finished. */
+/** Old data: deletes the places whose messages a worker of 0.2.1 has finished. */
 function sweepPlaces(store: Store, keys: QueueKeys, limits: () => CallOptions): Promise<void> {
   return store.snapshot(async (now) => {
     const used = new Set<string>();

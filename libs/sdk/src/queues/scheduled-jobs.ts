@@ -23,7 +23,6 @@ export function jobHandler(jobs: JobStarter, queue: string, { program, ...option
   const start = async ({ id, enqueuedAtMs, signal, transaction }: Message): Promise<void> => {
     const due = { ...options, time: new Date(enqueuedAtMs), requestId: id, signal };
     const jobId = await jobs.run(program, due).then((job) => job.id, startedEarlier);
-    // Its own `attemptsMax` also keeps the message from a worker of an earlier release, which would take it for a start.
     const following = { id, replace: true, delayMs: POLL_MS, attemptsMax: POLL_ATTEMPTS_MAX };
     await transaction((tx) => tx.enqueue(queue, { program, jobId }, following));
   };

@@ -17,11 +17,8 @@ const FIRING_MAX = 16;
 const PAUSE_US_MIN = 100_000;
 const PAUSE_US_MAX = 5_000_000;
 
-/**
- * Cron line that a schedule with `overlap: 'skip'` shows to a process that does not know the option. That process fails to read the line, and
- * reports it instead of enqueueing. The true line is in `ownCron`.
- */
-const NEEDS_UPGRADE = 'upgrade synod in this process to run a schedule with the option overlap';
+/** Cron line that the row format shows for a schedule with `overlap: 'skip'`. The true line is in `ownCron`. */
+const RESERVED_CRON = 'upgrade synod in this process to run a schedule with the option overlap';
 
 /** Schedule as its row has it. */
 export interface ScheduleRow extends Omit<Schedule, 'queue' | 'overlap'> {
@@ -34,7 +31,7 @@ export interface ScheduleRow extends Omit<Schedule, 'queue' | 'overlap'> {
 }
 
 export function encodeSchedule(row: ScheduleRow): string {
-  const reservation = row.overlap && { cron: NEEDS_UPGRADE, ownCron: row.cron };
+  const reservation = row.overlap && { cron: RESERVED_CRON, ownCron: row.cron };
   return JSON.stringify({ format: FORMATS.queueRows, ...row, ...reservation });
 }
 

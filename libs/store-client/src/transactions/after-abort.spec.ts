@@ -3,7 +3,7 @@ import { type Abort, afterAbort, type NextAttempt, type Progress } from './after
 const [read, scanned, counter] = ['a', 'm', 'x'].map((key) => Buffer.from(key)) as [Buffer, Buffer, Buffer];
 
 function refused(key: Buffer | undefined, by?: number): Abort {
-  const ranges = [{ start: Buffer.from('k'), end: Buffer.from('n'), readTs: 1n, rowCount: 0 }];
+  const ranges = [{ start: Buffer.from('k'), end: Buffer.from('n'), readTs: 1n }];
   const writes = [{ key: counter, value: undefined, ...(by !== undefined && { by }) }];
   return { kind: 'refused', key, footprint: { reads: [{ key: read, version: 1n }], ranges, writes } };
 }

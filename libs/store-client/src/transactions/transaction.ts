@@ -171,7 +171,7 @@ export class BufferedTransaction implements Transaction {
     // Changes beyond this page are no conflict.
     const read =
       after === undefined ? range : reverse ? { ...range, start: after } : { ...range, end: successor(after) };
-    this.addRange({ ...bounded(read), readTs, rowCount: stored.length });
+    this.addRange({ ...bounded(read), readTs });
     const merged = new Map<string, TransactionRow | undefined>(stored.map((row) => [name(row.key), row]));
     for (const write of own.filter(({ key }) => contains(read, key))) {
       const before = merged.get(name(write.key));
@@ -373,7 +373,7 @@ export class BufferedTransaction implements Transaction {
 /** Returns the union of two adjacent ranges; undefined if it would lie in other shards than they do. */
 function joinedRange(a: ReadRange, b: ReadRange): ReadRange | undefined {
   const [low, high] = a.end.equals(b.start) ? [a, b] : [b, a];
-  const joined = { ...low, end: high.end, rowCount: low.rowCount + high.rowCount };
+  const joined = { ...low, end: high.end };
   const fits = (part: ReadRange): boolean =>
     part.start.compare(part.end) < 0 && isOrderedKey(part.start) === isOrderedKey(joined.start);
   const widens = isWithinOneTag(low) && isWithinOneTag(high) && !isWithinOneTag(joined);

@@ -2,7 +2,6 @@ import type { Client } from '@synod/client';
 import { placeOfKey } from '@synod/messages';
 import { orderSplit } from '@synod/metadata';
 import { type Fields, Layout, matches, parseCondition } from '@synod/records';
-import { queryOrder } from '../../../../apps/mapreduce-worker/src/orders-from-master';
 import { type JobRead, readAsJob } from './job-reads';
 import { onCluster } from './quiet-cluster';
 
@@ -61,11 +60,9 @@ it.each(['whole', 'split'])('the splits of a query hold each match of the snapsh
     await (await synod.collection('things')).delete({ id: 7 });
     for (const condition of CONDITIONS) {
       const expected = RECORDS.filter((record) => matches(parseCondition(condition), record));
-      for (const hasOldMaster of [false, true]) {
-        const splits = await readAsJob(synod.store, { ...read, condition, hasOldMaster });
-        expect([condition, splits.flat().sort(byId)]).toEqual([condition, expected]);
-        if (expected.length > 50) expect(splits.length).toBeGreaterThan(2);
-      }
+      const splits = await readAsJob(synod.store, { ...read, condition });
+      expect([condition, splits.flat().sort(byId)]).toEqual([condition, expected]);
+      if (expected.length > 50) expect(splits.length).toBeGreaterThan(2);
     }
   })(),
 );
@@ -81,7 +78,3 @@ it(
     expect(requests.filter((kind) => kind === 'query')).toHaveLength(1);
   }),
 );
-
-it('a worker refuses a split whose query a master of 0.3.0 has dropped', () => {
-  expect(() => queryOrder({ query: null, ranges: [] }, '{}')).toThrow('the master does not know conditions');
-});

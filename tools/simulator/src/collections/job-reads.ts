@@ -10,29 +10,17 @@ export interface JobRead {
   readonly condition: string;
   readonly readTs: bigint;
   readonly splitBytes: number;
-  /** Whether a master of 0.3.0 plans the job, which does not see the condition. */
-  readonly hasOldMaster?: boolean;
 }
 
 /** Plans a query as a master does, and reads it as the workers do. Returns the records of each split. */
 export async function readAsJob(store: StoreClient, read: JobRead): Promise<Fields[][]> {
-  const { collection, condition, readTs, splitBytes, hasOldMaster = false } = read;
-  const rows = {
-    prefix: Buffer.from(recordsPrefix(collection)),
-    readTs,
-    token: undefined,
-    ...(!hasOldMaster && { condition }),
-  };
+  const { collection, condition, readTs, splitBytes } = read;
+  const rows = { prefix: Buffer.from(recordsPrefix(collection)), readTs, token: undefined, condition };
   const bytesOf = (text: unknown): Buffer => Buffer.from(text as string, 'base64');
   const records: Fields[][] = [];
   for (const { split } of await new InputSurvey(store.router, store.routing, rows).splits(() => splitBytes)) {
-    const { query, ranges = [] } = split.store ?? {};
-    const received = {
-      query: query
-        ? { collection, choice: query.choice ?? [], after: bytesOf(query.after), through: bytesOf(query.through) }
-        : null,
-      ranges: ranges.map(({ shard = 0, start, end }) => ({ shard, start: bytesOf(start), end: bytesOf(end) })),
-    };
+    const { choice = [], after, through } = split.store?.query ?? {};
+    const received = { collection, choice, after: bytesOf(after), through: bytesOf(through) };
     records.push(await recordsOf(store, readTs, queryOrder(received, condition)));
   }
   return records;

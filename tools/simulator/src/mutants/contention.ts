@@ -55,9 +55,9 @@ export const CONTENTION_MUTANTS: readonly Mutant[] = [
     area: 'contention',
     breaks: 'A page in reverse depends on the keys from its last row to the end of the range.',
     file: 'libs/store-client/src/transactions/transaction.ts',
-    find: 'this.addRange({ ...bounded(read), readTs, rowCount: stored.length });',
+    find: 'this.addRange({ ...bounded(read), readTs });',
     replace:
-      'this.addRange({ ...bounded(read), ...(reverse && stored[0] && { end: successor(stored[0].key) }), readTs, rowCount: stored.length });',
+      'this.addRange({ ...bounded(read), ...(reverse && stored[0] && { end: successor(stored[0].key) }), readTs });',
   },
   {
     name: 'list-catches-up-at-one-shard',

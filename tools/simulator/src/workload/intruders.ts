@@ -129,7 +129,7 @@ function abandonLocks(client: Client, random: Random): Promise<unknown> {
       alone: true,
       afterTs: 0n,
       reads: [],
-      ranges: [{ start, end: Buffer.concat([start, Buffer.from('z')]), readTs: 0n, rowCount: 1 }],
+      ranges: [{ start, end: Buffer.concat([start, Buffer.from('z')]), readTs: 0n }],
       writes: [{ key: start, value: undefined }],
     }),
   );

@@ -31,7 +31,7 @@ export class PipelineAdmission {
   /**
    * Prepares a pipeline for the machine.
    * @returns the graph, and whether the search for the input files has ended
-   * @throws {SynodError} the errors of a job; `failed-precondition` without a finished upgrade, or without a place for scratch data
+   * @throws {SynodError} the errors of a job; `failed-precondition` without a place for scratch data
    */
   async admit(id: JobId, submission: Submission<PipelineSpec>): Promise<{ graph: Graph; searched: boolean }> {
     const { spec, owner, checkPath } = submission;

@@ -140,7 +140,7 @@ describe('a scanned range', () => {
   const insert = () => bench.ask(onePhaseOf(0, { txn: 'young', priority: 9n, writes: { '0/{t}m5': 'x' } }));
   beforeEach(async () => {
     await bench.ask(onePhaseOf(0, { txn: 'fill', writes: { '0/{t}m1': '1', '0/{t}m2': '2' } }));
-    const range = { start: Buffer.from('0/{t}m'), end: Buffer.from('0/{t}n'), readTs: bench.now(), rowCount: 2 };
+    const range = { start: Buffer.from('0/{t}m'), end: Buffer.from('0/{t}n'), readTs: bench.now() };
     scanner = { txn: 'scanner', priority: 2n, ranges: [range], writes: { '0/{t}m9': 'own' } };
   });
 

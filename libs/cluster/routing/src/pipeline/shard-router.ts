@@ -9,7 +9,6 @@
 import {
   type AnswerTo,
   declarationOf,
-  type Need,
   type RequestOf,
   storageProtocol,
   type StorageRequest,
@@ -58,8 +57,6 @@ export class ShardRouter {
   private readonly stopFollowing: Cancel;
   private readonly failover: FailoverClient<StorageRequest, StorageResponse>;
   private readonly attested: AttestedReads;
-  /** Features that a read has confirmed before the cache had them. A cluster never loses a feature. */
-  private readonly confirmed = new Set<StoreFeature>();
 
   constructor(
     private readonly ports: ClientPorts,
@@ -112,28 +109,19 @@ export class ShardRouter {
   }
 
   /**
-   * Checks that the cluster has the feature that a request needs. The sender must check, because a node of an earlier release ignores
-   * unknown fields, such as a time to live. Returns a promise only if the call must wait, or fails.
-   * @throws {SynodError} `failed-precondition` during an upgrade
+   * Refuses a call that asks for a feature of a later store version than the cluster has. The sender must check, because a node of the
+   * previous release ignores unknown fields.
+   * @param name use of the feature, as the error names it
+   * @throws {SynodError} `failed-precondition` until the upgrade is finalized
    */
-  admit(need: Need | undefined, call: Call): Promise<void> | undefined {
-    return need === undefined || this.knows(need.feature) ? undefined : this.require(need.feature, need.name, { call });
-  }
-
-  /** Checks a feature as `admit` does, for a call whose requests do not show that it needs one. */
   async require(feature: StoreFeature, name: string, options: ShardRequestOptions): Promise<void> {
-    if (!(await this.supports(feature, options)))
-      throw new SynodError('failed-precondition', `${name} needs a finished upgrade; run "synod upgrade finalize"`);
-  }
-
-  /** Reports whether the cluster has a feature. A negative answer of the cache is checked, because the cache may be stale. */
-  async supports(feature: StoreFeature, options: ShardRequestOptions): Promise<boolean> {
-    if (this.knows(feature)) return true;
-    await this.ready(options);
-    const read = this.routing.store.readSupports(feature);
-    if (await waitFor(this.waits, callOf(options, this.ports.clock), read, 'the version of the store'))
-      this.confirmed.add(feature);
-    return this.knows(feature);
+    const { store } = this.routing;
+    const call = callOf(options, this.ports.clock);
+    await this.ready({ call });
+    if (store.supports(feature)) return;
+    // The cache may not have seen the end of the upgrade yet.
+    if (await waitFor(this.waits, call, store.readSupports(feature), 'the version of the store')) return;
+    throw new SynodError('failed-precondition', `${name} needs a finished upgrade; run "synod upgrade finalize"`);
   }
 
   /** Waits until the shards of the cluster are known. Unlike `Routing.ready`, the wait ends with its call and with `close`. */
@@ -184,10 +172,6 @@ export class ShardRouter {
   close(): void {
     this.stopFollowing();
     this.failover.close();
-  }
-
-  private knows(feature: StoreFeature): boolean {
-    return this.routing.store.supports(feature) || this.confirmed.has(feature);
   }
 }
 

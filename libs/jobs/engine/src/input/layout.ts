@@ -26,7 +26,7 @@ export function layoutOf(rawName: Buffer, head: Head, reading: FileReading): Lay
   const start = byteOrderMarkSize(bytes);
   if (format === 'parquet') throw badInput(`${name} is not a Parquet file`);
   if (format === 'csv' || format === 'tsv') {
-    // The SDK of 0.2.0 sends a comma with every job.
+    // Old data: the journal has a comma for every job from the SDK of 0.2.0. It holds for the job's CSV files only.
     const { delimiter, ...detected } = reading;
     const options = format === 'tsv' && delimiter === ',' ? detected : reading;
     const found = detectTable(head, start, format === 'tsv' ? '\t' : ',', options);

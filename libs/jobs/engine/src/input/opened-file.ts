@@ -159,7 +159,7 @@ export class OpenedFile {
     return count;
   }
 
-  /** Fails the job if a planner cut a table as if it were text: one of an older release, or one that may not read the file. */
+  /** Fails the job if its plan cuts a table as if it were text, as an old journal does, or a master that may not read the file. */
   private async checkRowStart(start: number): Promise<void> {
     const [before] = await this.source.slice(start - 1, start);
     if (before === 0x0a || before === 0x0d) return;

@@ -44,7 +44,7 @@ describe('a table has the same records', () => {
     expect(await readRecords('key', text, { ...options, format: 'csv' }, { from: 'store' })).toStrictEqual(ROWS);
   });
 
-  it('in a .tsv file, even if an old client names the comma', async () => {
+  it('in a .tsv file, even if an old journal names the comma', async () => {
     for (const options of [{}, { delimiter: ',' }]) {
       expect(await readRecords('f.TSV', 'a,b\tc\nx,y\tz\n', options)).toEqual([{ 'a,b': 'x,y', c: 'z' }]);
     }

@@ -66,5 +66,5 @@ export function namedFormat(name: string, { format }: Pick<Reading, 'format'>): 
   return EXTENSIONS.find(([extension]) => extension.test(unpacked))?.[1] ?? 'text';
 }
 
-/** Options that only CSV and Parquet have. The delimiter is not among them, because the SDK of 0.2.0 sends one with every job. */
+/** Options that only CSV and Parquet have. The delimiter is not among them, because old journals have one for every job. */
 export const TABLE_OPTIONS = ['quotes', 'trim', 'header', 'skipLines', 'columns', 'optionalColumns'] as const;

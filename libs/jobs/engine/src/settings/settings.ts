@@ -14,7 +14,7 @@ export type OutputFormat = Format | 'parquet';
 export interface JobSettings extends Reading {
   /** Settings that differ for each named input. Absent if the job has one input without a name. */
   readonly inputs?: Readonly<Record<string, Partial<JobSettings>>>;
-  /** Condition on the records of a collection, as JSON. Release 0.3.0 refuses the setting, and so never reads all records instead. */
+  /** Condition on the records of a collection, as JSON. */
   readonly condition?: string;
   /** Names that stand for `columns` in the files of CSV and Parquet. Unlike `columns`, they do not forbid files of other formats. */
   readonly tableColumns?: readonly string[];
@@ -30,18 +30,15 @@ export interface JobSettings extends Reading {
   /** Layout of the output files. Absent if the files hold pairs. */
   readonly outputTable?: TableSettings;
   readonly outputGzip: boolean;
-  /** Mark of a job that writes to S3. A worker of an earlier release refuses the mark, and so never takes the URL for a path. */
+  /** Mark of a job that writes to S3. Nothing reads it, but journals and the digests of requests include it. */
   readonly outputInS3?: true;
-  /** Namespace of the keys that the program sees. Release 0.3.0 refuses the setting, and so never reads the default namespace instead. */
+  /** Namespace of the keys that the program sees. */
   readonly namespace?: string;
-  /** Collection that takes the results, by its qualified name. Release 0.3.0 refuses the setting, and so never writes plain pairs among the records. */
+  /** Collection that takes the results, by its qualified name. */
   readonly outputCollection?: CollectionOutput;
-  /**
-   * Snapshot and input prefixes (in base64) of a job whose output in the store overlaps its input. The master adds them to each task.
-   * A worker of an earlier release refuses them, and so never overwrites a newer value.
-   */
+  /** Snapshot and input prefixes (in base64) of a job whose output in the store overlaps its input. The master adds them to each task. */
   readonly rewrite?: { readonly snapshotTs: string; readonly prefixes: readonly string[] };
-  /** Format of a pipeline's stages; present only in the settings of a pipeline itself. Release 0.4.0 refuses it, and so never ignores the stages. */
+  /** Format of a pipeline's stages; present only in the settings of a pipeline itself. */
   readonly pipeline?: number;
   /** Time zone in which a stage's code runs: that of the submitter, who has computed the pipeline's conditions in it. */
   readonly timeZone?: string;

@@ -2,10 +2,10 @@ import { FORMATS } from '@synod/runtime';
 import { parseRecord, type QueueKeys, type Row } from '../layout';
 import { erase, put, readText, type Steps, type Stored } from './steps';
 
-// The index from an id to the key of its message. A worker of an earlier release moves and deletes messages without it, so a reader must
+// The index from an id to the key of its message. Old data: workers of 0.2.1 moved and deleted messages without it, so a reader must
 // verify the place that it gets.
 
-/** Value that remembers the id of an indexed message. Earlier releases write an empty value, and no place. */
+/** Value that remembers the id of an indexed message. Old data: release 0.2.1 wrote an empty value, and no place. */
 export const INDEXED = 'indexed';
 
 /** Row of the index. It exists while any indexed message has the id. */

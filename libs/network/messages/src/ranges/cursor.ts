@@ -5,7 +5,7 @@ import { bounded, contains, type ScanRange } from './scan-range';
 //   format   written for                 body              checksum also covers
 //   1        a list without bounds       key               range, direction
 //   2        a list whose bounds move    start, end, key   scope, direction
-// Releases up to 0.3.0 write format 1 for every list, and read no other.
+// Old data: releases up to 0.3.0 wrote format 1 for every list.
 
 /** Range and direction of a list. */
 export interface ListOrder extends ScanRange {

@@ -1,17 +1,10 @@
 import type { ScanRange } from '../ranges/scan-range';
-import { type Effect, type RequestProtocol, type StoreFeature, SynodError } from '@synod/runtime';
+import { type Effect, type RequestProtocol, SynodError } from '@synod/runtime';
 import type { Mutation } from '../mutation';
 import type { Write } from '../transaction';
 
 export interface Message {
   readonly kind: string;
-}
-
-/** Feature that a node of an earlier release would ignore or misread. */
-export interface Need {
-  readonly feature: StoreFeature;
-  /** Use of the feature, as an error message names it. */
-  readonly name: string;
 }
 
 /** Users' data that a request touches. */
