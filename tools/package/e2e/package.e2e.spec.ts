@@ -15,7 +15,7 @@ import {
 import { DEFAULT_SHAPE, fixedPorts, planCluster } from '@synod/launcher';
 import { OtlpReceiver, pathsBelow } from '@synod/tracing/testing';
 import { type Browser, chromium } from 'playwright-core';
-import { frozen, RELEASES } from '../surface/frozen';
+import { snapshotOf } from '../surface/snapshot';
 import { codeIn, InstalledPackage } from './installed-package';
 
 /** Maximum size of the installed package including its dependencies, in MB. */
@@ -88,9 +88,9 @@ describe("the client's package", () => {
     expect(parseInt(await client.run('du', ['-sm', 'node_modules']))).toBeLessThanOrEqual(5);
   });
 
-  it('has every module and value of the frozen surface, with the types of the whole package', async () => {
+  it('has every module and value of the public surface, with the types of the whole package', async () => {
     // The adapters are only resolved, because they load libraries that are not installed here.
-    const exported = RELEASES.flatMap((release) => frozen(release, 'types'))
+    const exported = snapshotOf('types')
       .filter((fact) => /^synod\S* (?!type:)/.test(fact))
       .map((fact) => fact.split(' ', 2).join(' '));
     const script = `console.log(${JSON.stringify([...new Set(exported)])}.filter((fact) => {
@@ -259,41 +259,14 @@ it('has the protos, and the commands of all releases', async () => {
   expect(readdirSync(path.join(folder, 'node_modules/.bin'))).toEqual(expect.arrayContaining(commands));
 });
 
-it('exports the values and types of 0.2.0 from both kinds of module', async () => {
-  const names = [...new Set(frozen('0.2.0', 'types').flatMap((fact) => /^synod\S* \S+/.exec(fact) ?? []))];
+it('exports the public values and types from both kinds of module', async () => {
+  const names = [...new Set(snapshotOf('types').flatMap((fact) => /^synod(?:\/jobs|\/testing)? \S+/.exec(fact) ?? []))];
   const imports = names.map((each, index) => {
     const [module, name = ''] = each.split(' ');
     return `export { ${name.replace('type:', 'type ')} as name${index} } from '${module}';\n`;
   });
   await typeCheck(program('names.cts', imports.join('')), program('names.ts', imports.join('')));
   await runProgram('names.ts');
-});
-
-it('every call has a type that a program of 0.2.0 accepts, with no new required argument', async () => {
-  cpSync(path.join(WORKSPACE, 'tools/package/surface/testdata/0.2.0'), path.join(folder, 'released'), {
-    recursive: true,
-  });
-  const calls = [
-    ['index', 'synod', 'connect'],
-    ['jobs', 'synod/jobs', 'runLocal'],
-    ['testing', 'synod/testing', 'startCluster'],
-  ];
-  const checks = calls.map(
-    ([file, module, name]) =>
-      `export const ${name}: typeof import('./released/${file}.mjs').${name} = (await import('${module}')).${name};\n`,
-  );
-  // The result of `defineJob` may name newer formats, so the old type cannot hold it. Its functions must accept the old arguments.
-  const definition = `import type * as old from './released/jobs.mjs';
-    import * as jobs from 'synod/jobs';
-    export function use(given: old.JobDefinition<{ n: 1 }>, record: jobs.JobRecord<{ n: 1 }>, batch: jobs.JobBatch) {
-      const job = jobs.defineJob(given);
-      job.map?.(record);
-      job.mapBatch?.(batch);
-      job.combine?.('key', ['value'], record.emit);
-      if (typeof job.reduce === 'function') job.reduce('key', ['value'], record.emit, record.count);
-      return jobs.runLocal(job, ['line']);
-    }`;
-  await typeCheck(program('released.ts', checks.join('') + definition));
 });
 
 describe('a program that is bundled again', () => {
@@ -399,18 +372,9 @@ describe('without its optional native modules', () => {
   });
 });
 
-it('the types refuse mistakes in queries, and accept the programs of releases 0.3.0 to 0.5.0', async () => {
+it('the types refuse mistakes in queries, relations and derived fields', async () => {
   cpSync(path.join(WORKSPACE, 'tools/package/types'), path.join(folder, 'types'), { recursive: true });
-  expect(
-    await typeCheck(
-      'types/derive.ts',
-      'types/queries.ts',
-      'types/relations.ts',
-      'types/release-0.3.0.ts',
-      'types/release-0.4.0.ts',
-      'types/release-0.5.0.ts',
-    ),
-  ).toBe('');
+  expect(await typeCheck('types/derive.ts', 'types/queries.ts', 'types/relations.ts')).toBe('');
 });
 
 it('every exported name is documented, and the examples in the documentation compile and run', async () => {

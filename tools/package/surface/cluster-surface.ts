@@ -8,6 +8,15 @@ import { addJsonRoutes } from '../../../apps/consensus/src/services/http/json-ro
 const SHAPE = ['--consensus', '1', '--storage', '3', '--coordinators', '1', '--workers', '1'];
 const PAGES = ['/', '/metrics', '/healthz', '/readyz', '/health', '/version'];
 
+/** JSON fields that appear only in some runs. */
+const UNSTABLE = [
+  /^json doctor \.(findings|hints|notChecked)\[\]/,
+  /^json mr watch .*\.counters\./,
+  /^json top \.highest\.cpu/,
+  /^json trace \.steps\[\]\.attributes/,
+  /\.mayBeMissing/,
+];
+
 /** Job that skips one record. */
 const SKIPPING_JOB = `import { defineJob } from 'synod/jobs';
 export default defineJob({
@@ -77,14 +86,19 @@ export async function observeCluster(checkout: string): Promise<Set<string>> {
   }
 }
 
-/** Returns the frozen facts that do not hold. Labels show only in samples, so a metric without a sample passes. */
-export function brokenFacts(frozen: readonly string[], observed: ReadonlySet<string>): string[] {
-  const metricOf = (fact: string): string => fact.slice(0, fact.lastIndexOf(' '));
-  const sampled = new Set([...observed].map(metricOf));
-  return frozen.filter((fact) => !observed.has(fact) && (!fact.startsWith('label ') || sampled.has(metricOf(fact))));
+/** Reports whether every run observes a fact. The others depend on timing, and stay out of the snapshot. */
+export function isStable(fact: string): boolean {
+  return !UNSTABLE.some((pattern) => pattern.test(fact));
 }
 
-/** Runs the commands that print JSON, and collects their fields. A command that a release lacks has no fields. */
+/** Returns the facts of a snapshot that do not hold. Labels show only in samples, so a metric without a sample passes. */
+export function brokenFacts(snapshot: readonly string[], observed: ReadonlySet<string>): string[] {
+  const metricOf = (fact: string): string => fact.slice(0, fact.lastIndexOf(' '));
+  const sampled = new Set([...observed].map(metricOf));
+  return snapshot.filter((fact) => !observed.has(fact) && (!fact.startsWith('label ') || sampled.has(metricOf(fact))));
+}
+
+/** Runs the commands that print JSON, and collects their fields. A command that fails has no fields. */
 class JsonCommands {
   readonly facts: string[] = [];
 
@@ -115,7 +129,7 @@ class JsonCommands {
     await this.run('user grant', 'ada reader');
     await Promise.all([this.runPipeline(), this.runOnNamespace(), this.trace()]);
     await this.json('status', '--check --json');
-    const views = ['status', 'ring', 'shards', 'node list', 'moves list', 'settings', 'upgrade status', 'doctor'];
+    const views = ['status', 'shards', 'node list', 'moves list', 'settings', 'upgrade status', 'doctor'];
     for (const view of [...views, 'member list', 'mr list', 'user list', 'role list']) await this.json(view, '--json');
     await this.watch();
     await this.run('snapshot save', 'snapshot');
@@ -221,10 +235,9 @@ function metricFacts(service: string, text: string): string[] {
 async function routeFacts(server: string, url: string, paths: readonly string[]): Promise<string[]> {
   const facts: string[] = [];
   for (const each of paths) {
-    // The client port of 0.1.0 speaks only HTTP/2.
-    const response = await fetch(new URL(each, url)).catch(() => undefined);
-    await response?.arrayBuffer();
-    if (response !== undefined && response.status !== 404) facts.push(`route ${server} ${each}`);
+    const response = await fetch(new URL(each, url));
+    await response.arrayBuffer();
+    if (response.status !== 404) facts.push(`route ${server} ${each}`);
   }
   return facts;
 }

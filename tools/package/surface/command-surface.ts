@@ -1,5 +1,3 @@
-import { execFileSync } from 'node:child_process';
-import path from 'node:path';
 import { Command } from 'commander';
 import { COMMANDS } from '../../../apps/cli/src/program';
 import { readConfig as consensus } from '../../../apps/consensus/src/config/config';
@@ -17,34 +15,6 @@ const SERVICES: Readonly<Record<string, (sources: ConfigSources) => unknown>> = 
   'mapreduce-worker': worker,
 };
 
-/**
- * Returns the commands, arguments and flags that the help texts of a built checkout name, such as `synod kv put`, `synod kv put <2>`,
- * `synod kv put --ttl=` and `consensus --name`. A flag of `synod` that takes a value ends with `=`.
- */
-export function commandsInHelp(checkout: string): string[] {
-  const helpOf = (app: string, words: readonly string[]): string =>
-    execFileSync(process.execPath, [path.join(checkout, 'dist/apps', app, 'main.js'), ...words, '--help'], {
-      encoding: 'utf8',
-    });
-  const below = (words: readonly string[]): string[] => {
-    const help = helpOf('cli', words);
-    const name = ['synod', ...words].join(' ');
-    const [usage = ''] = help.split('\n');
-    const names = usage.endsWith('[command]') ? captures(help, /^ {2}(?!help )([a-z][\w|-]*)(?= [ <[])/gm) : [];
-    const given = usage.match(/[<[](?!options|command\]$)[^\]>]+/g) ?? [];
-    const flags = [...help.matchAll(/^ {2}(?:(-\w), )?(--[\w-]+)( [<[])?/gm)].filter(
-      ([, , long]) => long !== '--help' && long !== '--version',
-    );
-    return [
-      name,
-      ...given.map((_, index) => `${name} <${index + 1}>`),
-      ...flags.flatMap(([, short, long, value]) => flagFacts(name, [short, long], value !== undefined)),
-      ...names.flatMap((each) => each.split('|')).flatMap((each) => below([...words, each])),
-    ];
-  };
-  return [...below([]), ...Object.keys(SERVICES).flatMap((service) => serviceFacts(service, helpOf(service, [])))];
-}
-
 /** Returns the `synod` command of this workspace. */
 export function presentProgram(): Command {
   const program = new Command('synod');
@@ -52,7 +22,10 @@ export function presentProgram(): Command {
   return program;
 }
 
-/** Returns the facts of `commandsInHelp` for a command and its subcommands. Includes hidden ones, because they work too. */
+/**
+ * Returns the names, arguments and flags of a command and its subcommands, such as `synod kv put`, `synod kv put <2>` and
+ * `synod kv put --ttl=`. A flag that takes a value ends with `=`. Includes hidden ones, because they work too.
+ */
 export function commandsOf(command: Command, name: string = command.name()): string[] {
   return [
     name,
@@ -64,7 +37,7 @@ export function commandsOf(command: Command, name: string = command.name()): str
   ];
 }
 
-/** Returns the flags of this workspace's services. */
+/** Returns the flags of this workspace's services, such as `consensus --name`. */
 export function presentServiceFlags(): string[] {
   return Object.entries(SERVICES).flatMap(([service, readConfig]) => {
     try {
@@ -78,14 +51,10 @@ export function presentServiceFlags(): string[] {
 }
 
 function serviceFacts(service: string, help: string): string[] {
-  const lists = captures(help, /^ {2}(--[\w-]+(?:, --[\w-]+)*)/gm);
+  const lists = help.match(/(?<=^ {2})--[\w-]+(?:, --[\w-]+)*/gm) ?? [];
   return lists.flatMap((list) => flagFacts(service, list.split(', '), false));
 }
 
 function flagFacts(command: string, flags: readonly (string | undefined)[], takesValue: boolean): string[] {
   return flags.flatMap((flag) => (flag === undefined ? [] : [`${command} ${flag}${takesValue ? '=' : ''}`]));
-}
-
-function captures(text: string, pattern: RegExp): string[] {
-  return [...text.matchAll(pattern)].map(([, found = '']) => found);
 }

@@ -1,7 +1,7 @@
 import path from 'node:path';
 import ts from 'typescript';
 
-/** Public modules. A list limits the names that a new sample takes from a module. */
+/** Public modules. A list limits the names that the snapshot takes from a module. */
 const MODULES: Readonly<Record<string, readonly string[] | undefined>> = {
   synod: undefined,
   'synod/jobs': undefined,
@@ -10,11 +10,7 @@ const MODULES: Readonly<Record<string, readonly string[] | undefined>> = {
   'synod/express-rate-limit': undefined,
   'synod/express-session': undefined,
   'synod/keyv': undefined,
-  '@synod/sdk': undefined,
-  // The public names of this module are deprecated, and gain nothing. The samples up to 0.4.0 hold them.
-  '@synod/client': [],
   '@synod/engine': ['defineJob', 'definePipeline', 'runLocal'],
-  '@synod/mapreduce': ['Emit', 'MapRecord', 'MapReduceJob'],
 };
 
 /** Files whose names `synod/jobs` has in the package. In a clone, the module also passes on the internal types of the engine. */
@@ -36,8 +32,8 @@ interface Path {
 }
 
 /**
- * Exports of a checkout's public modules, as the compiler sees them. A fact is a path from an export, such as
- * `synod type:KeyValues .put (2) .ttlMs is:number`. A path follows the structure, so that a renamed or moved type still has its facts.
+ * Exports of the public modules, as the compiler sees them. A fact is a path from an export, such as
+ * `synod type:KeyValues .put (2) .ttlMs is:number`. A path follows the structure, so that a moved type keeps its facts.
  *
  * | step | leads to |
  * | --- | --- |
@@ -67,12 +63,10 @@ export class TypeSurface {
       const text = ts.sys.readFile(file);
       return text && edit(text, file);
     };
-    const files = Object.keys(MODULES).flatMap((name) => {
+    const files = Object.keys(MODULES).map((name) => {
       const { resolvedModule } = ts.resolveModuleName(name, path.join(checkout, 'any.ts'), options, host);
-      // Earlier releases have no path for `synod/testing`.
-      const earlier = name === 'synod/testing' ? path.join(checkout, 'apps/cli/src/start-cluster.ts') : undefined;
-      const file = resolvedModule?.resolvedFileName ?? earlier;
-      return file === undefined ? [] : [{ name, file }];
+      if (resolvedModule === undefined) throw new Error(`tsconfig.base.json has no path for ${name}`);
+      return { name, file: resolvedModule.resolvedFileName };
     });
     this.program = ts.createProgram(
       files.map(({ file }) => file),
@@ -87,7 +81,7 @@ export class TypeSurface {
   }
 
   /**
-   * Returns the facts to freeze. Describes each type once, on a shortest path. A path ends where it meets a declaration again, because a list
+   * Returns the facts. Describes each type once, on a shortest path. A path ends where it meets a declaration again, because a list
    * may contain itself, and a method such as `Rows<T>.map<U>` leads to ever new instances of its own interface.
    */
   facts(): string[] {
@@ -115,19 +109,6 @@ export class TypeSurface {
     const all = [...new Set(queue.map(({ fact }) => fact))].sort();
     // A longer path implies the paths that it continues.
     return all.filter((fact, index) => all[index + 1]?.startsWith(`${fact} `) !== true);
-  }
-
-  holds(fact: string): boolean {
-    const [module = '', name = '', ...steps] = fact.split(' ');
-    const root = this.exportsOf(module).get(name);
-    let types = root === undefined ? [] : [root];
-    for (const step of steps) {
-      const alternatives = types.flatMap((type) => this.alternativesOf(type));
-      types = step.startsWith('is:')
-        ? alternatives.filter((type) => `is:${this.kindOf(type)}` === step)
-        : alternatives.flatMap((type) => this.stepsFrom(type).flatMap(([each, next]) => (each === step ? [next] : [])));
-    }
-    return types.length > 0;
   }
 
   /** Returns the type of each exported value, and each exported type as `type:NAME`. A class is both. */
