@@ -110,7 +110,7 @@ it('a backup in a folder needs the role root for more than the store, and never 
   const [old, fresh] = await Promise.all([secureCluster(), secureCluster()]);
   await fill(old);
   expect(await old.succeed('backup save hers', ALICE)).toContain('are NOT saved');
-  expect(JSON.parse(readFileSync(path.join(old.folder, 'hers/manifest.json'), 'utf8'))).toMatchObject({ format: 1 });
+  expect(readFileSync(path.join(old.folder, 'hers/manifest.json'), 'utf8')).not.toContain('coordination');
   expect(await old.run('backup save gs://bucket/x')).toMatchObject({ code: 1 });
   expect(existsSync(path.join(old.folder, 'gs:'))).toBe(false);
 

@@ -25,9 +25,9 @@ beforeAll(async () => {
   const writer = new PartWriter(saved, 1);
   await writer.add(ROWS);
   const coordination = await writeSnapshot(saved, [Buffer.from('snapshot')]);
-  const newest = { coordination, collections: true, fromFolders: { missingShards: [3] } } as const;
+  const newest = { coordination, fromFolders: { missingShards: [3] } } as const;
   for (const fields of [{}, { coordination }, newest]) {
-    await writeManifest(saved, { clusterId: 'c', timestamp: 10n, ...writer.contents, ...fields });
+    await writeManifest(saved, { clusterId: 'c', timestamp: 10n, parts: writer.parts, ...fields });
     manifests.push(saved.contentsOf(MANIFEST_FILE));
   }
   const deletion = { key: Buffer.from('a'), value: undefined, version: 14n };

@@ -129,14 +129,17 @@ describe('a restore', () => {
     ['000003.rows', 'has a wrong checksum', (text) => text.replace('key', 'kez')],
     ['manifest.json', 'is malformed', (text) => text.slice(0, -9)],
     ['manifest.json', 'has a wrong checksum', (text) => text.replace(/\{\s*"file"[^}]*\},/, '')],
-    ['manifest.json', 'has format 4', (text) => text.replace('"format": 1', '"format": 4')],
+    ['manifest.json', 'has format 4', (text) => text.replace('"format": 3', '"format": 4')],
   ])('writes nothing if %s %s', async (name, reason, damage) => {
     const [folder, target] = [await backupOf(pairs(40)), storeOf(2)];
     const text = damage(folder.contentsOf(name).toString('latin1'));
     if (text === undefined) folder.files.delete(name);
     else folder.files.set(name, Buffer.from(text, 'latin1'));
+    const filesOf = () => Array.from(folder.files.keys(), (file) => [file, folder.contentsOf(file).toString('hex')]);
+    const before = filesOf();
     await expect(target.restore(folder)).rejects.toThrow(reason);
     expect(await target.contents()).toEqual({});
+    expect(filesOf()).toEqual(before);
   });
 
   it('leaves a store with keys unchanged', async () => {
@@ -295,7 +298,7 @@ describe('a backup with collections', () => {
     const folder = new MemoryFolder();
     const writer = new PartWriter(folder, 1);
     for (const row of rows) await writer.add([row]);
-    await writeManifest(folder, { clusterId: 'c1', timestamp: 1n, ...writer.contents });
+    await writeManifest(folder, { clusterId: 'c1', timestamp: 1n, parts: writer.parts });
     return folder;
   }
 
@@ -312,7 +315,6 @@ describe('a backup with collections', () => {
       entry,
       record,
     ]);
-    expect(await readManifest(await target.save())).toMatchObject({ collections: true });
     await expect(target.restore(folder)).rejects.toThrow('not empty');
   });
 });

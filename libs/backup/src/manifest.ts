@@ -12,15 +12,12 @@ export interface Manifest {
   /** Present if the backup was saved from the data folders of stopped nodes. */
   readonly fromFolders?: { readonly missingShards: readonly number[] } | undefined;
   readonly parts: readonly Part[];
-  /** Present if the parts have rows of collections. */
-  readonly collections?: true | undefined;
   /** Present if the backup has the coordination keys and the users. */
   readonly coordination?: SavedSnapshot | undefined;
 }
 
 export const MANIFEST_FILE = 'manifest.json';
 const FORMAT = FORMATS.backup;
-const COORDINATION_FORMAT = 2;
 
 const envelopeSchema = z.object({ format: z.int(), sha256: z.string(), backup: z.looseObject({}) });
 const manifestSchema = z.object({
@@ -28,7 +25,6 @@ const manifestSchema = z.object({
   timestamp: z.string().regex(/^\d+$/).transform(BigInt),
   fromFolders: z.object({ missingShards: z.array(z.int()) }).optional(),
   coordination: z.object({ bytes: z.int(), sha256: z.string() }).optional(),
-  collections: z.literal(true).optional(),
   parts: z.array(
     z.object({ file: z.string().regex(/^\d{6,16}\.rows$/), keyCount: z.int(), bytes: z.int(), sha256: z.string() }),
   ),
@@ -40,14 +36,8 @@ const manifestSchema = z.object({
  */
 export async function writeManifest(folder: BackupFolder, manifest: Manifest): Promise<void> {
   const backup = { ...manifest, timestamp: String(manifest.timestamp) };
-  const envelope = { format: formatOf(manifest), sha256: sha256(JSON.stringify(backup)), backup };
+  const envelope = { format: FORMAT, sha256: sha256(JSON.stringify(backup)), backup };
   await folder.write(MANIFEST_FILE, Buffer.from(`${JSON.stringify(envelope, undefined, 2)}\n`));
-}
-
-/** Returns the oldest format that holds the backup. An earlier release must refuse a backup that it would restore only in part. */
-function formatOf({ collections, coordination }: Manifest): number {
-  if (collections) return FORMAT;
-  return coordination === undefined ? OLDEST_FORMATS.backup : COORDINATION_FORMAT;
 }
 
 /** @throws {BadFile} `corrupt` if the manifest is missing or damaged; `failed-precondition` if its format is unknown */

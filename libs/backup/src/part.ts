@@ -1,4 +1,4 @@
-import { isOrderedKey, type Row } from '@synod/messages';
+import type { Row } from '@synod/messages';
 import { ByteReader, ByteWriter } from '@synod/runtime';
 import { type BackupFolder, BadFile, readFile, sha256 } from './files';
 import type { OnProgress } from './progress';
@@ -31,20 +31,13 @@ export class PartWriter {
   private pages: Buffer[] = [];
   private keyCount = 0;
   private bytes = 0;
-  private hasCollections = false;
 
   constructor(
     private readonly folder: BackupFolder,
     private readonly partBytes: number,
   ) {}
 
-  /** Fields of the manifest that describe the written rows. */
-  get contents(): { readonly parts: readonly Part[]; readonly collections?: true } {
-    return { parts: this.parts, ...(this.hasCollections && { collections: true }) };
-  }
-
   async add(rows: readonly SavedRow[]): Promise<void> {
-    this.hasCollections ||= rows.some(({ key }) => isOrderedKey(key));
     const to = new ByteWriter();
     for (const { key, value, deadline = NO_DEADLINE } of rows) to.blob(key).blob(value).int64(deadline);
     const page = to.finish();

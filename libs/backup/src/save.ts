@@ -52,7 +52,7 @@ export async function saveBackup(
   });
   await writer.flush();
   const coordination = options.snapshot && (await writeSnapshot(folder, options.snapshot()));
-  const manifest = { clusterId, timestamp, ...writer.contents, ...(coordination && { coordination }) };
+  const manifest = { clusterId, timestamp, parts: writer.parts, ...(coordination && { coordination }) };
   await writeManifest(folder, manifest);
   return manifest;
 }
@@ -84,7 +84,7 @@ export async function saveRows(
     await Promise.allSettled(writer.parts.map(({ file }) => folder.remove(file)));
     throw error;
   }
-  const manifest = { ...origin, ...writer.contents };
+  const manifest = { ...origin, parts: writer.parts };
   await writeManifest(folder, manifest);
   return manifest;
 }
