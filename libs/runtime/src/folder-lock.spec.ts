@@ -1,10 +1,8 @@
 import { spawnSync } from 'node:child_process';
-import { once } from 'node:events';
-import { mkdtemp, readdir, readFile, rename, rm, stat, writeFile } from 'node:fs/promises';
-import { createServer } from 'node:net';
+import { mkdtemp, readFile, rename, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { where, whereProcessesShow } from '@synod/harness';
+import { whereProcessesShow } from '@synod/harness';
 import { lockFolder, lockHolder } from '.';
 
 let folder = '';
@@ -66,7 +64,7 @@ it('a lock that is released twice, or after its folder was replaced, leaves the 
   expect(await lockHolder(data, 'synod.lock')).toBeUndefined();
 });
 
-describe('an older release, which takes no lock of the file system,', () => {
+describe('release 0.1.0 or 0.2.0, which takes no lock of the file system,', () => {
   it('keeps its folder as long as the process in its lock file runs', async () => {
     await writeFile(join(folder, 'synod.lock'), `${process.ppid} \n`);
     await expect(lockFolder(folder)).rejects.toThrow(`in use by process ${process.ppid}`);
@@ -82,21 +80,6 @@ describe('an older release, which takes no lock of the file system,', () => {
       throw Object.assign(new Error('not permitted'), { code: 'EPERM' });
     });
     await expect(lockFolder(folder).finally(() => kill.mockRestore())).rejects.toThrow('in use by process');
-  });
-
-  where(process.platform === 'linux', 'Linux', 'with abstract sockets', () => {
-    it('competes for the same abstract socket', async () => {
-      const { dev, ino } = await stat(folder);
-      const bind = () => createServer().listen({ path: `\0synod ${dev} ${ino} synod.lock` });
-      const lock = await lockFolder(folder);
-      await expect(once(bind(), 'listening')).rejects.toMatchObject({ code: 'EADDRINUSE' });
-      await lock.release();
-      const older = bind();
-      await once(older, 'listening');
-      await expect(lockFolder(folder)).rejects.toThrow('in use by another process');
-      expect(await readdir(folder)).toEqual([]);
-      older.close();
-    });
   });
 });
 

@@ -9,8 +9,7 @@ import {
   statSync,
   writeSync,
 } from 'node:fs';
-import { mkdir, readFile, stat } from 'node:fs/promises';
-import { createServer, type Server } from 'node:net';
+import { mkdir, readFile } from 'node:fs/promises';
 import path from 'node:path';
 import { SynodError } from './errors';
 import { tryLockFile } from './file-lock';
@@ -18,7 +17,7 @@ import { tryLockFile } from './file-lock';
 /** Number of attempts to lock a file. `lockHolder` holds a shared lock for a moment, which must not make a start fail. */
 const ATTEMPTS = 10;
 const RETRY_MS = 20;
-/** Third field of a lock file whose writer holds a lock of the file system. Older releases write and read two fields. */
+/** Third field of a lock file whose writer holds a lock of the file system. Releases 0.1.0 and 0.2.0 wrote two fields. */
 const LOCKED = 'locked';
 
 /** Lock on a folder, held until this process calls `release` or exits. */
@@ -44,8 +43,7 @@ export class FolderInUse extends SynodError {
  * Locks a folder against use by other processes, creating it if necessary.
  *
  * The lock is a lock of the file system on a file in the folder, so it also excludes other containers that mount the folder. The file holds
- * the owner's pid and start time. Older releases know only these two numbers and, on Linux, an abstract socket named after the folder's
- * inode. The owner keeps and respects both, so that old and new processes exclude each other on one machine.
+ * the owner's pid and start time.
  * @param name name of the lock file; locks with different names are independent
  * @throws {FolderInUse} if another running process holds the lock
  * @throws {SynodError} `failed-precondition` if the folder cannot be created or locked
@@ -58,9 +56,6 @@ export async function lockFolder(folder: string, name = 'synod.lock'): Promise<F
     );
   });
   const file = path.join(folder, name);
-  // The socket comes first. Its holder may be an older release, whose file this process must neither create nor remove.
-  const socket = process.platform === 'linux' ? await bindAbstract(folder, name) : undefined;
-  if (socket === 'taken') throw new FolderInUse(folder, holderOf(await readRecord(file)));
   let descriptor: number | undefined;
   try {
     descriptor = await openLocked(file);
@@ -74,12 +69,11 @@ export async function lockFolder(folder: string, name = 'synod.lock'): Promise<F
     ftruncateSync(descriptor, writeSync(descriptor, `${process.pid} ${startTimeOf(process.pid) ?? ''} ${LOCKED}\n`, 0));
   } catch (error) {
     if (descriptor !== undefined) closeSync(descriptor);
-    await closed(socket);
     throw error instanceof SynodError ? error : cannotLock(file, error);
   }
   const held = descriptor;
   let released: Promise<void> | undefined;
-  return { release: () => (released ??= unlock(file, held, socket)) };
+  return { release: () => (released ??= Promise.resolve().then(() => unlock(file, held))) };
 }
 
 /**
@@ -113,13 +107,12 @@ async function openLocked(file: string): Promise<number | undefined> {
   return undefined;
 }
 
-async function unlock(file: string, descriptor: number, socket: Server | undefined): Promise<void> {
+function unlock(file: string, descriptor: number): void {
   try {
     // Remove the file while it is still locked. If the folder was replaced meanwhile, the path belongs to another owner.
     if (isAt(file, descriptor)) rmSync(file, { force: true });
   } finally {
     closeSync(descriptor);
-    await closed(socket);
   }
 }
 
@@ -164,7 +157,10 @@ async function readRecord(file: string): Promise<LockRecord | undefined> {
   return /^[1-9]\d*$/.test(pid) ? { pid: Number(pid), startTime, locked: mark === LOCKED } : undefined;
 }
 
-/** Reports whether a running process of an older release wrote the record. */
+/**
+ * Reports whether a running process of release 0.1.0 or 0.2.0 wrote the record. Those take no lock of the file system, so a migration
+ * would otherwise delete the store of a running node. The check lies here, because `lockFolder` overwrites the record.
+ */
 function isOfOlderRelease(record: LockRecord | undefined): boolean {
   return record !== undefined && !record.locked && isAlive(record);
 }
@@ -193,23 +189,4 @@ function startTimeOf(pid: number): string | undefined {
   } catch {
     return undefined;
   }
-}
-
-async function bindAbstract(folder: string, name: string): Promise<Server | 'taken'> {
-  const { dev, ino } = await stat(folder);
-  const server = createServer((connection) => connection.destroy());
-  return new Promise((resolve, reject) => {
-    server.once('error', (error: NodeJS.ErrnoException) => {
-      if (error.code === 'EADDRINUSE') resolve('taken');
-      else reject(error);
-    });
-    server.listen({ path: `\0synod ${dev} ${ino} ${name}` }, () => {
-      server.unref();
-      resolve(server);
-    });
-  });
-}
-
-async function closed(server: Server | undefined): Promise<void> {
-  await new Promise<void>((resolve) => (server === undefined ? resolve() : server.close(() => resolve())));
 }
