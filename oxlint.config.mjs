@@ -28,6 +28,9 @@ const SERVERS = new Set(['consensus', 'storage-shard', 'txn-coordinator', 'mapre
 /** The one folder of a server that may import the client, because it serves the client's calls over gRPC. See decision 0102. */
 const SERVED_CLIENT = { project: 'txn-coordinator', folder: 'src/store' };
 
+/** The one file of each service that may import the readers of older files. */
+const MIGRATIONS = { consensus: 'src/migrations.ts', 'storage-shard': 'src/maintenance/migrations.ts' };
+
 /** Projects of one layer that must not import a project above them, by the name of the lower project. */
 const ABOVE = { routing: ['store-client', 'dispatch', 'backup'], 'store-client': ['dispatch', 'backup'] };
 /** Import names of the projects that have more than one. */
@@ -56,8 +59,9 @@ const OUTSIDE_WORLD = [
  * @param inTests whether the rules are for test code: specs, end-to-end tests and `testing/` folders. Only test code and tools may import
  *   simulators, test doubles and test harnesses.
  * @param servesClient whether the rules are for `SERVED_CLIENT`
+ * @param migrates whether the rules are for a service's file in `MIGRATIONS`
  */
-function boundaries({ name, root, layer }, { inTests, servesClient = false }) {
+function boundaries({ name, root, layer }, { inTests, servesClient = false, migrates = false }) {
   const allowed = MAY_IMPORT[layer];
   const forbidden = projects.filter(
     (other) =>
@@ -78,8 +82,14 @@ function boundaries({ name, root, layer }, { inTests, servesClient = false }) {
       group: ['@synod/*/**', ...(inTests ? ['!@synod/*/testing'] : [])],
       message: 'Import a project by its @synod name. Its other files are private, and its `testing` is for tests.',
     },
-    { regex: '/older-formats/', message: 'Import the code for older formats through the index of its folder.' },
   ].filter(({ group }) => group === undefined || group.length > 0);
+  if (!migrates) {
+    patterns.push({
+      regex: '^@synod/older-formats$',
+      message:
+        "Old data enters through migrations. Only a service's `migrations.ts` imports the readers of older files.",
+    });
+  }
   if (!inTests) {
     patterns.push({
       regex: '^\\.{1,2}(/.*)?/testing(/|$)',
@@ -183,6 +193,14 @@ export default {
               rules: {
                 'no-restricted-imports': ['error', boundaries(project, { inTests: false, servesClient: true })],
               },
+            },
+          ]
+        : []),
+      ...(project.name in MIGRATIONS
+        ? [
+            {
+              files: [`${project.root}/${MIGRATIONS[project.name]}`],
+              rules: { 'no-restricted-imports': ['error', boundaries(project, { inTests: false, migrates: true })] },
             },
           ]
         : []),

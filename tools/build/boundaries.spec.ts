@@ -123,9 +123,9 @@ const planted: readonly (readonly [name: string, filePath: string, text: string]
     "export { MemoryCluster } from './testing/memory-cluster';",
   ],
   [
-    'an import past the index of older formats',
+    'a reader of older files outside a table of migrations',
     'apps/consensus/src/planted.ts',
-    "import { x } from './older-formats/first-format'; x;",
+    "import { x } from '@synod/older-formats'; x;",
   ],
   ["server code in the console's API", 'apps/console/src/api/planted.ts', "import { x } from '../sessions'; x;"],
   ["a library in the console's API", 'apps/console/src/api/planted.ts', "import { x } from '@synod/runtime'; x;"],
@@ -136,9 +136,9 @@ const planted: readonly (readonly [name: string, filePath: string, text: string]
 
 const innocent: typeof planted = [
   [
-    'an import of the index of older formats',
-    'apps/consensus/src/planted.ts',
-    "import { x } from './older-formats'; x;",
+    'a reader of older files in a table of migrations',
+    'apps/consensus/src/migrations.ts',
+    "import { x } from '@synod/older-formats'; x;",
   ],
   [
     "the coordinator's service Store that imports the client",

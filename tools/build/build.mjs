@@ -14,7 +14,7 @@ import { SIDE_BUNDLES } from './side-bundles.mjs';
 export { WORKSPACE };
 
 /** Packages that stay outside the bundle, because they look for native code or data next to their own files. */
-const UNBUNDLED = ['bcrypt', 'classic-level', 'esbuild', 'fs-native-extensions', 'lmdb', 'mongodb', 'playwright-core'];
+const UNBUNDLED = ['bcrypt', 'classic-level', 'esbuild', 'fs-native-extensions', 'mongodb', 'playwright-core'];
 
 /** Options of a side bundle. ES modules let esbuild drop unused code, and an application under Jest has no `import()`. */
 export const SIDE_OPTIONS = {

@@ -1,11 +1,7 @@
-import { FORMATS, OLDEST_FORMATS } from '@synod/runtime';
+import { FORMATS } from '@synod/runtime';
 
 /** Contents of a data folder's VERSION file: the service name and the on-disk format version. */
-export const DATA_FOLDER = {
-  service: 'consensus',
-  format: FORMATS.consensusFolder,
-  oldestFormat: OLDEST_FORMATS.consensusFolder,
-} as const;
+export const DATA_FOLDER = { service: 'consensus', format: FORMATS.consensusFolder } as const;
 
 /** Subfolder of the data folder that holds the write-ahead log. */
 export const WAL_FOLDER = 'wal';

@@ -26,9 +26,8 @@ import { NodeStorage } from './disk/node-storage';
 import { QuorumProbe } from './health/quorum-probe';
 import { ClusterPlanner } from './leader/cluster-planner';
 import { MemberServers } from './member-servers';
+import { MIGRATIONS } from './migrations';
 import { ConsensusNode } from './node';
-
-export { revertFolder } from './older-formats';
 
 /** Starts one member of the coordination service. The service is a Paxos group that serves the etcd v3 API. */
 export async function startConsensus(context: ServiceContext): Promise<Running> {
@@ -100,6 +99,7 @@ function nodeOptions(config: ConsensusConfig, outputs: readonly NodeJS.WritableS
   };
   return {
     ...DATA_FOLDER,
+    migrations: MIGRATIONS,
     config,
     log: { ...config.log, outputs, addresses: 'url' },
     listeners: { clients: clients.listeners, peers: peers.listeners, http, pages: config.clientHttp },
@@ -111,7 +111,7 @@ function nodeOptions(config: ConsensusConfig, outputs: readonly NodeJS.WritableS
 /** Checks the files of the data folder. If they are corrupt, waits until the other members take this one back with an empty folder. */
 async function checkFolder(node: OpenNode, storage: NodeStorage, disk: Disk, servers: MemberServers): Promise<void> {
   await storage.claimLog();
-  const corruption = await storage.findCorruption(disk, node.log);
+  const corruption = await storage.findCorruption(disk);
   if (corruption !== undefined) {
     node.readiness.follow(() => 'the data folder is corrupt; waiting for the other members to take this one back');
     await storage.recover(corruption, node.ports, servers.transports.peerTransport);

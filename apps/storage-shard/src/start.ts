@@ -18,7 +18,6 @@ import { OutageLog } from './maintenance/disk/outage-log';
 import { COLLECTIONS_SERVICE, collectionsService } from './node/collections-service';
 import { storageService } from './node/service';
 
-export { revertFolder } from './maintenance/older-formats';
 // `synod backup save --data-dir` reads the folders of stopped nodes.
 export { type Rescue, rescue, type RescuedShard, shardsText } from './maintenance/rescue/rescue';
 export { StoppedFolders } from './maintenance/rescue/stopped-folders';
@@ -43,7 +42,6 @@ export async function startStorageShard(context: ServiceContext): Promise<Runnin
     const storage = new NodeStorage(data, {
       reserveBytes: config.diskReserveBytes,
       cacheBytes: config.cacheBytes,
-      log,
       scheduler: ports.scheduler,
     });
     const store = await storage.openStore((corruption) =>

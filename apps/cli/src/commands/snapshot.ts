@@ -226,10 +226,7 @@ export async function runTool(job: Readonly<Record<string, unknown>>): Promise<R
     child.on('close', (code, signal) => resolve({ code, signal }));
   });
   const [output, complaint, { code, signal }] = await Promise.all([text(child.stdout), text(child.stderr), ended]);
-  // When LMDB reads a corrupt page, a signal ends the process.
-  if (signal !== null)
-    throw new Error(`reading ended with ${signal}: the store is corrupt, or the disk cannot read it`);
-  if (code !== 0) throw new Error(complaint.replace(/^error: /, '') || `${program} ended with ${code}`);
+  if (code !== 0) throw new Error(complaint.replace(/^error: /, '') || `${program} ended with ${signal ?? code}`);
   return JSON.parse(output) as Record<string, unknown>;
 }
 

@@ -1,5 +1,3 @@
-import { readFile } from 'node:fs/promises';
-import path from 'node:path';
 import { Command } from 'commander';
 import { readStoreState, STORE_VERSION } from '@synod/metadata';
 import { SynodError } from '@synod/runtime';
@@ -18,14 +16,6 @@ export function upgradeCommand(): Command {
       withEndpoints(new Command('finalize'))
         .description('Enable the new formats. Afterwards no node can return to the previous release.')
         .action(finalize),
-    )
-    .addCommand(
-      new Command('revert')
-        .description(
-          'Convert the folder of a stopped consensus member or storage node back for 0.2.0 or 0.2.1. Later releases need no revert.',
-        )
-        .requiredOption('--data-dir <folder>', 'data folder of the node')
-        .action(revert),
     );
 }
 
@@ -57,19 +47,4 @@ async function finalize(options: EndpointOptions): Promise<void> {
     );
   }
   process.stdout.write(`the cluster uses store version ${storeVersion}\n`);
-}
-
-async function revert({ dataDir }: { readonly dataDir: string }): Promise<void> {
-  const { revertFolder } = await ((await isOfMember(dataDir))
-    ? import('@synod/consensus')
-    : import('@synod/storage-shard'));
-  const outcome = (await revertFolder(dataDir)) ? 'is reverted' : 'needs no revert';
-  process.stdout.write(`${dataDir} ${outcome}; start the node with the previous release\n`);
-}
-
-/** Reports whether a folder belongs to a consensus member. If `VERSION` cannot be read, the revert explains why. */
-function isOfMember(dataDir: string): Promise<boolean> {
-  return readFile(path.join(dataDir, 'VERSION'), 'utf8')
-    .then((text) => (JSON.parse(text) as { service?: unknown }).service === 'consensus')
-    .catch(() => false);
 }

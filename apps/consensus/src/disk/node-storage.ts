@@ -17,7 +17,6 @@ import type { ConsensusNodeOptions } from '../node-options';
 import { checkRepairable, checkTables, findCorruption, recoverDisk } from './disk-recovery';
 import type { StorageGauge } from '../alarms/quota';
 import { TABLES_FOLDER, WAL_FOLDER } from '../data-format';
-import { convertFolder, LMDB_FOLDER, LMDB_FORMAT } from '../older-formats';
 import { claimLogFolder } from './log-folder';
 import { ALL_ROWS, tablesIn } from '../tables-folder';
 
@@ -93,13 +92,12 @@ export class NodeStorage {
   }
 
   /**
-   * Checks the files of the data folder, and converts a folder of an older format.
+   * Checks the files of the data folder.
    * @returns the corruption and its location; undefined if there is none
    */
-  findCorruption(disk: Disk, log: Log): Promise<SynodError | undefined> {
+  findCorruption(disk: Disk): Promise<SynodError | undefined> {
     const { harm } = this.data.version;
     const checkStore = async (): Promise<void> => {
-      await convertFolder(this.data, log);
       // A member that nobody can repair starts in spite of a damaged block, and serves the other keys.
       if (this.repairsFromPeers && this.identity.joined) await checkTables(tablesIn(this.data.folder));
     };
@@ -118,7 +116,6 @@ export class NodeStorage {
     const { nodeId, initialMembers, initialClusterToken: token, repairFromPeers } = this.config;
     if (!repairFromPeers) throw corruption;
     await recoverDisk(corruption, { nodeId, initialMembers, token, folder: this.corrupt, peerTransport, ports });
-    await convertFolder(this.data, ports.log);
     await this.claimLog();
   }
 
@@ -135,7 +132,7 @@ export class NodeStorage {
   private get corrupt(): CorruptFolder {
     const { data, config } = this;
     return corruptFolder(data, {
-      storeFolder: path.join(data.folder, data.version.format === LMDB_FORMAT ? LMDB_FOLDER : TABLES_FOLDER),
+      storeFolder: path.join(data.folder, TABLES_FOLDER),
       freeBytes: () => this.freeBytes(),
       reserveBytes: config.diskReserveBytes,
     });

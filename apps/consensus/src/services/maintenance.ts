@@ -61,7 +61,7 @@ export function maintenanceService(member: ServedMember): Required<ServiceHandle
       }),
     Downgrade: ({ action, version }, context) =>
       member.answer(context, () => {
-        // `synod upgrade revert` steps back one stopped member at a time. The cluster has no downgrade to start or to cancel.
+        // A step back restarts one member at a time with the previous release. The cluster has no downgrade to start or to cancel.
         if (action === 'CANCEL') throw new EtcdError('no-downgrade');
         throw new EtcdError(/^\d+\.\d+(\.\d+)?$/.test(version) ? 'downgrade-version' : 'downgrade-version-format');
       }),

@@ -1,7 +1,7 @@
 import { open, type FileHandle } from 'node:fs/promises';
 import { SynodError } from '@synod/runtime';
 import { type DigestCheck, EtcdFile } from './etcd-file';
-import { FIRST_FORMAT_MAGIC, FirstFormatFile } from '../older-formats';
+import { FirstSnapshotSource } from '../migrations';
 import type { SnapshotSource } from '../snapshot-source';
 
 /**
@@ -16,10 +16,7 @@ export async function openSnapshot(path: string, digest: DigestCheck): Promise<S
     throw new SynodError('not-found', `${path} cannot be read: ${(cause as Error).message}`, { cause });
   }
   try {
-    const { buffer: start } = await file.read(Buffer.alloc(FIRST_FORMAT_MAGIC.length), 0, FIRST_FORMAT_MAGIC.length, 0);
-    return start.equals(FIRST_FORMAT_MAGIC)
-      ? await FirstFormatFile.open(path, file)
-      : await EtcdFile.open(path, file, digest);
+    return (await FirstSnapshotSource.open(path, file)) ?? (await EtcdFile.open(path, file, digest));
   } catch (error) {
     await file.close();
     throw error;

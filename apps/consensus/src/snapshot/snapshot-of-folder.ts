@@ -1,11 +1,11 @@
-import { mkdtemp, open, rm } from 'node:fs/promises';
+import { open } from 'node:fs/promises';
 import path from 'node:path';
 import { readOfflineGroup, type OfflineGroup } from '@synod/groups';
 import { type Disk, FolderInUse, openDisk, RELEASE, type Store, syncFile, SynodError } from '@synod/runtime';
-import { DataFolder } from '@synod/service-kit';
+import { DataFolder, migrateCopy } from '@synod/service-kit';
 import { TableStore } from '@synod/store';
 import { DATA_FOLDER, STORE_PREFIX, WAL_FOLDER } from '../data-format';
-import { LMDB_FORMAT, openConvertedCopy } from '../older-formats';
+import { MIGRATIONS } from '../migrations';
 import { tablesIn } from '../tables-folder';
 import { CONSENSUS_GROUP } from '../membership/bootstrap-protocol';
 import { BootstrapStore, type BootstrapRecord } from '../membership/bootstrap-store';
@@ -16,7 +16,7 @@ import { StateSnapshot } from './state-snapshot';
 export interface FolderSnapshotOptions {
   /** Data folder of a stopped member. */
   readonly folder: string;
-  /** Output path of the snapshot; must be an existing empty file. Its folder needs room for two temporary copies of an LMDB store. */
+  /** Output path of the snapshot; must be an existing empty file. Its folder needs room for a temporary copy of an older store. */
   readonly file: string;
   /** Whether to build the snapshot from the store alone, without replaying the log. */
   readonly withoutLog: boolean;
@@ -60,12 +60,9 @@ export async function snapshotOfFolder({ folder, file, withoutLog }: FolderSnaps
         `${data.folder} contains no state: its member never joined a cluster`,
       );
     }
-    const scratch = await mkdtemp(`${file}.store-`);
+    const copy = await migrateCopy({ folder: data.folder, format: data.version.format }, MIGRATIONS, `${file}.store-`);
     try {
-      const store =
-        data.version.format === LMDB_FORMAT
-          ? await openConvertedCopy(data.folder, scratch)
-          : await TableStore.open({ ...tablesIn(data.folder), mode: 'read-only' });
+      const store = await TableStore.open({ ...tablesIn(copy.folder), mode: 'read-only' });
       try {
         const group = await readGroup(store, withoutLog ? undefined : disk);
         const { nodeId: member, harm: corruption } = data.version;
@@ -75,7 +72,7 @@ export async function snapshotOfFolder({ folder, file, withoutLog }: FolderSnaps
         await store.close();
       }
     } finally {
-      await rm(scratch, { recursive: true, force: true });
+      await copy.discard();
     }
   } finally {
     await data.release();
@@ -84,7 +81,7 @@ export async function snapshotOfFolder({ folder, file, withoutLog }: FolderSnaps
 
 async function borrow(folder: string): Promise<DataFolder> {
   try {
-    return await DataFolder.openReadOnly({ folder, ...DATA_FOLDER });
+    return await DataFolder.openReadOnly({ folder, ...DATA_FOLDER, migrations: MIGRATIONS });
   } catch (error) {
     if (!(error instanceof FolderInUse)) throw error;
     throw new SynodError(

@@ -19,6 +19,3 @@ export function tablesIn(dataFolder: string): TableStoreOptions {
     location,
   };
 }
-
-/** First folder format whose store consists of checksummed tables. */
-export const TABLES_FORMAT = 5;

@@ -1,8 +1,8 @@
 // Child process of kill.e2e.spec.ts. Commits numbered transactions to the store of a folder until it is killed. Flushes the store now and
-// then, and prints the highest durable number. With the engine `LMDB`, it writes rows in bulk until the disk fails.
+// then, and prints the highest durable number.
 import { writeSync } from 'node:fs';
-import { type Entry, openDisk, type PointTransaction, systemTimers } from '@synod/runtime';
-import { TableStore, writeLmdb } from '@synod/store';
+import { openDisk, type PointTransaction, systemTimers } from '@synod/runtime';
+import { TableStore } from '@synod/store';
 
 const KEYS_PER_TRANSACTION = 120;
 
@@ -43,9 +43,4 @@ async function commitForever(folder: string): Promise<void> {
   }
 }
 
-function* endlessRows(): Generator<Entry> {
-  for (let number = 0; ; number++) yield { key: Buffer.from(`${number}`), value: Buffer.alloc(100) };
-}
-
-const [engine, folder = ''] = process.argv.slice(2);
-(engine === 'LMDB' ? writeLmdb(folder, endlessRows()) : commitForever(folder)).catch(fail);
+commitForever(process.argv[2] ?? '').catch(fail);

@@ -22,7 +22,6 @@ beforeAll(async () => {
     outfile: program,
     bundle: true,
     platform: 'node',
-    external: ['lmdb'],
     tsconfig,
   });
 });
@@ -37,7 +36,7 @@ afterAll(async () => {
  * @returns sequence number of the last transaction reported as durable
  */
 async function runAndKill(count: number): Promise<number> {
-  const child = spawn(process.execPath, [program, 'TableStore', join(folder, 'killed')], {
+  const child = spawn(process.execPath, [program, join(folder, 'killed')], {
     stdio: ['ignore', 'pipe', 'inherit'],
   });
   let durable = -1;
@@ -78,23 +77,14 @@ it('after each kill -9, the store holds every flushed transaction, and no transa
   }
 });
 
-/** Runs the child process with a limit on the size of files, checks its error, and returns its output. */
-function runUntilFull(engine: string, full: string, reason: string): string {
-  const limited = ['-c', 'ulimit -f 4000 && exec "$@"', 'bash', process.execPath, program, engine, full];
-  const { stdout, stderr } = spawnSync('bash', limited, { encoding: 'utf8' });
-  expect(stderr).toMatch(
-    new RegExp(`the store cannot be written: .*${reason}.*; check the disk of .*full and its free space`),
-  );
-  return stdout;
-}
-
 it('the store stops when the disk takes no more data, and keeps every flushed transaction', async () => {
   const full = join(folder, 'tables-full');
-  const durable = Number(runUntilFull('TableStore', full, 'file too large').trim().split('\n').at(-1));
+  const limited = ['-c', 'ulimit -f 4000 && exec "$@"', 'bash', process.execPath, program, full];
+  const { stdout, stderr } = spawnSync('bash', limited, { encoding: 'utf8' });
+  expect(stderr).toMatch(
+    /the store cannot be written: .*file too large.*; check the disk of .*full and its free space/,
+  );
+  const durable = Number(stdout.trim().split('\n').at(-1));
   expect(durable).toBeGreaterThan(0);
   await expectWholeTransactions(await openChecked(full), durable);
-});
-
-it('the writer of LMDB stops when the disk takes no more data', () => {
-  runUntilFull('LMDB', join(folder, 'lmdb-full'), '(File too large|Input/output error)');
 });

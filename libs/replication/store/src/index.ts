@@ -1,6 +1,5 @@
 export { type StoreUsage, TableStore, type TableStoreOptions } from './tables/table-store';
 export { sizesWithCache, type TableSizes } from './tables/sizes';
-export { copyToTables, LMDB_FILE, type LmdbSource, readLmdb, writeLmdb } from './older-formats';
 
 // Several versions of each key, in any store.
 export {

@@ -1,6 +1,5 @@
 import { randomBytes } from 'node:crypto';
-import { existsSync } from 'node:fs';
-import { lstat, mkdir, open, readdir, readFile, readlink, rename, rm, stat, symlink } from 'node:fs/promises';
+import { lstat, mkdir, open, readdir, readFile, readlink, rename, stat, symlink } from 'node:fs/promises';
 import path from 'node:path';
 import { invariant } from '@synod/invariant';
 import * as z from 'zod';
@@ -9,10 +8,13 @@ import {
   lockFolder,
   lockHolder,
   type LockHolder,
+  type Log,
+  silentLog,
   syncFile,
   syncFolder,
   SynodError,
 } from '@synod/runtime';
+import { migrateFolder, type Migrations } from './migration';
 
 /** Contents of the `VERSION` file, which records the format and the owner of a data folder. */
 export interface Version {
@@ -40,13 +42,18 @@ export interface Version {
   readonly settingAside?: string;
 }
 
-/** Identity and supported data formats of the node that opens a data folder. */
-interface Owner extends Pick<Version, 'service' | 'nodeId' | 'format'> {
-  /** Oldest format that the node can migrate from. By default, only the current format is accepted. */
-  readonly oldestFormat?: number;
-  /** Format of a new folder; by default the current one. */
+/** Formats of a service's data folders. */
+export interface FolderFormats {
+  /** Newest format. */
+  readonly format: number;
+  /** Format of a new or migrated folder, which the previous release opens too. By default, it is `format`. */
   readonly initialFormat?: number;
+  /** Migrations of the formats below `initialFormat`. A folder of any other older format is rejected. */
+  readonly migrations?: Migrations;
 }
+
+/** Identity and supported data formats of the node that opens a data folder. */
+type Owner = FolderFormats & Pick<Version, 'service' | 'nodeId'>;
 
 const FILE = 'VERSION';
 const LOCK = 'LOCK';
@@ -117,14 +124,26 @@ export class DataFolder {
     return this.current;
   }
 
+  /** Locks the data folder of a node, and migrates it. Throws the errors of `lock` and `migrate`. */
+  static async open(options: Owner & { readonly folder: string; readonly log?: Log }): Promise<DataFolder> {
+    const data = await DataFolder.lock(options);
+    try {
+      await data.migrate(options, options.log ?? silentLog);
+      return data;
+    } catch (error) {
+      await data.release();
+      throw error;
+    }
+  }
+
   /**
-   * Opens and locks the data folder of a node. An empty folder gets a new random id, which is stored as `incarnation` in the VERSION file.
+   * Locks the data folder of a node. An empty folder gets a new random id, which is stored as `incarnation` in the VERSION file.
    * @throws {SynodError} `failed-precondition` in these cases; the message is one line and explains what to do:
    * - Another process uses the folder.
    * - The folder belongs to another service, node or format.
    * - The folder contains files, but no VERSION file.
    */
-  static async open(options: Owner & { readonly folder: string }): Promise<DataFolder> {
+  static async lock(options: Owner & { readonly folder: string }): Promise<DataFolder> {
     const folder = path.resolve(options.folder);
     await createFolder(folder);
     const lock = await lockFolder(folder, LOCK);
@@ -137,15 +156,15 @@ export class DataFolder {
   }
 
   /**
-   * Opens the data folder of a stopped node for reading. Accepts the folder of any node. Does not create a missing folder, and does not
-   * finish an interrupted quarantine.
+   * Opens the data folder of a stopped node for reading. Accepts the folder of any node. Does not create a missing folder, finish
+   * an interrupted quarantine, or migrate (see `migrateCopy`).
    * @throws {SynodError} `failed-precondition` in these cases:
    * - Another process uses the folder.
    * - The folder belongs to another service or format.
    * - The folder has no VERSION file.
    * - A quarantine was interrupted.
    */
-  static async openReadOnly(options: { folder: string; service: string; format: number }): Promise<DataFolder> {
+  static async openReadOnly(options: FolderFormats & { folder: string; service: string }): Promise<DataFolder> {
     const folder = path.resolve(options.folder);
     const found = await readVersion(folder);
     if (found === undefined) throw rejection(`${folder} has no VERSION: it is not a data folder`);
@@ -185,6 +204,15 @@ export class DataFolder {
     const version: Version = { service, nodeId, format, incarnation: drawIncarnation() };
     await writeVersion(folder, version);
     return new DataFolder(folder, lock, version, true);
+  }
+
+  /**
+   * Raises a folder of an older format, which may take minutes. Must be called before the store is opened.
+   * @throws {SynodError} `corrupt` if the old store is damaged or missing; `outcome-unknown` if the disk has no room for the new one. The
+   * folder is then unchanged.
+   */
+  migrate({ migrations = {} }: FolderFormats, log: Log): Promise<void> {
+    return migrateFolder(this, migrations, log);
   }
 
   /**
@@ -232,8 +260,9 @@ export class DataFolder {
     );
   }
 
-  /** Stores the folder's new format after a migration. */
+  /** Raises the folder's format. Releases that lack the format reject the folder from then on. */
   async recordFormat(format: number): Promise<void> {
+    if (format <= this.current.format) return;
     this.current = { ...this.current, format };
     await this.save();
   }
@@ -343,12 +372,6 @@ function drawIncarnation(): string {
   return randomBytes(8).toString('hex');
 }
 
-/** Removes the contents of a folder. The folder itself stays, because it may be a link to another disk. */
-export async function emptyFolder(folder: string): Promise<void> {
-  if (!existsSync(folder)) return;
-  for (const name of await readdir(folder)) await rm(path.join(folder, name), { recursive: true });
-}
-
 /** Creates a folder and its parents, and syncs the new directory entries. */
 export async function createFolder(folder: string): Promise<void> {
   try {
@@ -371,7 +394,8 @@ function checkOwner(folder: string, found: Version, wanted: Owner): void {
   if (found.service !== wanted.service) {
     throw rejection(`${folder} is a data folder of ${found.service}, not of ${wanted.service}; use another --data-dir`);
   }
-  if (found.format > wanted.format || found.format < (wanted.oldestFormat ?? wanted.format)) {
+  const isPresent = found.format >= (wanted.initialFormat ?? wanted.format) && found.format <= wanted.format;
+  if (!isPresent && wanted.migrations?.[found.format] === undefined) {
     throw rejection(
       `${folder} has format ${found.format}, this release reads ${wanted.format}; start the release that wrote it`,
     );

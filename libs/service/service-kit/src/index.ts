@@ -37,7 +37,6 @@ export { ClusterLink } from './node/cluster-link';
 // Parts of a running service.
 export {
   createFolder,
-  emptyFolder,
   DataFolder,
   FIXTURES,
   isDataFolder,
@@ -45,6 +44,7 @@ export {
   readVersion,
   type Version,
 } from './data-folder';
+export { type Conversion, migrateCopy, type Migrations } from './migration';
 export { timedDisk } from './disk-metrics';
 export { Metrics } from './metrics';
 export type { LogFormat } from './log-format';

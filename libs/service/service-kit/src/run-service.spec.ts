@@ -54,7 +54,6 @@ describe('runService', () => {
       stdin: { contents: PROGRAM, resolveDir: WORKSPACE, loader: 'ts' },
       bundle: true,
       platform: 'node',
-      external: ['lmdb'],
       outfile: path.join(folder, 'service.js'),
     });
   });

@@ -1,39 +1,28 @@
 import { access } from 'node:fs/promises';
 import path from 'node:path';
 import { type CorruptFolder, corruptFolder, freeBytesOf } from '@synod/membership';
-import { FORMATS, type Log, OLDEST_FORMATS, openDisk, type Scheduler, storeSupports, SynodError } from '@synod/runtime';
+import { FORMATS, type Log, openDisk, type Scheduler, STORE_VERSION, SynodError } from '@synod/runtime';
 import { createFolder, DataFolder } from '@synod/service-kit';
 import { sizesWithCache, TableStore } from '@synod/store';
 import { checkLog } from './disk-recovery';
-import { convertFolder } from '../older-formats';
+import { MIGRATIONS } from '../migrations';
 import type { WatchedFolder } from './disk-watch';
-import { TABLES_FOLDER, TABLES_FORMAT, tablesIn, WAL_FOLDER } from '../folders';
+import { TABLES_FOLDER, tablesIn, WAL_FOLDER } from '../folders';
 
 /** Owner and formats of a storage node's data folder. */
 export const DATA_FOLDER = {
   service: 'storage-shard',
   format: FORMATS.storageFolder,
-  oldestFormat: OLDEST_FORMATS.storageFolder,
-  initialFormat: TABLES_FORMAT,
+  // Until the upgrade is finalized, a node can step back to the previous release, which opens this format.
+  initialFormat: 8,
+  migrations: MIGRATIONS,
 } as const;
-
-/** First folder format that may hold compressed tables. */
-const COMPRESSED_FORMAT = 8;
-
-/** Format that a folder gets when its cluster reaches a store version. Until then, the node can step back to the release before. */
-const FENCES = [
-  { storeVersion: 5, format: 6 },
-  { storeVersion: 6, format: 7 },
-  { storeVersion: 7, format: COMPRESSED_FORMAT },
-  { storeVersion: 8, format: 9 },
-] as const;
 
 export interface NodeStorageOptions {
   /** Number of bytes to keep free on the file system. */
   readonly reserveBytes: number;
   /** Memory for the store's tables and blocks. */
   readonly cacheBytes?: number;
-  readonly log: Log;
   readonly scheduler?: Scheduler;
 }
 
@@ -46,8 +35,8 @@ export class NodeStorage implements WatchedFolder {
     private readonly options: NodeStorageOptions,
   ) {}
 
-  /** Opens and locks the data folder of a node that does not run. Throws the same errors as `DataFolder.open`. */
-  static async open(options: NodeStorageOptions & { folder: string; nodeId: string }): Promise<NodeStorage> {
+  /** Locks and migrates the data folder of a node that does not run. Throws the same errors as `DataFolder.open`. */
+  static async open(options: NodeStorageOptions & { folder: string; nodeId: string; log: Log }): Promise<NodeStorage> {
     return new NodeStorage(await DataFolder.open({ ...options, ...DATA_FOLDER }), options);
   }
 
@@ -75,12 +64,10 @@ export class NodeStorage implements WatchedFolder {
     await this.data.recordCorruption(description);
   }
 
-  /** Records the store version of the cluster. Releases that lack the version refuse the folder from then on. */
+  /** Records the store version of the cluster. Once the upgrade is finalized, the previous release rejects the folder. */
   async recordStoreVersion(storeVersion: number): Promise<void> {
-    const { data } = this;
-    const fence = FENCES.findLast((each) => each.storeVersion <= storeVersion);
-    if (fence !== undefined && data.version.format < fence.format) await data.recordFormat(fence.format);
-    await data.recordStoreVersion(storeVersion);
+    if (storeVersion >= STORE_VERSION) await this.data.recordFormat(DATA_FOLDER.format);
+    await this.data.recordStoreVersion(storeVersion);
   }
 
   freeBytes(): Promise<number> {
@@ -88,7 +75,7 @@ export class NodeStorage implements WatchedFolder {
   }
 
   /**
-   * Checks the log and opens the store. If the data folder has an older format, converts the folder first.
+   * Checks the log and opens the store.
    * @param recover called if this call finds corruption, or if an earlier run recorded corruption. It must either empty the folder or
    * throw.
    */
@@ -113,16 +100,13 @@ export class NodeStorage implements WatchedFolder {
 
   private async openIntactStore(): Promise<TableStore> {
     const { data } = this;
-    const { log } = this.options;
     const { harm, clusterId } = data.version;
     if (harm !== undefined) throw new SynodError('corrupt', harm);
     if (clusterId !== undefined) await checkLog(openDisk(data.folder));
-    await convertFolder(data, log);
     return TableStore.open({
       sizes: sizesWithCache(this.options.cacheBytes),
       ...tablesIn(data.folder),
-      mayCompress: () =>
-        data.version.format >= COMPRESSED_FORMAT && storeSupports(data.version.storeVersion ?? 0, 'compressed-tables'),
+      mayCompress: () => true,
       scheduler: this.options.scheduler,
       mode: clusterId === undefined ? 'create' : 'existing',
       // If the space cannot be measured, the next write reports what is wrong with the disk.

@@ -1,11 +1,12 @@
 import { readdir, realpath } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { FORMATS, openDisk, type PointStore, SynodError } from '@synod/runtime';
-import { processUsing, readVersion, type Version } from '@synod/service-kit';
+import { migrateCopy, processUsing, readVersion, type Version } from '@synod/service-kit';
 import { TableStore } from '@synod/store';
 import { isDamage, type StoppedFolder, refusal } from './best-copies';
-import { openConvertedCopy } from '../older-formats';
-import { TABLES_FORMAT, tablesIn } from '../folders';
+import { tablesIn } from '../folders';
+import { MIGRATIONS } from '../migrations';
 
 const SERVICE = 'storage-shard';
 
@@ -155,7 +156,14 @@ async function storeOf(
  * @param format format of the data folder
  * @throws {SynodError} `corrupt` if the store is missing or damaged
  */
-export async function openStoppedStore(dataFolder: string, format: number): Promise<PointStore> {
-  if (format >= TABLES_FORMAT) return TableStore.open({ ...tablesIn(dataFolder), mode: 'read-only' });
-  return openConvertedCopy(dataFolder, format);
+export async function openStoppedStore(folder: string, format: number): Promise<PointStore> {
+  const copy = await migrateCopy({ folder, format }, MIGRATIONS, path.join(tmpdir(), 'synod-stopped-'));
+  try {
+    const store = await TableStore.open({ ...tablesIn(copy.folder), mode: 'read-only' });
+    const close = store.close.bind(store);
+    return Object.assign(store, { close: () => close().finally(copy.discard) });
+  } catch (error) {
+    await copy.discard();
+    throw error;
+  }
 }

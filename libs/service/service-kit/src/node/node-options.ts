@@ -1,4 +1,5 @@
 import type { Service } from '@synod/metadata';
+import type { FolderFormats } from '../data-folder';
 import type { LogFormat } from '../log-format';
 import type { NodeTlsFiles } from '../node-tls';
 
@@ -25,12 +26,8 @@ export interface NodeConfig {
 }
 
 /** Description of a node, for `openNode`. */
-export interface NodeOptions {
+export interface NodeOptions extends FolderFormats {
   readonly service: Service;
-  /** Format of the data folder. */
-  readonly format: number;
-  /** Oldest format that the service can migrate from. By default, only `format` is accepted. */
-  readonly oldestFormat?: number;
   /** All settings of the service. The gRPC service `Node` shows them. */
   readonly config: NodeConfig;
   readonly log: {

@@ -33,6 +33,8 @@ export async function openNode(
     const files = await openFiles(options, telemetry, shutdown);
     const node = new OpenNode(context, options, { ...telemetry, ...files }, shutdown);
     await node.listenForProbes();
+    // The probes come first. A supervisor that gets no answer during a long conversion would restart the node, again and again.
+    await node.data.migrate(options, telemetry.log);
     await assemble(node);
     return {
       stop: () => {
@@ -65,7 +67,7 @@ async function openFiles(
   shutdown: Shutdown,
 ): Promise<{ readonly tls: NodeTls; readonly data: DataFolder }> {
   const openFolder = async (): Promise<DataFolder> => {
-    const data = await DataFolder.open({ ...options, folder: options.config.dataDir, nodeId: options.config.nodeId });
+    const data = await DataFolder.lock({ ...options, folder: options.config.dataDir, nodeId: options.config.nodeId });
     shutdown.add('process', () => data.release());
     return data;
   };
