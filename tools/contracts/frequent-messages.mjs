@@ -100,7 +100,6 @@ export const FREQUENT_MESSAGES = {
           keys: plain,
           readTs: plain,
           attested: nullable,
-          newest: nullable,
           probesWrite: rare,
         }),
         prepare: kind('prepare', vote),

@@ -53,7 +53,7 @@ export class Passwords {
   }
 }
 
-/** Checks a password that was set in release 0.1, which used scrypt. */
+/** Checks a password against a hash of scrypt. Old rows: members of peer protocol 1 stored such hashes. */
 async function matchesScrypt(password: string, hash: string): Promise<boolean> {
   const [, cost, salt, wanted] = /^\$scrypt\$ln=(\d+),r=8,p=1\$([^$]+)\$([^$]+)$/.exec(hash) ?? [];
   if (salt === undefined || wanted === undefined) return false;

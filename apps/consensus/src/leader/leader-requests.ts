@@ -79,12 +79,8 @@ const requestToWire = toWireByKind<LeaderRequest, consensusV1.LeaderRequest>({
   'time-to-live': ({ lease }) => ({ timeToLive: { lease: lease.toString() } }),
   'change-members': ({ operation }) => ({ changeMembers: operationToWire(operation) }),
   'report-state': ({ report }) => {
-    const { nodeId, position, hash, strongHash, snapshotThrough } = report;
-    const optional = {
-      ...(strongHash === undefined ? {} : { strongHash: strongHash.toString() }),
-      ...(snapshotThrough === undefined ? {} : { snapshotThrough }),
-    };
-    return { reportState: { nodeId, ...position, hash: hash.toString(), ...optional } };
+    const { nodeId, position, hash, snapshotThrough } = report;
+    return { reportState: { nodeId, ...position, strongHash: hash.toString(), snapshotThrough } };
   },
 });
 
@@ -101,13 +97,12 @@ const requestBodyFromWire = fromWireByMember<consensusV1.LeaderRequest__Output, 
     keepAlive: ({ lease }) => ({ kind: 'keep-alive', lease: BigInt(lease) }),
     timeToLive: ({ lease }) => ({ kind: 'time-to-live', lease: BigInt(lease) }),
     changeMembers: (changeMembers) => ({ kind: 'change-members', operation: operationFromWire(changeMembers) }),
-    reportState: ({ nodeId, instance, index, hash, strongHash, snapshotThrough }) => {
+    reportState: ({ nodeId, instance, index, strongHash = 0, snapshotThrough = 0 }) => {
       const report = {
         nodeId,
         position: { instance: Number(instance), index },
-        hash: BigInt(hash),
-        strongHash: strongHash === undefined ? undefined : BigInt(strongHash),
-        snapshotThrough: snapshotThrough === undefined ? undefined : Number(snapshotThrough),
+        hash: BigInt(strongHash),
+        snapshotThrough: Number(snapshotThrough),
       };
       return { kind: 'report-state', report };
     },

@@ -24,13 +24,12 @@ export const DIGEST_PERIOD_US = 600_000_000;
 export const COPY_NOTICE: Position = { instance: 0, index: 0 };
 const START = Buffer.alloc(0);
 
-/** A member's hash of one part of its state, computed at a given log position. Earlier releases omit the optional fields. */
+/** A member's hash of one part of its state, computed at a given log position. */
 export interface StateReport {
   readonly nodeId: NodeId;
   readonly position: Position;
   readonly hash: bigint;
-  readonly strongHash?: bigint | undefined;
-  readonly snapshotThrough?: Instance | undefined;
+  readonly snapshotThrough: Instance;
 }
 
 /** Reports for one log position, by node. `member` is the etcd member id that the node had when it reported. */
@@ -118,7 +117,7 @@ export class StateDigests implements BackgroundTask {
     const { comparison } = (await this.check(row, 1)) ?? {};
     if (comparison === undefined) return 'unknown';
     const equalCount = (): number => {
-      const digests = digestsOf(comparison);
+      const digests = [...comparison.values()];
       const own = digests.find(({ nodeId }) => nodeId === this.options.nodeId);
       return digests.filter(({ hash }) => hash === own?.hash).length;
     };
@@ -172,9 +171,9 @@ export class StateDigests implements BackgroundTask {
   private judge(comparison: Comparison, stage: 'early' | 'final'): void {
     if (isUniform(comparison)) return;
     const verifiedThrough = this.options.verified.read();
-    const digests = digestsOf(comparison).map((digest) => ({
+    const digests = [...comparison.values()].map((digest) => ({
       ...digest,
-      isCopy: (digest.snapshotThrough ?? Infinity) > verifiedThrough,
+      isCopy: digest.snapshotThrough > verifiedThrough,
     }));
     const verdict = compareDigests(digests, this.memberCount);
     if (verdict.kind !== 'outvoted' && stage === 'early') return;
@@ -191,7 +190,7 @@ export class StateDigests implements BackgroundTask {
     const isComplete = group.status().members.every(({ nodeId }) => comparison.has(nodeId));
     if (!isComplete || !isUniform(comparison) || pass?.unverified.delete(comparison) !== true) return;
     const verifiedThrough = verified.read();
-    pass.hasCopy ||= [...comparison.values()].some(({ snapshotThrough = 0 }) => snapshotThrough > verifiedThrough);
+    pass.hasCopy ||= [...comparison.values()].some(({ snapshotThrough }) => snapshotThrough > verifiedThrough);
     if (pass.isProposed && pass.unverified.size === 0 && pass.hasCopy) verified.write(pass.after);
   }
 
@@ -230,13 +229,6 @@ export class StateDigests implements BackgroundTask {
   }
 }
 
-/** Returns the reports, each with the strongest kind of hash that all of them have. */
-function digestsOf(comparison: Comparison): (StateReport & { readonly member: bigint })[] {
-  const reports = [...comparison.values()];
-  const strong = reports.flatMap((each) => (each.strongHash === undefined ? [] : { ...each, hash: each.strongHash }));
-  return strong.length === reports.length ? strong : reports;
-}
-
 function isUniform(comparison: Comparison): boolean {
-  return new Set(digestsOf(comparison).map(({ hash }) => hash)).size <= 1;
+  return new Set([...comparison.values()].map(({ hash }) => hash)).size <= 1;
 }

@@ -21,7 +21,7 @@ export class StateReporter implements BackgroundTask {
   }
 
   reloaded(): void {
-    void this.send({ position: COPY_NOTICE, hash: 0n, strongHash: 0n });
+    void this.send({ position: COPY_NOTICE, hash: 0n });
   }
 
   /** Sends this member's state hash to the leader for the corruption check. Does not retry. */

@@ -100,7 +100,7 @@ export function authService(member: ServedMember, passwords: Passwords): Service
   };
 }
 
-/** Hashes of bcrypt, and those of scrypt from release 0.1. */
+/** Hashes of bcrypt, and those of scrypt. */
 const PASSWORD_HASH = /^(\$2[aby]\$\d\d\$[./\w]{53}|\$scrypt\$ln=\d\d?,r=8,p=1(\$[\w+/=-]{1,128}){2})$/;
 
 /** Returns the password hash of a user who is restored from a backup, or undefined if the request has none. */

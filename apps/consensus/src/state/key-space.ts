@@ -65,7 +65,7 @@ const NEW_STORE: Meta = {
 const NO_ALARMS: readonly Alarm[] = [];
 /**
  * Sentinel that replaces the alarm count in the `Meta` record once Synod's internal keys have their own key space. The sentinel is followed
- * by `SEPARATED_ALARM`, a deliberately invalid alarm. Older releases fail to decode that alarm, so they stop and ask for an upgrade.
+ * by `SEPARATED_ALARM`, a deliberately invalid alarm. Both are part of the stored record, which must be equal on all members.
  */
 const SEPARATED = 1_000;
 const SEPARATED_ALARM = Buffer.alloc(9, 0xff);
@@ -153,7 +153,7 @@ export class KeySpace {
     this.unwritten = false;
     const fields = writePlace(new ByteWriter().int64(meta.revision).int64(meta.compacted), meta.removedBefore);
     if (meta.separated) fields.varint(SEPARATED).raw(SEPARATED_ALARM);
-    // Without alarms, leave out their number, so that the record is the same as in releases without alarms.
+    // Without alarms, the record leaves out their number.
     if (meta.alarms.length > 0) fields.varint(meta.alarms.length);
     for (const alarm of meta.alarms) writeAlarm(fields, alarm);
     transaction.put(this.metaKey, fields.lend());
@@ -226,7 +226,7 @@ export class KeySpace {
 
   /** Creates the record of a lease, or replaces it. */
   setLease(transaction: StoreTransaction, { id, ttlSeconds, remainingSeconds }: Lease): void {
-    // Leave out the remaining time if it equals the time to live, so that the record is the same as in releases without checkpoints.
+    // The record leaves out the remaining time if it equals the time to live.
     const fields = remainingSeconds === ttlSeconds ? [ttlSeconds] : [ttlSeconds, remainingSeconds];
     if (this.lease(transaction, id) === undefined) this.addedBytes += RECORD_BYTES;
     transaction.put(this.at(LEASE, int64(id)), Buffer.concat(fields.map(int64)));

@@ -10,7 +10,7 @@ import type { Span } from './span';
  *
  * Invariant `metadata-stays-apart`: a request uses the internal key space only if all its keys have the reserved prefix.
  *
- * A cluster created by an older release has a single key space until the `separate` command is applied.
+ * Old rows: a cluster that began with peer protocol 1 has a single key space until the `separate` command is applied.
  */
 export class KeySpaces {
   readonly clients: KeySpace;

@@ -1,16 +1,13 @@
 import { createHash } from 'node:crypto';
 import { ByteWriter, type StoreTransaction, SynodError } from '@synod/runtime';
-import { hashRecord, SetHash } from '@synod/membership';
 import type { KeySpace } from './key-space';
 
 /** Byte budget for one `checkState` call. */
 const STEP_BYTES_MAX = 128 * 1024;
 
 export interface CheckedStretch {
-  /** Hash made of CRC-32, which all releases compute. */
+  /** First 64 bits of a SHA-256. A change that passes the CRC-32 of its block would pass another CRC-32 too. */
   readonly hash: bigint;
-  /** First 64 bits of a SHA-256. A change that passes the CRC-32 of its block may pass `hash` too, but not this one. */
-  readonly strongHash: bigint;
   /** Key at which the state check resumes; undefined if all keys have been checked. */
   readonly next: Buffer | undefined;
 }
@@ -26,7 +23,6 @@ export function checkState(
   start: Buffer,
   entries: number,
 ): CheckedStretch | undefined {
-  const hash = new SetHash();
   // One hash of all records, because a native call costs more than hashing a small record.
   const joined = new ByteWriter();
   let left = entries;
@@ -38,7 +34,6 @@ export function checkState(
         next = key;
         break;
       }
-      hash.add(hashRecord(key, value));
       joined.blob(key).blob(value);
       bytes += key.length + value.length;
     }
@@ -46,5 +41,5 @@ export function checkState(
     if (error instanceof SynodError && error.kind === 'corrupt') return undefined;
     throw error;
   }
-  return { hash: hash.value, strongHash: createHash('sha256').update(joined.lend()).digest().readBigUInt64BE(), next };
+  return { hash: createHash('sha256').update(joined.lend()).digest().readBigUInt64BE(), next };
 }

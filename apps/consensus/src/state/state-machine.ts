@@ -40,7 +40,6 @@ export interface Applied {
 export interface StateCheck {
   readonly position: Position;
   readonly hash: bigint;
-  readonly strongHash: bigint;
 }
 
 export type LeaseChange =
@@ -155,7 +154,7 @@ export class EtcdStateMachine implements StateMachine<ApplyResult> {
         const { revision } = this.keySpace.meta(transaction);
         const checked = checkState(this.keySpace, transaction, command.start, command.entries);
         if (checked === undefined) return { kind: 'state-checked', revision, next: undefined };
-        this.checks.push({ position, hash: checked.hash, strongHash: checked.strongHash });
+        this.checks.push({ position, hash: checked.hash });
         return { kind: 'state-checked', revision, next: checked.next, position };
       }
       default:

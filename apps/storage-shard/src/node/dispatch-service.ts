@@ -119,9 +119,9 @@ export class DispatchService implements BackgroundTask {
   }
 
   private async discover(): Promise<void> {
-    const { router, timestamps } = this.store;
+    const { routing, router, timestamps } = this.store;
     const nowUs = this.ports.clock.monotonicUs();
-    if (nowUs - this.discoveredUs < DISCOVERY_US) return;
+    if (nowUs - this.discoveredUs < DISCOVERY_US || routing.cluster === undefined) return;
     this.discoveredUs = nowUs;
     const paging = { readTs: await timestamps.nextFor(UNLIMITED), keysOnly: true };
     const firstKeys = async (prefix: string, start: Buffer, limit: number): Promise<Buffer[]> =>

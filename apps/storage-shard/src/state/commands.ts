@@ -63,25 +63,25 @@ export type ShardCommand =
       readonly firstTs: Timestamp;
       /** Timestamp below which idle sessions expire. The leader writes this timestamp into the log, so that replicas need no clock. */
       readonly sessionExpiryTs: Timestamp;
-      /** Keys that a transaction has claimed at the leader. Their mutations are answered with `locked`. Needs store version 4. */
+      /** Keys that a transaction has claimed at the leader. Their mutations are answered with `locked`. */
       readonly claimed?: readonly Key[] | undefined;
     }
   /** Deletes those of `keys` that have expired by the timestamp `ts`. */
   | { readonly kind: 'expire'; readonly keys: readonly Buffer[]; readonly ts: Timestamp }
-  /** Writes stored rows, whatever they held before. Records and settles disputes. Needs store version 4. */
+  /** Writes stored rows, whatever they held before. Records and settles disputes. */
   | { readonly kind: 'overwrite'; readonly rows: readonly RowWrite[] }
   | ({ readonly kind: 'hold' } & Protection)
   | ({ readonly kind: 'raise-floor' } & GcTarget)
   | ({ readonly kind: 'collect' } & Garbage)
   | { readonly kind: 'split'; readonly step: SplitStep }
   | { readonly kind: 'prepare'; readonly work: ShardWork }
-  /** Legacy prepare command, which carries a timestamp from the oracle. Only logs written by earlier releases contain it. */
+  /** Old rows: prepare with a timestamp from the oracle, in a log from before store version 4. */
   | { readonly kind: 'stamped-prepare'; readonly work: ShardWork; readonly prepTs: Timestamp }
   | {
       readonly kind: 'commit-one-phase';
       readonly work: ShardWork;
       readonly commitTs: Timestamp;
-      /** All participants except the anchor. Absent before store version 4. */
+      /** All participants except the anchor. Old rows: absent in a log of store version 1 to 3. */
       readonly otherShards?: readonly ShardId[];
     }
   | {
@@ -109,17 +109,17 @@ const KIND = {
 } as const satisfies Record<ShardCommand['kind'], number>;
 /** Tag of a `mutate` command from a user. In the encoded command, the session's owner follows the mutations. */
 const OWNED_MUTATE_KIND = 11;
-/** Tag of a `raise-floor` command whose last field is the cutover timestamp (the time of the switch to store version 3). */
+/** Tag of a `raise-floor` command whose last field is the cutover timestamp. */
 const CUTOVER_KIND = 24;
-/** Tag of a `commit-one-phase` command whose last field lists the other participants (store version 4). */
+/** Tag of a `commit-one-phase` command whose last field lists the other participants. */
 const LISTED_COMMIT_KIND = 31;
-/** Tag of the list of claimed keys, which precedes an encoded `mutate` command (store version 4). */
+/** Tag of the list of claimed keys, which precedes an encoded `mutate` command. */
 const CLAIMED_KIND = 40;
-/** Tag of an epoch, which precedes an encoded command with `work` (store version 5). */
+/** Tag of an epoch, which precedes an encoded command with `work`. */
 const EPOCH_KIND = 51;
 /** Tag of the digest command, which changes no row. `DigestingMachine` handles the command. */
 export const DIGEST_KIND = 19;
-/** Type bytes of the commands in the log format of release 0.1. */
+/** Old rows: type bytes of the commands in a log of folder format 1. */
 const UNORDERED_KIND = { prepare: 1, 'commit-one-phase': 2, decide: 3, resolve: 4 } as const;
 const MUTATION_KIND = {
   put: 1,
@@ -134,13 +134,13 @@ const MUTATION_KIND = {
 const VERSION_KINDS = ['linked', 'plain', 'copy'] as const;
 /** Tag byte that precedes an encoded mutation with a time to live. */
 const TTL_KIND = 5;
-/** Tag byte that precedes an encoded conditional write with `follows` (store version 6). */
+/** Tag byte that precedes an encoded conditional write with `follows`. */
 const FOLLOWS_KIND = 13;
-/** Tag byte that precedes an encoded mutation with a deadline (store version 6). */
+/** Tag byte that precedes an encoded mutation with a deadline. */
 const DEADLINE_KIND = 15;
-/** Tag byte that precedes an encoded increment with `reportDeadline` (store version 6). */
+/** Tag byte that precedes an encoded increment with `reportDeadline`. */
 const REPORT_KIND = 16;
-/** Bit in the length of a read's key that marks a live check (store version 6). No key is that long. */
+/** Bit in the length of a read's key that marks a live check. No key is that long. */
 const LIVE_BIT = 0x8000;
 /**
  * Offset of the mutations in an encoded `mutate` command. The mutations come after the tag byte, three timestamps and the sequence number.
@@ -148,8 +148,9 @@ const LIVE_BIT = 0x8000;
 const MUTATIONS_OFFSET = 1 + 3 * 8 + 4;
 
 /**
- * Reports whether release 0.1 wrote this command. That release could log commands out of timestamp order, so log replay must accept its
- * commands in any order.
+ * Reports whether replay must accept a command in any order.
+ *
+ * Old rows: a log of folder format 1 may hold commands out of timestamp order.
  */
 export function isUnordered(command: Uint8Array): boolean {
   return (command[0] ?? 0) <= UNORDERED_KIND.resolve;

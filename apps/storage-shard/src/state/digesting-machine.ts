@@ -18,7 +18,7 @@ export function digestCommand(start: Buffer): Buffer {
  * Several commands share one store transaction, and hashing can start only after the transaction ends. If a command after the `digest`
  * command overwrites a row, this class saves the old value for the hash.
  *
- * A log entry that repeats the command gets one digest of as many consecutive parts. An earlier release hashes only the first part.
+ * A log entry that repeats the command gets one digest of as many consecutive parts.
  */
 export class DigestingMachine implements StateMachine<ShardResult> {
   private prefix!: Buffer;
@@ -116,13 +116,11 @@ async function digestParts(
   count: number,
   digest: (from: Buffer) => Promise<RowsDigest>,
 ): Promise<RowsDigest> {
-  let { hash, strongHash, next } = await digest(start);
+  let { hash, next } = await digest(start);
   for (let done = 1; done < count && next !== undefined; done++) {
     const part = await digest(next);
-    // Even an empty part changes the hash, so that a replica that has hashed fewer parts never agrees.
-    hash = BigInt.asUintN(64, hash * 0x9e3779b97f4a7c15n + part.hash + 1n);
-    strongHash = BigInt.asUintN(64, strongHash * 0x9e3779b97f4a7c15n + part.strongHash);
+    hash = BigInt.asUintN(64, hash * 0x9e3779b97f4a7c15n + part.hash);
     next = part.next;
   }
-  return { hash, strongHash, next };
+  return { hash, next };
 }

@@ -1,5 +1,4 @@
 import { createHash } from 'node:crypto';
-import { hashRecord, SetHash } from '@synod/membership';
 import type { StoredRows } from '@synod/messages';
 import { ByteWriter, type Entry, type ForwardRange, type PointSnapshot, prefixEnd, successor } from '@synod/runtime';
 import { keyBytes, keyText } from './rows/key-text';
@@ -16,10 +15,8 @@ const BATCH_FIELDS = 128;
 
 /** Hash of consecutive rows of a shard. */
 export interface RowsDigest {
-  /** Hash made of CRC-32, the only one that earlier releases compare. A change that passes a block's checksum passes this hash too. */
+  /** First 64 bits of a SHA-256 of the rows. A change that passes the CRC-32 of its block would pass another CRC-32 too. */
   readonly hash: bigint;
-  /** First 64 bits of a SHA-256 of the rows. */
-  readonly strongHash: bigint;
   /** First key after the hashed rows, without the shard's prefix; undefined at the end of the shard. */
   readonly next: Buffer | undefined;
 }
@@ -38,10 +35,10 @@ export async function digestRows(
   start: Buffer,
 ): Promise<RowsDigest> {
   const range = { start: Buffer.concat([prefix, start]), end: prefixEnd(prefix) as Buffer };
-  const [hash, strong] = [new SetHash(), createHash('sha256')];
+  const hash = createHash('sha256');
   const unhashed: Buffer[] = [];
   const hashBatch = (): void => {
-    strong.update(
+    hash.update(
       unhashed
         .splice(0)
         .reduce((writer, field) => writer.blob(field), new ByteWriter())
@@ -50,13 +47,12 @@ export async function digestRows(
   };
   const endAt = (next: Buffer | undefined): RowsDigest => {
     hashBatch();
-    return { hash: hash.value, strongHash: strong.digest().readBigUInt64BE(), next };
+    return { hash: hash.digest().readBigUInt64BE(), next };
   };
   const rows = earlier.size === 0 ? snapshot.range(range) : earlierRows(snapshot, earlier, range);
   let bytes = 0;
   for await (const { key, value } of rows) {
     const inShard = key.subarray(prefix.length);
-    hash.add(hashRecord(inShard, value));
     if (unhashed.push(inShard, value) >= BATCH_FIELDS) hashBatch();
     bytes += ROW_BYTES + value.length;
     // The next part must not start at this replica's next row. Another replica may have a stray row in between.

@@ -20,7 +20,7 @@ export function withFencingBallot(commands: Value, { round, replica }: Ballot): 
 
 /**
  * Returns the fencing ballot of a value, which is the ballot that first proposed the value. Returns `undefined` for no-ops, configuration
- * changes, and values from releases without fencing.
+ * changes, and any other value without one.
  */
 export function fencingBallotOf(value: Value): Ballot | undefined {
   const prefix = value.at(0);

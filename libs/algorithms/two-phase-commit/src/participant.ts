@@ -212,7 +212,7 @@ function assertAfterLocks<V>({ attempt, reads }: Work<V>, ts: Timestamp): void {
 /**
  * Records a decision at the transaction's anchor shard, unless a decision already exists. Then applies the recorded decision to the
  * transaction's locks on that shard.
- * @param proposal decision to record; always an abort, except in log entries written by earlier releases
+ * @param proposal decision to record; an abort. Old rows: a log from before store version 4 may also hold a commit.
  * @param participants all shards that voted; empty for an abort
  */
 export function decide<V>(

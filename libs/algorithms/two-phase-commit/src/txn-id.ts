@@ -1,6 +1,6 @@
 import type { Timestamp, TxnHandle, TxnId } from './types';
 
-/** Prefix that marks a transaction id as containing a begin timestamp. Ids from clients of earlier releases are fully random. */
+/** Prefix that marks a transaction id as containing a begin timestamp. Old rows: the ids of folder format 1 are fully random. */
 const DATED = 'da7ed001';
 const TIMESTAMP_DIGITS = 16;
 

@@ -40,7 +40,11 @@ export interface ClusterRecord {
    * function must not use this cluster.
    */
   readonly hash: string;
-  /** Store version in which the cluster was created. It decides the layout in which shards begin. Planners before version 4 omit it. */
+  /**
+   * Store version in which the cluster was created. It never changes.
+   *
+   * Old rows: it decides the layout in which shards begin. The record of a cluster that began in store version 1 to 3 may lack it.
+   */
   readonly initialStoreVersion?: number | undefined;
 }
 

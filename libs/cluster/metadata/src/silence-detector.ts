@@ -4,7 +4,7 @@ import { type Cancel, type Channels, type Clock, Patience, SynodError, type Time
 const HEALTH = serviceDefinition('grpc.health.v1.Health');
 /**
  * Sign of life that a consensus member sends on a watch stream with the metadata `header`: an empty response with the id `watchId`. etcd
- * and earlier releases send none.
+ * sends none.
  */
 export const PULSE = { header: 'synod-pulse', watchId: '-2', periodUs: 1_000_000 } as const;
 /** Pause between two health checks of a member. */

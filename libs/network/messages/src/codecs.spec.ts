@@ -32,7 +32,7 @@ const work = {
 const error = { kind: 'error', error: { kind: 'not-leader', message: 'ask n2', hint: 'n2:1' } } as const;
 
 const storageRequests: StorageRequest[] = [
-  { kind: 'read', shard: 0, keys: [Buffer.from('a')], readTs: TS, newest: true },
+  { kind: 'read', shard: 0, keys: [Buffer.from('a')], readTs: TS, probesWrite: true },
   { kind: 'read', shard: 0, keys: [], readTs: 0n, probesWrite: true },
   { kind: 'read', shard: 0, keys: [Buffer.from('a'), Buffer.from([0])], readTs: TS },
   {
@@ -127,7 +127,7 @@ const storageResponses: StorageResponse[] = [
   { kind: 'record', record: committed },
   { kind: 'held', leaseMs: 3_000 },
   { kind: 'digest', hash: 1n, snapshotThrough: 0 },
-  { kind: 'digest', hash: 1n, strongHash: 2n ** 64n - 1n, snapshotThrough: 7 },
+  { kind: 'digest', hash: 2n ** 64n - 1n, snapshotThrough: 7 },
   { kind: 'floor', safePoint: TS, settledTs: TS - 1n, idle: true, cutoverTs: TS - 2n },
   { kind: 'resolved' },
   { kind: 'packed', rows: Buffer.from('rows'), resume: Buffer.from('next') },

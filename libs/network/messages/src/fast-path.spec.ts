@@ -76,7 +76,7 @@ const decision = fc.oneof(
   fc.record({ state: kind('aborted'), attempt: uint32 }),
 );
 const request = fc.oneof(
-  fc.record({ kind: kind('read'), shard: uint32, keys: few(bytes), readTs: uint64, attested, newest: attested }),
+  fc.record({ kind: kind('read'), shard: uint32, keys: few(bytes), readTs: uint64, attested }),
   fc.record({ kind: kind('attest'), shard: fc.constant(0), shards: few(uint32) }),
   fc.record({ kind: kind('prepare'), ...vote }),
   fc.record({ kind: kind('commit-one-phase'), ...vote, afterTs: uint64, otherShards: few(uint32) }),

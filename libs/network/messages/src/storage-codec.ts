@@ -113,7 +113,6 @@ const requestToWire = toWireByKind<StorageRequest, storageV1.Request>({
       keys: [...body.keys],
       readTs: wireInt64(body.readTs),
       ...attestedOf(body),
-      ...(body.newest && { newest: true }),
       ...(body.probesWrite && { probesWrite: true }),
     },
   }),
@@ -189,7 +188,6 @@ const requestFromWire = fromWireByMember<storageV1.Request__Output, StorageReque
     keys: read.keys,
     readTs: BigInt(read.readTs),
     ...attestedOf(read),
-    ...(read.newest && { newest: true }),
     ...(read.probesWrite && { probesWrite: true }),
   }),
   scan: ({ shard, start, end, limit, readTs, packed }) => ({
@@ -247,10 +245,9 @@ const responseToWire = toWireByKind<StorageResponse, storageV1.Response>({
   attestations: ({ attestations }) => ({ attestations: { attestations: [...attestations] } }),
   'got-recent': ({ values, ageUs }) => ({ gotRecent: { values: values.map(valueToWire), ageUs } }),
   'read-index': ({ instance }) => ({ readIndex: { instance } }),
-  digest: ({ hash, strongHash, snapshotThrough, listing }) => ({
+  digest: ({ hash, snapshotThrough, listing }) => ({
     digest: {
-      hash: hash.toString(),
-      ...(strongHash !== undefined && { strongHash: strongHash.toString() }),
+      strongHash: hash.toString(),
       snapshotThrough,
       ...(listing && { listing: listingToWire(listing) }),
     },
@@ -306,13 +303,8 @@ const responseFromWire = fromWireByMember<storageV1.Response__Output, StorageRes
   attestations: ({ attestations }) => ({ kind: 'attestations', attestations: attestations.map(withRound) }),
   gotRecent: ({ values, ageUs }) => ({ kind: 'got-recent', values: values.map(newestFromWire), ageUs: Number(ageUs) }),
   readIndex: ({ instance }) => ({ kind: 'read-index', instance: Number(instance) }),
-  digest: ({ hash, strongHash, snapshotThrough, listing }) => {
-    const digest = {
-      kind: 'digest',
-      hash: BigInt(hash),
-      ...(strongHash !== undefined && { strongHash: BigInt(strongHash) }),
-      snapshotThrough: Number(snapshotThrough),
-    } as const;
+  digest: ({ strongHash = 0, snapshotThrough, listing }) => {
+    const digest = { kind: 'digest', hash: BigInt(strongHash), snapshotThrough: Number(snapshotThrough) } as const;
     return listing ? { ...digest, listing: listingFromWire(listing) } : digest;
   },
   dispute: (fields) => ({ kind: 'dispute', ...disputeFromWire(fields) }),

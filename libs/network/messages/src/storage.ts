@@ -123,8 +123,6 @@ export type StorageRequest =
   | ({
       readonly kind: 'read';
       readonly readTs: Timestamp;
-      /** Whether to return the newest versions, also those above `readTs`. Only clients of 0.4.0 ask for that. */
-      readonly newest?: true | undefined;
       /** Whether the leader first shows that the shard can write. */
       readonly probesWrite?: true | undefined;
     } & KeysRequest)
@@ -200,7 +198,6 @@ export type StorageResponse =
   | {
       readonly kind: 'digest';
       readonly hash: bigint;
-      readonly strongHash?: bigint;
       readonly snapshotThrough: number;
       readonly listing?: StoredRows;
     }

@@ -74,28 +74,4 @@ export const ZONES_MUTANTS: readonly Mutant[] = [
     replace: '[]',
     livenessChecks: ['watches-catch-up'],
   },
-  {
-    name: 'newest-read-is-stale',
-    area: 'zones',
-    breaks: 'A read of the newest versions, which clients of 0.4.0 send, shows a write above its timestamp.',
-    file: 'apps/storage-shard/src/leader/reads/reads.ts',
-    find: ' && !newest',
-    replace: '',
-    test: {
-      file: 'apps/storage-shard/src/leader/reads/reads.spec.ts',
-      title: 'a read of the newest versions shows a write above its timestamp',
-    },
-  },
-  {
-    name: 'newest-read-passes-an-intent',
-    area: 'zones',
-    breaks: 'A read of the newest versions waits for every intent, because its commit may be acknowledged.',
-    file: 'apps/storage-shard/src/leader/reads/reads.ts',
-    find: 'newest ? this.gate.newestIntentTs(names) : readTs',
-    replace: 'readTs',
-    test: {
-      file: 'apps/storage-shard/src/leader/reads/reads.spec.ts',
-      title: 'a read of the newest versions waits for an intent above its timestamp',
-    },
-  },
 ];

@@ -28,8 +28,9 @@ export type Authority =
    * regardless of their own settings.
    *
    * `atEntry` marks the check by the member that the user has called, and is not stored in the log. There, a right to the store opens no
-   * coordination keys. At apply it still does, because the logs of earlier releases contain such writes and must replay to the same state.
-   * No change of roles can come between the two checks: it would make `revision` old.
+   * coordination keys. No change of roles can come between that check and apply: it would make `revision` old.
+   *
+   * Old rows: at apply, such a right still opens them. A log from before store version 7 may hold such writes, and must replay the same.
    */
   | {
       readonly kind: 'user';

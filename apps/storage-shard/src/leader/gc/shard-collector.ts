@@ -28,8 +28,8 @@ export class ShardCollector {
    */
   private scheduledRows: object | undefined;
   /**
-   * Value of `cutoverTs` (the time of the switch to store version 3) at the last check. A change resets the schedule, because the switch
-   * turns duplicate values into garbage, even in a shard without writes.
+   * Value of `cutoverTs` at the last check. A change resets the schedule, because the cutover turns duplicate values into garbage, even in
+   * a shard without writes.
    */
   private scheduledCutoverTs: Timestamp | undefined;
   private scheduledSafePoint: Timestamp = 0n;
@@ -88,7 +88,7 @@ export class ShardCollector {
   }
 
   private async collectVersions(term: Term, runningCount: () => number): Promise<void> {
-    // Before the cutover, an overwrite relies on the copy in the history.
+    // Old rows: in the layout of store versions 1 to 3, an overwrite relies on the copy in the history.
     const { keepsDuplicates } = this.state;
     let kept = 0;
     const versions: VersionId[] = [];

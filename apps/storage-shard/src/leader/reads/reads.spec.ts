@@ -1,5 +1,5 @@
 import { SynodError, URGENT } from '@synod/runtime';
-import { committed, handleOf, onePhaseOf, prepareOf, readOf, resolveOf, scanOf } from '../../testing/requests';
+import { committed, handleOf, onePhaseOf, prepareOf, resolveOf, scanOf } from '../../testing/requests';
 import { ShardBench } from '../../testing/shard-bench';
 import { readPage } from './reads';
 
@@ -76,24 +76,6 @@ it('a page whose slice is refused reports the overload, and not a dispute in its
   const work = { slice: () => Promise.reject(new SynodError('overloaded', 'back off')) };
   const page = bench.host(0).reads.scan(scanOf(0, '0/', '00', bench.now()), work);
   await expect(bench.time.until(page)).rejects.toMatchObject({ kind: 'overloaded' });
-});
-
-// Clients of 0.4.0 ask for the newest versions, and rely on these two rules.
-it('a read of the newest versions shows a write above its timestamp', async () => {
-  const knownTs = bench.now();
-  await bench.ask(onePhaseOf(1, { txn: 't', writes: { '1/a': 'x' } }));
-  const read = bench.host(1).reads.read({ ...readOf(1, ['1/a'], knownTs), newest: true }, URGENT);
-  expect((await bench.time.until(read)).values).toMatchObject([{ value: Buffer.from('x') }]);
-});
-
-it('a read of the newest versions waits for an intent above its timestamp', async () => {
-  const knownTs = bench.now();
-  await bench.ask(onePhaseOf(1, { txn: 's', writes: { '1/other': 'x' } }));
-  await bench.ask(prepareOf(1, { txn: 't', writes: { '1/a': 'x' } }));
-  const read = bench.host(1).reads.read({ ...readOf(1, ['1/a'], knownTs), newest: true }, URGENT);
-  await bench.time.advance(SETTLE_US);
-  await bench.ask(resolveOf(1, handleOf('t', 0), committed(bench.now())));
-  expect((await bench.time.until(read)).values).toMatchObject([{ value: Buffer.from('x') }]);
 });
 
 // Invariant `disputed-rows-are-not-served`.

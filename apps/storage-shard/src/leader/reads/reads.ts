@@ -117,13 +117,13 @@ export class ShardReads {
   }
 
   /**
-   * Reads several keys at one timestamp, or their newest versions.
+   * Reads several keys at one timestamp.
    * @throws {SynodError} `not-leader`; `overloaded`; `expired`; `unavailable` if a conflicting transaction stayed undecided for too long
    */
-  async read({ keys, readTs, attested, newest }: RequestOf<'read'>, work: Work): Promise<AnswerTo<'read'>> {
+  async read({ keys, readTs, attested }: RequestOf<'read'>, work: Work): Promise<AnswerTo<'read'>> {
     const names = keys.map(keyText);
     const lead = await this.gate.catchUp((latched) => names.some((key) => latched.has(key)), attested);
-    await this.gate.awaitIntents(names, newest ? this.gate.newestIntentTs(names) : readTs);
+    await this.gate.awaitIntents(names, readTs);
     return this.rows.read({ keys }, async (state): Promise<AnswerTo<'read'>> => {
       let bytes = 0;
       let sliceBytes = 0;
@@ -141,7 +141,7 @@ export class ShardReads {
           if (slice !== undefined) await slice;
         }
         let found: Version = state.rows.newest(key) ?? NEVER_WRITTEN;
-        if (found.version > readTs && !newest) found = (await state.rows.readAt(key, readTs)) ?? NEVER_WRITTEN;
+        if (found.version > readTs) found = (await state.rows.readAt(key, readTs)) ?? NEVER_WRITTEN;
         if (found.deadline !== undefined && found.deadline <= readTs) this.expiry.due.reached(found.deadline);
         sliceBytes += KEY_COST_BYTES + (found.value?.length ?? 0);
         bytes += found.value?.length ?? 0;

@@ -98,8 +98,8 @@ export class DigestExchange {
         'unavailable',
         `replica ${replicaId} of shard ${shard} has no digest of instance ${instance} here`,
       );
-    const [{ hash, strongHash }, listing] = await Promise.all([digest, rowsFrom && digesting?.list(rowsFrom)]);
-    return { kind: 'digest', hash, strongHash, snapshotThrough: status.snapshotThrough, ...(listing && { listing }) };
+    const [{ hash }, listing] = await Promise.all([digest, rowsFrom && digesting?.list(rowsFrom)]);
+    return { kind: 'digest', hash, snapshotThrough: status.snapshotThrough, ...(listing && { listing }) };
   }
 
   /** Reports whether the nodes of all other voters of a shard answer heartbeats. */

@@ -139,7 +139,7 @@ export class Splitter implements BackgroundTask {
   private async begin(led: LedShard, { shard: child, start, end }: SpanPlacement): Promise<void> {
     const { parts, stateMachine: state } = led.host;
     const { map, store } = this.node.routing;
-    // The child would not know the layout of rows from before the cutover.
+    // Old rows: the child would not know the layout of store versions 1 to 3, which ends at the cutover.
     if (store.settings.paused || state.keepsDuplicates || state.ownership.owner?.children.includes(child) === true)
       return;
     // All replicas of the child get the rows of this one replica, so no later comparison could find a wrong row.

@@ -72,8 +72,8 @@ export function mutate(
 
 /**
  * Returns the mutations that a leader may log as one batch. In `mutate`, a key's cached value outlasts a conditional write of that key.
- * Old logs and the replicas of 0.3.0 must get the same result, so the cache stays, and the batch ends before a read of such a value.
- * If a leader of 0.3.0 gets another copy of such a batch, the shard refuses the later copy, and the outcome is unknown.
+ *
+ * Old rows: a log of store version 5 must replay to the same result. So the cache stays, and a batch ends before a read of such a value.
  */
 export function beforeStaleRead(mutations: readonly Mutation[]): readonly Mutation[] {
   if (mutations.every(({ kind }) => kind !== 'conditional')) return mutations;
@@ -96,7 +96,7 @@ function deadlineOf(mutation: KeyMutation, ts: Timestamp, before?: KeyState): Ti
   return mutation.kind !== 'renew' && mutation.value === undefined ? undefined : asked;
 }
 
-/** Adds the deadline only on request. The session stores the result, and the replicas of 0.3.0 must store the same row. */
+/** Adds the deadline only on request. The session stores the result, and an old log must replay to the same row. */
 function withDeadline(result: MutationResult, mutation: KeyMutation, deadline: Timestamp | undefined): MutationResult {
   const isWanted = mutation.kind === 'increment' && mutation.reportDeadline && result.outcome === 'written';
   return isWanted && deadline !== undefined ? { ...result, deadline } : result;

@@ -13,6 +13,12 @@ export interface Protection {
 export interface GcLimits {
   readonly safePoint: Timestamp;
   readonly horizon: Timestamp;
+  /**
+   * Time of the cluster's first cycle of collection; undefined until the shard has logged it.
+   *
+   * Old rows: a cluster that began in store version 1 to 3 changes its layout at the cutover. A transaction id of folder format 1 has no
+   * timestamp, and counts as begun then.
+   */
   readonly cutoverTs: Timestamp | undefined;
   /** Protected timestamps. Only `SAFE_POINT_SHARD` stores them. Of several with the same expiry time, only the oldest is kept. */
   readonly protections: readonly Protection[];

@@ -17,7 +17,7 @@ import type { Session } from './sessions';
 const TXN_ID_BYTES = 16;
 /** Flag bit indicating that an encoded mutation result includes a numeric value. */
 const HAS_NUMBER = 0x80;
-/** Flag bit indicating that an encoded mutation result ends with a deadline (store version 6). */
+/** Flag bit indicating that an encoded mutation result ends with a deadline. */
 const HAS_DEADLINE = 0x40;
 /** Tag of an increment, in the place of a value's tag. */
 const INCREMENT_KIND = 2;
@@ -56,7 +56,7 @@ export interface StoredDecision {
   readonly record: Decision;
   /**
    * Shards of a committed transaction, for disaster recovery. The list may omit the anchor. A list of only the anchor means that the shards
-   * are unknown: store versions before 4 write that list for every commit.
+   * are unknown. Old rows: store versions 1 to 3 wrote that list for every commit.
    */
   readonly participants: readonly ShardId[];
 }
@@ -128,7 +128,7 @@ function readValueOfKind(from: ByteReader, kind: number): Value {
   throw laterRelease('value', kind);
 }
 
-/** Encodes a value as `writeValue` does. An increment and an expiry need store version 4. */
+/** Encodes a value as `writeValue` does. */
 export function writeUpdate(to: ByteWriter, update: Update): void {
   if (typeof update === 'number') to.byte(INCREMENT_KIND).int64(BigInt(update));
   else if (!isExpiring(update)) writeValue(to, update);
@@ -155,7 +155,7 @@ function readLock(from: ByteReader): Lock {
   return { ...readAttempt(from), prepTs: from.int64() };
 }
 
-/** Encodes an intent. An expiry needs store version 4. A time to live follows the deadline 0. */
+/** Encodes an intent. A time to live follows the deadline 0. */
 export function encodeIntent(lock: Lock, value: Value, { deadline, ttlMs }: Expiry = {}): Buffer {
   const to = writeValue(writeLock(new ByteWriter(), lock), value);
   if (deadline !== undefined) to.int64(deadline);

@@ -74,7 +74,7 @@ import type { Session, SessionName } from './sessions';
  * | --- | --- | --- |
  * | 1 | encoded user key, inverted commit timestamp (newest first) | version in folder format 1; converted at startup |
  * | 2 | user key | intent: lock with an uncommitted value |
- * | 3 | user key | shared locks of release 0.1; ignored |
+ * | 3 | user key | Old rows: shared locks of folder format 1; ignored |
  * | 4 | transaction id, anchor shard | locked keys and attempt of a prepared transaction |
  * | 5 | transaction id, anchor shard | outcome of a finished transaction, to reject late requests |
  * | 6 | transaction id, anchor shard | decision record; only at the anchor shard |
@@ -358,7 +358,7 @@ export class ShardRowsReader extends ShardRows {
   /** Yields, in pages, the transactions that began in `[fromTs, toTs)`. Includes only those with a stored decision record or outcome. */
   async *endedTxns(fromTs: Timestamp, toTs: Timestamp, limit: number): AsyncGenerator<TxnHandle[]> {
     const { undatedTs } = this;
-    // Undated ids are random, so only a read of all rows finds them.
+    // Old rows: the ids of folder format 1 are undated and random, so only a read of all rows finds them.
     const includesUndated = undatedTs !== undefined && fromTs <= undatedTs && undatedTs < toTs;
     const isWanted = (txn: TxnHandle): boolean =>
       beganBefore(txn, toTs, undatedTs) && !beganBefore(txn, fromTs, undatedTs);
@@ -456,6 +456,7 @@ export class ShardRowsWriter extends ShardRows {
   putVersion(key: Uint8Array, commitTs: Timestamp, value: Value, deadline?: Timestamp): void {
     this.memory.versionsWritten++;
     this.memory.bytesWritten += value?.length ?? 0;
+    // Old rows: until the cutover, a cluster that began in store version 1 to 3 stores each value twice.
     this.keys.versions[this.keepsDuplicates ? 'putTwice' : 'put'](this.transaction, key, commitTs, value, deadline);
     this.memory.listener?.written(key, commitTs);
     this.memory.meter?.(Buffer.from(key.buffer, key.byteOffset, key.length), value);

@@ -4,7 +4,7 @@ import { codec, type MetadataCodec, name, reserved, type ShardPlacement } from '
 
 /**
  * Descriptor of a shard that was founded in a running cluster, with its first span and its initial members. The first such shard is the
- * ordered root, and all others come from splits. They have no record under `placement/`, so clients of earlier releases do not see them.
+ * ordered root, and all others come from splits. They have no record under `placement/`.
  */
 export interface SpanPlacement extends ShardPlacement, Span {
   /** Shard from whose end the span is cut. */

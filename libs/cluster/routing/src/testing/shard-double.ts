@@ -120,10 +120,8 @@ export class ShardDouble {
         return { kind: 'identity', user: undefined };
       case 'mutate':
         return this.put(request);
-      case 'read': {
-        const ts = request.newest ? this.nextTs() : request.readTs;
-        return { kind: 'read', values: request.keys.map((key) => this.withDeadline(key, ts)) };
-      }
+      case 'read':
+        return { kind: 'read', values: request.keys.map((key) => this.withDeadline(key, request.readTs)) };
       case 'scan':
         return this.scan(request);
       case 'survey':

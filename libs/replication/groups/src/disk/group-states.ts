@@ -31,7 +31,7 @@ const EMPTY: GroupState = { appliedThrough: 0, snapshotThrough: 0, slot: 0, term
  * Reads a group's progress through its log. The caller must read the group's data from the same view of the store.
  *
  * The stored value contains integers: `appliedThrough` (6 bytes), `snapshotThrough` (6), `slot` (1), `term.round` (4), `term.replica` (4).
- * Older releases wrote only the first three, or only the first.
+ * Old rows: a state of the first folder formats has only the first three, or only the first.
  */
 export function readGroupState(reader: PointReader, group: GroupId): GroupState {
   const bytes = reader.get(stateKey(group));

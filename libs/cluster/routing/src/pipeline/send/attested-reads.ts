@@ -215,8 +215,7 @@ function withAttester(request: ReadRequest): ReadRequest {
   const { kind, shard } = request;
   // A literal is quicker than a copy.
   if (kind === 'get') return { kind, shard, keys: request.keys, wait: request.wait, attested: true };
-  if (kind === 'read')
-    return { kind, shard, keys: request.keys, readTs: request.readTs, newest: request.newest, attested: true };
+  if (kind === 'read') return { kind, shard, keys: request.keys, readTs: request.readTs, attested: true };
   return { ...request, attested: true };
 }
 
