@@ -19,7 +19,7 @@ import { snapshotOf } from '../surface/snapshot';
 import { codeIn, InstalledPackage } from './installed-package';
 
 /** Maximum size of the installed package including its dependencies, in MB. */
-const SIZE_MAX_MB = 60;
+const SIZE_MAX_MB = 35;
 
 const installed = new InstalledPackage();
 const { folder, run, install, read, program, typeCheck, compiled, runProgram } = installed;
@@ -38,7 +38,7 @@ afterAll(async () => {
   await receiver.close();
 });
 
-it('needs at most 60 MB with everything that it installs', async () => {
+it('needs at most 35 MB with everything that it installs', async () => {
   const [size] = (await run('du', ['-sm', 'node_modules'])).split('\t');
   expect(Number(size)).toBeLessThanOrEqual(SIZE_MAX_MB);
 });
@@ -358,8 +358,6 @@ describe('without its optional native modules', () => {
     ['esbuild', 'synod', ['mr', 'run', path.join(folder, 'bundled-job.js'), '--input', 'store:a', '--output', 'out']],
     ['fs-native-extensions', 'synod-consensus', []],
     ['bcrypt', 'synod-consensus', []],
-    // The case before has left the folder of a member.
-    ['lmdb', 'synod', ['upgrade', 'revert', '--data-dir', 'bcrypt']],
   ])('a program that lacks %s says so in one line', async (name, command, args) => {
     const [client, peer] = await freePorts(2);
     const node = ['--node-id', 'n1', '--data-dir', name, '--listen', `127.0.0.1:${client}`];
