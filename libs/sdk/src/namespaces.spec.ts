@@ -6,7 +6,7 @@ import type { Synod } from './api/synod';
 import type { ChangeBatch } from './api/watches';
 import { jobSpec } from './jobs/job-spec';
 import { checkDroppable } from './namespaces';
-import { collect, MemoryClient } from './testing/memory-client';
+import { collect, type MemoryClient } from './testing/memory-client';
 import { inMemory } from './testing/memory-collections';
 import { aQueue } from './testing/memory-queues';
 

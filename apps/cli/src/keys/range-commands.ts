@@ -73,7 +73,7 @@ async function importFile(file: string, options: ImportOptions): Promise<void> {
   }
   try {
     let total = 0;
-    for await (const _ of lines()) total++;
+    for (const all = lines(); (await all.next()).done !== true;) total++;
     await withClient(options, async (client) => {
       const bar = progressBar(process.stderr, 'importing');
       let counts: Imported = { written: 0, expired: 0, kept: 0 };

@@ -187,7 +187,6 @@ describe('Mutate with deadlines and deletions', () => {
 
   it('returns the deadline of a counter, and whether a deleted key existed', async () => {
     const cluster = new MemoryCluster();
-    cluster.finalizeUpgrade();
     const { mutate } = await served(openGuard, cluster);
     expect((await mutate([counted])).results).toMatchObject([{ number: 2, deadline: '9000000' }]);
     for (const written of [true, false])
