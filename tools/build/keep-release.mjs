@@ -36,8 +36,8 @@ mkdirSync(FOLDER);
 for (const [name, source] of Object.entries(SOURCES)) {
   // Packages stay outside, to keep the repository small.
   const options = { entryPoints: [source], packages: 'external', minifyWhitespace: true, sourcemap: false };
-  const { outputFiles } = await build({ ...bundleOptions(options), write: false });
-  keep(`${name}.js`, outputFiles[0].contents);
+  const { outputFiles = [] } = await build({ ...bundleOptions(options), write: false });
+  for (const { contents } of outputFiles) keep(`${name}.js`, contents);
 }
 
 // The services that serve with grpc-js read the .proto files when they start.

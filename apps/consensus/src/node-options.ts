@@ -34,6 +34,10 @@ export interface ConsensusNodeOptions {
   readonly joins?: boolean;
   /** Id of the cluster that this node must rejoin. Set only when the node is recovering from data corruption. */
   readonly returnsTo?: string;
+  /** Highest store version that the data folder has recorded. Peers that do not support it are refused. */
+  readonly storeVersion?: number | undefined;
+  /** Records the cluster's store version in the data folder. */
+  readonly recordStoreVersion?: (storeVersion: number) => Promise<void>;
   /** Token of the cluster (`--initial-cluster-token`), the same on all initial members. */
   readonly token?: string;
   /** Scheme of the peer URLs in the member list. Must be `https` if `peerTransport` uses TLS. */

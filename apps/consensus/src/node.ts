@@ -1,5 +1,12 @@
-import { LinkReport, NodeDirectory, Registration } from '@synod/metadata';
-import { type Cancel, NodeRemoved, type Traffic } from '@synod/runtime';
+import { LinkReport, NodeDirectory, Registration, UpgradeWatch } from '@synod/metadata';
+import {
+  type Cancel,
+  NodeRemoved,
+  OLDEST_STORE_VERSION,
+  peerProtocolAt,
+  STORE_VERSION,
+  type Traffic,
+} from '@synod/runtime';
 import {
   type GroupConfiguration,
   type GroupMember,
@@ -43,6 +50,7 @@ export class ConsensusNode {
   readonly timestamps: TimestampService;
   private readonly links: LeaderLinks;
   readonly linkReport: LinkReport;
+  readonly upgrade: UpgradeWatch;
   private readonly registration: Registration;
   private readonly directory: NodeDirectory;
   private readonly rejoin: Rejoin;
@@ -53,6 +61,8 @@ export class ConsensusNode {
     /** Bootstrap record: the cluster's id and its initial members. */
     readonly cluster: BootstrapRecord,
     private readonly replicas: ReplicaHost,
+    /** Versions of the peer protocol, which `replicas` reads at each new connection. */
+    release: { understands: number },
   ) {
     const { nodeId, incarnation, ports, peerTransport, clientTransport, security } = options;
     const { clusterId, members: initial, joined } = cluster;
@@ -142,7 +152,20 @@ export class ConsensusNode {
       { ...ports, coordination },
       { nodeId, group, directory: this.directory, mayLead },
     );
-    tasks.add(this.timestamps, this.rejoin, leaderZone);
+    this.upgrade = new UpgradeWatch(
+      { ...ports, coordination },
+      {
+        connectedMembers: () =>
+          membership.members.flatMap(({ nodeId: member = nodeId }) =>
+            member !== nodeId && replicas.isResponsive(member) ? member : [],
+          ),
+        reached: (storeVersion) => {
+          release.understands = Math.max(release.understands, peerProtocolAt(storeVersion, 'consensus'));
+          options.recordStoreVersion?.(storeVersion).catch(options.failed);
+        },
+      },
+    );
+    tasks.add(this.timestamps, this.rejoin, leaderZone, this.upgrade);
   }
 
   /**
@@ -159,8 +182,13 @@ export class ConsensusNode {
     });
     const cluster = await bootstrap.establish();
     const address = ownPeerAddress(options);
+    const release = {
+      speaks: peerProtocolAt(STORE_VERSION, 'consensus'),
+      understands: peerProtocolAt(options.storeVersion ?? OLDEST_STORE_VERSION, 'consensus'),
+    };
     const replicas = await ReplicaHost.open({
       ...options,
+      release,
       identity: {
         clusterId: cluster.clusterId,
         nodeId,
@@ -175,7 +203,7 @@ export class ConsensusNode {
     });
     if (options.joined && replicas.loggedGroups().length === 0)
       throw lostLogError(`${nodeId} has been a member of consensus`);
-    const node: ConsensusNode = new ConsensusNode(options, bootstrap, cluster, replicas);
+    const node: ConsensusNode = new ConsensusNode(options, bootstrap, cluster, replicas, release);
     node.serve();
     replicas.start();
     await replicas.synced();

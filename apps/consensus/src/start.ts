@@ -60,6 +60,8 @@ export async function startConsensus(context: ServiceContext): Promise<Running> 
       store,
       security,
       maintenance: { storage: { gauge, limits: { quotaBytes, reserveBytes } }, retention, digestPeriodUs: periodUs },
+      storeVersion: data.version.storeVersion,
+      recordStoreVersion: (storeVersion) => data.recordStoreVersion(storeVersion),
       stateDiffers: damage.differs,
       failed: damage.failed,
     });
@@ -135,7 +137,7 @@ function probeQuorum({ ports, readiness }: OpenNode, member: ConsensusNode, conf
   };
   const probe = new QuorumProbe(ports, evidence, () => readiness.check(), config.times.electionTimeoutUs);
   readiness.follow(
-    () => (probe.ready ? undefined : 'no majority of members answers'),
+    () => (probe.ready ? member.upgrade.obstacle : 'no majority of members answers'),
     () => ({ cluster: cluster.clusterId, clients: config.clients.advertised.map(formatUrl).join() }),
   );
   return probe;

@@ -169,7 +169,8 @@ export class CoordinatorNode {
 
   /** Returns the reason why the coordinator is not ready; undefined if the coordinator is ready. */
   obstacle(): string | undefined {
-    if (this.routing.cluster === undefined) return 'the cluster is not bootstrapped yet';
+    if (this.routing.cluster === undefined)
+      return this.routing.upgradeObstacle ?? 'the cluster is not bootstrapped yet';
     return this.registration.registered ? undefined : 'not registered yet';
   }
 

@@ -3,7 +3,7 @@
  * Source: Pebble, `format_major_version.go`.
  */
 
-/** Newest number of each format, which this program writes. The store versions and the storage nodes' peer protocol follow below. */
+/** Newest number of each format, which this program writes. The store versions and the peer protocols follow below. */
 export const FORMATS = {
   /**
    * Data folder of a storage node. A node converts the store of an older folder at its first start.
@@ -73,8 +73,6 @@ export const FORMATS = {
   pipelineStages: 1,
   /** Entries of a pipeline in the journal of the masters. */
   pipelineJournal: 1,
-  /** Messages, log entries and snapshots between consensus members. 2: the `separate` command. 3: joint configurations, forwarded batches. */
-  consensusPeers: 3,
   /** Session between a MapReduce master and a worker. Both sides must have the same number. */
   workerSession: 2,
 } as const;
@@ -83,7 +81,6 @@ export const FORMATS = {
 export const OLDEST_FORMATS = {
   storageFolder: 1,
   consensusFolder: 1,
-  consensusPeers: 1,
   backup: 1,
   collectionRows: 1,
   collectionExport: 1,
@@ -92,70 +89,26 @@ export const OLDEST_FORMATS = {
 } as const;
 
 /**
- * Store versions. The store version is a setting of the cluster: it limits the features that nodes may use, so that the nodes of an earlier
- * release understand them during a rolling upgrade. `synod upgrade finalize` raises it to `STORE_VERSION`, from any earlier version.
- * `peerProtocol` is the lowest version of the storage nodes' peer protocol that implies support for the store version.
+ * Store versions under which this program works: that of the previous release, and its own. The store version is a setting of the cluster.
+ * It limits the features that nodes may use, so that the previous release understands them during a rolling upgrade.
+ * `synod upgrade finalize` raises it. The peer protocols are the lowest that imply support for the store version.
  */
-export const STORE_VERSIONS = [
-  { version: 1, peerProtocol: 3, features: [] },
-  { version: 2, peerProtocol: 4, features: ['moves', 'garbage-collection', 'time-to-live', 'replica-digests'] },
-  {
-    version: 3,
-    peerProtocol: 5,
-    features: ['values-stored-once', 'jobs-on-the-store', 'outvoting', 'repair-before-promotion'],
-  },
-  {
-    version: 4,
-    peerProtocol: 6,
-    features: [
-      'joint-configurations',
-      'listed-participants',
-      'disputed-rows',
-      'comparison-after-upgrade',
-      'begins-in-current-layout',
-      'transaction-aliases',
-      'lists',
-      'attested-reads',
-      'watches',
-      'increments-in-transactions',
-      'claims',
-      'key-deadlines',
-    ],
-  },
-  { version: 5, peerProtocol: 7, features: ['ordered-span', 'ranges-across-shards', 'dispatchers', 'splits'] },
-  {
-    version: 6,
-    peerProtocol: 8,
-    features: [
-      'queries',
-      'record-increments',
-      'partial-indexes',
-      'live-checks',
-      'chains',
-      'extended-mutations',
-      'namespaces',
-    ],
-  },
-  {
-    version: 7,
-    peerProtocol: 9,
-    features: [
-      'compressed-tables',
-      'newest-queries',
-      'relations',
-      'reports',
-      'words-and-orders',
-      'quotas',
-      'pipelines',
-    ],
-  },
-  { version: 8, peerProtocol: 10, features: ['named-clients'] },
+const STORE_VERSIONS = [
+  { version: 7, peerProtocols: { storage: 9, consensus: 3 }, features: ['compressed-tables'] },
+  { version: 8, peerProtocols: { storage: 10, consensus: 4 }, features: ['named-clients'] },
 ] as const;
 
 export type StoreFeature = (typeof STORE_VERSIONS)[number]['features'][number];
 
+/** Oldest store version under which this program works. A cluster raises an older one by itself; see `UpgradeWatch`. */
+export const OLDEST_STORE_VERSION: number = STORE_VERSIONS[0].version;
+
 /** Newest store version that this program supports. */
-export const STORE_VERSION: number = STORE_VERSIONS.length;
+export const STORE_VERSION: number = Math.max(...STORE_VERSIONS.map(({ version }) => version));
+
+/** Reason for refusing a node that does not support `OLDEST_STORE_VERSION`, with the remedy. */
+export const OLDER_RELEASE_ADVICE =
+  'releases before 0.5.0 cannot run beside this one; stop all nodes and applications, install this release on every machine, and start them all again';
 
 const FIRST_VERSIONS = Object.fromEntries(
   STORE_VERSIONS.flatMap(({ version, features }) => features.map((feature) => [feature, version])),
@@ -166,7 +119,8 @@ export function storeSupports(storeVersion: number, feature: StoreFeature): bool
   return storeVersion >= FIRST_VERSIONS[feature];
 }
 
-/** Returns the lowest peer protocol version that a storage node accepts in a cluster at `storeVersion`. */
-export function storagePeerProtocol(storeVersion: number): number {
-  return (STORE_VERSIONS.findLast(({ version }) => version <= storeVersion) ?? STORE_VERSIONS[0]).peerProtocol;
+/** Returns the lowest peer protocol that a node accepts in a cluster at `storeVersion`. It speaks that of `STORE_VERSION`. */
+export function peerProtocolAt(storeVersion: number, service: 'storage' | 'consensus'): number {
+  const { peerProtocols } = STORE_VERSIONS.findLast(({ version }) => version <= storeVersion) ?? STORE_VERSIONS[0];
+  return peerProtocols[service];
 }

@@ -136,10 +136,11 @@ export { Turnstile, Turnstiles } from './overload/turnstile';
 
 export {
   FORMATS,
+  OLDER_RELEASE_ADVICE,
   OLDEST_FORMATS,
+  OLDEST_STORE_VERSION,
   STORE_VERSION,
-  STORE_VERSIONS,
-  storagePeerProtocol,
+  peerProtocolAt,
   storeSupports,
   type StoreFeature,
 } from './formats';

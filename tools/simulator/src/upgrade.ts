@@ -1,5 +1,5 @@
 import { StoreAdmin } from '@synod/metadata';
-import { STORE_VERSION, SynodError } from '@synod/runtime';
+import { OLDEST_STORE_VERSION, STORE_VERSION, SynodError } from '@synod/runtime';
 import { Draws } from '@synod/simulation';
 import { Broken } from './broken';
 import type { Scenario } from './scenarios';
@@ -16,12 +16,13 @@ const COMPLETION_US = 20_000_000;
 export const UPGRADE_STATES: readonly string[] = ['cutover-under-load'];
 
 /**
- * Returns the scenario of a seed. For some seeds, the cluster begins in an older store version, and an operator finalizes the upgrade while
- * faults are injected. All nodes run the present code, as they do after a rolling restart.
+ * Returns the scenario of a seed. For some seeds, the cluster works in the store version of the previous release, until an operator
+ * finalizes the upgrade under faults. Most of these clusters begin in a still older version, which they raise by themselves, and so have
+ * the older layout of rows. All nodes run the present code, as they do after a rolling restart.
  */
 export function sometimesUpgraded(scenario: Scenario, seed: number): Scenario {
   if (seed % UPGRADE_PERIOD !== UPGRADE_PERIOD - 1) return scenario;
-  const initialStoreVersion = new Draws(seed, 'plan', 'upgrade').pick([1, 2, 2, 3]);
+  const initialStoreVersion = new Draws(seed, 'plan', 'upgrade').pick([1, 2, 3, OLDEST_STORE_VERSION]);
   return {
     ...scenario,
     shape: { ...scenario.shape, initialStoreVersion },

@@ -1,6 +1,6 @@
 import { Command } from 'commander';
-import { readStoreState, STORE_VERSION } from '@synod/metadata';
-import { SynodError } from '@synod/runtime';
+import { isRefused, readStoreState, STORE_VERSION } from '@synod/metadata';
+import { OLDER_RELEASE_ADVICE, SynodError } from '@synod/runtime';
 import { table } from '../format';
 import { type EndpointOptions, withClient, withEndpoints } from '../session';
 import { SYNOD } from '../terminal';
@@ -24,7 +24,8 @@ async function status(options: ViewOptions): Promise<void> {
   const nodes = registrations.map(({ nodeId, storeVersion = 1 }) => ({ node: nodeId, storeVersion }));
   const old = nodes.filter(({ storeVersion }) => storeVersion < STORE_VERSION).map(({ node }) => node);
   const rows = nodes.map(({ node, storeVersion }) => [node, String(storeVersion)]);
-  const summary = `the cluster uses store version ${settings.storeVersion}; ${nextStep(settings.storeVersion, old)}\n`;
+  const next = registrations.some(isRefused) ? OLDER_RELEASE_ADVICE : nextStep(settings.storeVersion, old);
+  const summary = `the cluster uses store version ${settings.storeVersion}; ${next}\n`;
   const text = `${table([['node', 'supports version'], ...rows])}\n${summary}`;
   show(options, { storeVersion: settings.storeVersion, nodes }, text);
 }

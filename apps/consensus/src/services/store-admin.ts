@@ -14,9 +14,15 @@ export function storeAdminService({ node }: ServedMember, olderClients?: OlderCl
     UndrainNode: ({ nodeId }) => admin.undrain(nodeId).then(() => ({})),
     RemoveNode: ({ nodeId }) => admin.remove(nodeId).then(() => ({})),
     ChangeSettings: (request) => admin.changeSettings(settingsChangeOf(request)).then(() => ({})),
-    SplitShard: ({ shard, slot }) => admin.split(shard, slot).then((child) => ({ child })),
-    SetQuota: ({ namespace, bytes }) =>
-      setQuota(node.coordination, namespace, integerFromWire(bytes, 'bytes', 0)).then(() => ({})),
+    SplitShard: async ({ shard, slot }) => {
+      node.upgrade.checkRaised();
+      return { child: await admin.split(shard, slot) };
+    },
+    SetQuota: async ({ namespace, bytes }) => {
+      node.upgrade.checkRaised();
+      await setQuota(node.coordination, namespace, integerFromWire(bytes, 'bytes', 0));
+      return {};
+    },
     RemoveQuota: ({ namespace }) => setQuota(node.coordination, namespace, undefined).then(() => ({})),
     FinalizeUpgrade: async () => {
       const members = node.members.flatMap(({ nodeId }) => nodeId ?? []);

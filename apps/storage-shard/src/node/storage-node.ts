@@ -183,6 +183,7 @@ export class StorageNode implements RequestNode {
     this.registration.start();
     const bootstrapped = await this.meetCluster();
     if (clusterId === undefined) await this.replicas.open(bootstrapped.cluster.clusterId);
+    this.replicas.rejectPeersBelow(this.routing.store.settings.storeVersion);
     await this.replicas.start(bootstrapped);
     if (this.stopped) return;
     this.hosting = true;
@@ -207,7 +208,7 @@ export class StorageNode implements RequestNode {
   /** Reason why this node is not ready; undefined if the node is ready. */
   get obstacle(): string | undefined {
     if (this.withdrawal.obstacle !== undefined) return this.withdrawal.obstacle;
-    if (!this.hosting) return 'waiting to learn which shards are placed here';
+    if (!this.hosting) return this.routing.upgradeObstacle ?? 'waiting to learn which shards are placed here';
     if (this.replicas.replication.hasHungDisk) return 'the disk hangs: a write to the log has not ended for seconds';
     const vacant = this.vacancies.count();
     return vacant === 0 ? undefined : `it hears no leader for ${vacant} of ${this.replicas.hosts.size} shards`;

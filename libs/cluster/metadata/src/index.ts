@@ -44,7 +44,7 @@ export { jobKeys, leaderCodec, type LeaderRecord } from './job-keys';
 export { DEFAULT_SHARDS, type InitialShards, initialShardsOf, SHARDS_WANTED } from './initial-shards';
 export { ZONE_NAME, ZONE_WANTED, zoneSetting } from './zone';
 export { RangeMirror } from './range-mirror';
-export { NodeDirectory, Registration } from './registry';
+export { isRefused, NodeDirectory, Registration } from './registry';
 export { PlacementView, type BootstrappedCluster } from './placement';
 export { initialPlacements, Planner, PLANNER_DEFAULTS, type PlannerOptions, type PlannerStatus } from './planner';
 export {
@@ -111,6 +111,7 @@ export {
   setQuota,
 } from './store/quota-records';
 export { type Quota, QUOTA_WARNING_SHARE, QuotaView } from './store/quota-view';
+export { UpgradeWatch } from './store/upgrade-watch';
 export { foundSpan } from './store/found-span';
 export { type StoreChange, StoreView } from './store/store-view';
 

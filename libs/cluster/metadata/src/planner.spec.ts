@@ -22,7 +22,14 @@ function bench() {
   const register = (nodeId: string, incarnation = `of-${nodeId}`, heldShards = 0): void =>
     coordination.put(
       nodeKey('storage-shard', nodeId),
-      nodeCodec.encode({ service: 'storage-shard', nodeId, incarnation, address: `${nodeId}:2500`, heldShards }),
+      nodeCodec.encode({
+        service: 'storage-shard',
+        nodeId,
+        incarnation,
+        address: `${nodeId}:2500`,
+        heldShards,
+        storeVersion: 8,
+      }),
     );
   const plan = (change: Partial<PlannerOptions> = {}): Planner => {
     const planner = new Planner(ports, { ...options, ...change });
@@ -45,7 +52,7 @@ describe('Planner', () => {
     await time.advance(500_000);
     expect(planner.status).toEqual({ state: 'bootstrapped' });
     const bootstrapped = await time.until(new PlacementView(ports).whenBootstrapped());
-    expect(bootstrapped.cluster).toEqual({ ...options.cluster, initialStoreVersion: 1 });
+    expect(bootstrapped.cluster).toEqual({ ...options.cluster, initialStoreVersion: 8 });
     const led = new Map<string, number>();
     for (const { members } of bootstrapped.placements) {
       expect(members.map((member) => member.replicaId)).toEqual([1, 2, 3]);
@@ -58,11 +65,10 @@ describe('Planner', () => {
   });
 
   it.each([
-    [[4, 4, 4], 4],
-    [[4, 3, 4], 3],
-    [[6, 5, 6], 5],
-    [[7, 6, 7], 6],
-    [[8, 8, 8], 7],
+    [[7, 7, 7], 7],
+    [[8, 7, 8], 7],
+    [[8, 8, 8], 8],
+    [[9, 9, 9], 8],
   ])('creates a cluster of nodes with the store versions %j in version %d', async (versions, expected) => {
     const { coordination, time, plan } = bench();
     for (const [index, storeVersion] of versions.entries()) {
@@ -74,6 +80,23 @@ describe('Planner', () => {
     await time.advance(500_000);
     expect(clusterCodec.decode(coordination.get(clusterKey())!).initialStoreVersion).toBe(expected);
     expect(settingsCodec.decode(coordination.get(settingsKey())!).storeVersion).toBe(expected);
+  });
+
+  it('creates no cluster while a storage node of a release before 0.5.0 is registered', async () => {
+    const { coordination, time, register, plan } = bench();
+    for (const nodeId of ['s1', 's2', 's3']) register(nodeId);
+    const old = {
+      service: 'storage-shard',
+      nodeId: 's4',
+      incarnation: 'a',
+      address: 'host:1',
+      storeVersion: 6,
+    } as const;
+    coordination.put(nodeKey(old.service, old.nodeId), nodeCodec.encode(old));
+    const planner = plan();
+    await time.advance(500_000);
+    expect(planner.status).toEqual({ state: 'alarm', reason: expect.stringMatching(/s4: .*stop all nodes/) as string });
+    expect(coordination.get(clusterKey())).toBeUndefined();
   });
 
   it('bootstraps without replication, and warns, when too few nodes came in time', async () => {

@@ -1,6 +1,15 @@
 import { isShardCount, planPlacement, spreadLeaders } from '@synod/consistent-hashing';
 import { invariant } from '@synod/invariant';
-import { type Cancel, type Clock, type Log, type Probes, type Random, SynodError, type Timers } from '@synod/runtime';
+import {
+  type Cancel,
+  type Clock,
+  type Log,
+  OLDER_RELEASE_ADVICE,
+  type Probes,
+  type Random,
+  SynodError,
+  type Timers,
+} from '@synod/runtime';
 import {
   clusterCodec,
   clusterKey,
@@ -16,12 +25,12 @@ import {
 } from './metadata';
 import type { Compare, Coordination, CoordinationEntry, Operation } from './port';
 import { PlacementView } from './placement';
-import { NodeDirectory } from './registry';
+import { isRefused, NodeDirectory } from './registry';
 import { Rebalancer, type RebalancerEvents } from './store/rebalancer';
 import { DEFAULT_SETTINGS, settingsCodec, settingsKey, STORE_VERSION } from './store-records';
 
 export interface PlannerOptions extends RebalancerEvents {
-  /** Settings for a new cluster. Ignored if the cluster exists already. A storage node of an earlier release lowers `initialStoreVersion`. */
+  /** Settings for a new cluster. Ignored if the cluster exists already. A storage node of the previous release lowers `initialStoreVersion`. */
   readonly cluster: ClusterRecord;
   /** Whether the hashed shards of a new cluster split by themselves. Ignored if the cluster exists already. */
   readonly autoSplits?: boolean;
@@ -149,6 +158,9 @@ export class Planner {
 
     if (clusterEntry !== undefined) return this.checkBootstrapped(clusterCodec.decode(clusterEntry), placed);
     if (holding.length > 0 || placed > 0) return missingPlacement(holding, placed);
+    const refused = nodes.filter(isRefused).map(({ nodeId }) => nodeId);
+    if (refused.length > 0)
+      return { state: 'alarm', reason: `refusing ${refused.join(', ')}: ${OLDER_RELEASE_ADVICE}` };
     const waiting = this.stillWaiting(nodes.length);
     if (waiting !== undefined) return waiting;
     return this.found(nodeEntries, nodes);

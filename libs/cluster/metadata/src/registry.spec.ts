@@ -12,6 +12,8 @@ const s1: NodeRegistration = {
   address: '127.0.0.1:2500',
   heldShards: 0,
 };
+/** Registration that `s1` has in the store. */
+const stored: NodeRegistration = { ...s1, storeVersion: 8 };
 
 function bench() {
   const coordination = new MemoryCoordination();
@@ -36,7 +38,7 @@ describe('Registration', () => {
     await time.settle();
     expect(registration.registered).toBe(true);
     const entry = coordination.get(nodeKey('storage-shard', 's1'))!;
-    expect(nodeCodec.decode(entry)).toEqual({ ...s1, storeVersion: 8 });
+    expect(nodeCodec.decode(entry)).toEqual(stored);
     expect([entry.lease]).toEqual(coordination.liveLeases);
 
     await registration.stop();
@@ -136,28 +138,28 @@ describe('NodeDirectory', () => {
     const { coordination, time, ports } = bench();
     const directory = new NodeDirectory(ports);
     await time.settle();
-    coordination.put(nodeKey('storage-shard', 's1'), nodeCodec.encode(s1));
+    coordination.put(nodeKey('storage-shard', 's1'), nodeCodec.encode(stored));
     coordination.compact(coordination.currentRevision);
     await time.settle();
-    expect(directory.nodes()).toEqual([s1]);
+    expect(directory.nodes()).toEqual([stored]);
   });
 
   it('hides a damaged registration, not the others', async () => {
     const { coordination, time, ports } = bench();
     coordination.put(nodeKey('storage-shard', 's0'), Buffer.from('{"nodeId":7}'));
-    coordination.put(nodeKey('storage-shard', 's1'), nodeCodec.encode(s1));
+    coordination.put(nodeKey('storage-shard', 's1'), nodeCodec.encode(stored));
     const directory = new NodeDirectory(ports);
     await time.settle();
-    expect(directory.nodes()).toEqual([s1]);
+    expect(directory.nodes()).toEqual([stored]);
   });
 
   it('hides a registration that describes another node than its key', async () => {
     const { coordination, time, ports } = bench();
-    coordination.put(nodeKey('mapreduce-worker', 'w1'), nodeCodec.encode({ ...s1, address: 'evil:1' }));
-    coordination.put(nodeKey('storage-shard', 's1'), nodeCodec.encode(s1));
+    coordination.put(nodeKey('mapreduce-worker', 'w1'), nodeCodec.encode({ ...stored, address: 'evil:1' }));
+    coordination.put(nodeKey('storage-shard', 's1'), nodeCodec.encode(stored));
     const directory = new NodeDirectory(ports);
     await time.settle();
-    expect(directory.nodes('storage-shard')).toEqual([s1]);
+    expect(directory.nodes('storage-shard')).toEqual([stored]);
   });
 
   it('is ready only once it has read, and reads until it succeeds', async () => {

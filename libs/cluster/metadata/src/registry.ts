@@ -1,4 +1,13 @@
-import { type Cancel, type Clock, type Log, type Random, SynodError, type Timers, untilNextTick } from '@synod/runtime';
+import {
+  type Cancel,
+  type Clock,
+  type Log,
+  OLDEST_STORE_VERSION,
+  type Random,
+  SynodError,
+  type Timers,
+  untilNextTick,
+} from '@synod/runtime';
 import type { LinkReport } from './link-report';
 import { nodeCodec, nodeKey, nodesPrefix, prefixRange, type NodeRegistration, type Service } from './metadata';
 import type { Coordination, CoordinationEntry } from './port';
@@ -138,7 +147,15 @@ export class Registration {
   }
 }
 
-/** List of the running nodes of one service, or of all services. The list is a local copy and may be outdated. */
+/** Reports whether a node runs a release that is too old to work beside this one. */
+export function isRefused({ storeVersion = 1 }: NodeRegistration): boolean {
+  return storeVersion < OLDEST_STORE_VERSION;
+}
+
+/**
+ * List of the running nodes of one service, or of all services. The list is a local copy and may be outdated. It leaves out refused nodes,
+ * so they get neither requests nor replicas.
+ */
 export class NodeDirectory {
   private readonly mirror: RangeMirror;
   /** Invalid registry entries for which a message has already been logged. */
@@ -168,10 +185,19 @@ export class NodeDirectory {
   nodes(service?: Service): NodeRegistration[] {
     return this.mirror
       .entries()
-      .map((entry) => this.read(entry))
-      .filter(
-        (node): node is NodeRegistration => node !== undefined && (service === undefined || node.service === service),
-      );
+      .flatMap((entry) => this.read(entry) ?? [])
+      .filter((node) => service === undefined || node.service === service);
+  }
+
+  /**
+   * Returns the nodes that the list leaves out because of their release.
+   * @throws {SynodError} `unavailable` until the list is loaded
+   */
+  refusedNodes(): NodeRegistration[] {
+    return this.mirror
+      .entries()
+      .flatMap((entry) => this.decode(entry) ?? [])
+      .filter(isRefused);
   }
 
   find(service: Service, nodeId: string): NodeRegistration | undefined {
@@ -206,11 +232,16 @@ export class NodeDirectory {
     this.mirror.close();
   }
 
+  private read(entry: CoordinationEntry): NodeRegistration | undefined {
+    const node = this.decode(entry);
+    return node === undefined || isRefused(node) ? undefined : node;
+  }
+
   /**
    * Decodes the registration of a node. Returns undefined if the registration is invalid, so that one invalid entry does not hide the other
    * nodes.
    */
-  private read(entry: CoordinationEntry): NodeRegistration | undefined {
+  private decode(entry: CoordinationEntry): NodeRegistration | undefined {
     try {
       const node = nodeCodec.decode(entry);
       // Permissions protect only the key. So a worker could describe itself as a storage node in the value.

@@ -121,7 +121,7 @@ describe('membership changes', () => {
         file instanceof SimFile ? file.read(0, file.size).toString('latin1').replace(/\0+$/, '') : '',
       );
     await cluster.world.run(cluster.world.now + 100_000);
-    const speaker = { clusterId: 'test', nodeId: sender, incarnation: `${sender}-disk`, speaks: 1, understands: 1 };
+    const speaker = { clusterId: 'test', nodeId: sender, incarnation: `${sender}-disk`, speaks: 3, understands: 1 };
     late.host!.send({ kind: 'hello', ...speaker });
     await cluster.world.run(() => received.length > 0);
     const before = { log: logged(), promised: group.status().promised };

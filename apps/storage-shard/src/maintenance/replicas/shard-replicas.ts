@@ -12,7 +12,7 @@ import {
   type ServiceReach,
 } from '@synod/groups';
 import { type BootstrappedCluster, isSameFolder, type ShardPlacement } from '@synod/metadata';
-import { STORE_VERSION, storagePeerProtocol } from '@synod/runtime';
+import { OLDEST_STORE_VERSION, peerProtocolAt, STORE_VERSION } from '@synod/runtime';
 import type { ShardId } from '@synod/two-phase-commit';
 import type { Routing } from '@synod/routing';
 import type { BackgroundTasks } from '../background-task';
@@ -57,7 +57,10 @@ export class ShardReplicas {
   readonly groups = new Map<ShardId, ReconfigurableGroup<ShardResult>>();
   readonly hosts = new Map<ShardId, ShardHost>();
   /** Versions of the peer protocol that this node sends and accepts. */
-  private readonly release = { speaks: storagePeerProtocol(STORE_VERSION), understands: storagePeerProtocol(1) };
+  private readonly release = {
+    speaks: peerProtocolAt(STORE_VERSION, 'storage'),
+    understands: peerProtocolAt(OLDEST_STORE_VERSION, 'storage'),
+  };
   private opened: ReplicaHost | undefined;
   /** Initial members of the hashed shards. */
   private placements: readonly ShardPlacement[] = [];
@@ -105,7 +108,6 @@ export class ShardReplicas {
   /** Starts this node's replicas: those recorded in the write-ahead log, and those assigned to the node when the cluster was created. */
   async start(bootstrapped: BootstrappedCluster): Promise<void> {
     this.placements = bootstrapped.placements;
-    this.rejectPeersBelow(bootstrapped.cluster.initialStoreVersion ?? 1);
     const shards = await Promise.all(this.shardsToHost().map(([shard, bootstrap]) => this.load(shard, bootstrap)));
     if (this.stopped) return this.replication.stop();
     for (const shard of shards) this.add(shard);
@@ -128,7 +130,7 @@ export class ShardReplicas {
 
   /** Refuses new connections from nodes that do not support `storeVersion`. */
   rejectPeersBelow(storeVersion: number): void {
-    this.release.understands = storagePeerProtocol(storeVersion);
+    this.release.understands = peerProtocolAt(storeVersion, 'storage');
   }
 
   leads(shard: ShardId): boolean {

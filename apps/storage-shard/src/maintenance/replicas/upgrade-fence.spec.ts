@@ -1,22 +1,19 @@
 import { DEFAULT_SETTINGS, settingsCodec, settingsKey, StoreView } from '@synod/metadata';
 import { ManualTime, MemoryCoordination } from '@synod/metadata/testing';
-import { silentLog, storagePeerProtocol, systemRandom } from '@synod/runtime';
+import { peerProtocolAt, silentLog, systemRandom } from '@synod/runtime';
 import type { TaskNode } from './shard-replicas';
 import { fenceOlderReleases } from './upgrade-fence';
 
 it.each([
-  { versions: [1, 4], protocols: [6] },
-  { versions: [2, 4], protocols: [4, 6] },
-  { versions: [3, 4], protocols: [5, 6] },
-  { versions: [4, 5], protocols: [6, 7] },
-  { versions: [5, 6], protocols: [7, 8] },
-  { versions: [6, 7], protocols: [8, 9] },
-  { versions: [1, 2, 3], protocols: [4, 5] },
+  { versions: [7], protocols: [9] },
+  { versions: [8], protocols: [10] },
+  { versions: [7, 8], protocols: [9, 10] },
+  { versions: [4, 7, 8], protocols: [9, 10] },
 ])('the store versions $versions fence out the peers below $protocols', async ({ versions, protocols }) => {
   const [coordination, time] = [new MemoryCoordination(), new ManualTime()];
   const store = new StoreView({ coordination, timers: time, random: systemRandom, log: silentLog });
   const [fenced, recorded]: [number[], number[]] = [[], []];
-  const replicas = { rejectPeersBelow: (version: number) => void fenced.push(storagePeerProtocol(version)) };
+  const replicas = { rejectPeersBelow: (version: number) => void fenced.push(peerProtocolAt(version, 'storage')) };
   const options = {
     recordStoreVersion: (version: number) => Promise.resolve(void recorded.push(version)),
     failed: jest.fn(),
@@ -25,10 +22,9 @@ it.each([
   for (const storeVersion of versions) {
     coordination.put(settingsKey(), settingsCodec.encode({ ...DEFAULT_SETTINGS, storeVersion }));
     await time.advance(1_000_000);
-    expect(store.supports('values-stored-once')).toBe(storeVersion >= 3);
-    expect(store.supports('joint-configurations')).toBe(storeVersion >= 4);
+    expect(store.supports('named-clients')).toBe(storeVersion >= 8);
   }
   expect(fenced).toEqual(protocols);
-  expect(recorded).toEqual(versions.filter((version) => version > 1));
+  expect(recorded).toEqual(versions.filter((version) => version >= 7));
   expect(options.failed).not.toHaveBeenCalled();
 });

@@ -94,12 +94,18 @@ describe('changeSettings', () => {
 });
 
 it('finalizeUpgrade waits until every node is upgraded or removed', async () => {
-  const old = { storeVersion: undefined };
+  const old = { storeVersion: 7 };
   const bench = await PlannerBench.bootstrapped(4, old);
   const { admin } = bench;
   bench.start('t1', { service: 'txn-coordinator', ...old });
   for (const nodeId of ['s2', 's3', 's4']) bench.start(nodeId);
   await expectRefusal(bench, admin.finalizeUpgrade(), /still runs on s1, t1/);
+  bench.start('t1', { service: 'txn-coordinator', storeVersion: 6 });
+  await expectRefusal(
+    bench,
+    admin.finalizeUpgrade(),
+    /older nodes are registered \(t1\): .*stop all nodes and applications/,
+  );
   bench.start('t1', { service: 'txn-coordinator' });
   bench.stop('s1');
   await expectRefusal(bench, admin.finalizeUpgrade(), /s1 is down.*synod node remove s1/);

@@ -1,7 +1,8 @@
 import { SLOT_COUNT } from '@synod/consistent-hashing';
 import { placeOfSlot } from '@synod/messages';
-import { storeSupports, SynodError } from '@synod/runtime';
+import { OLDER_RELEASE_ADVICE, OLDEST_STORE_VERSION, SynodError } from '@synod/runtime';
 import type { Coordination, Operation } from '../port';
+import { isRefused } from '../registry';
 import {
   settingsCodec,
   settingsKey,
@@ -113,6 +114,11 @@ export class StoreAdmin {
   finalizeUpgrade(consensusMembers: readonly string[] = [], clientsObstacle?: string): Promise<void> {
     return this.change(({ settings, nodes, registrations }) => {
       if (settings.storeVersion >= STORE_VERSION) return {};
+      const refused = registrations.filter(isRefused).map(({ nodeId }) => nodeId);
+      if (refused.length > 0)
+        refuse(`cannot finalize while older nodes are registered (${refused.join(', ')}): ${OLDER_RELEASE_ADVICE}`);
+      if (settings.storeVersion < OLDEST_STORE_VERSION)
+        refuse(`cannot finalize: the cluster is still raising its store version to ${OLDEST_STORE_VERSION}; try again`);
       const old = registrations
         .filter(({ storeVersion = 1 }) => storeVersion < STORE_VERSION)
         .map(({ nodeId }) => nodeId);
@@ -127,8 +133,7 @@ export class StoreAdmin {
         if (state !== 'removed') checkUp('storage-shard', nodeId, `synod node remove ${nodeId}`);
       }
       if (clientsObstacle !== undefined) refuse(`cannot finalize: ${clientsObstacle}`);
-      const mayBeDamaged = !storeSupports(settings.storeVersion, 'comparison-after-upgrade');
-      return { settings: { storeVersion: STORE_VERSION, ...(mayBeDamaged && { comparesAfterUpgrade: true }) } };
+      return { settings: { storeVersion: STORE_VERSION } };
     });
   }
 

@@ -5,6 +5,7 @@ import {
   reportKey,
   settingsCodec,
   settingsKey,
+  STORE_VERSION,
   storeNodeCodec,
   storeNodeKey,
 } from '../store-records';
@@ -13,6 +14,8 @@ import { type StoreChange, StoreView } from './store-view';
 
 it('the default split size follows the lasting nodes and the data and wakes all shards, and a setting wins', async () => {
   const coordination = new MemoryCoordination();
+  const settings = { ...DEFAULT_SETTINGS, storeVersion: STORE_VERSION };
+  coordination.put(settingsKey(), settingsCodec.encode(settings));
   const view = new StoreView({ coordination, timers: new ManualTime(), random: systemRandom, log: silentLog });
   await view.waitFor(() => true);
   /** Returns the split size in MiB after a put, and whether the put concerns all shards. */
@@ -24,7 +27,7 @@ it('the default split size follows the lasting nodes and the data and wakes all 
   };
   const node = (nodeId: string) =>
     put(storeNodeKey(nodeId), storeNodeCodec.encode({ nodeId, incarnation: 'a', weight: 1, state: 'active' }));
-  const set = (change: object) => put(settingsKey(), settingsCodec.encode({ ...DEFAULT_SETTINGS, ...change }));
+  const set = (change: object) => put(settingsKey(), settingsCodec.encode({ ...settings, ...change }));
   const members = [{ nodeId: 'a', incarnation: 'a', replicaId: 1, learner: false }];
   const report = (shard: number, gibibytes: number) =>
     put(

@@ -1,6 +1,7 @@
 import {
   type Cancel,
   type Log,
+  OLDEST_STORE_VERSION,
   type Random,
   type StoreFeature,
   storeSupports,
@@ -50,8 +51,7 @@ export class StoreView {
   private readonly mirror: RangeMirror;
   private readonly decoded = new WeakMap<CoordinationEntry, unknown>();
   private readonly settingsKey = settingsKey();
-  /** Settings as of the latest change. Most requests ask for a feature. */
-  private current: StoreSettings | undefined;
+  private current = DEFAULT_SETTINGS;
   private limits: SplitLimits | undefined;
   /** Reported size of each shard. It is kept only after the first use of `splitLimits`, which clients never need. */
   private readonly shardSizes = new Map<number, number>();
@@ -68,19 +68,28 @@ export class StoreView {
   ) {
     this.mirror = new RangeMirror(ports, prefixRange(storePrefix()));
     this.mirror.onChange((keys) => {
-      this.current = undefined;
+      this.current = this.read(this.mirror.get(this.settingsKey), settingsCodec) ?? this.current;
       const change = this.changeOf(keys);
       this.latestChange = this.updateLimits(change) ? ANY_CHANGE : change;
     });
   }
 
-  /** Whether the records have been read at least once. */
+  /**
+   * Whether the records have been read, and have a store version under which this release works; see `UpgradeWatch`.
+   * Invariant `no-work-below-oldest-version`: nodes and clients wait for this through `Routing.ready`, and the rebalancer checks it.
+   */
   get ready(): boolean {
+    return this.mirror.ready && this.settings.storeVersion >= OLDEST_STORE_VERSION;
+  }
+
+  /** Whether the records have been read, whatever their store version. */
+  get isLoaded(): boolean {
     return this.mirror.ready;
   }
 
+  /** Latest valid settings. The defaults must not replace an invalid record: their retention may be shorter. */
   get settings(): StoreSettings {
-    return (this.current ??= this.read(this.mirror.get(this.settingsKey), settingsCodec) ?? DEFAULT_SETTINGS);
+    return this.current;
   }
 
   /** Store version of the cluster; undefined until the records have been read. */
@@ -154,9 +163,9 @@ export class StoreView {
     });
   }
 
-  /** Waits until the records have been read and `find` returns a value. Calls `find` after every change. */
+  /** Waits until the view is `ready` and `find` returns a value. Calls `find` after every change. */
   waitFor<T>(find: () => T | undefined): Promise<T> {
-    return this.mirror.waitFor(find);
+    return this.mirror.waitFor(() => (this.ready ? find() : undefined));
   }
 
   close(): void {
@@ -172,7 +181,7 @@ export class StoreView {
   }
 
   private limitsAfter({ shards }: StoreChange): SplitLimits {
-    const changed = shards ?? (this.ready ? changeOfShards(this.mirror.entries().map(({ key }) => key)).shards : []);
+    const changed = shards ?? (this.isLoaded ? changeOfShards(this.mirror.entries().map(({ key }) => key)).shards : []);
     for (const shard of changed) this.shardSizes.set(shard, this.reportOf(shard)?.bytes ?? 0);
     return splitLimitsFor(this.settings, this.shardSizes.values());
   }

@@ -127,10 +127,14 @@ export class ShardRouter {
   /** Waits until the shards of the cluster are known. Unlike `Routing.ready`, the wait ends with its call and with `close`. */
   async ready(options: ShardRequestOptions): Promise<ClusterRecord> {
     const { routing } = this;
-    return (
-      routing.cluster ??
-      waitFor(this.waits, callOf(options, this.ports.clock), routing.ready(), 'the start of the cluster')
-    );
+    if (routing.cluster !== undefined) return routing.cluster;
+    try {
+      return await waitFor(this.waits, callOf(options, this.ports.clock), routing.ready(), 'the start of the cluster');
+    } catch (error) {
+      const { upgradeObstacle } = routing;
+      if (upgradeObstacle === undefined || !(error instanceof SynodError) || error.kind !== 'unavailable') throw error;
+      throw new SynodError('unavailable', upgradeObstacle, { cause: error });
+    }
   }
 
   /** Reads the shard map as `Routing.readMap` does. The wait ends with its call and with `close`. */

@@ -17,7 +17,14 @@ import {
   storeStateOf,
   StoreView,
 } from '@synod/metadata';
-import { type Cancel, type Random, SynodError, type Target } from '@synod/runtime';
+import {
+  type Cancel,
+  OLDER_RELEASE_ADVICE,
+  OLDEST_STORE_VERSION,
+  type Random,
+  SynodError,
+  type Target,
+} from '@synod/runtime';
 import type { ShardId } from '@synod/two-phase-commit';
 import { type RoutePorts, Routes } from './routes';
 import { Zones } from './zones';
@@ -37,6 +44,7 @@ export class Routing {
   private readonly bootstrap: Promise<ClusterRecord>;
   /** Ids of the running storage nodes with a full disk. Cached, because every write checks this list. */
   private fullNodes: readonly string[] | undefined;
+  private hasCluster = false;
   private known: ClusterRecord | undefined;
   private readonly descriptors: SpanPlacement[] = [];
   /** Map of `descriptors`. It is built at its first use, so that splits cost an idle client next to nothing. */
@@ -64,11 +72,24 @@ export class Routing {
   }
 
   /**
-   * Waits until the cluster is created, and until its nodes and the store's records have been read. Returns the cluster's settings.
+   * Waits until the cluster is created, and until its nodes and the store's records have been read. A store version that is too old
+   * must be raised first. Returns the cluster's settings.
    * @throws {SynodError} `failed-precondition` if the cluster uses another hash function than this client
    */
   ready(): Promise<ClusterRecord> {
     return this.bootstrap;
+  }
+
+  /** Reason why `ready` waits for a cluster that exists, with the remedy; undefined unless its store version is too old. */
+  get upgradeObstacle(): string | undefined {
+    const { store, directory } = this;
+    if (!this.hasCluster || !store.isLoaded || store.ready) return undefined;
+    const refused = directory.ready ? directory.refusedNodes().map(({ nodeId }) => nodeId) : [];
+    const remedy =
+      refused.length > 0
+        ? `it stays while older nodes are registered (${refused.join(', ')}), because ${OLDER_RELEASE_ADVICE}`
+        : 'upgrade a consensus member, which raises it';
+    return `the cluster has store version ${store.settings.storeVersion}, and this release needs ${OLDEST_STORE_VERSION}; ${remedy}`;
   }
 
   /** Settings of the cluster; undefined until `ready` has resolved. */
@@ -236,6 +257,7 @@ export class Routing {
         `the cluster maps keys to shards by ${cluster.hash}, this release by ${SLOT_HASH}: use the cluster's release`,
       );
     }
+    this.hasCluster = true;
     // The three views load independently. One that is late would show no nodes, no splits and the default settings.
     if (!this.directory.ready) await this.directory.waitFor(() => true);
     if (!this.store.ready) await this.store.waitFor(() => true);

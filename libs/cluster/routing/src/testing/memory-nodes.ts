@@ -98,7 +98,7 @@ export class MemoryNodes {
   }
 
   register(service: Service, nodeId: string, address: string): void {
-    const node = { service, nodeId, incarnation: `of-${nodeId}`, address };
+    const node = { service, nodeId, incarnation: `of-${nodeId}`, address, storeVersion: STORE_VERSION };
     this.coordination.put(nodeKey(service, nodeId), nodeCodec.encode(node));
   }
 

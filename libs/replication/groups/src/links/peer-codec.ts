@@ -94,12 +94,13 @@ function toWire(message: PeerMessage): peerV1.PeerMessage {
 }
 
 const fromWire = fromWireByMember<peerV1.PeerMessage__Output, PeerMessage>('the peer message', {
-  hello: ({ clusterId, nodeId, incarnation, address, speaks, understands }) => ({
+  hello: ({ clusterId, nodeId, incarnation, address, speaks, understands, hasExpress }) => ({
     kind: 'hello',
     clusterId,
     nodeId,
     incarnation,
-    speaks,
+    // Members of 0.2.1 to 0.4.0 name the protocol of 0.5.0. Those before 0.4.0 lack `hasExpress`, and so can be refused here.
+    speaks: hasExpress ? speaks : 0,
     understands,
     ...(address === '' ? {} : { address }),
   }),

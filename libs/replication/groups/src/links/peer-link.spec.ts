@@ -3,7 +3,7 @@ import { PeerLinks, type Peer } from './peer-link';
 import { peerProtocol } from './peer-codec';
 import type { PeerMessage, PeerRelease } from './peer-messages';
 
-const HELLO = { kind: 'hello', clusterId: 'c', nodeId: 'n2', incarnation: 'd2', speaks: 1, understands: 1 } as const;
+const HELLO = { kind: 'hello', clusterId: 'c', nodeId: 'n2', incarnation: 'd2', speaks: 3, understands: 1 } as const;
 
 type Accept = (connection: Connection<PeerMessage>) => ConnectionHandler<PeerMessage>;
 
@@ -53,7 +53,7 @@ it('a node accepts a peer of its cluster', () => {
 // Invariant `members-understand-each-other`: two members exchange values only if each member can read the values of the other member.
 it.each([
   ['another cluster', { clusterId: 'd' }, 'rejecting a peer with another cluster id'],
-  ['a build without protocol versions', { speaks: 0, understands: 0 }, 'not talking to a member of an older release'],
+  ['a release before 0.5.0', { speaks: 2 }, 'stop all nodes and applications, install this release'],
   [
     'a release that does not understand this one',
     { speaks: 9, understands: 9 },
@@ -69,10 +69,10 @@ it.each([
 });
 
 it('a service can demand a newer protocol version than the default', () => {
-  const node = servingNode({ speaks: 3, understands: 3 });
-  node.deliver({ ...HELLO, speaks: 2 });
+  const node = servingNode({ speaks: 4, understands: 4 });
+  node.deliver(HELLO);
   expect(node.connected).toEqual([]);
-  node.deliver({ ...HELLO, speaks: 3, understands: 3 });
+  node.deliver({ ...HELLO, speaks: 4, understands: 3 });
   expect(node.connected).toHaveLength(1);
 });
 

@@ -3,12 +3,14 @@ import {
   type Clock,
   type Connection,
   type ConnectionHandler,
-  FORMATS,
   type Log,
-  OLDEST_FORMATS,
+  OLDER_RELEASE_ADVICE,
+  OLDEST_STORE_VERSION,
+  peerProtocolAt,
   posesAs,
   type Protocol,
   type Random,
+  STORE_VERSION,
   type Timers,
   type Traffic,
   type Transport,
@@ -41,7 +43,10 @@ export interface PeerEvents {
 }
 
 /** Default peer protocol versions, which are those of the consensus service. */
-const RELEASE: PeerRelease = { speaks: FORMATS.consensusPeers, understands: OLDEST_FORMATS.consensusPeers };
+const RELEASE: PeerRelease = {
+  speaks: peerProtocolAt(STORE_VERSION, 'consensus'),
+  understands: peerProtocolAt(OLDEST_STORE_VERSION, 'consensus'),
+};
 
 const BACKOFF_MIN_US = 50_000;
 /** Maximum jitter added to the reconnect backoff. Kept low, so that a brief network failure does not become a long outage. */
@@ -367,7 +372,7 @@ export class PeerLinks {
       return 'rejecting a peer with another cluster id or node name; check its address and data folder';
     }
     if (hello.speaks < this.release.understands) {
-      return 'not talking to a member of an older release, which this release does not understand; start that member with this release';
+      return `not talking to a member of an older release; start that member with this one. Note that ${OLDER_RELEASE_ADVICE}`;
     }
     if (this.release.speaks < hello.understands) {
       return 'not talking to a member of a newer release, which does not understand this one; start this member with that release';
