@@ -9,11 +9,14 @@ export const FORMATS = {
    * Data folder of a storage node. A node converts the store of an older folder at its first start.
    * 1: LMDB. 2: LevelDB. 3: may hold the commands and rows of store version 2. 4: likewise for store version 3. 5: checksummed tables.
    * 6: may hold the commands and rows of store version 5. 7: likewise for store version 6. 8: may hold the compressed tables of
-   * store version 7. 9: its cluster has store version 8. A folder gets format 6 to 9 only when its cluster has that version.
+   * store version 7. 9: its cluster has store version 8. A folder gets that format only when an upgrade is finalized.
    */
   storageFolder: 9,
-  /** Data folder of a consensus member, which converts an older one at its first start. 1: LMDB. 2: checksummed tables. */
-  consensusFolder: 2,
+  /**
+   * Data folder of a consensus member, which converts an older one at its first start. 1: LMDB. 2: checksummed tables.
+   * 3: its cluster has store version 8.
+   */
+  consensusFolder: 3,
   coordinatorFolder: 1,
   /** Data folder of a MapReduce master. The number also covers the job journal, which carries no number of its own. */
   masterFolder: 1,
@@ -93,8 +96,8 @@ export const OLDEST_FORMATS = {
  * It limits the features that nodes may use, so that the previous release understands them during a rolling upgrade.
  * `synod upgrade finalize` raises it. The peer protocols are the lowest that imply support for the store version.
  */
-const STORE_VERSIONS = [
-  { version: 7, peerProtocols: { storage: 9, consensus: 3 }, features: ['compressed-tables'] },
+export const STORE_VERSIONS = [
+  { version: 7, peerProtocols: { storage: 9, consensus: 3 }, features: [] },
   { version: 8, peerProtocols: { storage: 10, consensus: 4 }, features: ['named-clients'] },
 ] as const;
 

@@ -140,6 +140,7 @@ export {
   OLDEST_FORMATS,
   OLDEST_STORE_VERSION,
   STORE_VERSION,
+  STORE_VERSIONS,
   peerProtocolAt,
   storeSupports,
   type StoreFeature,

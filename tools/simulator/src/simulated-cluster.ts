@@ -5,7 +5,7 @@ import { type LogLimits } from '@synod/groups';
 import { stateDigest } from '@synod/groups/testing';
 import type { NodePorts, SimNode, World } from '@synod/simulation';
 import { TableStore } from '@synod/store';
-import { type StoreReader, storeSupports, type Tracer } from '@synod/runtime';
+import { type StoreReader, type Tracer } from '@synod/runtime';
 import { Passwords } from '../../../apps/consensus/src/auth/passwords';
 import { ClusterPlanner } from '../../../apps/consensus/src/leader/cluster-planner';
 import { ConsensusNode } from '../../../apps/consensus/src/node';
@@ -297,10 +297,8 @@ export class SimulatedCluster {
       shardOptions: { sessionRetentionMs: this.shape.sessionRetentionMs, collectRows: this.shape.collectRows ?? 64 },
       ...(this.shape.checkPeriodUs === undefined ? {} : { checkPeriodUs: this.shape.checkPeriodUs }),
     };
-    let storeVersion = 0;
-    const recordStoreVersion = async (version: number): Promise<void> => void (storeVersion = version);
-    const mayCompress = (): boolean => storeSupports(storeVersion, 'compressed-tables');
-    const node = await this.createStorage({ ...options, recordStoreVersion }, async (onCorruption) => {
+    const mayCompress = (): boolean => true;
+    const node = await this.createStorage(options, async (onCorruption) => {
       const draws = this.world.draws('engine', `${name}#${this.world.node(name)?.incarnation?.number}`);
       const engine = await openEngine({ ports, clusterId: options.clusterId, mayCompress }, draws, onCorruption);
       this.stores.set(name, engine.reader);

@@ -4,6 +4,7 @@ import {
   type Log,
   type Random,
   type Scheduler,
+  STORE_VERSION,
   SynodError,
   systemClock,
   type Timers,
@@ -16,7 +17,7 @@ import type { ConsensusConfig } from '../config/config';
 import type { ConsensusNodeOptions } from '../node-options';
 import { checkRepairable, checkTables, findCorruption, recoverDisk } from './disk-recovery';
 import type { StorageGauge } from '../alarms/quota';
-import { TABLES_FOLDER, WAL_FOLDER } from '../data-format';
+import { DATA_FOLDER, TABLES_FOLDER, WAL_FOLDER } from '../data-format';
 import { claimLogFolder } from './log-folder';
 import { ALL_ROWS, tablesIn } from '../tables-folder';
 
@@ -79,6 +80,12 @@ export class NodeStorage {
   /** Records damage in the folder, so that the next start replaces the data. */
   recordCorruption(description: string): Promise<void> {
     return this.data.recordCorruption(description);
+  }
+
+  /** Records the store version of the cluster. The previous release refuses the folder once the upgrade is finalized. */
+  async recordStoreVersion(storeVersion: number): Promise<void> {
+    if (storeVersion >= STORE_VERSION) await this.data.recordFormat(DATA_FOLDER.format);
+    await this.data.recordStoreVersion(storeVersion);
   }
 
   /** Returns the free bytes on the data folder's disk or on the log's disk, whichever is smaller. */
