@@ -1,8 +1,6 @@
 // Each cluster runs in a network namespace of its own. The tests reach it only through forwarded ports.
-import { readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { gunzipSync } from 'node:zlib';
-import { builtProgram, eventually, type Finished, LoggedProcess, synod as run, WORKSPACE } from '@synod/harness';
+import { builtProgram, eventually, type Finished, LoggedProcess, synod as run } from '@synod/harness';
 import { serviceDefinition } from '@synod/messages';
 import { linkTo } from '@synod/routing';
 import { clientTlsFiles } from '@synod/rpc';
@@ -292,37 +290,5 @@ whereNetworksAreAllowed('separate nodes behind a forwarded port', () => {
     const moved = ['--node-id', 's', '--data-dir', 's', '--consensus', at(0), '--host', 's.test', '--insecure-listen'];
     network.start('storage-shard', moved);
     expect(await synod.kv.get('a', PATIENT)).toBe('kept');
-  });
-
-  it('a member of an earlier release gives a clear error, and the doctor still blames no node', async () => {
-    symlinkSync(path.join(WORKSPACE, 'node_modules'), network.at('node_modules'));
-    for (const name of ['consensus', 'storage-shard'])
-      writeFileSync(
-        network.at(`${name}.cjs`),
-        gunzipSync(readFileSync(path.join(__dirname, `../testdata/${name}.js.gz`))),
-      );
-    network.startScript(network.at('consensus.cjs'), memberFlags());
-    const flags = [
-      '--node-id',
-      's',
-      '--data-dir',
-      's',
-      '--consensus',
-      at(0),
-      '--listen',
-      at(121),
-      '--peer-listen',
-      at(221),
-    ];
-    await network.startScript(network.at('storage-shard.cjs'), flags).logged('"ready"');
-    const { address } = await forward(at(0));
-    const message = `${address} runs a release without a tunnel; upgrade the consensus members, or connect without the tunnel`;
-    await expect(connect({ endpoints: [address], tunnel: true, ...PATIENT })).rejects.toMatchObject({
-      kind: 'unimplemented',
-      message,
-    });
-    expect((await run(['doctor', '--tunnel', '--endpoints', address])).output).toContain(message);
-    const { problems } = await diagnosis(run(['doctor', '--json', '--endpoints', address]));
-    expect([problems.includes('nodes-out-of-reach'), problems.includes('node-down')]).toEqual([true, false]);
   });
 });

@@ -109,13 +109,11 @@ export class Examiner {
       inside.call(node, NODE.GetVitals, { afterMs: NO_SAMPLES, withMetrics: true }),
     );
     if (vitals === undefined) return {};
-    const { nodeId } = node;
     const { obstacle, nowMs, metrics } = vitals;
-    if (metrics === '') this.gaps.push({ nodeId, what: 'metrics', reason: 'this release sends none through a tunnel' });
     return {
       notReady: obstacle === '' ? undefined : obstacle,
       clockAheadMs: leastOffsetMs(Number(nowMs), sentMs, Date.now()),
-      metrics: metrics === '' ? undefined : parseSamples(metrics),
+      metrics: parseSamples(metrics),
     };
   }
 

@@ -26,7 +26,7 @@ export async function readNewPassword(user: string): Promise<string> {
     : decodeText(await buffer(process.stdin), 'the password');
   const [password = ''] = input.split('\n');
   if (password === '') throw new UsageError('the password is empty; type a password, or send one to standard input');
-  // Members of an earlier release accept any length.
+  // The user should learn of a bad length before typing the password again.
   checkNewPassword(password);
   if (isTTY && (await askPassword('Repeat the password')) !== password) {
     throw new UsageError('the two passwords differ; nothing was changed');

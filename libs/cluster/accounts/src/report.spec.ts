@@ -41,10 +41,10 @@ it('the accounts of all nodes add up, and an empty name stays apart from the oth
 });
 
 it('a report names the nodes that it lacks', async () => {
-  const answers = { s1: [], s2: new SynodError('unavailable', 'silent'), s3: new SynodError('unimplemented', '') };
+  const answers = { s1: [], s2: new SynodError('unavailable', 'silent'), s3: new SynodError('overloaded', 'busy') };
   expect((await read(answers)).missing).toEqual([
     { node: 's2', reason: 'silent' },
-    { node: 's3', reason: 'its release keeps no accounts' },
+    { node: 's3', reason: 'busy' },
   ]);
 });
 

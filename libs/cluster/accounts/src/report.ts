@@ -51,8 +51,7 @@ export async function readAccounts<Node extends { readonly nodeId: string }>(
     } catch (error) {
       if (!(error instanceof SynodError) || error.kind === 'unauthenticated' || error.kind === 'permission-denied')
         throw error;
-      const reason = error.kind === 'unimplemented' ? 'its release keeps no accounts' : error.message;
-      missing.push({ node: node.nodeId, reason });
+      missing.push({ node: node.nodeId, reason: error.message });
     }
   });
   await Promise.all(asking);

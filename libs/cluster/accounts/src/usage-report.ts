@@ -189,5 +189,5 @@ function unusedAmong(
 function reasonOf(error: unknown): string {
   if (!(error instanceof SynodError) || error.kind === 'unauthenticated' || error.kind === 'permission-denied')
     throw error;
-  return error.kind === 'unimplemented' ? 'its node runs a release that cannot measure; upgrade it' : error.message;
+  return error.message;
 }

@@ -1,7 +1,7 @@
 import { shardOf } from '@synod/consistent-hashing';
-import { type Row, spanOwns } from '@synod/messages';
+import { type Row, spanOwns, type StorageRequest } from '@synod/messages';
 import { StoreAdmin } from '@synod/metadata';
-import { STORE_VERSION, SynodError } from '@synod/runtime';
+import { type Numbered, STORE_VERSION, SynodError, type Transport } from '@synod/runtime';
 import { drawFaultPlan, Draws, Nemesis, type SimNode, World } from '@synod/simulation';
 import type { StoppedFolder } from '../../../../apps/storage-shard/src/maintenance/rescue/best-copies';
 import { type Rescue, rescue, type RescuedShard } from '../../../../apps/storage-shard/src/maintenance/rescue/rescue';
@@ -68,14 +68,15 @@ export class RescueRun {
       shards: this.draws.pick([2, 4, 8]),
       logLimits: drawLogLimits(seed),
       sessionRetentionMs: 600_000,
-      // Store version 3 does not list the participants of a commit.
       initialStoreVersion: this.draws.chance(1, 4) && options.splits === undefined ? 3 : STORE_VERSION,
     });
     this.cluster.prepareStorage = async (node) => {
       const { nodeId, incarnation, ports, store } = node;
       const recordOrderedShard = (shard: number): Promise<void> =>
         Promise.resolve(void this.orderedShards.set(nodeId, shard));
-      if (!this.stopped.has(nodeId)) return { ...node, recordOrderedShard };
+      const clientTransport =
+        this.cluster.shape.initialStoreVersion === 3 ? withoutLists(node.clientTransport) : node.clientTransport;
+      if (!this.stopped.has(nodeId)) return { ...node, clientTransport, recordOrderedShard };
       const orderedShard = this.orderedShards.get(nodeId);
       this.folders.set(nodeId, { name: nodeId, nodeId, incarnation, orderedShard, disk: ports.disk, store });
       return new Promise<never>(() => undefined);
@@ -219,4 +220,28 @@ export class RescueRun {
     if (missingShards.length > 0) probes.sometimes('rescue-left-out-shard');
     if (shards.some(({ unconfirmed }) => unconfirmed > 0)) probes.sometimes('rescue-unconfirmed-entries');
   }
+}
+
+/** Removes the list of participants from each commit that a node receives. It then stores the decision records of store version 3. */
+function withoutLists(transport: Transport): Transport {
+  const unlisted = <M>(message: M): M => {
+    const { body } = message as Partial<Numbered<StorageRequest>>;
+    return body?.kind === 'commit-one-phase' ? { ...message, body: { ...body, otherShards: undefined } } : message;
+  };
+  return {
+    connect: transport.connect.bind(transport),
+    serve: (protocol, accept, identify) =>
+      transport.serve(
+        protocol,
+        (connection) => {
+          const handler = accept(connection);
+          return {
+            receive: (message) => handler.receive(unlisted(message)),
+            arriving: () => handler.arriving?.(),
+            closed: (...cause) => handler.closed(...cause),
+          };
+        },
+        identify,
+      ),
+  };
 }

@@ -20,9 +20,9 @@ const SHAPE = {
 type Work = (transaction: Transaction, index: number, host: ClientHost) => Promise<unknown>;
 
 /** Starts a cluster without faults, on virtual time. */
-async function started(shape: { initialStoreVersion?: number } = {}) {
+async function started() {
   const world = new World({ seed: 1, shape: calmBut({}) });
-  const cluster = new SimulatedCluster(world, { ...SHAPE, ...shape });
+  const cluster = new SimulatedCluster(world, SHAPE);
   cluster.start();
   expect(await world.run(() => cluster.healthy, 60 * SECOND_US)).toBe(true);
   const hosts = cluster.clients.map(({ host }) => host as ClientHost);
@@ -198,18 +198,6 @@ it('a transfer between two shards takes two reads, three log entries, and no cla
   const kinds = ['read', 'prepare', 'commit-one-phase', 'resolve', 'decide', 'status', 'claim', 'release'] as const;
   expect(kinds.map((kind) => sent.of(kind).length)).toEqual([2, 1, 1, 1, 0, 0, 0, 0]);
   expect(logged() - before).toBe(3);
-});
-
-it('before the end of an upgrade, new operations fail clearly or do without claims', async () => {
-  const { race, client, until, valueOf } = await started({ initialStoreVersion: 3 });
-  const sent = requests();
-  const refusal = { kind: 'failed-precondition', message: expect.stringContaining('synod upgrade finalize') as string };
-  await expect(race(1, async (transaction) => transaction.increment('n', 1))).rejects.toMatchObject(refusal);
-  await expect(until(client.kv.entries({}, { reverse: true }).toArray())).rejects.toMatchObject(refusal);
-  await race(5, (transaction) => add(transaction, 'n', 1, true));
-  expect(await valueOf('n')).toBe(5);
-  expect(await until(client.kv.entries({}, { limit: 1 }).toArray())).toHaveLength(1);
-  expect([sent.of('claim'), sent.of('list')]).toEqual([[], []]);
 });
 
 it.each(['n', 'z'])(

@@ -1,6 +1,6 @@
 import type { GroupConfiguration, GroupMember } from '@synod/groups';
 import { invariant } from '@synod/invariant';
-import { uncomparedShards } from '@synod/metadata';
+import { type StoreSettings, type StoreState, uncomparedShards } from '@synod/metadata';
 import { changeIn } from '@synod/paxos';
 import { groupOf } from '../../../../apps/storage-shard/src/state/shard-groups';
 import { Broken } from '../broken';
@@ -54,21 +54,43 @@ export async function spreadingDivergence(scene: Scene): Promise<void> {
   await awaitVerdict(scene, [row]);
 }
 
-/** Gives each replica of a shard another wrong row, as an earlier release may have done, and finalizes the upgrade. */
+/** Gives each replica of a shard another wrong row, as the engine of store version 3 may have done, before the comparison after the upgrade. */
 export async function upgradedDivergence(scene: Scene): Promise<void> {
   const { cluster, run, draws, storm } = scene;
+  await undoComparison(scene);
   const shard = draws.below(cluster.shape.shards);
   const rows = cluster.storage.map(({ name }) => new WrongRow(scene, shard, `ledger-of-${name}`));
   for (const row of rows) await row.write();
   watch(scene, rows);
   for (const [index, row] of rows.entries()) await row.plant(cluster.storage[index] as Machine);
-  await run.finished('upgrade-finalizes', () => cluster.admin.finalizeUpgrade());
+  await changeSettings(scene, { comparesAfterUpgrade: true });
   await storm();
   await awaitVerdict(scene, rows);
   await run.until('compared-after-upgrade', () => {
-    const state = cluster.clients[0]?.host?.client.store.routing.storeState();
+    const state = stateOf(scene);
     return state?.settings.comparesAfterUpgrade === true && uncomparedShards(state).length === 0;
   });
+}
+
+/** Makes the cluster forget the comparison that it has ordered at its start, when it had no rows yet. */
+async function undoComparison(scene: Scene): Promise<void> {
+  const { cluster, run } = scene;
+  await run.until('cluster-raises-itself', () => stateOf(scene)?.settings.comparesAfterUpgrade === true);
+  await changeSettings(scene, { comparesAfterUpgrade: undefined });
+  const isReported = (): boolean => stateOf(scene)?.shards.some(({ report }) => report.comparedAfterUpgrade) !== false;
+  await run.until('comparison-is-undone', () => !isReported());
+  // A leader also keeps its latest comparison in memory.
+  for (const machine of cluster.storage) machine.kill('process');
+  for (const machine of cluster.storage) machine.start();
+  await run.until('cluster-heals', () => cluster.healthy);
+}
+
+function changeSettings({ cluster, run }: Scene, settings: Partial<StoreSettings>): Promise<void> {
+  return run.finished('settings-change', () => cluster.admin.changeSettings(settings));
+}
+
+function stateOf({ cluster }: Scene): StoreState | undefined {
+  return cluster.clients[0]?.host?.client.store.routing.storeState();
 }
 
 /**

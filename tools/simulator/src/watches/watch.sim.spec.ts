@@ -249,11 +249,6 @@ it('a watch refuses wrong arguments, and fails when its cluster is replaced', ()
     await expect(next(running)).rejects.toThrow(/another cluster/);
   }));
 
-it('a watch needs a finished upgrade', () =>
-  withCluster(({ client }) => expect(client.kv.watch('').ready).rejects.toThrow(/upgrade finalize/), {
-    initialStoreVersion: 3,
-  }));
-
 it('a lone put beside 200 watches on each of two connections causes one request for each, and one read at the node', () =>
   withCluster(
     async (bench) => {

@@ -36,7 +36,6 @@ export async function recordSaved(etcd: EtcdCoordination, place: string, manifes
 export function reasonOf(error: unknown): string {
   const kind = error instanceof SynodError ? error.kind : undefined;
   if (kind === 'permission-denied') return 'the user needs the right --operate, or the role root';
-  if (kind === 'unimplemented') return 'the consensus members need a release after 0.3.0';
   return (error as Error).message;
 }
 

@@ -239,7 +239,7 @@ describe('a client with a tunnel', () => {
   it('passes over a member without a tunnel, and names the cause if there is no other', async () => {
     const [old, { address }] = [await listen(new GrpcServer(QUIET)), await aNode('a')];
     expect(await answererAt(aClient([old, await aMember()]), address)).toBe('a');
-    const error = { kind: 'unimplemented', message: expect.stringContaining('a release without a tunnel') as unknown };
+    const error = { kind: 'unimplemented', message: expect.stringContaining('offers no tunnel') as unknown };
     await expect(answererAt(aClient([old]), address)).rejects.toMatchObject(error);
   });
 

@@ -181,7 +181,7 @@ export class Tunnel {
         errors.push(error.kind === 'unimplemented' ? withoutTunnel(endpoint, error) : error);
       }
     }
-    // During an upgrade, a member of an earlier release must not make a short outage of the others look final.
+    // One wrong address must not make a short outage of the members look final.
     const rank = ({ kind }: SynodError): number => (kind === 'unimplemented' ? 2 : isOutage(kind) ? 1 : 0);
     const [error] = errors.sort((a, b) => rank(a) - rank(b)) as [SynodError];
     throw isOutage(error.kind) ? new SynodError('unavailable', error.message, { cause: error }) : error;
@@ -212,8 +212,8 @@ function isOutage(kind: ErrorKind): boolean {
 }
 
 function withoutTunnel(endpoint: string, cause: SynodError): SynodError {
-  const advice = 'upgrade the consensus members, or connect without the tunnel';
-  return new SynodError('unimplemented', `${endpoint} runs a release without a tunnel; ${advice}`, { cause });
+  const advice = 'name a consensus member of Synod, or connect without the tunnel';
+  return new SynodError('unimplemented', `${endpoint} offers no tunnel; ${advice}`, { cause });
 }
 
 function decoded<Response>(method: { responseDeserialize(bytes: Buffer): Response }, bytes: Buffer): Response {
