@@ -19,7 +19,7 @@ export default async function takePictures(browser) {
   const { openClient: connect } = createRequire(import.meta.url)(path.join(WORKSPACE, 'dist/libs/sdk/index.js'));
   const folder = mkdtempSync(path.join(tmpdir(), 'synod-pictures-'));
   const flags = [path.join(WORKSPACE, 'dist/apps/cli/main.js'), 'up', '--data', folder, '--port-base', PORT_BASE];
-  const up = spawn(process.execPath, flags, { stdio: ['ignore', 'pipe', 'inherit'] });
+  const up = spawn(process.execPath, [...flags, '--shards=16'], { stdio: ['ignore', 'pipe', 'inherit'] });
   const ended = once(up, 'close');
   const stop = new AbortController();
   try {

@@ -41,7 +41,7 @@ x-node: &node
 x-host: &host
   <<: *node
   command: >-
-    synod host --hosts m1,m2,m3 --shards auto --data-dir /var/lib/synod --certs-dir /etc/synod
+    synod host --hosts m1,m2,m3 --data-dir /var/lib/synod --certs-dir /etc/synod
     --services consensus,storage-shard,txn-coordinator,mapreduce-master
 
 # Workers have containers of their own, so that the code of a job cannot read the keys and data of a host.

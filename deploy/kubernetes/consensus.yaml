@@ -24,8 +24,6 @@ spec:
           env:
             - name: SYNOD_INITIAL_CLUSTER
               value: consensus-1=consensus-1.nodes.synod.svc:2380,consensus-2=consensus-2.nodes.synod.svc:2380,consensus-3=consensus-3.nodes.synod.svc:2380
-            # Only a new cluster reads this. An existing one keeps its shards.
-            - { name: SYNOD_SHARDS, value: auto }
           ports:
             - { name: client, containerPort: 2379 }
             - { name: peer, containerPort: 2380 }

@@ -87,7 +87,6 @@ for host in $hosts; do
   fi
   keys host consensus-$number storage-shard-$number txn-coordinator-$number mapreduce-master-$number
   settings host "$services"
-  echo 'shards: auto # only a new cluster reads this' >>"$stage/$number/host/config.yaml"
   keys worker mapreduce-worker-$number
   settings worker mapreduce-worker
   keys console console

@@ -2,7 +2,7 @@ import { execFileSync, spawn, type ChildProcess } from 'node:child_process';
 import { cpSync, symlinkSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { eventually, finished, msUntilGone, descendantsOf, whereInstalled, WORKSPACE } from '@synod/harness';
-import { addressOf, fixedPorts, loadOrCreatePlan, loadPlan, planCluster } from '@synod/launcher';
+import { addressOf, fixedPorts, loadOrCreatePlan, loadPlan, planCluster, SHOWN_SHARDS } from '@synod/launcher';
 import { SERVICES } from '@synod/metadata';
 import { blocks, runCommands } from './guide-commands';
 import { Place } from './test-cluster';
@@ -32,7 +32,7 @@ beforeAll(async () => {
     'mapreduce-master': 1,
     'mapreduce-worker': 1,
   };
-  const plan = planCluster(shape, fixedPorts(place.portBase));
+  const plan = { ...planCluster(shape, fixedPorts(place.portBase)), shards: SHOWN_SHARDS };
   await loadOrCreatePlan(path.join(repository, '.synod'), () => Promise.resolve(plan));
 
   const [command = ''] = blocks('The same cluster from Nx');

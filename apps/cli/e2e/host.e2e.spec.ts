@@ -40,7 +40,12 @@ async function run(line: string): Promise<string> {
     cpSync(path.join(folder, from), path.join(folder, ...to.split(':')), { recursive: true });
   } else if (args[0] === 'host') {
     const flags = [...args, '--bind', machine, '--port-base', String(portBase)];
-    const start = { program: builtProgram('cli'), flags, folder: path.join(folder, machine) };
+    const start = {
+      program: builtProgram('cli'),
+      flags,
+      folder: path.join(folder, machine),
+      env: { SYNOD_SHARDS: '' },
+    };
     hosts.set(`m${machine.at(-1)}`, new LoggedProcess(machine, start));
   } else {
     const { code, out, output } = await synod(args, { cwd: folder });
@@ -89,6 +94,7 @@ where(process.platform === 'linux', 'several loopback addresses', 'three machine
     for (const number of [1, 2, 3]) await becomesReady(`m${number}`, number);
     expect(await run(lines.at(-1)!)).toContain('mapreduce-worker');
     await run(`synod kv put greeting hello ${connection}`);
+    expect(JSON.parse(await run(`synod shards --json ${connection}`))).toMatchObject({ autoSplits: true });
 
     const [first, third] = [hosts.get('m1')!, hosts.get('m3')!];
     process.kill(pidIn(await first.logged('mapreduce-worker-1 is starting')), 'SIGKILL');

@@ -71,8 +71,8 @@ describe('synod up --single', () => {
   });
 
   it.each<[string[], Record<string, string>, number, boolean]>([
-    [[], {}, 1, false],
-    [['--shards', 'auto'], {}, 1, true],
+    [[], {}, 1, true],
+    [['--shards', '1'], {}, 1, false],
     [[], { SYNOD_SHARDS: '4' }, 4, false],
   ])('with %j and %j begins with %i shards, and later starts change nothing', async (flags, env, count, autoSplits) => {
     const start = async (more: string[], variables: Record<string, string>): Promise<string> => {
@@ -85,8 +85,8 @@ describe('synod up --single', () => {
       return up.stderr;
     };
     expect(await start(flags, env)).not.toContain('ignored');
-    // In the last case, the variable reaches the member, as the setting of a newer deployment does.
-    expect(await start(['--shards', '16'], { SYNOD_SHARDS: 'auto' })).toContain('ignored: --shards');
+    // In the last case, the folder names no number, so the member starts with its default.
+    expect(await start(['--shards', '16'], {})).toContain('ignored: --shards');
   });
 
   it('continues a cluster of five processes with one node each, and the other way round', async () => {

@@ -12,6 +12,7 @@ import {
   type RunOptions,
   synod,
   WORKSPACE,
+  shardVariables,
 } from '@synod/harness';
 import { DEFAULT_SHAPE, fixedPorts, planCluster, type RunningProcess } from '@synod/launcher';
 
@@ -86,7 +87,7 @@ export class Up {
     this.child = spawn(program, [...first, 'up', ...args], {
       cwd: WORKSPACE,
       stdio: ['ignore', 'pipe', 'pipe'],
-      env: { ...process.env, ...env },
+      env: { ...process.env, ...shardVariables(args), ...env },
     });
     this.child.stdout?.on('data', (chunk: Buffer) => (this.out += chunk.toString()));
     this.child.stderr?.on('data', (chunk: Buffer) => (this.err += chunk.toString()));

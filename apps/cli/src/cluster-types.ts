@@ -21,6 +21,6 @@ export interface TestClusterOptions {
   readonly program?: string;
   /** Whether the cluster requires TLS and users, as with `synod up --secure`. Defaults to false. */
   readonly secure?: boolean;
-  /** Shards of `kv` and queues, as with `synod up --shards`: a power of two, or `auto`. Defaults to one shard. */
+  /** Shards of `kv` and queues, as with `synod up --shards`: a power of two, or `auto`. Defaults to `auto`, which begins with one shard. */
   readonly shards?: number | 'auto';
 }

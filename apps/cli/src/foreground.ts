@@ -147,3 +147,8 @@ export function initialShards(text: string): InitialShards {
   if (shards === undefined) throw new InvalidArgumentError(`expected ${SHARDS_WANTED}`);
   return shards;
 }
+
+/** Returns the shards for a new plan; undefined if the members inherit `SYNOD_SHARDS`, which the plan's flag would override. */
+export function unlessInherited(shards: InitialShards): InitialShards | undefined {
+  return process.env['SYNOD_SHARDS'] ? undefined : shards;
+}

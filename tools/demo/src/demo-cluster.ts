@@ -11,6 +11,7 @@ import {
   planCluster,
   portCount,
   securePlan,
+  SHOWN_SHARDS,
   Supervisor,
 } from '@synod/launcher';
 import type { EtcdCredentials, Service } from '@synod/metadata';
@@ -35,7 +36,8 @@ export class DemoCluster {
 
   static async create(secure: boolean, say: (text: string) => void): Promise<DemoCluster> {
     const folder = await mkdtemp(path.join(tmpdir(), 'synod-demo-'));
-    const plain = planCluster(DEFAULT_SHAPE, listedPorts(await freePorts(portCount(DEFAULT_SHAPE))));
+    const ports = listedPorts(await freePorts(portCount(DEFAULT_SHAPE)));
+    const plain = { ...planCluster(DEFAULT_SHAPE, ports), shards: SHOWN_SHARDS };
     const plan = secure ? await securePlan(plain, folder, [folder]) : plain;
     const supervisor = new Supervisor({
       plan,

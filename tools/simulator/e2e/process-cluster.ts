@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { eventually, freePorts, WORKSPACE } from '@synod/harness';
+import { eventually, freePorts, WORKSPACE, TEST_SHARDS } from '@synod/harness';
 import {
   addressesOf,
   type ClusterPlan,
@@ -54,7 +54,8 @@ export class ProcessCluster {
     environment: Readonly<Record<string, string>> = {},
   ): Promise<ProcessCluster> {
     const shape = { ...SHAPE, ...counts };
-    return new ProcessCluster(planCluster(shape, listedPorts(await freePorts(portCount(shape)))), environment);
+    const plan = planCluster(shape, listedPorts(await freePorts(portCount(shape))));
+    return new ProcessCluster({ ...plan, shards: TEST_SHARDS }, environment);
   }
 
   /** Starts or resumes every process, and waits until all are ready. */

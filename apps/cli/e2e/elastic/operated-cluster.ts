@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { gunzipSync } from 'node:zlib';
 import { type Client, openClient } from '@synod/client';
-import { builtProgram, eventually, freePorts, succeeds, synod, WORKSPACE } from '@synod/harness';
+import { builtProgram, eventually, freePorts, succeeds, synod, WORKSPACE, TEST_SHARDS } from '@synod/harness';
 import {
   addressesOf,
   type ClusterPlan,
@@ -44,7 +44,7 @@ export async function operating(
   {
     release = 'present',
     mode = 'plain',
-    shards,
+    shards = TEST_SHARDS,
   }: { release?: Release; mode?: 'plain' | 'secure' } & Pick<ClusterPlan, 'shards'>,
   operate: (cluster: OperatedCluster, load: SteadyLoad, client: Client) => Promise<void>,
 ): Promise<void> {

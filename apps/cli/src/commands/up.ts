@@ -36,6 +36,7 @@ import {
   serviceLock,
   SHARDS_HELP,
   stopRequested,
+  unlessInherited,
 } from '../foreground';
 import { followPlan, PLAN_LOCK } from '../local-nodes';
 import { SYNOD } from '../terminal';
@@ -72,7 +73,7 @@ export function upCommand(): Command {
     .option('--coordinators <count>', 'transaction coordinators', count, DEFAULT_SHAPE['txn-coordinator'])
     .option('--masters <count>', 'MapReduce masters', count, DEFAULT_SHAPE['mapreduce-master'])
     .option('--workers <count>', 'MapReduce workers', count, DEFAULT_SHAPE['mapreduce-worker'])
-    .option('--shards <count>', `${SHARDS_HELP} (default: ${DEFAULT_SHARDS}; with --single 1)`, initialShards)
+    .option('--shards <count>', `${SHARDS_HELP} (default: ${DEFAULT_SHARDS})`, initialShards)
     .option('--port-base <port>', `first port instead of ${DEFAULT_PORT_BASE}; all other ports move along`, portBase)
     .addOption(
       new Option('--single', 'one node of each service, all in one process, for development and tests').conflicts([
@@ -265,8 +266,7 @@ function freshPlan(options: UpOptions): ClusterPlan {
           'mapreduce-master': options.masters,
           'mapreduce-worker': options.workers,
         };
-  // The members inherit the environment, and a flag would override their variable.
-  const shards = options.shards ?? (options.single === true && !process.env['SYNOD_SHARDS'] ? 1 : undefined);
+  const shards = options.shards ?? unlessInherited(DEFAULT_SHARDS);
   return { ...planCluster(shape, fixedPorts(options.portBase ?? DEFAULT_PORT_BASE)), shards };
 }
 

@@ -11,6 +11,7 @@ import {
   loadOrCreatePlan,
   Supervisor,
   watchParent,
+  SHOWN_SHARDS,
 } from '@synod/launcher';
 import { SERVICES } from '@synod/metadata';
 import { lockFolder, systemTimers } from '@synod/runtime';
@@ -24,6 +25,7 @@ import {
   runInForeground,
   serviceLock,
   stopRequested,
+  unlessInherited,
 } from '../foreground';
 import { colorsOf } from '../terminal';
 import { Narrator } from './narrator';
@@ -106,7 +108,7 @@ function sharedPlan(folder: string): Promise<ClusterPlan> {
 }
 
 function defaultPlan(): ClusterPlan {
-  return planCluster(DEFAULT_SHAPE, fixedPorts(DEFAULT_PORT_BASE));
+  return { ...planCluster(DEFAULT_SHAPE, fixedPorts(DEFAULT_PORT_BASE)), shards: unlessInherited(SHOWN_SHARDS) };
 }
 
 /** Resolves when Nx stops this task with a signal. A killed Nx sends no signal, so the end of the parent process counts too. */

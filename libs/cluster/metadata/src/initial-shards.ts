@@ -3,7 +3,7 @@ import { isShardCount } from '@synod/consistent-hashing';
 /** Hashed shards of a new cluster: their number, or `auto` for one shard that splits by itself. */
 export type InitialShards = number | 'auto';
 
-export const DEFAULT_SHARDS = 16;
+export const DEFAULT_SHARDS: InitialShards = 'auto';
 /** A single transaction assigns all shards to nodes, so their number is limited. */
 const INITIAL_SHARDS_MAX = 2_048;
 export const SHARDS_WANTED = `a power of two up to ${INITIAL_SHARDS_MAX}, or auto`;

@@ -22,6 +22,9 @@ export const SINGLE_SHAPE: ClusterShape = {
   'mapreduce-worker': 1,
 };
 
+/** Shards of a cluster that shows the algorithms. With one shard, it would need neither two-phase commit nor the ring. */
+export const SHOWN_SHARDS = 16;
+
 /** Ports of one process. Only nodes that host Paxos groups have a peer port. */
 export interface Ports {
   readonly client: number;

@@ -6,6 +6,7 @@ export {
   DEFAULT_CONSOLE_PORT,
   DEFAULT_PORT_BASE,
   DEFAULT_SHAPE,
+  SHOWN_SHARDS,
   SINGLE_SHAPE,
   fixedPorts,
   flagsOf,

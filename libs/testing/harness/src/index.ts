@@ -26,3 +26,4 @@ export { BrowserTab, installedChromium } from './browser-tab';
 export { fuzz, type FuzzTarget, ofKind } from './fuzz/fuzz';
 export { CSV_TOKENS, JSON_TOKENS } from './fuzz/tokens';
 export { RawCall } from './raw-call';
+export { shardVariables, TEST_SHARDS } from './test-shards';

@@ -1,6 +1,7 @@
 import { spawn, type ChildProcess } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import { eventually } from './eventually';
+import { shardVariables } from './test-shards';
 
 export interface Start {
   /** Path of the script to run. */
@@ -8,7 +9,7 @@ export interface Start {
   /** Program that runs the script. The default is Node.js. */
   readonly interpreter?: string;
   readonly flags: readonly string[];
-  /** Environment variables in addition to those of this process. */
+  /** Environment variables in addition to those of this process, and to `shardVariables`. */
   readonly env?: Readonly<Record<string, string>>;
   readonly folder?: string;
 }
@@ -29,7 +30,7 @@ export class LoggedProcess {
   ) {
     this.child = spawn(interpreter, [program, ...flags], {
       stdio: ['ignore', 'pipe', 'pipe'],
-      env: { ...process.env, ...env },
+      env: { ...process.env, ...shardVariables(flags), ...env },
       ...(folder === undefined ? {} : { cwd: folder }),
     });
     for (const input of [this.child.stdout, this.child.stderr]) {

@@ -5,7 +5,7 @@ import path from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { DEFAULT_SHAPE, freePorts, listedPorts, planCluster, portCount, Supervisor } from '@synod/launcher';
 import { median, table, whole } from '../measure';
-import { READY_MS } from './synod-cluster';
+import { MEASURED_SHARDS, READY_MS } from './synod-cluster';
 
 export const IDLE_ROW = 'idle cluster';
 /** Time after the start in which the processes still compile code and collect the garbage of their start. */
@@ -48,6 +48,7 @@ async function measure(programs: string, say: (text: string) => void): Promise<U
     plan,
     folder,
     programs,
+    environment: MEASURED_SHARDS,
     restart: false,
     report: (event) => say(JSON.stringify(event)),
   });

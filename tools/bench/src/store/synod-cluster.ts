@@ -18,6 +18,8 @@ import { addBenchUser } from './bench-user';
 import { type System, untilIdle } from './system';
 
 const SHAPE = { ...DEFAULT_SHAPE, 'mapreduce-master': 0, 'mapreduce-worker': 0 };
+/** Variable for the shards of a measured cluster. The published figures are for 16, unless they name `auto`. */
+export const MEASURED_SHARDS = { SYNOD_SHARDS: process.env['SYNOD_SHARDS'] || '16' };
 export const READY_MS = 120_000;
 /** Time after the last write by which a storage node has flushed, and has begun the merges that wait for a quiet store. */
 const QUIET_MS = 22_000;
@@ -44,7 +46,7 @@ export async function startSynod(
     plan,
     folder,
     programs,
-    environment,
+    environment: { ...MEASURED_SHARDS, ...environment },
     restart: false,
     report: (event) => say(JSON.stringify(event)),
   });
@@ -82,7 +84,7 @@ export interface NamedCluster extends SynodCluster {
   readonly name: string;
 }
 
-/** Starts a cluster with the default number of shards, and one with `--shards auto`. */
+/** Starts a cluster with a fixed number of shards, and one with `--shards auto`. */
 export async function startBothSettings(
   say: (text: string) => void,
 ): Promise<[fixed: NamedCluster, auto: NamedCluster]> {

@@ -6,6 +6,7 @@ import { command } from '../../../storm/src/machines/command';
 import { IP, type MachineName, MACHINES } from '../../../storm/src/machines/layout';
 import { ETCD } from '../consensus/system';
 import { type ReplicaSet, startMongo } from '../mongodb';
+import { MEASURED_SHARDS } from '../store/synod-cluster';
 
 // Each system has one copy on each of three machines. Their processes end with the namespaces.
 
@@ -37,6 +38,7 @@ export async function startSynod(folder: string, leaderZone: MachineName | undef
       CLI,
       'host',
       ...flags,
+      `--shards=${MEASURED_SHARDS.SYNOD_SHARDS}`,
       '--services',
       SERVICES,
       '--insecure-listen',

@@ -204,7 +204,7 @@ async function shardCountOf(
   const possible = counts.length === 1 ? `${fewest}` : `a power of two from ${fewest} to ${counts.at(-1)}`;
   throw refusal(
     given === undefined
-      ? `the folders have too few keys to show the number of shards, which is ${possible}; name it with --shards (the number at its first start: 16 by default; 1 with --shards auto, or with up --single after 0.3.0)`
+      ? `the folders have too few keys to show the number of shards, which is ${possible}; name it with --shards (the number at its first start: 1 with auto, the default; before 0.6.0 the default was 16, and 1 for up --single after 0.3.0)`
       : `--shards is ${given}, but the number of shards in these folders is ${possible}`,
   );
 }
