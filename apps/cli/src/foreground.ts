@@ -71,12 +71,17 @@ export async function runInForeground(
     readonly ids?: readonly string[];
     /** Time limit for the processes to become ready. */
     readonly readyMs: number;
+    /** Last step of the start, which needs the ready processes. */
+    readonly complete: () => Promise<void>;
     readonly onReady: () => void;
   },
 ): Promise<void> {
   try {
     await cluster.start(options.ids);
-    const ready = cluster.ready(options.readyMs, options.ids).then(() => true);
+    const ready = cluster
+      .ready(options.readyMs, options.ids)
+      .then(options.complete)
+      .then(() => true);
     if (await Promise.race([ready, stop.then(() => false)])) options.onReady();
     ready.catch(() => undefined);
     await stop;

@@ -39,6 +39,7 @@ import {
   unlessInherited,
 } from '../foreground';
 import { followPlan, PLAN_LOCK } from '../local-nodes';
+import { finalizeLocalCluster } from '../store/self-finalize';
 import { SYNOD } from '../terminal';
 import { announceReady, announceStart, type ReadyCluster } from '../up-report';
 
@@ -136,6 +137,7 @@ async function up(options: UpOptions, command: Command): Promise<void> {
     const stop = stopRequested().then(() => page.stop());
     await runInForeground(cluster, stop, {
       readyMs: READY_MS,
+      complete: () => finalizeLocalCluster(plan, stop),
       onReady: () => {
         isStarting = false;
         announceReady(readyCluster(cluster, plan, page.url), folder, json);

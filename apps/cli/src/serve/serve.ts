@@ -27,6 +27,7 @@ import {
   stopRequested,
   unlessInherited,
 } from '../foreground';
+import { finalizeLocalCluster } from '../store/self-finalize';
 import { colorsOf } from '../terminal';
 import { Narrator } from './narrator';
 import { rebuildOnChange } from './rebuild';
@@ -83,6 +84,8 @@ async function serve(name: string, options: ServeOptions): Promise<void> {
       ids,
       // There is no time limit, because services start in any order and wait for one another.
       readyMs: Infinity,
+      // One command suffices. Storage nodes are ready only after the consensus members, and an upgrade needs both.
+      complete: () => (service === 'storage-shard' ? finalizeLocalCluster(supervisor.plan, stop) : Promise.resolve()),
       onReady: () => process.stdout.write(welcomeOf(service, supervisor.plan, options.data, process.stdout)),
     });
   } finally {
