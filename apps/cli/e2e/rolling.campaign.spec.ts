@@ -1,4 +1,23 @@
-import { operating, type Release } from './elastic/operated-cluster';
+import { execFileSync } from 'node:child_process';
+import { mkdtempSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import { freePorts, WORKSPACE } from '@synod/harness';
+import { listedPorts } from '@synod/launcher';
+import { connect } from '@synod/sdk';
+import { OperatedCluster, operating } from './elastic/operated-cluster';
+import { rollingUpgrade } from './elastic/rolling-upgrade';
+import { SteadyLoad } from './elastic/steady-load';
+
+/** Folders of a cluster of release 0.3.0. */
+const SAMPLE = path.join(WORKSPACE, 'apps/storage-shard/testdata/storage-6-split.tar.gz');
+const SAMPLE_NODES = [
+  ['consensus', 'c1'],
+  ['storage-shard', 's1'],
+  ['storage-shard', 's2'],
+  ['storage-shard', 's3'],
+  ['txn-coordinator', 't1'],
+] as const;
 
 it('a rolling restart of all nodes fails no request', () =>
   operating({}, async (cluster, load) => {
@@ -9,41 +28,46 @@ it('a rolling restart of all nodes fails no request', () =>
     }
   }));
 
-it.each([
-  ['plain', 'version-3'],
-  ['secure', 'version-3'],
-  ['plain', 'version-2'],
-] as const)(
-  'a rolling upgrade of a %s cluster from %s fails no request, and can step back until it is finalized',
-  (mode, previous) =>
-    operating({ release: previous, mode }, async (cluster, load) => {
-      const roll = async (ids: readonly string[], release: Release): Promise<void> => {
-        for (const id of ids) {
-          await cluster.restart([id], release);
-          await load.progress();
-        }
-      };
-      await roll(cluster.ids(), 'present');
-      expect(await cluster.synod('upgrade')).toMatch(/version \d; complete the upgrade/);
-
-      // Two storage nodes are a majority, so the previous release must understand all that the present release has logged.
-      const steppingBack = ['storage-shard-1', 'storage-shard-2', 'txn-coordinator-1'];
-      for (const id of steppingBack) {
-        if (id.startsWith('storage-shard')) await cluster.revert(id);
-        await roll([id], previous);
-      }
-      await cluster.healthy();
-      await expect(cluster.synod('upgrade', 'finalize')).rejects.toThrow(`still runs on ${steppingBack.join(', ')}`);
-      await roll(steppingBack, 'present');
-
-      expect(await cluster.synod('upgrade', 'finalize')).toContain('store version 7');
-      await cluster.addStorage();
-      await cluster.synod('moves', '--wait');
-      expect(await cluster.synod('status')).toMatch(/storage-shard-4 .* 12 replicas/);
-
-      await expect(cluster.revert('storage-shard-1')).rejects.toThrow('cannot be reverted');
-      await expect(roll(['storage-shard-1'], previous)).rejects.toThrow(/does not start: .*format/);
-      await roll(['storage-shard-1'], 'present');
-      await cluster.healthy();
-    }),
+it.each(['plain', 'secure'] as const)('a rolling upgrade of a %s cluster with large shards fails no request', (mode) =>
+  rollingUpgrade(mode, 500),
 );
+
+it('a cluster that the previous release runs at store version 5 raises it under load, and can still step back', async () => {
+  const folder = mkdtempSync(path.join(tmpdir(), 'synod-unfinalized-'));
+  execFileSync('tar', ['-xzf', SAMPLE, '-C', folder]);
+  const allocate = listedPorts(await freePorts(3 * SAMPLE_NODES.length));
+  const processes = SAMPLE_NODES.map(([service, id]) => ({ service, id, ports: allocate(service, 0) }));
+  const cluster = new OperatedCluster({ processes }, folder);
+  const storeVersion = async (): Promise<number> =>
+    (JSON.parse(await cluster.synod('upgrade', '--json')) as { storeVersion: number }).storeVersion;
+  try {
+    await cluster.restart(cluster.ids(), 'previous');
+    await using older = await cluster.previous.sdk().connect(cluster.connectOptions);
+    await using client = await connect(cluster.connectOptions);
+    const load = new SteadyLoad(older);
+    await load.progress();
+    expect(await storeVersion()).toBe(5);
+    await expect(client.kv.get('a', { timeoutMs: 2_000 })).rejects.toThrow('upgrade a consensus member');
+
+    await cluster.supervisor.terminate(['s3']);
+    await cluster.restart(['c1'], 'present');
+    await client.kv.put('a', 'new');
+    expect(await storeVersion()).toBe(7);
+    const steps = [
+      ['s3', 'present'],
+      ['s1', 'present'],
+      ['c1', 'previous'],
+      ['s1', 'previous'],
+      ['s3', 'previous'],
+    ] as const;
+    for (const [id, release] of steps) {
+      await cluster.restart([id], release);
+      await cluster.healthy();
+      await load.progress();
+    }
+    await load.verify();
+    expect([await older.kv.get('a'), cluster.crashes]).toEqual(['new', []]);
+  } finally {
+    await cluster.remove();
+  }
+});

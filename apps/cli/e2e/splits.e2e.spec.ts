@@ -4,7 +4,6 @@ import { slotOf } from '@synod/consistent-hashing';
 import { eventually, type Finished } from '@synod/harness';
 import type { Bound } from '@synod/records';
 import { type Collection, connect, type Synod } from '@synod/sdk';
-import { releasedSdk } from './released-sdk';
 import { onTerminal, Place } from './test-cluster';
 
 interface Shards {
@@ -22,8 +21,6 @@ const [KEPT, MOVED] = [keyIn(0, 512), keyIn(512, 1_024)];
 let place: Place;
 let certsDir: string;
 let synod: Synod;
-let released: Synod;
-let connectReleased: () => Promise<Synod>;
 let orders: Collection;
 
 const at = (name: string): string => path.join(place.folder, name);
@@ -64,10 +61,7 @@ async function countAcross(input: string, split: () => Promise<void>): Promise<n
 beforeAll(async () => {
   place = await Place.find();
   ({ certsDir = '' } = await place.start(['--single', '--shards=16', '--secure']));
-  const options = { endpoints: [place.endpoint], certsDir };
-  const sdk = releasedSdk(place.folder);
-  connectReleased = () => sdk.connect(options);
-  [synod, released] = await Promise.all([connect(options), connectReleased()]);
+  synod = await connect({ endpoints: [place.endpoint], certsDir });
   await synod.collection('orders', { key: ['id'], indexes: { byName: ['name'] } });
   orders = await synod.collection('orders');
   await Promise.all([
@@ -77,7 +71,7 @@ beforeAll(async () => {
 });
 
 afterAll(async () => {
-  await Promise.all([synod.close(), released.close()]);
+  await synod.close();
   await place.remove();
 });
 
@@ -101,12 +95,6 @@ describe('splits in a secure cluster', () => {
     expect(await succeed('collection check orders')).toBe('400 records and 400 index rows agree\n');
   });
 
-  it('the released SDK works after ordered splits', async () => {
-    await using late = await connectReleased();
-    await late.transaction((tx) => Promise.resolve(['a', 'b', 'c'].forEach((key) => tx.put(key, 'old'))));
-    expect([await keysOf(released), await keysOf(late)]).toEqual([KEYS, KEYS]);
-  });
-
   it('synod shards split orders nothing without consent, or if one of the shards cannot split', async () => {
     const args = ['shards', 'split', '1', '--endpoints', place.endpoint, '--certs-dir', certsDir];
     const [asked, piped, ordered] = await Promise.all([
@@ -120,35 +108,21 @@ describe('splits in a secure cluster', () => {
     expect([asked.code, piped.code, ordered.code]).toEqual([1, 2, 1]);
   });
 
-  it('hashed shards split under a running job, and an open watch of the released SDK fails without a gap', async () => {
-    const watch = released.kv.watch('k/');
+  it('hashed shards split under a running job, and an open watch goes on', async () => {
+    const watch = synod.kv.watch('k/');
     await watch.ready;
-    const first = watch[Symbol.asyncIterator]()
-      .next()
-      .catch((error: Error) => error.message);
     const count = await countAcross('store:k/', async () => {
       expect(await succeed('shards split 0 15 0 --yes')).toContain('shard 0 has given the slots 512–1023 to shard');
     });
     expect(count).toBe(KEYS.length);
     expect((await shards()).shards.slice(0, 2)).toMatchObject([{ slots: { end: 512 } }, { slots: { end: 2_048 } }]);
     for (const key of [MOVED, KEPT]) await synod.kv.put(key, 'new');
-    expect(await first).toContain('has split');
-  });
-
-  it('the released SDK gets an error for a moved key and for every kind of list', async () => {
-    expect(await released.kv.get(KEPT)).toBe('new');
-    // That SDK repeats a refused request until its time limit.
-    const limit = { timeoutMs: 5_000 };
-    const calls: Promise<unknown>[] = [
-      released.kv.get(MOVED, limit),
-      released.kv.put(MOVED, 'lost', limit),
-      released.kv.entries('k/', limit).toArray(),
-      // A backup reads in this way.
-      released.snapshot((snapshot) => snapshot.entries({})[Symbol.asyncIterator]().next(), limit),
-      released.kv.watch('k/')[Symbol.asyncIterator]().next(),
-    ];
-    const errors = await Promise.all(calls.map((call) => call.catch((error: Error) => error.message)));
-    expect(errors).toEqual(calls.map((): unknown => expect.stringContaining('has split')));
+    const changed: string[] = [];
+    for await (const { changes } of watch) {
+      changed.push(...changes.map(({ key }) => key));
+      if (changed.includes(KEPT)) break;
+    }
+    expect(changed).toEqual([MOVED, KEPT]);
   });
 
   it('a backup of the cluster and one of its stopped folder restore every row', async () => {

@@ -1,12 +1,12 @@
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, rmSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { gunzipSync } from 'node:zlib';
 import { type Client, openClient } from '@synod/client';
 import { builtProgram, eventually, freePorts, succeeds, synod, WORKSPACE, TEST_SHARDS } from '@synod/harness';
 import {
   addressesOf,
   type ClusterPlan,
+  type ClusterShape,
   DEFAULT_SHAPE,
   listedPorts,
   planCluster,
@@ -17,22 +17,13 @@ import {
   type SupervisorEvent,
   withProcess,
 } from '@synod/launcher';
-import type { Service } from '@synod/metadata';
+import { type Service, SERVICES } from '@synod/metadata';
 import { clientTlsFiles } from '@synod/rpc';
+import { PreviousRelease } from './previous-release';
 import { SteadyLoad } from './steady-load';
 
-/** Folder of each earlier release's programs, below `testdata`. */
-const KEPT_RELEASES = {
-  'version-2': '',
-  'version-3': 'store-version-3',
-  'version-4': 'store-version-4',
-  'version-5': 'store-version-5',
-  'version-6': 'store-version-6',
-} as const;
+export type Release = 'previous' | 'present';
 
-export type Release = keyof typeof KEPT_RELEASES | 'present';
-
-const SERVICES = ['consensus', 'storage-shard', 'txn-coordinator'] as const;
 const SHAPE = { ...DEFAULT_SHAPE, 'mapreduce-master': 0, 'mapreduce-worker': 0 };
 const READY_MS = 100_000;
 
@@ -42,14 +33,16 @@ const READY_MS = 100_000;
  */
 export async function operating(
   {
+    shape: extra,
     release = 'present',
     mode = 'plain',
     shards = TEST_SHARDS,
-  }: { release?: Release; mode?: 'plain' | 'secure' } & Pick<ClusterPlan, 'shards'>,
+  }: { shape?: Partial<ClusterShape>; release?: Release; mode?: 'plain' | 'secure' } & Pick<ClusterPlan, 'shards'>,
   operate: (cluster: OperatedCluster, load: SteadyLoad, client: Client) => Promise<void>,
 ): Promise<void> {
   const folder = mkdtempSync(path.join(tmpdir(), 'synod-operated-'));
-  const plain = { ...planCluster(SHAPE, listedPorts(await freePorts(portCount(SHAPE)))), shards };
+  const shape = { ...SHAPE, ...extra };
+  const plain = { ...planCluster(shape, listedPorts(await freePorts(portCount(shape)))), shards };
   const plan = mode === 'secure' ? await securePlan(plain, folder) : plain;
   const cluster = new OperatedCluster(plan, folder);
   let client: Client | undefined;
@@ -68,7 +61,7 @@ export async function operating(
   }
 }
 
-/** Cluster of real processes for tests. Each process runs either the present or an earlier release. */
+/** Cluster of real processes for tests. Each process runs either the present or the previous release. */
 export class OperatedCluster {
   readonly supervisor: Supervisor;
   readonly crashes: SupervisorEvent[] = [];
@@ -76,10 +69,11 @@ export class OperatedCluster {
    * Folder of the service programs. It must be inside the workspace, or the previous release's programs would not find their npm packages.
    */
   private readonly programs = mkdtempSync(path.join(WORKSPACE, 'dist/releases-'));
+  private unpacked: PreviousRelease | undefined;
 
   constructor(
     plan: ClusterPlan,
-    private readonly folder: string,
+    readonly folder: string,
   ) {
     const { programs, crashes } = this;
     this.supervisor = new Supervisor({
@@ -89,13 +83,17 @@ export class OperatedCluster {
       restart: false,
       report: (event) => crashes.push(event),
     });
-    for (const service of SERVICES) {
-      mkdirSync(path.join(programs, service));
-      for (const [release, keptIn] of Object.entries(KEPT_RELEASES)) {
-        const kept = readFileSync(path.join(WORKSPACE, 'apps/cli/testdata', keptIn, `${service}.js.gz`));
-        writeFileSync(path.join(programs, service, `${release}.js`), gunzipSync(kept));
-      }
-    }
+    for (const service of SERVICES) mkdirSync(path.join(programs, service));
+  }
+
+  get previous(): PreviousRelease {
+    return (this.unpacked ??= new PreviousRelease(path.join(this.programs, 'previous')));
+  }
+
+  /** Options with which an SDK connects as `root`. */
+  get connectOptions(): { readonly endpoints: string[]; readonly certsDir?: string } {
+    const { plan } = this.supervisor;
+    return { endpoints: addressesOf(plan, 'consensus'), ...(plan.security && { certsDir: plan.security.certsDir }) };
   }
 
   /** Returns the node ids of one service; by default, of all services. */
@@ -108,16 +106,10 @@ export class OperatedCluster {
     for (const service of SERVICES) {
       const link = path.join(this.programs, service, 'main.js');
       rmSync(link, { force: true });
-      symlinkSync(release === 'present' ? builtProgram(service) : `${release}.js`, link);
+      symlinkSync(release === 'present' ? builtProgram(service) : this.previous.programOf(service), link);
     }
     await this.supervisor.restart(ids);
     await this.supervisor.ready(READY_MS, ids);
-  }
-
-  /** Stops a member or a storage node, and converts its folder back for the previous release. */
-  async revert(id: string): Promise<void> {
-    await this.supervisor.terminate([id]);
-    await this.synod('upgrade', 'revert', '--data-dir', path.join(this.folder, id));
   }
 
   /** Starts one more storage node, and waits until the node has registered. */

@@ -2,7 +2,6 @@ import { setTimeout as pause } from 'node:timers/promises';
 import type { Synod } from '@synod/sdk';
 import { eventually } from '@synod/harness';
 
-const PREFIX = 'load/';
 const WRITERS = 3;
 /** Number of counters per writer. With this many keys, each writer uses nearly every shard. */
 const COUNTERS = 32;
@@ -21,7 +20,10 @@ export class SteadyLoad {
   private readonly writers: Promise<unknown>[];
   private running = true;
 
-  constructor(private readonly client: Synod) {
+  constructor(
+    private readonly client: Synod,
+    private readonly prefix = 'load/',
+  ) {
     this.writers = this.rounds.map((_, writer) => this.write(writer).catch((error) => this.failures.push(error)));
   }
 
@@ -40,7 +42,8 @@ export class SteadyLoad {
     await this.stop();
     expect(this.failures).toEqual([]);
     const found: [string, number][] = [];
-    for await (const { key, value } of this.client.kv.entries({ prefix: PREFIX })) found.push([key, Number(value)]);
+    for await (const { key, value } of this.client.kv.entries({ prefix: this.prefix }))
+      found.push([key, Number(value)]);
     expect(found).toEqual([...this.expected].sort(([a], [b]) => (a < b ? -1 : 1)));
   }
 
@@ -50,10 +53,10 @@ export class SteadyLoad {
   }
 
   private async write(writer: number): Promise<void> {
-    const { client } = this;
-    const counter = (index: number): string => `${PREFIX}${writer}/counter/${index % COUNTERS}`;
+    const { client, prefix } = this;
+    const counter = (index: number): string => `${prefix}${writer}/counter/${index % COUNTERS}`;
     for (let round = 0; this.running; this.rounds[writer] = ++round) {
-      const [fresh, from, to] = [`${PREFIX}${writer}/round/${round}`, counter(round), counter(round + 1)];
+      const [fresh, from, to] = [`${prefix}${writer}/round/${round}`, counter(round), counter(round + 1)];
       await client.kv.put(fresh, String(this.add(fresh, round)));
       expect(await client.kv.increment(from, 2)).toBe(this.add(from, 2));
       await client.transaction(async (transaction) => {
