@@ -82,8 +82,6 @@ export const FORMATS = {
 
 /** Oldest number that this program still reads, for each format that it reads in more than one version. */
 export const OLDEST_FORMATS = {
-  storageFolder: 1,
-  consensusFolder: 1,
   backup: 1,
   collectionRows: 1,
   collectionExport: 1,

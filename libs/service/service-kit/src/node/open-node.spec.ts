@@ -64,6 +64,18 @@ async function readyz(): Promise<string> {
   return `${response.status} ${(await response.text()).trim()}`;
 }
 
+it('a node answers its probes while it migrates its folder, and assembles its service afterwards', async () => {
+  await (await DataFolder.open({ ...OWNER, folder: dataDir, nodeId: 'n1' })).release();
+  mkdirSync(path.join(dataDir, 'old'));
+  writeFileSync(path.join(dataDir, 'old/rows'), '');
+  const seen: unknown[] = [];
+  const conversion = { reads: 'old', writes: 'new', run: async () => void seen.push(await readyz()) };
+  const options = { ...optionsOf(), format: 2, migrations: { 1: { to: 2, conversion } } };
+  const running = await open(({ data }) => void seen.push(data.version.format), options);
+  await running.stop();
+  expect(seen).toEqual([expect.stringMatching(/^503 /), 2]);
+});
+
 describe('a node that stops', () => {
   it('resigns first, closes the client port before the peer port, and unlocks its folder last', async () => {
     const seen: unknown[] = [];
