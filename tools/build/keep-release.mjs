@@ -7,6 +7,7 @@ import { gzipSync } from 'node:zlib';
 import { build } from 'esbuild';
 
 import { bundleOptions, WORKSPACE } from './build.mjs';
+import { importNames } from './projects.mjs';
 
 /** Source of each kept file. A worker starts its executor, which starts a watchdog. */
 const SOURCES = {
@@ -17,7 +18,7 @@ const SOURCES = {
   'mapreduce-worker': 'apps/mapreduce-worker/src/main.ts',
   'executor-main': 'apps/mapreduce-worker/src/executor-main.ts',
   'watchdog-main': 'apps/mapreduce-worker/src/watchdog-main.ts',
-  sdk: 'libs/sdk/src/index.ts',
+  sdk: importNames()['@synod/sdk'],
 };
 
 const { version } = JSON.parse(readFileSync(path.join(WORKSPACE, 'package.json'), 'utf8'));
