@@ -51,6 +51,11 @@ export class ClusterMembership {
     return entry && nodeCodec.decode(entry).address;
   }
 
+  /** Reports whether a worker is registered with a release that is too old. */
+  refusesWorker(nodeId: string): boolean {
+    return this.client.routing.refuses('mapreduce-worker', nodeId);
+  }
+
   /** Leaves the election, and ends this master's term. */
   async resign(): Promise<void> {
     await this.election?.stop();

@@ -39,7 +39,8 @@ export async function startMapReduceMaster(context: ServiceContext): Promise<Run
     node.onStop('work', () => cluster?.close());
     const guard = link?.guard ?? openGuard;
 
-    const sessions = new WorkerSessions({ ...ports, sessionTimeoutMs, refusesConnections });
+    const runsOlderRelease = (worker: string): boolean => cluster?.refusesWorker(worker) === true;
+    const sessions = new WorkerSessions({ ...ports, sessionTimeoutMs, refusesConnections, runsOlderRelease });
     node.onStop('resign', () => sessions.close());
     const parts = {
       ...ports,

@@ -1,7 +1,7 @@
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import files from 'node:fs/promises';
 import { localFiles } from '@synod/files';
-import { SynodError } from '@synod/runtime';
+import { FORMATS, SynodError } from '@synod/runtime';
 import { type BenchMaster, callerNamed, MasterBench, SECOND_US } from '../testing/master-bench';
 import { Deferred } from '../waiting';
 import { STEPS_MAX } from './store-turns';
@@ -334,6 +334,18 @@ describe('a worker', () => {
     const send = jest.fn(() => true);
     first.sessions.accept({ send, close: () => undefined }).receive({ hello: { nodeId: 'w', protocol: 1 } });
     expect(send.mock.calls).toEqual([[{ refusal: { reason: expect.stringContaining('same release') as string } }]]);
+  });
+
+  it('is refused once the registry shows that it runs a release before 0.5.0', () => {
+    const [send, close] = [jest.fn(() => true), jest.fn()];
+    const session = first.sessions.accept({ send, close });
+    session.receive({ hello: { nodeId: 'w', protocol: FORMATS.workerSession } });
+    session.receive({ heartbeat: { progress: [] } });
+    expect(close).not.toHaveBeenCalled();
+    first.olderWorkers.add('w');
+    session.receive({ heartbeat: { progress: [] } });
+    expect(send).toHaveBeenLastCalledWith({ refusal: { reason: expect.stringContaining('stop all nodes') as string } });
+    expect(close).toHaveBeenCalled();
   });
 });
 

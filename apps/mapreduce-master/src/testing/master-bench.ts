@@ -141,6 +141,8 @@ export class BenchMaster {
   watching = true;
   /** Whether other masters can open a stream to this master. */
   acceptsConnections = true;
+  /** Node ids of the workers that this master's registry shows with a release that is too old. */
+  readonly olderWorkers = new Set<string>();
 
   constructor(
     readonly bench: MasterBench,
@@ -155,7 +157,8 @@ export class BenchMaster {
     const ports = { ...system, tracer: this.tracer, fault };
     const refusesConnections = (address: string) =>
       Promise.resolve(workers.some(({ nodeId, dead }) => nodeId === address && dead));
-    this.sessions = new WorkerSessions({ ...ports, sessionTimeoutMs: 5_000, refusesConnections });
+    const runsOlderRelease = (nodeId: string): boolean => this.olderWorkers.has(nodeId);
+    this.sessions = new WorkerSessions({ ...ports, sessionTimeoutMs: 5_000, refusesConnections, runsOlderRelease });
     const parts = {
       ...ports,
       guard,

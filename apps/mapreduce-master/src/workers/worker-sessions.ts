@@ -1,6 +1,6 @@
 import { type JobId, type SchedulerEvent, type WorkerId } from '@synod/mapreduce';
 import type { mapreduceV1 } from '@synod/messages';
-import type { Connection, ConnectionHandler } from '@synod/runtime';
+import { type Connection, type ConnectionHandler, OLDER_RELEASE_ADVICE } from '@synod/runtime';
 import type { JobPayloads } from '../job';
 import type { Ports } from '../ports';
 import { type MasterMessage, PROTOCOL_VERSION, type WorkerMessage } from './session-protocol';
@@ -14,11 +14,15 @@ export interface SessionPorts extends Ports {
   /** Time without messages after which a worker is considered lost, unless workers have been slow lately. */
   readonly sessionTimeoutMs: number;
   readonly refusesConnections: (address: string) => Promise<boolean>;
+  /** Reports whether the registry shows a worker with a release that is too old. The hello does not tell. */
+  readonly runsOlderRelease: (nodeId: string) => boolean;
 }
 
 /** State of the master's stream to one worker. */
 interface Session {
   readonly connection: Connection<MasterMessage>;
+  /** Node id in the worker's hello. */
+  nodeId?: string | undefined;
   /** Identity of the worker; absent until the worker registers. */
   worker?: { readonly id: WorkerId; readonly address: string };
   /**
@@ -128,14 +132,20 @@ export class WorkerSessions {
   }
 
   private greet(session: Session, { hello }: WorkerMessage): void {
+    session.nodeId = hello?.nodeId;
     if (hello?.protocol === PROTOCOL_VERSION) {
       this.greeted.add(session);
       return this.welcome(session);
     }
     const reason = `the worker has protocol version ${hello?.protocol ?? 'unknown'} and the master ${PROTOCOL_VERSION}; run the same release on both`;
-    this.ports.log.warn('a worker was refused', { worker: hello?.nodeId, reason });
+    this.refuse(session, reason);
+  }
+
+  private refuse(session: Session, reason: string): void {
+    this.ports.log.warn('a worker was refused', { worker: session.nodeId, reason });
     session.connection.send({ refusal: { reason } });
-    session.connection.close();
+    if (this.greeted.has(session)) this.disconnect(session, reason);
+    else session.connection.close();
   }
 
   private welcome({ connection }: Session): void {
@@ -147,6 +157,9 @@ export class WorkerSessions {
 
   private receive(session: Session, { register, heartbeat, report, logs }: WorkerMessage): void {
     if (this.term === undefined) return;
+    // Heartbeats are checked too, because a worker may connect before its entry in the registry is known here.
+    if ((register || heartbeat) && this.ports.runsOlderRelease(session.nodeId ?? ''))
+      return this.refuse(session, OLDER_RELEASE_ADVICE);
     this.patience.silence.recordDelay(session.silentMs * 1_000);
     if (register) this.patience.absence.recordDelay(session.silentMs * 1_000);
     session.silentMs = 0;

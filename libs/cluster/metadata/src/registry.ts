@@ -200,6 +200,13 @@ export class NodeDirectory {
       .filter(isRefused);
   }
 
+  /** Reports whether the list leaves out a node because of its release. */
+  refuses(service: Service, nodeId: string): boolean {
+    const entry = this.mirror.get(nodeKey(service, nodeId));
+    const node = entry && this.decode(entry);
+    return node !== undefined && isRefused(node);
+  }
+
   find(service: Service, nodeId: string): NodeRegistration | undefined {
     const entry = this.mirror.get(nodeKey(service, nodeId));
     return entry === undefined ? undefined : this.read(entry);

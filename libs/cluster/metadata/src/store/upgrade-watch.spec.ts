@@ -125,6 +125,7 @@ it('an older node that comes later is reported and left out, and the member stay
   expect([watching.obstacle, warnings]).toEqual([undefined, [expect.stringContaining(STEPS)]]);
   expect(directory.nodes().map(({ nodeId }) => nodeId)).toEqual(['previous']);
   expect(directory.find('txn-coordinator', 'old')).toBeUndefined();
+  expect(['old', 'previous', 'absent'].filter((id) => directory.refuses('txn-coordinator', id))).toEqual(['old']);
 });
 
 // Invariant `no-work-below-oldest-version`.

@@ -223,6 +223,11 @@ export class Routing {
     return this.directory.find(service, nodeId);
   }
 
+  /** Reports whether a node is registered with a release that is too old. */
+  refuses(service: Service, nodeId: string): boolean {
+    return this.directory.refuses(service, nodeId);
+  }
+
   /** Reports whether a storage node is registered and has found no corruption. */
   serves(nodeId: string): boolean {
     const node = this.find('storage-shard', nodeId);
