@@ -32,7 +32,7 @@ export function rollingUpgrade(mode: 'plain' | 'secure', ballastCount: number): 
     const finalize = (): Promise<string> => cluster.synod('upgrade', 'finalize');
     const ballast = Array.from({ length: ballastCount }, (_, index) => `ballast/${index}`);
     for (const key of ballast) await client.kv.put(key, key.padEnd(100_000));
-    await Promise.all(JOB_KEYS.map((key) => client.kv.put(key, 'word')));
+    await Promise.all(JOB_KEYS.map((key) => client.kv.put(key, 'word'.padEnd(100))));
     await expect(finalize()).rejects.toThrow('its nodes run an earlier release');
 
     await roll([...FIRST, 'mapreduce-worker-1'], 'present');
@@ -97,6 +97,6 @@ async function countOnBothWorkers({ folder }: OperatedCluster, client: Synod, na
       reduce: 'sum',
     });`,
   );
-  await (await client.jobs.run(program, { input: 'store:input/', output: `store:${name}/` })).done();
+  await (await client.jobs.run(program, { input: 'store:input/', output: `store:${name}/`, splitBytes: 1_000 })).done();
   expect(await client.kv.get(`${name}/rows`)).toBe(String(JOB_KEYS.length));
 }
