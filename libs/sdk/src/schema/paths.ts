@@ -51,11 +51,17 @@ export function hasCycle(value: unknown, parents: readonly unknown[] = []): bool
 /** Reports whether two values would be stored alike, apart from the order of fields. */
 export function isSame(a: unknown, b: unknown): boolean {
   if (a === b) return true;
-  if (isDate(a) && isDate(b)) return a.getTime() === b.getTime();
-  if (!isContainer(a) || !isContainer(b)) return isDeepStrictEqual(a, b);
-  const steps = stepsOf(a);
-  if (Array.isArray(a) !== Array.isArray(b) || steps.length !== stepsOf(b).length) return false;
-  return steps.every((step) => isSame(a[step], childOf(b, step)));
+  if (Array.isArray(a) && Array.isArray(b))
+    return a.length === b.length && a.findIndex((element, at) => !isSame(element, b[at])) < 0;
+  if (isPlain(a) && isPlain(b)) return haveSameFields(a, b);
+  return isDate(a) && isDate(b) ? a.getTime() === b.getTime() : isDeepStrictEqual(a, b);
+}
+
+/** A field that is undefined counts as missing. Each write with a schema comes here, so this builds no lists. */
+function haveSameFields(a: Fields, b: Fields): boolean {
+  for (const name in a) if (!isSame(a[name], Object.hasOwn(b, name) ? b[name] : undefined)) return false;
+  for (const name in b) if (b[name] !== undefined && !Object.hasOwn(a, name)) return false;
+  return true;
 }
 
 /** Returns a deep copy with some values replaced. Skips a path whose parent is missing. */
