@@ -44,7 +44,7 @@ describe('sdk-knows-the-rules', () => {
   it('an open connection of the previous SDK is served until the upgrade is finalized', async () => {
     const ask = connection(NO_GREETING);
     expect(await ask(7, 'c')).toEqual({ kind: 'done' });
-    expect(await ask(8, 'c')).toMatchObject({ error: { kind: 'failed-precondition', reason: 'outdated-sdk' } });
+    expect(await ask(8, 'c')).toMatchObject({ error: { kind: 'unimplemented', reason: 'outdated-sdk' } });
   });
 
   it('the present SDK is served until a later upgrade is finalized', async () => {

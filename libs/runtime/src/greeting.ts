@@ -34,13 +34,14 @@ export function greetingOf(call: { metadata(key: string): string | undefined }):
 /**
  * Refuses an SDK that does not support the cluster's store version.
  * @param clusterVersion undefined while the node has not read it
- * @throws {SynodError} `failed-precondition`; `unavailable` if the node cannot know yet
+ * @throws {SynodError} `unimplemented`; `unavailable` if the node cannot know yet
  */
 export function checkGreeting({ release, storeVersion }: Greeting, clusterVersion: number | undefined): void {
   if (storeVersion >= (clusterVersion ?? STORE_VERSION)) return;
   if (clusterVersion === undefined) throw new SynodError('unavailable', 'the node has not read the store version yet');
+  // Not `failed-precondition`: an SDK takes that kind for an expired session, and would repeat its write until the time limit.
   throw new SynodError(
-    'failed-precondition',
+    'unimplemented',
     `this program uses Synod ${release}, but the cluster has finalized an upgrade to store version ${clusterVersion}; ` +
       `install release ${RELEASE} of the package synod, and restart the program`,
     { reason: 'outdated-sdk' },

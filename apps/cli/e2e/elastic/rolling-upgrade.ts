@@ -68,7 +68,14 @@ export function rollingUpgrade(mode: 'plain' | 'secure', ballastCount: number): 
     expect(await finalize()).toContain(`store version ${STORE_VERSION}`);
     await load.progress();
     await using late = await cluster.previous.sdk().connect(cluster.connectOptions);
-    await expect(late.kv.put('late', '')).rejects.toThrow('the cluster has finalized an upgrade');
+    const calls = [
+      () => late.kv.get('late'),
+      () => late.kv.put('late', ''),
+      () => late.transaction((tx) => tx.put('late', '')),
+      () => late.queues.enqueue('late', ''),
+      async () => (await late.collection('orders')).insert({ id: 'late' }),
+    ];
+    for (const call of calls) await expect(call()).rejects.toThrow('the cluster has finalized an upgrade');
     await late.close();
 
     for (const id of ['consensus-1', 'storage-shard-1'])
