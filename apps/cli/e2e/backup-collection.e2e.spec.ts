@@ -5,7 +5,7 @@ import { type Client, openClient } from '@synod/client';
 import { builtProgram, eventually, type Finished, LoggedProcess } from '@synod/harness';
 import { Layout } from '@synod/records';
 import { rangeOf } from '@synod/routing';
-import type { AnyRecord, Collection } from '@synod/sdk';
+import { type AnyRecord, type Collection, gte } from '@synod/sdk';
 import { namedTarget } from '../src/session';
 import { Place } from './test-cluster';
 
@@ -22,7 +22,7 @@ let beforeTs: bigint;
 
 const run = (line: string): Promise<Finished> =>
   place.synod(line.split(' '), { cwd: place.folder, env: { SYNOD_CERTS_DIR: certsDir } });
-const recordsOf = async (name: string): Promise<AnyRecord[]> => (await synod.collection(name)).find('key').toArray();
+const recordsOf = async (name: string): Promise<AnyRecord[]> => (await synod.collection(name)).find({}).toArray();
 
 async function printed(line: string, expectedCode = 0): Promise<string> {
   const { code, output } = await run(line);
@@ -85,7 +85,7 @@ afterAll(async () => {
 // The tests follow one cluster through its life, in this order.
 describe('the restore of one collection', () => {
   it('brings back the moment before a deletion, and the follower saves the copy', async () => {
-    await orders.find('key', { id: { gte: 900 } }).deleteMany();
+    await orders.find({ id: gte(900) }, { index: 'key' }).deleteMany();
     await savedMoment();
     expect(await printed(`backup restore vault --at ${beforeTs} --collection orders --as orders-before`)).toMatch(
       /^Restored 1500 records of orders as of \S+Z into the collection orders-before\.\n$/,

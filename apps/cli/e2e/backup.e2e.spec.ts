@@ -98,7 +98,7 @@ it('collections come back with their indexes, and with the rights of their users
 
   await using alice = await fresh.connect(login);
   const teas = await alice.collection('teas', declaration);
-  expect((await teas.find('byName', { name: 'green' }).page()).records).toEqual([green]);
+  expect((await teas.find({ name: 'green' }, { index: 'byName' }).page()).records).toEqual([green]);
   await expect(teas.insert({ ...green, id: 2 })).rejects.toMatchObject({ kind: 'already-exists' });
   const prices = await alice.collection('prices', declaration);
   expect(await prices.get({ id: 1 })).toEqual(green);

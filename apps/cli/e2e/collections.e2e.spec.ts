@@ -1,17 +1,19 @@
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { serviceDefinition } from '@synod/messages';
+import { serviceDefinition, type storeV1 } from '@synod/messages';
 import { GrpcChannels } from '@synod/rpc';
-import { type Collection, connect, oneOf, type Synod } from '@synod/sdk';
+import { type Collection, connect, gte, oneOf, type Synod } from '@synod/sdk';
 import { Place, type ReadyLine, REPLICATED_STORE } from './test-cluster';
 
-const { List, Get, Find, Query } = serviceDefinition('synod.collections.v1.Collections');
+const { ListCollections, GetRecord, QueryRecords } = serviceDefinition('synod.store.v1.Store');
 const DEADLINE = { deadlineMs: 60_000 };
 const COUNT = 1_200;
 const orderOf = (id: number) => ({ id, cents: BigInt(id), at: new Date(Date.UTC(2030 + (id % 2), 0)) });
 const jsonOf = (id: number): string =>
   `{"id":${id},"cents":{"$bigint":"${id}"},"at":{"$date":"2031-01-01T00:00:00.000Z"}}`;
 const LATE = '{"at":{"gte":{"$date":"2031-01-01T00:00:00Z"}}}';
+
+type Request = storeV1.Query & Omit<storeV1.QueryRecordsRequest, 'query'>;
 
 const channels = new GrpcChannels();
 let place: Place;
@@ -47,38 +49,24 @@ function fileWith(name: string, text: string): string {
 }
 
 it('gRPC lists, gets and finds, and continues at a cursor of the SDK', async () => {
-  const node = ready.storage[0] as string;
-  expect(await channels.callUnary(node, List, {}, DEADLINE)).toEqual({
-    collections: [
-      {
-        name: 'orders',
-        key: ['id'],
-        indexes: [
-          {
-            name: 'byTime',
-            fields: ['at'],
-            unique: false,
-            ready: true,
-            where: '',
-            ignoreCase: [],
-            descending: [],
-            nullsHigh: [],
-            words: [],
-          },
-        ],
-      },
-    ],
+  const node = ready.coordinators[0] as string;
+  expect(await channels.callUnary(node, ListCollections, {}, DEADLINE)).toMatchObject({
+    collections: [{ name: 'orders', key: ['id'], indexes: [{ name: 'byTime', fields: ['at'] }], buildingIndexes: [] }],
   });
-  const get = (collection: string, key: string) => channels.callUnary(node, Get, { collection, key }, DEADLINE);
+  const get = (collection: string, key: string) => channels.callUnary(node, GetRecord, { collection, key }, DEADLINE);
   expect((await get('orders', '{"id":1}')).record?.json).toBe(jsonOf(1));
   expect((await get('orders', '{"id":-1}')).record).toBeFalsy();
   await expect(get('orders', 'id=1')).rejects.toThrow('key is not JSON');
   await expect(get('nothing', '{}')).rejects.toThrow('does not exist');
-  const { cursor = '' } = await orders.find('byTime', { at: { gte: orderOf(1).at } }).page({ limit: 1 });
+  const { cursor = '' } = await orders.find({ at: gte(orderOf(1).at) }, { index: 'byTime' }).page({ limit: 1 });
   const page = await channels.callUnary(
     node,
-    Find,
-    { collection: 'orders', index: 'byTime', where: LATE, limit: 2, cursor },
+    QueryRecords,
+    {
+      query: { collection: 'orders', index: 'byTime', condition: LATE.replace('gte', '$gte') },
+      limit: 2,
+      after: cursor,
+    },
     DEADLINE,
   );
   expect(page.records.map(({ json }) => json)).toEqual([3, 5].map(jsonOf));
@@ -94,8 +82,10 @@ it('synod collection lists, finds and checks', async () => {
 describe('a condition on any field', () => {
   const SOME = '{"id":{"$oneOf":[1,2,3,4,5]}}';
   const find = (...args: string[]): Promise<string> => printed('find', 'orders', ...args);
-  const query = (request: object) =>
-    channels.callUnary(ready.storage[0] as string, Query, { collection: 'orders', ...request }, DEADLINE);
+  const query = ({ collection = 'orders', condition = '', scan = false, index = '', ...paging }: Request) => {
+    const request = { query: { collection, condition, scan, index }, ...paging };
+    return channels.callUnary(ready.coordinators[0] as string, QueryRecords, request, DEADLINE);
+  };
 
   it('synod collection find sorts, selects, and pages in both directions', async () => {
     const args = [SOME, '--sort', 'at:desc,id', '--select', 'id', '--limit', '2'];
@@ -141,7 +131,7 @@ describe('a condition on any field', () => {
   });
 
   it('gRPC sorts, selects, and pages in both directions from a cursor of the SDK', async () => {
-    const { cursor } = await orders
+    const { cursor = '' } = await orders
       .find({ id: oneOf([1, 2, 3, 4, 5]) }, { sort: { cents: 'desc' } })
       .page({ limit: 3 });
     const request = { condition: SOME, sort: [{ field: 'cents', descending: true }], select: ['id'], limit: 2 };
@@ -202,7 +192,7 @@ it('a copy keeps its unique index, refuses keys of another type, and is dropped 
   expect(await printed(...typed, '--dry-run')).toContain('1 record checked');
   expect(await printed('drop', 'twins')).toContain('confirm with --yes');
   const twins = await synod.collection('twins');
-  expect([(await twins.describe()).indexes, await twins.find('key').count()]).toEqual([[], 1]);
+  expect([(await twins.describe()).indexes, await twins.find({}).count()]).toEqual([[], 1]);
   expect(await printed('drop', 'twins', '--yes')).toContain('Dropped the collection');
   await expect(synod.collection('twins')).rejects.toThrow('does not exist');
 });

@@ -28,7 +28,10 @@ it('a full disk refuses records and declarations, and accepts every way to delet
   await expect(logs.increment({ id: 0 }, { level: 1 })).rejects.toMatchObject({ kind: 'no-space' });
   await expect(synod.collection('more', LOGS)).rejects.toMatchObject({ kind: 'no-space' });
 
-  expect(await logs.find('byLevel', { level: 1 }).deleteMany({ id: 'tidy' })).toEqual({ visited: 2, changed: 2 });
+  expect(await logs.find({ level: 1 }, { index: 'byLevel' }).deleteMany({ id: 'tidy' })).toEqual({
+    visited: 2,
+    changed: 2,
+  });
   expect(await logs.dropIndex('byLevel')).toBe(true);
   expect(await place.synod(['collection', 'drop', 'logs', '--yes'])).toMatchObject({ code: 0 });
   expect(await synod.collections()).toEqual([]);

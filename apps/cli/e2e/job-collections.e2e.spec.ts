@@ -57,7 +57,7 @@ it('the command line narrows the query of a job, and its results are found by an
   const out = await declared('sums');
   const { output } = await place.synod(['mr', 'run', sums, '--where', '{"id":{"$lt":17}}']);
   expect(output).toContain('collection:sums');
-  expect(await out.find('byN').toArray()).toEqual([
+  expect(await out.find({}, { index: 'byN' }).toArray()).toEqual([
     { id: 'c0', n: 12 },
     { id: 'c2', n: 14 },
     { id: 'c1', n: 26 },
@@ -75,15 +75,15 @@ it('a schedule writes its report where the application reads', async () => {
     job: { program: sums, input, output: { collection: 'nightly' } },
   });
   await synod.queues.trigger('report');
-  await until(async () => (await out.find('key').count()) > 0);
-  expect(await out.find('key').toArray()).toEqual([{ id: 'c1', n: 10 }]);
+  await until(async () => (await out.find({}).count()) > 0);
+  expect(await out.find({}).toArray()).toEqual([{ id: 'c1', n: 10 }]);
 });
 
 it('a job whose condition matches nothing succeeds', async () => {
   const out = await declared('empty');
   const input = { collection: 'orders', where: { at: lt(new Date(0)) } };
   await (await synod.jobs.run(sums, { input, output: 'collection:empty' })).done();
-  expect(await out.find('key').count()).toBe(0);
+  expect(await out.find({}).count()).toBe(0);
 });
 
 it('each mistake ends the job with its cause', async () => {

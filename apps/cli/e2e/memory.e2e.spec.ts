@@ -20,7 +20,6 @@ const MACHINE = { SYNOD_MEMORY_MB: '6656' };
 const STORE = serviceDefinition('synod.store.v1.Store');
 const TXN = serviceDefinition('synod.txn.v1.TransactionCoordinator');
 const STORAGE = serviceDefinition('synod.storage.v1.Storage');
-const COLLECTIONS = serviceDefinition('synod.collections.v1.Collections');
 const KV = serviceDefinition('etcdserverpb.KV');
 const KV_STREAM = serviceDefinition('synod.consensus.v1.KvStream').Exchange;
 const { Watch } = serviceDefinition('etcdserverpb.Watch');
@@ -127,11 +126,6 @@ it.each<[Node, string, Request]>([
   ],
   ['storage', 'mutations', filled(request(STORAGE.Mutate, { mutations: [{}] }), 16e6)],
   ['storage', 'requests in a batch', filled(request(STORAGE.Exchange, { requests: [{}] }), 16e6)],
-  [
-    'storage',
-    'objects in a condition',
-    request(COLLECTIONS.Query, { collection: 'articles', condition: emptyObjects }),
-  ],
   ['consensus', 'operations', filled(request(KV.Txn, { success: [{}] }), 2e6)],
   ['consensus', 'requests in a batch', filled(request(KV_STREAM, { requests: [{}] }), 16e6)],
   ['masters', 'inputs', request(SubmitJob, { spec: { inputs: new Array<object>(2e6).fill({}) } })],

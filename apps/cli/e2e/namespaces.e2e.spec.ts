@@ -73,7 +73,7 @@ async function expectOwn(synod: Synod, owner: string): Promise<void> {
   expect(await synod.queues.peek('mail')).toMatchObject([{ data: owner }]);
   expect(await synod.queues.counts('mail')).toMatchObject({ waiting: 1 });
   const orders = await synod.collection('orders');
-  expect([await orders.find({ owner }).count(), await orders.find('key').count()]).toEqual([RECORDS, RECORDS]);
+  expect([await orders.find({ owner }).count(), await orders.find({}).count()]).toEqual([RECORDS, RECORDS]);
 }
 
 beforeAll(async () => {
@@ -137,7 +137,7 @@ it('a job copies a query into a collection of its namespace', async () => {
   const copies = await staging.collection('copies', { key: ['id'] });
   const input = { collection: 'orders', where: { owner: 'staging' } };
   await (await staging.jobs.run(program, { input, output: 'collection:copies' })).done();
-  expect(await copies.find('key').count()).toBe(RECORDS);
+  expect(await copies.find({}).count()).toBe(RECORDS);
   expect((await root.collections()).map(({ name }) => name)).toEqual(['orders']);
 });
 

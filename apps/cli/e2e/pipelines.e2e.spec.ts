@@ -146,7 +146,7 @@ it('a pipeline outlives the whole cluster, repeats no finished stage, and reads 
   writeFileSync(go!, '');
   await place.start(SHAPE);
   expect(await place.synod(['mr', 'watch', id])).toMatchObject({ code: 0 });
-  expect(await report.find('key').toArray()).toEqual(
+  expect(await report.find({}).toArray()).toEqual(
     [1, 2, 10].map((id) => ({ id, at: new Date(id), cents: BigInt(id), total: 13n })),
   );
   expect(readFileSync(calls!, 'utf8')).toBe(callsBefore);

@@ -65,10 +65,10 @@ describe('a cluster with two coordinators', () => {
   });
 
   it('records, watches and jobs follow the header of a namespace, and the services on stored keys refuse it', async () => {
-    const { List, Get, Find, Query } = serviceDefinition('synod.collections.v1.Collections');
     const { Watch, Scan } = serviceDefinition('synod.storage.v1.Storage');
     const { SubmitJob, ListJobs } = serviceDefinition('synod.mapreduce.v1.MapReduce');
     const [storage = ''] = ready.storage;
+    const [coordinator = ''] = ready.coordinators;
     const channels = new GrpcChannels();
     const watched = async (request: object, options: object): Promise<string[]> => {
       const shown: string[] = [];
@@ -92,14 +92,17 @@ describe('a cluster with two coordinators', () => {
         await synod.kv.put('colour', namespace);
         await (await synod.collection('paints', { key: ['id'] })).put({ id: 1, namespace });
         const [paints, record] = [{ collection: 'paints' }, { json: JSON.stringify({ id: 1, namespace }) }];
-        expect(await channels.callUnary(storage, List, {}, options)).toMatchObject({
+        expect(await channels.callUnary(coordinator, STORE.ListCollections, {}, options)).toMatchObject({
           collections: [{ name: 'paints' }],
         });
-        expect(await channels.callUnary(storage, Get, { ...paints, key: '{"id":1}' }, options)).toMatchObject({
+        expect(
+          await channels.callUnary(coordinator, STORE.GetRecord, { ...paints, key: '{"id":1}' }, options),
+        ).toMatchObject({
           record,
         });
-        expect(await channels.callUnary(storage, Find, paints, options)).toMatchObject({ records: [record] });
-        expect(await channels.callUnary(storage, Query, paints, options)).toMatchObject({ records: [record] });
+        expect(await channels.callUnary(coordinator, STORE.QueryRecords, { query: paints }, options)).toMatchObject({
+          records: [record],
+        });
         for (const keys of [{}, { key: Buffer.from('colour') }])
           expect(await watched(keys, options)).toEqual([`colour=${namespace}`]);
         await expect(channels.callUnary(storage, Scan, {}, options)).rejects.toThrow('synod-namespace');

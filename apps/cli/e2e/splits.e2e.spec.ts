@@ -144,7 +144,7 @@ describe('splits in a secure cluster', () => {
         expect(await fresh.synod(['backup', 'restore', at(backup)])).toMatchObject({ code: 0 });
         await using restored = await connect({ endpoints: [fresh.endpoint] });
         expect([await keysOf(restored), await restored.kv.get(MOVED)]).toEqual([KEYS, 'new']);
-        expect(await (await restored.collection('orders')).find('byName').toArray()).toEqual(ORDERS);
+        expect(await (await restored.collection('orders')).find({}, { index: 'byName' }).toArray()).toEqual(ORDERS);
       } finally {
         await fresh.remove();
       }

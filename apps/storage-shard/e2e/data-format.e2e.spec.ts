@@ -8,7 +8,7 @@ import { collectionPrefix, Namespace, ORDERED_PREFIX } from '@synod/messages';
 import { LOGICAL_BITS, readStoreState } from '@synod/metadata';
 import { STORE_VERSION } from '@synod/runtime';
 import { rangeOf } from '@synod/routing';
-import { asc, desc, hasWords, some } from '@synod/sdk';
+import { asc, desc, equals, hasWords, some } from '@synod/sdk';
 import { type KeptSample, keptSamples, sha256, unpack } from '../src/testing/kept-samples';
 
 const NODES = [
@@ -122,9 +122,10 @@ async function expectShop({ shop }: KeptSample): Promise<void> {
   for (const { key, expiresAt } of keys) expect(expiresAt !== undefined).toBe(!key.startsWith('till/'));
 
   const items = await opened.collection('items');
-  expect(await items.find('key').toArray()).toEqual(shop.records);
+  expect(await items.find({}).toArray()).toEqual(shop.records);
   expect(await items.check()).toEqual({ records: shop.records.length, entries: 1, problems: [] });
-  expect(await items.find('byName', { name: 'TEA' }).toArray()).toEqual(shop.records.slice(-1));
+  const tea = { name: equals('TEA', { ignoreCase: true }), state: 'open' };
+  expect(await items.find(tea, { index: 'byName' }).toArray()).toEqual(shop.records.slice(-1));
   await expect(items.insert({ id: -1, name: 'tea', state: 'open' })).rejects.toMatchObject({ kind: 'already-exists' });
   if (shop.posts !== undefined) await expectPosts(opened, shop.posts);
 

@@ -15,7 +15,6 @@ import { StorageNode } from './node/storage-node';
 import { exposeNode } from './node/node-metrics';
 import { exposeStore } from './maintenance/disk/store-metrics';
 import { OutageLog } from './maintenance/disk/outage-log';
-import { COLLECTIONS_SERVICE, collectionsService } from './node/collections-service';
 import { storageService } from './node/service';
 
 // `synod backup save --data-dir` reads the folders of stopped nodes.
@@ -101,9 +100,6 @@ export async function startStorageShard(context: ServiceContext): Promise<Runnin
 
     const handlers = { ...storageService(shards, guard), ...activityService(shards.replicas.hosts, hotKeys, guard) };
     clients.addService(SERVICE, handlers, { identify: identifyWith(guard, SERVICE) });
-    clients.addService(COLLECTIONS_SERVICE, collectionsService(shards, guard), {
-      identify: identifyWith(guard, COLLECTIONS_SERVICE),
-    });
     clients.addService(ACCOUNTS_SERVICE, accountsService(shards, guard), {
       identify: identifyWith(guard, ACCOUNTS_SERVICE),
     });

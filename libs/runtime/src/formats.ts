@@ -37,21 +37,20 @@ export const FORMATS = {
   requestRows: 1,
   /**
    * Keys and values of a collection, which clients write. Its definition carries the number for all its rows.
-   * 2: its restore is unfinished. 3: an index has `where` or `ignoreCase`. 4: an index has words, directions, `hasWords` or `some`,
-   * or is being built over arrays of objects. Every other collection keeps format 1.
+   * 2: its restore may be unfinished. 3: an index may have `where` or `ignoreCase`. 4: also words, directions, `hasWords` or `some`.
    */
   collectionRows: 4,
   /** Rule that divides a text into words. The word indexes of `collectionRows` 4 follow rule 1. */
   wordRule: 1,
   /** Prefixes of the keys and collections of a namespace, which clients write. Another layout would get other prefixes. */
   namespaceKeys: 1,
-  /** Cursor of a list or a query, which applications keep. 2: stays valid when a bound moves. A list without bounds keeps format 1. */
+  /** Cursor of a list, which applications keep. 2: stays valid when a bound moves. A list without bounds keeps format 1. */
   listCursor: 2,
-  /** Cursor of a query with a condition. A query that names its index has the cursors of a list. */
+  /** Cursor of a query. A query also reads the cursor of a list of its index; see `stored-range.ts` in @synod/records. */
   queryCursor: 1,
   /**
    * Export of a collection that begins with its declaration. An export without that line carries no number.
-   * 2: an index has `where` or `ignoreCase`. 3: an index needs `collectionRows` 4. Every other export keeps format 1.
+   * 2: an index may have `where` or `ignoreCase`. 3: also the options of `collectionRows` 4.
    */
   collectionExport: 3,
   /** Table file of a store. 2: compressed blocks. */

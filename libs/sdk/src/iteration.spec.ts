@@ -18,10 +18,10 @@ const ITERATIONS: Record<string, Open> = {
   'kv.watch': ({ kv }, _, options) => kv.watch('k', { snapshot: true, ...options }),
   'a quiet kv.watch': ({ kv }, _, options) => kv.watch('k', { progress: true, ...options }),
   'collection.watch': (_, things, options) => things.watch({}, { snapshot: true, ...options }),
-  'query.live': (_, things, options) => things.find('key').live(options),
-  'query.liveCount': (_, things, options) => things.find('key').liveCount(options),
-  'query.entries': (_, things, options) => things.find('key').entries(options),
-  'a query': (_, things) => things.find('key'),
+  'query.live': (_, things, options) => things.find({}).live(options),
+  'query.liveCount': (_, things, options) => things.find({}).liveCount(options),
+  'query.entries': (_, things, options) => things.find({}).entries(options),
+  'a query': (_, things) => things.find({}),
 };
 
 async function filled(): Promise<{ client: MemoryClient; things: Collection }> {
@@ -70,7 +70,7 @@ it('a transaction commits after it has left loops during their reads', async () 
   const { client, things } = await filled();
   const { synod, time } = client;
   const committing = synod.transaction(async (tx) => {
-    for (const loop of [tx.entries('{k}'), things.in(tx).find('key')]) {
+    for (const loop of [tx.entries('{k}'), things.in(tx).find({})]) {
       const iterator = loop[Symbol.asyncIterator]();
       expect(await Promise.all([iterator.next(), iterator.return?.()])).toEqual([DONE, DONE]);
     }

@@ -47,10 +47,8 @@ export type {
   DerivedFields,
   DerivedInput,
   DerivedRecord,
-  FieldRange,
   IndexDeclaration,
   IndexDeclarations,
-  IndexFields,
   LiteralHint,
   Query,
   QueryWrites,
@@ -66,7 +64,6 @@ export type {
   UncheckedCondition,
   UniqueValues,
   UpdateManyOptions,
-  Where,
   Widened,
 } from './api/collections';
 export type {

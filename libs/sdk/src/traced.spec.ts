@@ -21,8 +21,8 @@ it('a traced collection names itself and each operation, also in a transaction, 
     await synod.snapshot((now) => things.in(now).find({ word: 'secret' }).first());
     await synod.transaction((tx) => things.in(tx).insert({ id: 2 }));
     const ids = [];
-    for await (const { id } of things.find('key')) ids.push(id);
-    return [things.name, ids, await things.find('key').count()];
+    for await (const { id } of things.find({})) ids.push(id);
+    return [things.name, ids, await things.find({}).count()];
   };
   expect(await client.time.until(use(), 60_000_000)).toEqual(['things', [1, 2], 2]);
   expect(names).toEqual([

@@ -87,8 +87,8 @@ export function values(tx: Transaction): void {
   issues.find({ labels: ['bug'] });
   // @ts-expect-error a text for a number
   issues.find({ 'comments.likes': 'a' });
-  // @ts-expect-error no such index
-  issues.find('byOwenr');
+  // @ts-expect-error the name of an index is no condition
+  issues.find('byOwner');
 }
 
 export async function operators(statuses: Issue['status'][]): Promise<void> {
@@ -237,7 +237,6 @@ export async function typeArgument(): Promise<void> {
   await typed.get({ id: 'a' });
   // @ts-expect-error a collection that knows its key still needs it
   await issues.get({ title: 'a' });
-  typed.find('byOwner', { owner: 'ada' });
   typed.find({ status: 'open' }, { index: 'byOwner' });
   // @ts-expect-error no such status
   typed.find({ status: 'opne' });

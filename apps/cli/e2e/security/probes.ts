@@ -334,15 +334,6 @@ function storeProbes({ clusterId, readTs, transaction, shard }: Fixtures) {
         ],
       },
     },
-    'synod.collections.v1.Collections': {
-      at: 'storage-shard',
-      methods: {
-        List: root({}),
-        Get: root({ collection: absent, key: '{}' }),
-        Find: root({ collection: absent }),
-        Query: root({ collection: absent }),
-      },
-    },
     'synod.txn.v1.TransactionCoordinator': {
       at: 'txn-coordinator',
       methods: {
@@ -402,6 +393,7 @@ function plainProbes() {
         ListKeys: [...root({}, { prefix: 'ann' }), ...only(STORE_USERS, { prefix: 'ann/' })],
         DeclareCollection: root({ collection }),
         WriteRecord: root({ write: { collection, put: '{}' } }, { requestId, write: { collection, put: '{}' } }),
+        ListCollections: root({}),
         GetRecord: root(record),
         QueryRecords: root({ query }),
         CountRecords: root({ query }),

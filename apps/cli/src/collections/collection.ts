@@ -66,7 +66,7 @@ function exportRecords(name: string, options: EndpointOptions & { readonly decla
         if (index.state !== 'ready') warn(`the index ${index.name} is still being built, and is left out`);
       await print(formatDeclaration({ key, indexes: indexes.filter(({ state }) => state === 'ready') }));
     }
-    for await (const entry of collection.find('key').entries()) await print(formatRecordLine(entry));
+    for await (const entry of collection.find({}, { index: 'key' }).entries()) await print(formatRecordLine(entry));
   });
 }
 

@@ -1,5 +1,6 @@
 import {
   type Fields,
+  indexSearchOf,
   lossIn,
   type OptionWords,
   parseOperators,
@@ -85,7 +86,7 @@ async function find(
   if (options.count === true && options.reverse === true) warn('--reverse has no effect on --count');
   await withClient(
     options,
-    async (synod) => withAdviceIn(FLAGS, printResult(queryIn(await synod.collection(name)), report, options)),
+    async (synod) => withAdviceIn(FLAGS, printResult(await queryIn(await synod.collection(name)), report, options)),
     { warn: (text) => warn(rewordAdvice(text, FLAGS)) },
   );
 }
@@ -95,15 +96,16 @@ function parseQuery(
   first: string | undefined,
   values: string | undefined,
   options: FindOptions,
-): (collection: Collection) => RecordQuery<Fields> {
-  const flag = (['sort', 'select', 'scan', 'index'] as const).find((each) => options[each] !== undefined);
-  // A command without a condition reads the key by name, so that the cursors of release 0.3.0 stay valid.
-  const namesIndex = first === undefined ? flag === undefined : !/^\s*[{['"]/.test(first);
-  if (namesIndex) {
+): (collection: Collection) => RecordQuery<Fields> | Promise<RecordQuery<Fields>> {
+  if (first !== undefined && !/^\s*[{['"]/.test(first)) {
+    const flag = (['sort', 'select', 'scan', 'index'] as const).find((each) => options[each] !== undefined);
     if (flag !== undefined)
       throw new UsageError(`--${flag} needs a JSON condition after the collection's name; name an index with --index`);
     const where = exactly(values ?? '{}', (text) => parseRecord(text, 'the condition'));
-    return (collection) => collection.find(first ?? 'key', where);
+    return async (collection) => {
+      const search = indexSearchOf(await collection.describe(), first, where);
+      return collection.find(search.condition as RecordCondition<Fields>, search.options);
+    };
   }
   if (values !== undefined)
     throw new UsageError('pass one condition, in single quotes; name an index with --index, and fields with --select');

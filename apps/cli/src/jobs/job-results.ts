@@ -39,7 +39,7 @@ async function printKeys({ kv }: Synod, prefix: string): Promise<void> {
 
 async function printRecords(synod: Synod, name: string): Promise<void> {
   const collection = await synod.collection(name);
-  for await (const { record } of collection.find('key').entries()) await print(`${stringifyRecord(record)}\n`);
+  for await (const { record } of collection.find({}, { index: 'key' }).entries()) await print(`${stringifyRecord(record)}\n`);
 }
 
 async function printFiles(job: JobOutput): Promise<void> {

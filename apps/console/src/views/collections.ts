@@ -3,6 +3,7 @@ import type { Client } from '@synod/client';
 import { LOGICAL_BITS } from '@synod/metadata';
 import {
   type Fields,
+  indexSearchOf,
   type OptionWords,
   parseOperators,
   parseRecord,
@@ -31,7 +32,7 @@ export const FORM_FIELDS: OptionWords = { scan: 'tick "Allow a scan"', index: (n
 
 export async function listRecords(synod: Client, request: RequestOf<'records'>): Promise<ResultOf<'records'>> {
   const collection = await synod.collection(request.collection);
-  const query = queryOf(collection, request);
+  const query = await queryOf(collection, request);
   const page = { limit: PAGE_ROWS, reverse: request.reverse, after: request.from, timeoutMs: QUERY_MS };
   const [{ key }, { records, cursor }] = await Promise.all([
     collection.describe(),
@@ -51,15 +52,13 @@ export async function listRecords(synod: Client, request: RequestOf<'records'>):
 }
 
 export async function countRecords(synod: Client, request: RecordQuery): Promise<ResultOf<'recordCount'>> {
-  const collection = await synod.collection(request.collection);
-  return { count: await queryOf(collection, request).count({ limit: COUNTED_RECORDS_MAX, timeoutMs: QUERY_MS }) };
+  const query = await queryOf(await synod.collection(request.collection), request);
+  return { count: await query.count({ limit: COUNTED_RECORDS_MAX, timeoutMs: QUERY_MS }) };
 }
 
 export async function explainRecords(synod: Client, request: RecordQuery): Promise<ResultOf<'recordPlan'>> {
-  const { reads, sortedInMemory, advice } = await queryOf(
-    await synod.collection(request.collection),
-    request,
-  ).explain();
+  const query = await queryOf(await synod.collection(request.collection), request);
+  const { reads, sortedInMemory, advice } = await query.explain();
   return {
     reads: reads.map(({ index, ranges, filter }) => ({
       index,
@@ -109,10 +108,11 @@ export async function saveRecord(synod: Client, request: RequestOf<'saveRecord'>
   }
 }
 
-export function queryOf(collection: Collection, request: RecordQuery): Query<Fields> {
+export async function queryOf(collection: Collection, request: RecordQuery): Promise<Query<Fields>> {
   if ('where' in request) {
     const where: Fields = Object.fromEntries(request.where.map(([field, typed]) => [field, conditionOf(typed)]));
-    return collection.find(request.index, where);
+    const search = indexSearchOf(await collection.describe(), request.index, where);
+    return collection.find(search.condition as RecordCondition<Fields>, search.options);
   }
   const { condition, sort, scan, index } = request;
   return collection.find(parseOperators(condition.trim() || '{}') as RecordCondition<Fields>, {

@@ -20,7 +20,7 @@ export async function totalRecords(
     // One more group tells that the table is incomplete.
     limit: Math.min(ifTyped(limit, limitIn) ?? Infinity, SHOWN_GROUPS_MAX + 1),
   };
-  const query = queryOf(await synod.collection(request.collection), request);
+  const query = await queryOf(await synod.collection(request.collection), request);
   const totals = await withAdviceIn(FORM_FIELDS, query.aggregate({ ...report, timeoutMs: QUERY_MS }));
   const { columns, rows } = totalsTable(report, totals.slice(0, SHOWN_GROUPS_MAX));
   return {

@@ -1,4 +1,6 @@
-import type { storeV1 } from '@synod/messages';
+import { Rights, type User } from '@synod/access';
+import { guardOn, tenant } from '@synod/access/testing';
+import { collectionPrefix, type storeV1 } from '@synod/messages';
 import { onBench, refusal, type StoreBench } from './testing/store-bench';
 
 const collection = 'books';
@@ -168,5 +170,51 @@ it(
     expect((await write({ key, upsert: '{"address.city":"Rome"}' })).written?.json).toBe(
       JSON.stringify({ ...record, 'address.city': 'Rome' }),
     );
+  }),
+);
+
+it(
+  'ListCollections shows the collections of its namespace as they can be declared, and their unfinished builds',
+  onBench(async (bench) => {
+    const { call, synod } = bench;
+    expect(await call('ListCollections', {})).toEqual({ collections: [] });
+    await declare(bench, { id: 1, isbn: 'a' });
+    const byName = {
+      name: 'byName',
+      fields: ['name'],
+      where: '{"gone":null}',
+      ignoreCase: ['name'],
+      descending: ['name'],
+    };
+    await call('DeclareCollection', { collection: 'authors', key: ['id'], indexes: [byName] });
+    await call('DeclareCollection', { collection: 'drafts', key: ['id'] }, { namespace: 'staging' });
+    const onProgress = (): never => {
+      throw new Error('stopped');
+    };
+    const building = synod.collection(collection, { key: ['id'], indexes: { byYear: ['year'] } }, { onProgress });
+    await expect(building).rejects.toThrow('stopped');
+    const { collections } = await call('ListCollections', {});
+    expect(collections).toMatchObject([
+      { name: 'authors', key: ['id'], indexes: [byName], buildingIndexes: [], restoring: false },
+      { name: 'books', indexes: [{ name: 'byIsbn', unique: true }, { name: 'byYear' }], buildingIndexes: ['byYear'] },
+    ]);
+    for (const { name, key, indexes } of collections)
+      await call('DeclareCollection', { collection: name, key, indexes });
+    expect((await call('ListCollections', {}, { namespace: 'staging' })).collections).toMatchObject([
+      { name: 'drafts' },
+    ]);
+  }),
+);
+
+it(
+  'ListCollections shows only the collections that its caller may read',
+  onBench(async (bench) => {
+    const { call } = bench;
+    for (const name of ['books', 'secrets']) await call('DeclareCollection', { collection: name, key: ['id'] });
+    const rights = new Rights([{ kind: 'store', prefix: collectionPrefix('books'), use: 'read' }]);
+    const users: User[] = [{ kind: 'user', name: 'ada', rights }, tenant('bob')];
+    bench.guard = guardOn(bench.cluster.ports('guard:0'), users);
+    expect((await call('ListCollections', {}, { user: 'ada' })).collections).toMatchObject([{ name: 'books' }]);
+    expect(await refusal(call('ListCollections', {}, { user: 'bob' }))).toMatch(/^permission-denied/);
   }),
 );

@@ -44,32 +44,6 @@ export interface RecordWriteStep extends Step<storeV1.Written> {
   readonly runAlone: Plan<storeV1.Written>;
 }
 
-export function declareCollection(
-  { collection, key, indexes }: storeV1.DeclareCollectionRequest__Output,
-  rights: CallRights,
-): Plan<storeV1.DeclareCollectionResponse> {
-  rights.checkCollection('write', collection);
-  for (const [at, { fields, ignoreCase, descending, nullsHigh }] of indexes.entries()) {
-    const known = new Set(fields);
-    for (const [option, list] of Object.entries({ ignore_case: ignoreCase, descending, nulls_high: nullsHigh })) {
-      const other = list.find((field) => !known.has(field));
-      if (other !== undefined)
-        throw invalid(`indexes[${at}].${option} names ${JSON.stringify(other)}, which is not among its fields`);
-    }
-  }
-  const byName = Object.fromEntries(
-    indexes.map(({ name, fields, unique, where, ignoreCase, descending, nullsHigh, words }) => [
-      name,
-      { fields, unique, where, ignoreCase, descending, nullsHigh, ...(words.length > 0 && { words }) },
-    ]),
-  );
-  if (Object.keys(byName).length < indexes.length) throw invalid('two indexes have the same name');
-  return async (call) => {
-    await call.synod.collection(collection, { key, indexes: byName }, call.limits());
-    return {};
-  };
-}
-
 export function getRecord(
   { collection: name, key: text }: storeV1.RecordKey__Output,
   rights: CallRights,

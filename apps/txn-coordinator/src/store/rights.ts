@@ -1,6 +1,6 @@
 import type { Effect, KeyUse, Permit } from '@synod/access';
 import { queueKeys } from '@synod/client';
-import type { Footprint, Namespace } from '@synod/messages';
+import { type Footprint, type Namespace, ORDERED_PREFIX } from '@synod/messages';
 import { Layout } from '@synod/records';
 import { prefixEnd } from '@synod/runtime';
 
@@ -32,6 +32,13 @@ export class CallRights {
     const { prefix } = Layout.in(this.namespace, name);
     this.checkAll(use, prefix);
     if (use === 'write') this.checkAll('read', prefix);
+  }
+
+  /** Returns the prefixes of the collections that the caller may read; undefined for all. A caller without any is refused. */
+  readableCollections(): Buffer[] | undefined {
+    const prefixes = this.permit.user?.rights.collectionPrefixes();
+    this.checkAll('read', prefixes?.[0] ?? Buffer.from(ORDERED_PREFIX));
+    return prefixes;
   }
 
   /** @param use `append` is a write that reads nothing */

@@ -2,6 +2,7 @@ import { type Guard, guardedService, type GuardedMethods } from '@synod/access';
 import { CLIENT_METHODS, Namespace, serviceDefinition, type ServiceTypes } from '@synod/messages';
 import type { ServiceHandlers } from '@synod/rpc';
 import { originOfCall } from '@synod/runtime';
+import { declareCollection, listCollections } from './collections';
 import { explaining } from './errors';
 import { execute } from './execute';
 import type { StoreHost } from './host';
@@ -10,7 +11,7 @@ import { locate } from './locate';
 import { acknowledgeStep, configureQueue, enqueueStep, extend, failStep, getQueue, getResult, take } from './messages';
 import { parsedBytesOf } from './parsed-size';
 import { type Plan, required, type Step } from './plan';
-import { countRecords, declareCollection, getRecord, queryRecords, writeRecordStep } from './records';
+import { countRecords, getRecord, queryRecords, writeRecordStep } from './records';
 import { encodeAnswer, type Method, Once } from './request-ids';
 import { CallRights } from './rights';
 import { aggregateRecords, reportRecords } from './totals';
@@ -26,6 +27,7 @@ const PLANNERS: {
   Execute: execute,
   ListKeys: listKeys,
   DeclareCollection: declareCollection,
+  ListCollections: listCollections,
   WriteRecord: ({ write }, rights, once) =>
     single(writeRecordStep(required(write, 'write'), rights), once, (written) => ({ written })),
   GetRecord: getRecord,

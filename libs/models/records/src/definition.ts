@@ -189,7 +189,7 @@ export function checkSameKey(collection: string, stored: Declaration, declared: 
   });
 }
 
-export function checkSameIndex(collection: string, stored: DeclaredIndex, declared: DeclaredIndex): void {
+function checkSameIndex(collection: string, stored: DeclaredIndex, declared: DeclaredIndex): void {
   if (shapeText(stored) === shapeText(declared) && hasSameRecords(stored, declared)) return;
   const [was, is] = [stored, declared].map((index) => shapeText(index) + (index.where ? ` where ${index.where}` : ''));
   const problem = `its index ${stored.name} is ${was}, but ${is} is declared; give the new index another name`;

@@ -1,8 +1,10 @@
-import { decodeDefinition, encodeDefinition, type Index, lacksArrayMarks } from './definition';
-import { recordOf } from './layout';
+import { CollectionReader } from './collection-reader';
+import { encodeDefinition, type Index } from './definition';
+import { Layout, recordOf } from './layout';
 import { readPage } from './queries/page';
 import type { Fields } from './record-json';
 import { ArrayCollection } from './testing/array-collection';
+import { mutationOf } from './write-plan';
 
 async function idsOf(things: ArrayCollection, where: Fields, options?: object) {
   const { rows } = await readPage(things, things.plan(where, options), {
@@ -38,10 +40,15 @@ it('equal values of a descending index come with the highest key first', async (
   expect(await idsOf(things, {}, { sort: { pinned: 'asc', at: 'desc' } })).toEqual([2, 1, 3]);
 });
 
-it('an index that is being built is stored with the mark that release 0.5.0 needs', () => {
+it('a write during a build without the mark of arrays needs a transaction', () => {
   const index: Index = { id: 1, name: 'byMember', fields: ['members.user'], unique: false, state: 'building' };
-  const unmarked = { key: ['id'], indexes: [index], nextId: 2 };
-  const stored = decodeDefinition('things', encodeDefinition(unmarked));
-  expect(stored.indexes).toEqual([{ ...index, entersArrays: true }]);
-  expect([unmarked, stored].map(lacksArrayMarks)).toEqual([true, false]);
+  const definition = { key: ['id'], indexes: [index], nextId: 2 };
+  const layout = new Layout('things');
+  const deletionUnder = (value: Buffer): unknown => {
+    const reader = new CollectionReader(layout);
+    reader.definitionIn({ value, version: 1n });
+    return mutationOf({ layout, reader }, layout.recordPlace(['id'], { id: 1 }), undefined, { draft: undefined });
+  };
+  expect(deletionUnder(Buffer.from(JSON.stringify({ format: 1, ...definition })))).toBeUndefined();
+  expect(deletionUnder(encodeDefinition(definition))).toBeDefined();
 });

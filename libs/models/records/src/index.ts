@@ -17,7 +17,6 @@ export {
   asDropping,
   checkName,
   checkNotRestoring,
-  checkSameIndex,
   checkSameKey,
   type Declaration,
   type DeclaredIndex,
@@ -71,7 +70,8 @@ export { restrictionOf } from './conditions/implication';
 // Plans.
 export { ALL_RECORDS, type Query, queryOf } from './plans/query';
 export { type Search, searchOf } from './plans/search';
-export { namedQueryOf } from './plans/named-query';
+export { indexSearchOf } from './plans/index-search';
+export { storedRangeOf } from './plans/stored-range';
 export { type Choice, chosenPlan, hasFilter, keepsPositions, type Plan, planOf, sortsInMemory } from './plans/planner';
 export { type Position, positionIn } from './plans/positions';
 export type { Explanation } from './plans/explain';

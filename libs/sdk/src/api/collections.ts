@@ -165,31 +165,6 @@ export interface RecordEntry<T> {
   readonly expiresAt: Date | undefined;
 }
 
-/** Range of one field. It matches only values of the type of its bounds, and so never null. */
-export interface FieldRange<V> {
-  readonly gt?: V | undefined;
-  readonly gte?: V | undefined;
-  readonly lt?: V | undefined;
-  readonly lte?: V | undefined;
-  /** Beginning of a text. Cannot be combined with the other bounds. */
-  readonly startsWith?: (V extends string ? string : never) | undefined;
-}
-
-/** Values for the leading fields of an index, and optionally a range for the next field. */
-export type Where<T, Fields> = Fields extends readonly [infer First extends string, ...infer Rest extends string[]]
-  ? | ({ readonly [F in First]?: FieldRange<NonNullable<FieldValue<T, F>>> } & { readonly [F in Rest[number]]?: never })
-    | ({ readonly [F in First]: FieldValue<T, F> } & Where<T, Rest>)
-  : Fields extends readonly []
-    ? unknown
-    : Readonly<AnyRecord>;
-
-/** Fields of the index `Name`. */
-export type IndexFields<K, I, Name> = Name extends 'key'
-  ? K
-  : I[Name & keyof I] extends { readonly fields: infer Fields }
-    ? Fields
-    : I[Name & keyof I];
-
 /** Values for all fields of the key, or of one unique index. */
 export type UniqueValues<T, K extends readonly string[], I> =
   | RecordKey<T, K>
@@ -401,17 +376,6 @@ export interface RecordReads<T, K extends readonly string[], I, Options = unknow
   ): RecordQuery<IncludingRecord<SelectedRecord<T, Selected>, Included>, unknown, T> & Writes;
 }
 
-// The compiler tries the overload of a second declaration first, and explains the failure of the one that it tried last. So an error names
-// the mistake in a condition, while `Parameters` and `ReturnType` still see the overload of release 0.3.0.
-/** They include the deprecated queries by the name of an index. */
-export interface RecordReads<T, K extends readonly string[], I> {
-  /**
-   * Returns a query of an index, or of `key`. Nothing is read yet.
-   * @deprecated Pass a condition, as in `find({ city }, { index: 'byCity' })`. This form reads any object as a range, also one from a request.
-   */
-  find<Name extends (keyof I & string) | 'key'>(index: Name, where?: Where<T, IndexFields<K, I, Name>>): RecordQuery<T>;
-}
-
 /** Committed write of one record. A record that expires is reported as deleted. */
 export type RecordChange<T, K extends readonly string[]> = {
   readonly key: RecordKey<T, K>;
@@ -508,19 +472,6 @@ export interface Collection<
   dropIndex(name: string, options?: CallOptions): Promise<boolean>;
   /** Removes the collection with all its records. If the call fails, call it again. */
   drop(options?: CallOptions): Promise<void>;
-}
-
-// A second declaration, as for `RecordReads`.
-/** It also takes the deprecated queries by the name of an index. */
-export interface Collection<T, K extends readonly string[], I, Input> {
-  /**
-   * Returns a query of an index, or of `key`. Nothing is read yet.
-   * @deprecated Pass a condition, as in `find({ city }, { index: 'byCity' })`. This form reads any object as a range, also one from a request.
-   */
-  find<Name extends (keyof I & string) | 'key'>(
-    index: Name,
-    where?: Where<T, IndexFields<K, I, Name>>,
-  ): Query<T, Input>;
 }
 
 /** Calls of `Synod` that open collections. */

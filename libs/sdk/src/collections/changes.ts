@@ -1,5 +1,5 @@
 import { Namespace } from '@synod/messages';
-import { type Condition, type Fields, namedQueryOf, recordOf, RECORDS, restrictionOf } from '@synod/records';
+import { type Condition, type Fields, isOperator, queryOf, recordOf, RECORDS, restrictionOf } from '@synod/records';
 import type { RecordChange, RecordWatch } from '../api/collections';
 import type { KeyChange } from '../api/watches';
 import { checkFields } from '../arguments';
@@ -8,17 +8,18 @@ import { watchOf } from '../store/watch';
 import type { Context } from './context';
 
 /** Implements `Collection.watch`. */
-export function watchRecords(context: Context, key: unknown, options: unknown = {}): RecordWatch<Fields, string[]> {
+export function watchRecords(context: Context, key: unknown = {}, options: unknown = {}): RecordWatch<Fields, string[]> {
   const { store, calls, pageRows, layout, declared } = context;
   checkFields(options, 'options', ['after', 'snapshot', 'progress', 'signal', 'timeoutMs']);
-  const { condition, named } = namedQueryOf(layout, 'key', key);
-  if (leadingValues(declared.key, condition).length < named.fields.size)
+  const { condition } = queryOf(layout, key);
+  const values = Object.values(key as Fields);
+  if ([key, ...values].some(isOperator) || leadingValues(declared.key, condition).length < values.length)
     throw layout.error(
       'invalid-argument',
       `a watch takes values for leading fields of the key (${declared.key.join(', ')}), and then its options`,
     );
   // The keys of a collection have their namespace already.
-  const stored = prefixOf(context, condition, declared.key);
+  const stored = prefixOf(context, condition);
   const watch = watchOf(store.watches, calls, pageRows, Namespace.DEFAULT.keys, stored, options);
   const changeOf = ({ keyBytes, bytes, version }: KeyChange): RecordChange<Fields, string[]> => {
     const change = { key: layout.keyFields(declared.key, layout.placeOf(keyBytes as Buffer)), version };
@@ -34,9 +35,9 @@ export function watchRecords(context: Context, key: unknown, options: unknown = 
   };
 }
 
-/** Returns the prefix of all records that can match a condition, judged by some leading fields of the key. */
-export function prefixOf({ layout, declared }: Context, condition: Condition, fields: readonly string[]): Buffer {
-  return layout.keyAt(layout.checkSize(RECORDS + leadingValues(fields, condition).join(''), 'the key', declared.key));
+/** Returns the prefix of all records that can match a condition, judged by the leading fields of the key. */
+export function prefixOf({ layout, declared: { key } }: Context, condition: Condition): Buffer {
+  return layout.keyAt(layout.checkSize(RECORDS + leadingValues(key, condition).join(''), 'the key', key));
 }
 
 function leadingValues(fields: readonly string[], condition: Condition): string[] {

@@ -19,7 +19,7 @@ import { watchRecords } from './changes';
 import { type Context, hasKind } from './context';
 import { liveCounts, livePages } from './live';
 import { begin, beginSteps } from './options';
-import { ScopedQuery } from './query';
+import { type Found, ScopedQuery } from './query';
 import { ScopedRecords } from './records';
 import { CONTEXT } from './relations/target';
 import { ownScope, type TransactionScope, transactionScope } from './scope';
@@ -51,8 +51,8 @@ export class StoredCollection extends ScopedRecords implements Collection {
     return this.context;
   }
 
-  override find(first: unknown, second?: unknown): StoredQuery {
-    return new StoredQuery(this.context, this.scope, first, second);
+  override find(condition: unknown, options?: unknown): Found<StoredQuery> {
+    return new StoredQuery(this.context, this.scope, condition, options) as Found<StoredQuery>;
   }
 
   in(tx: unknown): TransactionRecords {
@@ -140,8 +140,8 @@ export class StoredQuery extends ScopedQuery implements Query<Fields> {
 }
 
 class TransactionRecords extends ScopedRecords<TransactionScope> {
-  override find(first: unknown, second?: unknown): TransactionQuery {
-    return new TransactionQuery(this.context, this.scope, first, second);
+  override find(condition: unknown, options?: unknown): Found<TransactionQuery> {
+    return new TransactionQuery(this.context, this.scope, condition, options) as Found<TransactionQuery>;
   }
 }
 

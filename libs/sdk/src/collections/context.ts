@@ -1,5 +1,5 @@
 import type { Namespace } from '@synod/messages';
-import { checkSameIndex, type Fields, type OpenCollection, type Plan } from '@synod/records';
+import type { Fields, OpenCollection } from '@synod/records';
 import { type Call, SynodError, type WaitPorts } from '@synod/runtime';
 import { SnapshotView, type StoreClient } from '@synod/store-client';
 import type { RecordSchema } from '../api/collections';
@@ -42,14 +42,6 @@ export async function inSnapshot<T>(
 ): Promise<T> {
   const readTs = await store.timestamps.nextFor(nextCall());
   return store.holds.during(readTs, () => read(new SnapshotView(store.reader, readTs, nextCall)));
-}
-
-/** Checks the index of a query by name. Another process may have dropped it, and given its name to a different one. */
-export function checkedPlan({ layout, declared }: Context, plan: Plan): Plan {
-  const index = plan.query.named && plan.sources[0]?.index;
-  const expected = index && declared.indexes.find(({ name }) => name === index.name);
-  if (index && expected) checkSameIndex(layout.name, index, expected);
-  return plan;
 }
 
 /** Warns once about a use that keeps its meaning, but is probably a mistake. */

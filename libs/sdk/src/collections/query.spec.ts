@@ -1,4 +1,5 @@
 import { inMemory, numbered } from '../testing/memory-collections';
+import { anyOf, gte, oneOf } from './operators';
 
 const UNIQUE_N = { indexes: { byN: { fields: ['n'], unique: true }, byOwner: ['owner'] } };
 
@@ -25,33 +26,37 @@ it(
 );
 
 it(
-  'first and bulk writes refuse the condition {}, and lists warn once',
+  'find refuses the name of an index, and shows the form with a condition',
   inMemory(async (client) => {
-    const query = (await client.things(UNIQUE_N, numbered(2))).find('byN', { n: {} });
-    for (const call of [() => query.first(), () => query.updateMany({ a: 1 }), () => query.deleteMany({ all: true })])
-      await expect(call()).rejects.toThrow('"n" is {}');
-    expect([await query.toArray(), await query.count()]).toEqual([numbered(2), 2]);
-    expect(client.warnings).toEqual([expect.stringContaining('"n" is {}')]);
+    const things = await client.things(UNIQUE_N);
+    const advice = "write find({ city: 'Oslo', age: gte(18) }, { index: 'byCity' })";
+    expect(() => things.find('key' as never)).toThrow(advice);
+    expect(() => things.find('byN' as never, { n: 1 } as never)).toThrow(advice);
+    const inSnapshot = client.synod.snapshot((past) =>
+      things
+        .in(past)
+        .find('byN' as never)
+        .count(),
+    );
+    await expect(inSnapshot).rejects.toThrow(advice);
   }),
 );
 
 it(
-  'find refuses options',
+  'find refuses a third argument',
   inMemory(async (client) => {
     const things = await client.things();
     // @ts-expect-error no third argument
-    expect(() => things.find('key', {}, { limit: 1 })).toThrow(/takes no argument 3/);
+    expect(() => things.find({}, {}, { limit: 1 })).toThrow(/takes no argument 3/);
   }),
 );
 
 it(
-  'an undefined bound is left out, with one warning in bulk writes',
+  'a watch takes only values for the leading fields of the key',
   inMemory(async (client) => {
-    const query = (await client.things(UNIQUE_N, numbered(3))).find('byN', { n: { gte: 1, lt: undefined } });
-    expect([await query.count(), client.warnings]).toEqual([2, []]);
-    await query.updateMany({ a: 1 });
-    expect(await query.deleteMany()).toEqual({ visited: 2, changed: 2 });
-    expect(client.warnings).toEqual([expect.stringContaining('"n" is undefined')]);
+    const things = await client.things();
+    for (const key of [{ id: gte(1) }, { id: oneOf([1]) }, anyOf({ id: 1 }), { n: 1 }])
+      expect(() => things.watch(key as never)).toThrow('leading fields');
   }),
 );
 
@@ -70,7 +75,7 @@ it(
   inMemory(async (client) => {
     const things = await client.things(UNIQUE_N, numbered(2));
     const pages = [];
-    for await (const { records } of things.find('byN').live({ limit: 1 })) {
+    for await (const { records } of things.find({}, { index: 'byN' }).live({ limit: 1 })) {
       if (pages.push(records) === 2) break;
       await things.put({ id: 7, n: -1 });
     }

@@ -10,7 +10,6 @@ import {
   type FoundPage,
   jsonOf,
   type Match,
-  namedQueryOf,
   naming,
   packed,
   pathsOf,
@@ -27,14 +26,13 @@ import {
   selectionOf,
   sortsInMemory,
   totalsOf,
-  withoutRelations,
 } from '@synod/records';
 import type { QueryPlan } from '../api/queries';
-import type { RecordEntry, RecordPage, RecordQuery } from '../api/collections';
+import type { Query as PublicQuery, RecordEntry, RecordPage, RecordQuery } from '../api/collections';
 import { checkInteger } from '../arguments';
 import { endable, type Ending } from '../iteration';
 import { expiresAtOf } from '../store/values';
-import { checkedPlan, type Context, warnOnce } from './context';
+import type { Context } from './context';
 import { begin, beginSteps, PAGE_OPTIONS, flagOf, pageRequestOf } from './options';
 import { type Join, Joiner } from './relations/joiner';
 import type { Target } from './relations/target';
@@ -44,6 +42,11 @@ import type { Scope } from './scope';
 const TRANSACTION_BATCH = 128;
 /** Longest page of text that is sorted in memory. The sort holds a whole page of records, whatever their size. */
 const SORTED_TEXTS_MAX = 100;
+const NOT_A_CONDITION =
+  "find takes a condition, and no name of an index: write find({ city: 'Oslo', age: gte(18) }, { index: 'byCity' }), or find({}) for all records";
+
+/** Query as `find` returns it. Only the caller's compiler knows the type that `select` and `include` give its records. */
+export type Found<Q> = Q & PublicQuery<never, Fields, Fields>;
 
 /** Implements the reads of a query. */
 export class ScopedQuery<S extends Scope = Scope> implements RecordQuery<Fields> {
@@ -51,18 +54,16 @@ export class ScopedQuery<S extends Scope = Scope> implements RecordQuery<Fields>
   protected readonly selection: Selection<Target>;
   private readonly joiner: Joiner;
 
-  /** Takes the arguments of `find` in either form. */
+  /** Takes the arguments of `find`. */
   constructor(
     protected readonly context: Context,
     protected readonly scope: S,
-    first: unknown,
-    second: unknown,
+    condition: unknown,
+    options: unknown,
   ) {
     const { layout } = context;
-    this.selection =
-      typeof first === 'string'
-        ? withoutRelations(namedQueryOf(layout, first, second))
-        : selectionOf(layout, first, second);
+    if (typeof condition === 'string') throw layout.error('invalid-argument', NOT_A_CONDITION);
+    this.selection = selectionOf(layout, condition, options);
     this.query = this.selection.query;
     this.joiner = new Joiner(context, scope, this.selection);
   }
@@ -70,7 +71,7 @@ export class ScopedQuery<S extends Scope = Scope> implements RecordQuery<Fields>
   page(options?: object): Promise<RecordPage<Fields>> {
     return this.readJoined(options, PAGE_OPTIONS, async (view, join) => {
       const request = pageRequestOf(options);
-      const page = await runQuery(this.context, view, this.query, (scope, plan) => readPage(scope, plan, request));
+      const page = await this.context.reader.run(view, this.query, (scope, plan) => readPage(scope, plan, request));
       return recordPageOf(page, await join(page.rows));
     });
   }
@@ -83,7 +84,7 @@ export class ScopedQuery<S extends Scope = Scope> implements RecordQuery<Fields>
   ): Promise<RecordPage<RecordEntry<string>>> {
     return this.read(options, PAGE_OPTIONS, async (view) => {
       const request = { ...pageRequestOf(options), bytesMax };
-      const { rows, cursor, previous } = await runQuery(this.context, view, this.query, (scope, plan) =>
+      const { rows, cursor, previous } = await this.context.reader.run(view, this.query, (scope, plan) =>
         readPage(
           { ...scope, admitStep },
           plan,
@@ -101,9 +102,8 @@ export class ScopedQuery<S extends Scope = Scope> implements RecordQuery<Fields>
 
   first(options?: object): Promise<Fields | undefined> {
     return this.readJoined(options, ['reverse'], async (view, join) => {
-      this.refuseEmpty();
       const reverse = flagOf(options, 'reverse');
-      const row = await runQuery(this.context, view, this.query, (scope, plan) => readFirst(scope, plan, { reverse }));
+      const row = await this.context.reader.run(view, this.query, (scope, plan) => readFirst(scope, plan, { reverse }));
       return row && (await join([row]))[0];
     });
   }
@@ -112,7 +112,7 @@ export class ScopedQuery<S extends Scope = Scope> implements RecordQuery<Fields>
     return this.read(options, ['limit'], async (view) => {
       const limit = options?.limit ?? Infinity;
       if (limit !== Infinity) checkInteger(limit, 'limit', 1);
-      return runQuery(this.context, view, this.unsorted, (scope, plan) => countMatches(scope, plan, limit));
+      return this.context.reader.run(view, this.unsorted, (scope, plan) => countMatches(scope, plan, limit));
     });
   }
 
@@ -129,7 +129,7 @@ export class ScopedQuery<S extends Scope = Scope> implements RecordQuery<Fields>
     return this.read(options, AGGREGATE_OPTIONS, async (view) => {
       const aggregation = naming(this.context.layout.name, () => reportOf({ ...options }));
       checkStored(this.context.layout, this.selection.include, pathsOf(aggregation));
-      return runQuery(this.context, view, this.unsorted, (scope, plan) =>
+      return this.context.reader.run(view, this.unsorted, (scope, plan) =>
         totalsOf(admitStep ? { ...scope, admitStep } : scope, plan, aggregation, admit),
       ) as Promise<never[]>;
     });
@@ -168,12 +168,6 @@ export class ScopedQuery<S extends Scope = Scope> implements RecordQuery<Fields>
     return { ...this.query, sort: [], unusedSort: this.query.sort };
   }
 
-  /** Refuses the condition `{}`, which mostly comes from the body of a request. */
-  protected refuseEmpty(): void {
-    const emptyField = this.query.named?.emptyField;
-    if (emptyField !== undefined) throw this.context.layout.error('invalid-argument', emptyText(emptyField));
-  }
-
   /** Refuses a deletion of all records, unless the caller has said so. */
   protected refuseAll(options: object | undefined): void {
     if (this.query.condition === EVERYTHING && !flagOf(options, 'all'))
@@ -185,17 +179,12 @@ export class ScopedQuery<S extends Scope = Scope> implements RecordQuery<Fields>
 
   /** Checks the query of a bulk change. */
   protected checkBulk(): void {
-    this.refuseEmpty();
     // The caller may expect that the change reaches the related records.
     if (this.selection.include.length > 0)
       throw this.context.layout.error(
         'invalid-argument',
         'a bulk change takes no include; change each collection by itself, in one transaction',
       );
-    const openField = this.query.named?.openField;
-    if (openField === undefined) return;
-    const effect = 'so a bulk change has no limit on that side; leave the bound out if you mean that';
-    warnOnce(this.context, `a bound of the field ${JSON.stringify(openField)} is undefined, ${effect}`);
   }
 
   private readJoined<T>(
@@ -256,7 +245,7 @@ export class ScopedQuery<S extends Scope = Scope> implements RecordQuery<Fields>
       const execution = new Execution(queryScope, plan, goal);
       return [execution, wanted, await execution.next(wanted)];
     };
-    const [execution, wanted, first] = await run(() => runQuery(context, view, this.query, start));
+    const [execution, wanted, first] = await run(() => context.reader.run(view, this.query, start));
     // The body of the loop may move a record to another branch or unique value, which the loop has yet to read.
     const met = view.isWritable === true ? new Set<string>() : undefined;
     for (let batch = first; ; batch = await run(() => execution.next(wanted))) {
@@ -271,24 +260,8 @@ export class ScopedQuery<S extends Scope = Scope> implements RecordQuery<Fields>
   }
 }
 
-/** Plans a query, and calls `work` as `CollectionReader.run` does. */
-export function runQuery<T>(
-  context: Context,
-  view: RowView,
-  query: Query,
-  work: (scope: QueryScope, plan: Plan) => Promise<T>,
-): Promise<T> {
-  const emptyField = query.named?.emptyField;
-  if (emptyField !== undefined) warnOnce(context, emptyText(emptyField));
-  return context.reader.run(view, query, (scope, plan) => work(scope, checkedPlan(context, plan)));
-}
-
 export function recordPageOf({ cursor, previous }: FoundPage, records: Fields[]): RecordPage<Fields> {
   return previous === undefined ? { records, cursor } : { records, cursor, previous };
-}
-
-function emptyText(field: string): string {
-  return `the field ${JSON.stringify(field)} is {}, which matches every value; leave it out, or look up a value with findOne`;
 }
 
 export function recordEntryOf(row: Row, record: Fields = recordOf(row)): RecordEntry<Fields> {

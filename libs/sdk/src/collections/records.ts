@@ -17,7 +17,7 @@ import {
   recordOf,
   type Replacement,
 } from '@synod/records';
-import type { IndexDeclarations, RecordEntry, RecordQuery, RecordReads } from '../api/collections';
+import type { IndexDeclarations, RecordEntry, RecordReads } from '../api/collections';
 import type { RecordWrites, VersionOptions } from '../api/record-writes';
 import type { ExpiryOptions } from '../api/transactions';
 import { checkBigint } from '../arguments';
@@ -25,7 +25,7 @@ import { expiryOf } from '../store/values';
 import { type Context, warnOnce } from './context';
 import { findOne } from './find-one';
 import { begin, flagOf } from './options';
-import { recordEntryOf, ScopedQuery } from './query';
+import { type Found, recordEntryOf, ScopedQuery } from './query';
 import { childOf, isSame } from '../schema/paths';
 import type { Scope } from './scope';
 import { checkKeepsSums } from './writes/derive';
@@ -72,8 +72,8 @@ export class ScopedRecords<S extends Scope = Scope>
     return findOne(this.context, this.scope, values, options);
   }
 
-  find(first: unknown, second?: unknown): RecordQuery<Fields> {
-    return new ScopedQuery(this.context, this.scope, first, second);
+  find(condition: unknown, options?: unknown): Found<ScopedQuery<S>> {
+    return new ScopedQuery(this.context, this.scope, condition, options) as Found<ScopedQuery<S>>;
   }
 
   insert(record: unknown, options?: ExpiryOptions): Promise<Fields> {

@@ -14,7 +14,7 @@ it.each<[what: string, max: number, call: (client: MemoryCollections, count: num
   ],
   ['fields of an index', 16, ({ things }, count) => things({ indexes: { wide: names(count) } })],
   ['elements of an indexed array', 1_000, ({ things }, count) => things(BY_N, [{ id: 1, n: names(count) }])],
-  ['records of a page', 10_000, async ({ things }, limit) => (await things()).find('key').page({ limit })],
+  ['records of a page', 10_000, async ({ things }, limit) => (await things()).find({}).page({ limit })],
   [
     'fields of a sort',
     16,
@@ -89,7 +89,7 @@ it(
     const things = await client.things(BY_N, numbered(12));
     const raise = (onProgress = (): void => undefined) =>
       things
-        .find('byN')
+        .find({}, { index: 'byN' })
         .updateMany((thing) => ({ ...thing, n: Number(thing['n']) + 100 }), { id: 'raise', onProgress });
     await expect(
       raise(() => {

@@ -33,7 +33,7 @@ async function walk(
     await visit(all.JOBS, synod.jobs);
     await visit(all.JOB, await synod.jobs.get('j'));
     await visit(all.COLLECTION, things);
-    await visit(resultOf(all.COLLECTION, 'find'), things.find('key', { id: 1 }));
+    await visit(resultOf(all.COLLECTION, 'find'), things.find({ id: 1 }, { index: 'key' }));
     await synod.snapshot((snapshot) => visit(all.SNAPSHOT, snapshot));
     await synod.transaction(async (tx) => {
       await visit(all.TRANSACTION, tx);

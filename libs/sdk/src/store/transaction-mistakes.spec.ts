@@ -98,7 +98,7 @@ it(
 it(
   'a snapshot says that a collection is newer than it',
   inMemory(async (client) => {
-    const work = client.synod.snapshot(async (past) => (await client.things()).in(past).find('key').count());
+    const work = client.synod.snapshot(async (past) => (await client.things()).in(past).find({}).count());
     await expect(work).rejects.toThrow('newer than the snapshot');
   }),
 );
@@ -109,11 +109,16 @@ it(
     const things = await client.things(UNIQUE_N, numbered(150));
     await client.synod.transaction(async (tx) => {
       for (const { n } of numbered(150)) {
-        await things.in(tx).delete((await things.in(tx).find('byN', { n }).first()) as AnyRecord);
+        await things.in(tx).delete(
+          (await things
+            .in(tx)
+            .find({ n: n as number }, { index: 'byN' })
+            .first()) as AnyRecord,
+        );
         expect(await things.in(tx).findOne({ n })).toBeUndefined();
       }
     });
-    expect(await things.find('key').count()).toBe(0);
+    expect(await things.find({}).count()).toBe(0);
   }),
 );
 

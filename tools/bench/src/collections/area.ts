@@ -1,4 +1,4 @@
-import { recordType, type Synod } from '@synod/sdk';
+import { lt, recordType, type Synod } from '@synod/sdk';
 import type { MongoClient } from 'mongodb';
 import { closedLoop, whole } from '../measure';
 import { startMongo } from '../mongodb';
@@ -120,8 +120,10 @@ async function synodIssues(
     insert: (issue) => issues.insert(issue),
     get: (_id) => issues.get({ _id }),
     touch: (_id) => issues.update({ _id }, { updatedAt: new Date() }),
-    page: async (project) => (await issues.find('byStatus', { project, status: 'open' }).page({ limit: PAGE })).records,
-    deleteBefore: (project, lt) => issues.find('byStatus', { project, status: 'open', updatedAt: { lt } }).deleteMany(),
+    page: async (project) =>
+      (await issues.find({ project, status: 'open' }, { index: 'byStatus' }).page({ limit: PAGE })).records,
+    deleteBefore: (project, before) =>
+      issues.find({ project, status: 'open', updatedAt: lt(before) }, { index: 'byStatus' }).deleteMany(),
   };
 }
 

@@ -29,8 +29,8 @@ export async function emptiedShardRows(say: (text: string) => void, count: numbe
     const fresh = await client.collection('fresh', { key: ['id'] });
     await fill(RECORDS_PER_SHARD, (at) => fresh.insert({ id: firstId + at, text: TEXT }), 64);
     const rows: Record<string, (records: Collection) => Promise<Record<string, unknown> | undefined>> = {
-      first: (records) => records.find('key').first(),
-      'page of 20': async (records) => (await records.find('key').page({ limit: 20 })).records[0],
+      first: (records) => records.find({}).first(),
+      'page of 20': async (records) => (await records.find({}).page({ limit: 20 })).records[0],
     };
     const comparison = new Comparison(say, /./, { rounds: 3, seconds: 1.5 });
     for (const [row, query] of Object.entries(rows)) {

@@ -47,7 +47,7 @@ export async function splitRows(say: (text: string) => void, megabytes: number):
     const recordCount = Math.ceil((megabytes * 1e6) / RECORD_BYTES);
     const calls = await timeDuring(fill(recordCount, insert, INFLIGHT), putLast);
     const { shards } = await readStoreState(client.etcd);
-    const foundCount = (await events.find('key').count()) - FIRST.records - 1;
+    const foundCount = (await events.find({}).count()) - FIRST.records - 1;
     if (foundCount !== recordCount) throw new Error(`the collection has ${foundCount} of ${recordCount} records`);
     const rates = perSecond
       .slice(0, -WINDOW_SECONDS)

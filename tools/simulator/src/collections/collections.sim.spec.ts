@@ -1,5 +1,5 @@
 import { Layout } from '@synod/records';
-import type { AnyRecord, Collection, Synod } from '@synod/sdk';
+import { type AnyRecord, type Collection, gte, lt, type Synod } from '@synod/sdk';
 import { z } from 'zod';
 import { onCluster } from './quiet-cluster';
 
@@ -59,7 +59,7 @@ describe('records', () => {
       const ifVersion = (await issues.getEntry(issue(1)))?.version;
       await issues.update(issue(1), { author: { name: 'Ada' } }, { ifVersion });
       await fails(() => issues.put(issue(1), { ifVersion }), 'failed-precondition', /has changed/);
-      expect((await issues.find('byAuthor', { 'author.name': 'Ada' }).first())?.number).toBe(1);
+      expect((await issues.find({ 'author.name': 'Ada' }, { index: 'byAuthor' }).first())?.number).toBe(1);
       await expect(issues.insert(issue(1))).rejects.toMatchObject({
         kind: 'already-exists',
         details: { index: 'key' },
@@ -93,7 +93,7 @@ describe('records', () => {
       const add = (thing: AnyRecord): AnyRecord => ({ ...thing, n: Number(thing['n']) + 1 });
       await Promise.all(range(50).map(() => things.update({ id: 0 }, add)));
       await synod.transaction((tx) => Promise.all(range(5).map(() => things.in(tx).update({ id: 0 }, add))));
-      expect(await things.find('byN').toArray()).toEqual([{ id: 0, n: 55 }]);
+      expect(await things.find({}, { index: 'byN' }).toArray()).toEqual([{ id: 0, n: 55 }]);
     }),
   );
 
@@ -129,8 +129,8 @@ describe('records', () => {
     onCluster(async ({ synod }) => {
       const things = await filled(synod, UNIQUE_N, 1);
       for (const thing of [{ id: 1 }, { id: 2, n: null }, { id: 3, n: [] }]) await things.insert(thing);
-      expect((await things.find('byN').toArray()).map(({ id }) => id)).toEqual([1, 2, 3, 0]);
-      expect(await things.find('byN', { n: { lt: 5 } }).count()).toBe(1);
+      expect((await things.find({}, { index: 'byN' }).toArray()).map(({ id }) => id)).toEqual([1, 2, 3, 0]);
+      expect(await things.find({ n: lt(5) }, { index: 'byN' }).count()).toBe(1);
     }),
   );
 
@@ -140,7 +140,7 @@ describe('records', () => {
       const things = await filled(synod, PLAIN, 0);
       for (const id of range(10)) await things.insert({ id, n: id, text: 'x'.repeat(1_000_000) });
       await synod.collection('things', BY_N);
-      expect((await things.find('byN').page()).records.length).toBe(10);
+      expect((await things.find({}, { index: 'byN' }).page()).records.length).toBe(10);
       expect(await things.migrate((thing) => ({ ...thing, n: -1 }))).toEqual({ visited: 10, changed: 10 });
     }),
   );
@@ -156,23 +156,15 @@ describe('bad input', () => {
       // @ts-expect-error a key field is missing
       await fails(() => issues.get({ project: 'web' }), 'invalid-argument', /issues.*"number" is missing/);
       // @ts-expect-error no such index
-      await fails(() => issues.find('byAge').page(), 'not-found', /issues.*byAge.*byStatus/);
-      // @ts-expect-error the leading field is missing
-      await fails(() => issues.find('byStatus', { status: 'open' }).page(), 'invalid-argument', /byStatus.*"status"/);
-      await fails(
-        // @ts-expect-error a field after the range
-        () => issues.find('key', { project: { gt: 'a' }, number: 1 }).count(),
-        'invalid-argument',
-        /"number"/,
-      );
-      // @ts-expect-error not in the index
-      await fails(() => issues.find('byLabel', { labels: 'a', title: 'b' }).first(), 'invalid-argument', /"title"/);
+      await fails(() => issues.find({}, { index: 'byAge' }).page(), 'not-found', /issues.*byAge.*byStatus/);
+      // @ts-expect-error the name of an index is no condition
+      await fails(() => issues.find('byStatus'), 'invalid-argument', /issues: find takes a condition/);
       // @ts-expect-error undefined is no value
-      await fails(() => issues.find('key', { project: undefined }), 'invalid-argument', /"project" is undefined/);
-      // @ts-expect-error no such bound
-      await fails(() => issues.find('key', { project: { $gt: 'a' } }), 'invalid-argument', /\$gt/);
+      await fails(() => issues.find({ project: undefined }), 'invalid-argument', /"project" is undefined/);
+      // @ts-expect-error an object is no operator
+      await fails(() => issues.find({ project: { $gt: 'a' } }), 'invalid-argument', /"project" is a plain object/);
       // @ts-expect-error no such option
-      await fails(() => issues.find('key').page({ offset: 20 }), 'invalid-argument', /offset/);
+      await fails(() => issues.find({}).page({ offset: 20 }), 'invalid-argument', /offset/);
       await fails(
         // @ts-expect-error no such field
         () => synod.collection('issues', { schema: Issue, key: ['id'] }),
@@ -187,7 +179,7 @@ describe('bad input', () => {
     onCluster(async ({ synod }) => {
       const things = await filled(synod, BY_N, 2);
       const before = await rowsOf(synod);
-      const { cursor: after } = await things.find('key').page({ limit: 1 });
+      const { cursor: after } = await things.find({}).page({ limit: 1 });
       const cases: [() => unknown, RegExp][] = [
         [() => things.put({ id: NaN }), /things.*"id" is NaN/],
         [() => things.put({ id: 'x'.repeat(1_100) }), /things: the key \(id\)/],
@@ -198,8 +190,9 @@ describe('bad input', () => {
         [() => things.update({ id: 1 }, { id: 5 }), /things.*cannot change the key/],
         [() => things.update({ id: 1 }, { $set: { n: 1 } }), /no operators/],
         [() => things.update({ id: 1 }, { n: { increment: 1 } }), /no operators such as "increment" in the field "n"/],
-        [() => things.find('byN').page({ after }), /things: after is not a cursor/],
-        [() => things.find('byN', { n: { lt: undefined } }).deleteMany(), /all: true/],
+        [() => things.find({ n: 1 }).page({ after }), /things: after is not a cursor/],
+        [() => things.find({}, { index: 'byN' }).page({ after }), /things: after is a cursor of an index/],
+        [() => things.find({}).deleteMany(), /all: true/],
         [() => things.watch({ snapshot: true }), /leading fields/],
         [() => synod.collection('things', { key: [] }), /things: key must/],
         [() => synod.collection('a/b', PLAIN), /name of a collection/],
@@ -217,7 +210,7 @@ describe('bad input', () => {
       const record = await things.insert({ id: 1, tags: ['a'], title: 'x', step: { increment: 1 } });
       for (const change of [{ tags: { push: 'b' } }, { title: { set: 'y' } }]) {
         await fails(() => things.update({ id: 1 }, change), 'invalid-argument', /no operators/);
-        await fails(() => things.find('key').updateMany(change), 'invalid-argument', /no operators/);
+        await fails(() => things.find({}).updateMany(change), 'invalid-argument', /no operators/);
       }
       const change = { step: { increment: 2 }, fresh: { set: 3 } };
       expect(await things.update({ id: 1 }, change)).toEqual({ ...record, ...change });
@@ -253,7 +246,7 @@ describe('bad input', () => {
         /await/,
       );
       await fails(() => other.transaction((tx) => things.in(tx).insert({ id: 1 })), 'invalid-argument', /connection/);
-      expect(await things.find('key').count()).toBe(0);
+      expect(await things.find({}).count()).toBe(0);
     }),
   );
 });
@@ -266,7 +259,7 @@ describe('change under load', () => {
       const spoil = (thing: AnyRecord): AnyRecord => ({ ...thing, n: thing['id'] === 7 ? NaN : -1 });
       await fails(() => things.migrate(spoil), 'invalid-argument', /"n" is NaN.*{"id":7}.*7 records were changed/);
       await fails(
-        () => things.find('key').updateMany({ n: 0 }, { onProgress: () => void other.close() }),
+        () => things.find({}).updateMany({ n: 0 }, { onProgress: () => void other.close() }),
         'outcome-unknown',
         /5 records were changed/,
       );
@@ -278,11 +271,11 @@ describe('change under load', () => {
     onCluster(async ({ synod, other }) => {
       const things = await filled(synod, PLAIN, 12);
       await expect(other.collection('things', BY_N, interrupted())).rejects.toThrow('stopped');
-      await fails(() => things.find('byN').page(), 'failed-precondition', /byN is being built/);
+      await fails(() => things.find({}, { index: 'byN' }).page(), 'failed-precondition', /byN is being built/);
       const counts: number[] = [];
       await other.collection('things', BY_N, { onProgress: ({ visited }) => counts.push(visited) });
       expect(counts).toEqual([10, 12]);
-      expect((await things.find('byN').page()).records).toHaveLength(12);
+      expect((await things.find({}, { index: 'byN' }).page()).records).toHaveLength(12);
     }),
   );
 
@@ -336,7 +329,7 @@ describe('change under load', () => {
       await newer.insert({ id: 1, n: 7, a: { b: 1, c: 1 } });
       await older.update({ id: 1 }, (thing) => ({ ...thing, stray: 1, a: { ...thing.a, b: 2 } }));
       await synod.collection('things', PLAIN);
-      expect(await newer.find('byN', { n: 7 }).toArray()).toEqual([{ id: 1, n: 7, a: { b: 2, c: 1 } }]);
+      expect(await newer.find({ n: 7 }, { index: 'byN' }).toArray()).toEqual([{ id: 1, n: 7, a: { b: 2, c: 1 } }]);
     }),
   );
 
@@ -346,12 +339,12 @@ describe('change under load', () => {
       const things = await filled(other, BY_N, 12);
       const raise = (options = {}) =>
         things
-          .find('byN')
+          .find({}, { index: 'byN' })
           .updateMany((thing) => ({ ...thing, n: Number(thing['n']) + 100 }), { ...options, id: 'raise' });
       await expect(raise(interrupted())).rejects.toThrow('stopped');
       for (const end of [...(await Promise.all([raise(), raise()])), await raise()])
         expect(end).toEqual({ visited: 12, changed: 12 });
-      expect(await things.find('key').toArray()).toEqual(range(12).map((id) => ({ id, n: id + 100 })));
+      expect(await things.find({}).toArray()).toEqual(range(12).map((id) => ({ id, n: id + 100 })));
       await fails(() => things.migrate((thing) => thing, { id: 'raise' }), 'invalid-argument', /another query/);
     }),
   );
@@ -362,11 +355,11 @@ describe('change under load', () => {
       const things = await filled(other, BY_N, 30);
       let moved: Promise<unknown> | undefined;
       const onProgress = (): void => void (moved ??= things.put({ id: 29, n: -1 }));
-      expect(await things.find('byN', { n: { gte: 1 } }).deleteMany({ onProgress })).toEqual({
+      expect(await things.find({ n: gte(1) }, { index: 'byN' }).deleteMany({ onProgress })).toEqual({
         visited: 29,
         changed: 28,
       });
-      expect((await things.find('key').toArray()).map(({ id }) => id)).toEqual([0, 29]);
+      expect((await things.find({}).toArray()).map(({ id }) => id)).toEqual([0, 29]);
     }),
   );
 
@@ -378,7 +371,7 @@ describe('change under load', () => {
       await synod.collection('things-2', PLAIN);
       const same = await other.collection('things');
       expect([await same.dropIndex('byN'), await same.dropIndex('byN')]).toEqual([true, false]);
-      await fails(() => things.find('byN').page(), 'not-found', /no index/);
+      await fails(() => things.find({}, { index: 'byN' }).page(), 'not-found', /no index/);
       expect(await rowsOf(synod)).toHaveLength(13);
       expect((await synod.collections()).map(({ name }) => name)).toEqual(['things', 'things-2']);
       await same.drop();
@@ -402,7 +395,7 @@ describe('change under load', () => {
         'the index byN lacks an entry of the record {"id":0}',
         'the index byN has a stray entry of the missing record {"id":1}',
       ]);
-      await fails(() => things.find('byN').page(), 'corrupt', /missing record/);
+      await fails(() => things.find({}, { index: 'byN' }).page(), 'corrupt', /missing record/);
     }),
   );
 });
@@ -432,7 +425,9 @@ describe('changes', () => {
       const aborter = new AbortController();
       const pages: string[] = [];
       const reading = (async () => {
-        for await (const { records, cursor } of things.find('byN').live({ limit: 2, signal: aborter.signal }))
+        for await (const { records, cursor } of things
+          .find({}, { index: 'byN' })
+          .live({ limit: 2, signal: aborter.signal }))
           pages.push(records.map(({ id, note = '' }) => [id, note].join('')).join() + (cursor ? '…' : ''));
       })();
       await sleep(500);

@@ -40,7 +40,7 @@ it.each(['whole', 'split'])(
       await writers;
       expect(Math.max(...runs)).toBeLessThanOrEqual(3);
       expect(Math.max(...changes)).toBeLessThanOrEqual(2);
-      expect(await stock.find('key').count()).toBe(runs.length);
+      expect(await stock.find({}).count()).toBe(runs.length);
       expect((await stock.check()).problems).toEqual([]);
     }, FAR)(),
 );

@@ -154,7 +154,7 @@ describe.each(['its own shard', 'another shard'])('an expired record with entrie
         await logins.in(tx).get({ id: 5 }, { lock: true });
         await logins.in(tx).insert({ id: 5, token: 6 });
       });
-      expect(await logins.find('key', { id: 7 }).updateMany({ seen: true })).toMatchObject({ changed: 0 });
+      expect(await logins.find({ id: 7 }, { index: 'key' }).updateMany({ seen: true })).toMatchObject({ changed: 0 });
       expect(await logins.check()).toEqual({ records: 3, entries: 3, problems: [] });
     }),
   );
@@ -205,10 +205,10 @@ describe.each(['its own shard', 'another shard'])('an expired record with entrie
       const live = await logins.insert({ id: 300, token: 300 });
       await expireUnswept(process, 1_005);
       process.requests.length = 0;
-      expect(await logins.find('byToken').first()).toEqual(live);
+      expect(await logins.find({}, { index: 'byToken' }).first()).toEqual(live);
       expect(process.requests.length).toBeLessThan(50);
-      expect(await logins.find('byToken').toArray()).toEqual([live]);
-      expect(await logins.find('key').count()).toBe(1);
+      expect(await logins.find({}, { index: 'byToken' }).toArray()).toEqual([live]);
+      expect(await logins.find({}).count()).toBe(1);
     }),
   );
 
@@ -226,7 +226,7 @@ describe.each(['its own shard', 'another shard'])('an expired record with entrie
           await logins.insert({ id: 60 * at + 1, token: 60 * at + 2 });
         }),
       );
-      while ((await logins.find('byToken').count()) > 20) await sleep(500);
+      while ((await logins.find({}, { index: 'byToken' }).count()) > 20) await sleep(500);
       expect(await logins.check()).toEqual({ records: 20, entries: 20, problems: [] });
     }),
   );

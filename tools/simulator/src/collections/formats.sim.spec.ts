@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { Layout } from '@synod/records';
-import type { AnyRecord, Collection } from '@synod/sdk';
+import { type AnyRecord, type Collection, lt } from '@synod/sdk';
 import { onCluster } from './quiet-cluster';
 
 const SAMPLE = path.resolve(__dirname, '../../../../libs/models/records/testdata/collection-rows-1.json');
@@ -43,8 +43,8 @@ it(
       for (const [key, value] of frozenRows()) tx.put(Buffer.from(key, 'hex'), Buffer.from(value, 'hex'));
     });
     const sample = await synod.collection('sample', DECLARATION);
-    expect(await sample.find('key').toArray()).toEqual(RECORDS);
-    expect(await sample.find('byValues', { values: { lt: 0n } }).toArray()).toEqual([RECORDS[0]]);
+    expect(await sample.find({}).toArray()).toEqual(RECORDS);
+    expect(await sample.find({ values: lt(0n) }, { index: 'byValues' }).toArray()).toEqual([RECORDS[0]]);
     expect(await sample.check()).toEqual({ records: 6, entries: 19, problems: [] });
     expect(await migrate(sample)).toEqual([6]);
   }),

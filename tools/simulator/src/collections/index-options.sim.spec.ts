@@ -40,7 +40,9 @@ it(
     // The entry now belongs to the other record.
     await users.delete({ id: 1 });
     const left = { id: 2, mail: 'Änne', deletedAt: null };
-    expect(await users.find('byMail', { mail: 'äNNe' }).toArray()).toEqual([left]);
+    expect(
+      await users.find({ mail: equals('äNNe', { ignoreCase: true }), deletedAt: null }, { index: 'byMail' }).toArray(),
+    ).toEqual([left]);
     expect(await users.findOne({ mail: equals('änne', { ignoreCase: true }), deletedAt: null })).toEqual(left);
     expect(await users.findOne({ mail: 'änne', deletedAt: null })).toBeUndefined();
     expect(await users.check()).toEqual({ records: 1, entries: 1, problems: [] });
@@ -176,7 +178,7 @@ describe('the rows of format 3', () => {
         for (const [key, value] of frozenRows()) tx.put(Buffer.from(key, 'hex'), Buffer.from(value, 'hex'));
       });
       const users = await synod.collection('users', declaration);
-      expect(await users.find('key').toArray()).toEqual(records);
+      expect(await users.find({}).toArray()).toEqual(records);
       expect(await users.check()).toEqual({ records: 4, entries: 9, problems: [] });
     }),
   );

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import { SynodError } from '@synod/runtime';
-import type { CallOptions, Collection } from '@synod/sdk';
+import { type CallOptions, type Collection, gte } from '@synod/sdk';
 import type { World } from '@synod/simulation';
 import { Broken } from '../broken';
 import type { Application } from '../sdk/application';
@@ -57,7 +57,7 @@ export class ItemUsers implements Workload<Application> {
     for (let group = 0; group < GROUPS; group++) {
       this.livePages.push([]);
       this.follow(
-        items.find('byGroup', { group }).live({ limit: LIVE_LIMIT }),
+        items.find({ group }, { index: 'byGroup' }).live({ limit: LIVE_LIMIT }),
         ({ records }) => (this.livePages[group] = records),
       );
     }
@@ -82,7 +82,7 @@ export class ItemUsers implements Workload<Application> {
     // The final state must not change any more.
     for (let isExpiring = true; isExpiring; await app.sleep(300_000)) {
       isExpiring = false;
-      for await (const { expiresAt } of items.find('key').entries()) isExpiring ||= expiresAt !== undefined;
+      for await (const { expiresAt } of items.find({}).entries()) isExpiring ||= expiresAt !== undefined;
     }
     await this.migrate(app);
     await items.insert({ id: -1, group: 0, email: null, code: -1, tags: [], log: ['end'] });
@@ -148,7 +148,7 @@ export class ItemUsers implements Workload<Application> {
         }, options),
       (options) =>
         synod.transaction(async (tx) => {
-          if ((await items.in(tx).find('byGroup', { group: CAPPED }).count()) >= CAPPED_MAX) return false;
+          if ((await items.in(tx).find({ group: CAPPED }, { index: 'byGroup' }).count()) >= CAPPED_MAX) return false;
           return items.in(tx).insert({ ...fields, id: 100 + id, group: CAPPED, log: [name] }, { ttlMs: 300 });
         }, options),
       (options) => this.insertInTransaction(app, { ...fields, id, log: [name] }, options),
@@ -174,7 +174,7 @@ export class ItemUsers implements Workload<Application> {
     await app.synod.snapshot(async (snapshot) => {
       const found = await items
         .in(snapshot)
-        .find('byTag', { tags: { gte: 'b' } })
+        .find({ tags: gte('b') }, { index: 'byTag' })
         .toArray();
       this.answers.push({ ts: snapshot.timestamp, items: found });
     });

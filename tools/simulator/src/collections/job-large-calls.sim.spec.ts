@@ -75,7 +75,7 @@ it(
       throw new SynodError('outcome-unknown', 'the coordinator died');
     });
     await writeCall(newer!, records);
-    const found = await (await synod.collection('out')).find('key').toArray();
+    const found = await (await synod.collection('out')).find({}).toArray();
     expect(found).toEqual(records.filter(({ id }) => ![999, 1_999, 2_099].includes(id)));
   }),
 );
@@ -88,10 +88,10 @@ it(
     const first = await open(synod, 1);
     afterNextCommit(synod, die);
     await expect(writeCall(first, records)).rejects.toThrow('died');
-    expect(await out.find('key').count()).toBe(5);
+    expect(await out.find({}).count()).toBe(5);
     await out.delete({ id: 4 });
     await writeCall(await open(synod, 2), records);
-    expect((await out.find('key').toArray()).map(({ id }) => id)).toEqual([0, 1, 2, 3, 5, 6, 7, 8, 9, 10]);
+    expect((await out.find({}).toArray()).map(({ id }) => id)).toEqual([0, 1, 2, 3, 5, 6, 7, 8, 9, 10]);
   }),
 );
 

@@ -2,7 +2,7 @@ import type { Client } from '@synod/client';
 import type { JobSettings } from '@synod/engine';
 import { stringifyRecord } from '@synod/records';
 import { SynodError } from '@synod/runtime';
-import type { AnyRecord, Collection } from '@synod/sdk';
+import { type AnyRecord, type Collection, gte } from '@synod/sdk';
 import { closeOutput, openOutput } from '../../../../apps/mapreduce-master/src/store/output-gate';
 import { CollectionSink } from '../../../../apps/mapreduce-worker/src/store/collection-sink';
 import { onCluster } from './quiet-cluster';
@@ -60,7 +60,7 @@ it(
     ];
     await write(sink, [{ id: 0, n: 60 }, ...last]);
     await (await synod.collection('out')).ready();
-    expect(await out.find('byN', { n: { gte: 11 } }).toArray()).toEqual(last);
+    expect(await out.find({ n: gte(11) }, { index: 'byN' }).toArray()).toEqual(last);
     expect(await out.check()).toEqual({ records: 12, entries: 36, problems: [] });
   }),
 );
@@ -83,7 +83,7 @@ it(
     const out = await prepared(synod);
     const records = ['a', 'b', 'a', 'c'].map((mail, id) => ({ id, mail }));
     await failsTheJob(write(await open(synod), records), /record \{"id":2\}.*same mail in the unique index byMail/);
-    expect(await out.find('key').toArray()).toEqual(records.slice(0, 2));
+    expect(await out.find({}).toArray()).toEqual(records.slice(0, 2));
     expect((await open(synod, '1.2')).resumed?.cursor).toBe('1');
   }),
 );
@@ -122,7 +122,7 @@ it(
       sink,
       range(4).map((id) => ({ id })),
     );
-    expect(await out.find('key').count()).toBe(3);
+    expect(await out.find({}).count()).toBe(3);
   }),
 );
 
@@ -164,7 +164,7 @@ it(
       sink,
       range(3).map((id) => ({ id, tags: ['job'] })),
     );
-    expect(await out.find('key').toArray()).toEqual([
+    expect(await out.find({}).toArray()).toEqual([
       { id: 0, mail: 'mine' },
       { id: 2, tags: ['job'] },
     ]);

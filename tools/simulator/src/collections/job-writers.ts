@@ -50,7 +50,7 @@ export class JobWriters implements Workload<Application> {
     const count = Number((await this.open(app)).resumed?.cursor ?? 0);
     await closeOutput(app.synod.store, JOB);
     const lines = await app.synod.collection(LINES);
-    const results = (await lines.find('key').toArray()).filter(({ id, code }) => id === code);
+    const results = (await lines.find({}).toArray()).filter(({ id, code }) => id === code);
     const undone = [...this.edited].find((id) => results[id]?.['isEdited'] !== true);
     if (undone !== undefined)
       throw new Broken('history', 'results-are-written-once', `the edit of ${undone} is undone`);

@@ -63,7 +63,8 @@ const VIEWS: readonly View[] = [
   },
   {
     name: 'the limited count of a group',
-    open: (items, options) => items.find('byGroup', { group: 1 }).liveCount({ ...options, limit: COUNT_LIMIT }),
+    open: (items, options) =>
+      items.find({ group: 1 }, { index: 'byGroup' }).liveCount({ ...options, limit: COUNT_LIMIT }),
     expected: (items) => Math.min(COUNT_LIMIT, items.filter(({ group }) => group === 1).length),
   },
 ];

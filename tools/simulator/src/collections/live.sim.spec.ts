@@ -8,7 +8,7 @@ it(
   onCluster(async ({ synod, other, asOperator, sleep }) => {
     const things = await other.collection('things', { key: ['id'], indexes: { byN: ['n'] } });
     await Promise.all([1, 8].map((id) => things.put({ id, n: 0 })));
-    const query = (await synod.collection('things')).find('byN', { n: 0 });
+    const query = (await synod.collection('things')).find({ n: 0 }, { index: 'byN' });
     const [pages, counts]: [string[], number[]] = [[], []];
     const loops = [
       async (): Promise<void> => {
@@ -45,7 +45,7 @@ it(
     const things = await synod.collection('things', { key: ['id'], indexes: { byN: ['n'] } });
     const ids = Array.from({ length: 18 }, (_, id) => id);
     for (const id of ids) await things.put({ id, text: 'x'.repeat(1_000_000) });
-    const counts = things.find('byN').liveCount()[Symbol.asyncIterator]();
+    const counts = things.find({}, { index: 'byN' }).liveCount()[Symbol.asyncIterator]();
     expect((await counts.next()).value).toBe(18);
     await synod.transaction(async (tx) => {
       for (const id of ids.slice(1)) await things.in(tx).delete({ id });

@@ -1,5 +1,6 @@
-// Compares random queries with a sorted array. The model shares no code with the encoding of keys.
+// Compares random searches of an index with a sorted array. The model shares no code with the encoding of keys.
 import { isDate, isUint8Array } from 'node:util/types';
+import { indexSearchOf } from '@synod/records';
 import type { AnyRecord, RecordQuery } from '@synod/sdk';
 import { type Draws, World } from '@synod/simulation';
 import { onCluster } from './quiet-cluster';
@@ -92,11 +93,12 @@ it.each([1, 2, 3])(
     onCluster(async ({ other: synod }) => {
       const draws = new World({ seed }).draws('plan', 'queries');
       const things = await synod.collection('things', { key: KEY, indexes: INDEXES });
+      const info = await things.describe();
       const model = new Map<string, AnyRecord>();
       let foundCount = 0;
       const round = async (
         scope: Pick<typeof things, 'put' | 'delete'> & {
-          find: (index: 'key', where: AnyRecord) => RecordQuery<AnyRecord>;
+          find: (condition: never, options: never) => RecordQuery<AnyRecord>;
         },
       ): Promise<void> => {
         for (let write = 0; write < 2; write++) {
@@ -110,7 +112,8 @@ it.each([1, 2, 3])(
         const where = drawWhere(draws, fields, draws.pick(records));
         const found = expected(records, fields, where);
         foundCount += found.length;
-        await expectAnswers(draws, scope.find(index as 'key', where), found);
+        const { condition, options } = indexSearchOf(info, index, where);
+        await expectAnswers(draws, scope.find(condition as never, options as never), found);
       };
       for (let count = 0; count < 100; count++)
         await (count % 3 === 0 ? synod.transaction((tx) => round(things.in(tx))) : round(things));

@@ -200,7 +200,7 @@ describe('a restored collection', () => {
       await expect(other.collection('users', later, { onProgress })).rejects.toThrow('stopped');
       await restore(synod, await save(synod));
       const copy = await synod.collection('copy');
-      await expect(copy.find('late').count()).rejects.toMatchObject({ kind: 'failed-precondition' });
+      await expect(copy.find({}, { index: 'late' }).count()).rejects.toMatchObject({ kind: 'failed-precondition' });
       await copy.ready();
       expect(await copy.check()).toEqual({ records: 20, entries: 80, problems: [] });
     }),
@@ -219,8 +219,8 @@ describe('a restored collection', () => {
           () => other.collection('users', { key: ['id'], indexes: { more: ['x'] } }),
           () => users.insert({ id: 77 }),
           () => users.delete({ id: 19 }),
-          () => users.find('key').count(),
-          () => users.find('byTag', { tags: 'all' }).page(),
+          () => users.find({}).count(),
+          () => users.find({ tags: 'all' }, { index: 'byTag' }).page(),
           () => users.findOne({ mail: 'm1' }),
           () => users.dropIndex('byTag'),
           () => users.check(),
@@ -230,7 +230,7 @@ describe('a restored collection', () => {
       };
       await restore(synod, saved, { to: 'users', midway });
       await users.insert({ id: 77 });
-      expect(await users.find('key').toArray()).toEqual([...USERS, { id: 77 }]);
+      expect(await users.find({}).toArray()).toEqual([...USERS, { id: 77 }]);
       expect.assertions(12);
     }),
   );
@@ -245,7 +245,7 @@ describe('a restore writes nothing', () => {
       await expect(restore(synod, saved, { to: 'users', opening: stop })).rejects.toThrow('never overwrites');
       const opening = (): Promise<unknown> => filled(other, [{ id: 'mine' }], 'copy');
       await expect(restore(synod, saved, { opening })).rejects.toThrow('never overwrites');
-      expect(await (await synod.collection('copy')).find('key').toArray()).toEqual([{ id: 'mine' }]);
+      expect(await (await synod.collection('copy')).find({}).toArray()).toEqual([{ id: 'mine' }]);
     }),
   );
 
@@ -338,7 +338,7 @@ describe('an unfinished restore', () => {
       for (const name of ['users', 'copy']) await abandonRestore(synod.store, new Layout(name));
       await expect(restore(synod, saved)).rejects.toThrow('it is being dropped; finish that');
       await (await synod.collection('copy')).drop();
-      expect([await rowsOf(synod, 'copy'), await users.find('key').count()]).toEqual([[], 20]);
+      expect([await rowsOf(synod, 'copy'), await users.find({}).count()]).toEqual([[], 20]);
     }),
   );
 });

@@ -182,7 +182,7 @@ describe('after a split, concurrent writes of different records', () => {
     onLayout('split', async (stock, { other }) => {
       const declared = await other.collection('stock', { key: ['id'], indexes: { byN: ['n'] } });
       await Promise.all(range(3).map((id) => stock.insert({ id, n: 1 })));
-      expect(await declared.find('byN', { n: 1 }).count()).toBe(3);
+      expect(await declared.find({ n: 1 }, { index: 'byN' }).count()).toBe(3);
       await declared.drop();
       expect(await endsOf(range(2).map((id) => stock.insert({ id })))).toEqual(['not-found', 'not-found']);
       await other.collection('stock', { key: ['id'], indexes: INDEXES });

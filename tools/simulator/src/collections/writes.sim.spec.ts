@@ -60,7 +60,7 @@ describe.each(['whole', 'split'])('a collection that is %s', (layout) => {
       const newer = await other.collection('stock', { key: ['id'], indexes: { byN: ['n'] } });
       for (const n of [1, 2]) {
         await stock.increment(KEY, { n: 1 });
-        expect(await newer.find('byN', { n }).count()).toBe(1);
+        expect(await newer.find({ n }, { index: 'byN' }).count()).toBe(1);
       }
       await newer.drop();
       await expect(stock.increment(KEY, { n: 1 })).rejects.toMatchObject({ kind: 'not-found' });
@@ -82,7 +82,7 @@ describe.each(['whole', 'split'])('a collection that is %s', (layout) => {
         await expect(stock.insertMany(records)).rejects.toMatchObject(refusal);
         await synod.transaction((tx) => expect(stock.in(tx).insertMany(records)).rejects.toMatchObject(refusal));
       }
-      expect(await stock.find('key').count()).toBe(1);
+      expect(await stock.find({}).count()).toBe(1);
       const records = range(1_100).map((at) => ({ id: at + 2, seat: at + 2 }));
       expect(await stock.insertMany(records)).toEqual(records);
       expect(await stock.getMany(records)).toEqual(records);
@@ -287,7 +287,7 @@ it(
     await expect(stock.getMany([1] as never)).rejects.toThrow('pass an object with id');
     await expect(stock.getMany(range(10_001).map((id) => ({ id })))).rejects.toThrow('at most 10000');
     await expect(stock.insertMany(range(5_001).map((id) => ({ id })))).rejects.toThrow('at most 10000');
-    expect(await stock.find('key').count()).toBe(0);
+    expect(await stock.find({}).count()).toBe(0);
   }),
 );
 

@@ -45,7 +45,7 @@ export const recordInsert: Operation = (host, key) =>
   onCollection((items, id) => items.insert({ id, name: id, group: 1 }))(host, `${key}/${host.clock.monotonicUs()}`);
 export const recordGet = onCollection((items, id) => items.get({ id }));
 export const uniqueLookUp = onCollection((items, name) => items.findOne({ name }));
-export const indexPage = onCollection((items) => items.find('byGroup', { group: 1 }).page({ limit: 20 }));
+export const indexPage = onCollection((items) => items.find({ group: 1 }, { index: 'byGroup' }).page({ limit: 20 }));
 
 /** Returns a transfer between two of `accounts` accounts. */
 export function transferAmong(accounts: number): Operation {

@@ -59,7 +59,7 @@ const OPERATIONS: Readonly<Record<string, (items: Collection, group: number, hos
       throw new Error(`group ${group} lacks a record`);
   },
   page: async (items, group) => {
-    const { records } = await items.find('key', { group }).page({ limit: PAGE_RECORDS });
+    const { records } = await items.find({ group }, { index: 'key' }).page({ limit: PAGE_RECORDS });
     if (records.length !== PAGE_RECORDS) throw new Error(`group ${group} has ${records.length} records`);
   },
   insert: (items, group, { random }) => items.insert({ group, id: PAGE_RECORDS + random.below(2 ** 31), text: TEXT }),

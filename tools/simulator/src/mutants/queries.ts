@@ -225,10 +225,7 @@ export const QUERY_MUTANTS: readonly Mutant[] = [
     file: `${RECORDS}/write-plan.ts`,
     find: ' || lacksArrayMarks(known.definition)',
     replace: '',
-    test: {
-      file: 'tools/simulator/src/queries/index-kinds.sim.spec.ts',
-      title: 'a writer marks a build of release 0.5.0 that has passed its key',
-    },
+    test: { file: INDEX_KINDS, title: 'a write during a build without the mark of arrays needs a transaction' },
   },
   {
     name: 'merge-overtakes-a-part',

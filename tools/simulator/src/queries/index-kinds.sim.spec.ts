@@ -248,8 +248,8 @@ describe('the rows of format 4', () => {
         await declare(synod, { [name]: index });
       }
       expect(await posts.find(hasWords('tea', { fields: byText.words })).toArray()).toEqual(POSTS);
-      const { cursor } = await posts.find('byRank').page({ limit: 1 });
-      expect((await posts.find('byRank').page({ after: cursor })).records).toEqual([POSTS[1]]);
+      const { cursor } = await posts.find({}, { index: 'byRank' }).page({ limit: 1 });
+      expect((await posts.find({}, { index: 'byRank' }).page({ after: cursor })).records).toEqual([POSTS[1]]);
       expect(await posts.check()).toEqual({ records: 2, entries: 18, problems: [] });
     }),
   );

@@ -29,13 +29,13 @@ it(
   onCluster(async (process) => {
     const log = await emptiedLog(process, 20);
     const { synod, cluster, requests } = process;
-    expect(await log.find('key').first()).toEqual({ id: 20 });
+    expect(await log.find({}).first()).toEqual({ id: 20 });
     const searches = jest.spyOn(Versions.prototype, 'newestRows');
     const sends = cluster.storage.map(({ host }) => jest.spyOn(host!.router, 'send'));
-    expect(await log.find('key').first()).toEqual({ id: 20 });
+    expect(await log.find({}).first()).toEqual({ id: 20 });
     expect(searches).toHaveBeenCalledTimes(2);
     expect(sends.flatMap(({ mock }) => mock.calls).filter(([{ kind }]) => kind === 'list')).toHaveLength(2);
-    const inTransaction = () => synod.transaction((tx) => log.in(tx).find('key').first());
+    const inTransaction = () => synod.transaction((tx) => log.in(tx).find({}).first());
     await inTransaction();
     requests.length = 0;
     expect(await inTransaction()).toEqual({ id: 20 });
@@ -59,9 +59,9 @@ it(
     expect(await idsAt(before)).toEqual([6]);
     expect([await idsAt(during, 3.6), await idsAt(during, 0, 3.4)]).toEqual([[6], []]);
     expect(await idsAt(during)).toEqual([3.5, 6]);
-    expect(await log.find('key').first()).toEqual({ id: 3.5 });
+    expect(await log.find({}).first()).toEqual({ id: 3.5 });
     await log.delete({ id: 3.5 });
-    expect(await log.find('key').first()).toEqual({ id: 6 });
+    expect(await log.find({}).first()).toEqual({ id: 6 });
     expect(await idsAt(during)).toEqual([3.5, 6]);
   }, NODES),
 );
@@ -70,12 +70,12 @@ it(
   'a query counts as load of the live shard, and not of the emptied shards that it passes',
   onCluster(async (process) => {
     const log = await emptiedLog(process, 6);
-    await log.find('key').first(); // The node learns which shards are empty.
+    await log.find({}).first(); // The node learns which shards are empty.
     const { hosts } = process.cluster.storage[0]!.host!.replicas;
     const loads = [5, 6].map((id) =>
       jest.spyOn(hosts.get(process.synod.store.routing.shardOf(keyOf(id)))!.load, 'record'),
     );
-    await log.find('key').first();
+    await log.find({}).first();
     expect(loads.map(({ mock }) => mock.calls.filter(([{ kind }]) => kind === 'list').length)).toEqual([0, 1]);
   }),
 );

@@ -39,7 +39,7 @@ it.each([
     const counts = spread(synod, range(400));
     expect(Math.min(...counts.slice(0, -1))).toBeGreaterThanOrEqual(fewest);
     expect(Math.max(...counts)).toBeLessThanOrEqual(115);
-    expect(await things.find('key').count()).toBe(400);
+    expect(await things.find({}).count()).toBe(400);
   })(),
 );
 
@@ -56,8 +56,8 @@ it(
     for (const each of all) await each.insert({ id: 40, n: 40 });
     expect(requests.filter((kind) => kind !== 'attest')).toEqual(['mutate', 'mutate', 'mutate']);
     await all[1]!.drop();
-    expect(await (await synod.collection('b', BY_N)).find('byN').count()).toBe(0);
-    expect(await all[2]!.find('byN').count()).toBe(41);
+    expect(await (await synod.collection('b', BY_N)).find({}, { index: 'byN' }).count()).toBe(0);
+    expect(await all[2]!.find({}, { index: 'byN' }).count()).toBe(41);
   }),
 );
 
@@ -124,7 +124,7 @@ it(
       const pages: unknown[][] = [];
       let after: string | undefined;
       do {
-        const { records, cursor } = await things.find(index).page({ limit, reverse, after });
+        const { records, cursor } = await things.find({}, { index }).page({ limit, reverse, after });
         pages.push(records.map(({ id }) => id));
         after = cursor;
       } while (after !== undefined);
@@ -134,7 +134,7 @@ it(
     process.requests.length = 0;
     const hosts = process.cluster.storage.flatMap(({ host }) => [...(host?.replicas.hosts.values() ?? [])]);
     const reads = hosts.map((host) => jest.spyOn(host.reads, 'range'));
-    await things.find('key').page({ limit: 3, reverse: true });
+    await things.find({}).page({ limit: 3, reverse: true });
     expect(process.requests.filter((kind) => kind === 'query')).toHaveLength(1);
     expect(reads.flatMap(({ mock }) => mock.calls)).toHaveLength(2);
   }),
@@ -167,7 +167,7 @@ it(
     await sleep(30_000);
     const again = await synod.collection('things', BY_N);
     await again.insert({ id: 100, n: 1 });
-    expect((await again.find('byN').page()).records).toEqual([{ id: 100, n: 1 }]);
+    expect((await again.find({}, { index: 'byN' }).page()).records).toEqual([{ id: 100, n: 1 }]);
   }),
 );
 

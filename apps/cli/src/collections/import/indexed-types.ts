@@ -1,5 +1,5 @@
-import { type Declaration, type Fields, valuesAt } from '@synod/records';
-import type { Collection, CollectionInfo } from '@synod/sdk';
+import { type Declaration, type Fields, indexSearchOf, valuesAt } from '@synod/records';
+import type { Collection, CollectionInfo, RecordCondition } from '@synod/sdk';
 import { type FieldType, typeOf } from './literal';
 
 /** Number of records that are read from each end of an index. Values sort by type, so different types show at the ends. */
@@ -46,10 +46,11 @@ export class IndexedTypes {
 }
 
 /** Yields the records at both ends of the key and of each index. */
-export async function* sampleOf(collection: Collection, { indexes }: CollectionInfo): AsyncGenerator<Fields> {
-  const ready = indexes.filter(({ state, words }) => state === 'ready' && words === undefined).map(({ name }) => name);
+export async function* sampleOf(collection: Collection, info: CollectionInfo): AsyncGenerator<Fields> {
+  const ready = info.indexes.filter(({ state, words }) => state === 'ready' && words === undefined).map(({ name }) => name);
   for (const index of ['key', ...ready]) {
-    for (const reverse of [false, true])
-      yield* (await collection.find(index).page({ limit: SAMPLE_RECORDS, reverse })).records;
+    const { condition, options } = indexSearchOf(info, index);
+    const query = collection.find(condition as RecordCondition<Fields>, options);
+    for (const reverse of [false, true]) yield* (await query.page({ limit: SAMPLE_RECORDS, reverse })).records;
   }
 }

@@ -2,7 +2,7 @@
 // A query of the SDK never reads this form, because a request's body could then widen it.
 import { describe, FieldError, QueryError } from '../field-error';
 import { isPlain, parseRecord } from '../record-json';
-import { type Condition, conditionText, type Test } from './condition';
+import type { Condition } from './condition';
 import { checkLimit, conditionOf, Operator, OPERATOR_NAMES, type OperatorName } from './operators';
 
 /**
@@ -17,13 +17,6 @@ export function parseCondition(text: string): Condition {
 export function parseOperators(text: string, name = 'the condition'): unknown {
   checkLimit('bytes', Buffer.byteLength(text));
   return operatorsOf(parseRecord(text, name), undefined);
-}
-
-/** Returns the same test for any letter case. */
-export function ignoringCase(test: Test): Condition {
-  const operators =
-    test.kind === 'values' && test.ranges.length === 1 ? `"$equals":${test.json}` : test.json.slice(1, -1);
-  return parseCondition(conditionText({ ...test, json: `{${operators},"$ignoreCase":true}` }));
 }
 
 function operatorsOf(json: unknown, field: string | undefined): unknown {

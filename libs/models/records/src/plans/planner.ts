@@ -3,12 +3,11 @@
 // Source: the rule-based planner in Chrysafis et al., "FoundationDB Record Layer", SIGMOD 2019.
 import { type Condition, conjunctsOf, NOTHING } from '../conditions/condition';
 import { restrictionOf } from '../conditions/implication';
-import { type Definition, hasDirections, type Index, whereOf } from '../definition';
+import { type Definition, type Index, whereOf } from '../definition';
 import { flatMapped } from '../flat-mapped';
 import type { Layout } from '../layout';
 import type { SortField } from '../ordering';
 import { NULL } from '../tuple';
-import { type NamedRange, resolveNamed } from './named-query';
 import type { Query } from './query';
 import {
   hasPoints,
@@ -32,7 +31,6 @@ export interface Plan {
   readonly order: readonly OrderColumn[];
   /** Number of leading fields of `order` that all sources follow. Records that are equal in these form a group, which is sorted in memory. */
   readonly presortedCount: number;
-  readonly namedRange?: NamedRange;
 }
 
 /**
@@ -204,9 +202,8 @@ function planWithIndex(layout: Layout, definition: Definition, query: Query, nam
   const index = name === 'key' ? undefined : readyIndex(layout, definition, name);
   // A search without words reads nothing.
   if (index?.words !== undefined && query.condition === NOTHING) return planWithIndex(layout, definition, query, 'key');
-  const named = query.named && resolveNamed(layout, definition, index, query.named);
-  const plan = chosenPlan(definition, named ? { ...query, condition: named.condition } : query, [0, index?.id ?? 0]);
-  if (plan !== undefined) return named && !hasDirections(index) ? { ...plan, namedRange: named.range } : plan;
+  const plan = chosenPlan(definition, query, [0, index?.id ?? 0]);
+  if (plan !== undefined) return plan;
   if (index?.words !== undefined) {
     const needs = [
       `hasWords in ${index.words.join(' or ')}`,

@@ -18,27 +18,10 @@ export interface Query {
   readonly scan: boolean;
   /** Name of the index to read, or `key`; undefined to let the planner choose. */
   readonly index?: string | undefined;
-  /** Present for the form `find(index, values)`. */
-  readonly named?: NamedForm;
-}
-
-export interface NamedForm {
-  /** Condition of each given field. A range without bounds has `EVERYTHING`. */
-  readonly fields: ReadonlyMap<string, Condition>;
-  /** Field whose condition is `{}`, if there is one. */
-  readonly emptyField?: string | undefined;
-  /** Field with a bound that is undefined, if there is one. */
-  readonly openField?: string | undefined;
 }
 
 /** Query for all records, in the order of their keys. */
-export const ALL_RECORDS: Query = {
-  condition: EVERYTHING,
-  sort: [],
-  scan: true,
-  index: 'key',
-  named: { fields: new Map() },
-};
+export const ALL_RECORDS: Query = { condition: EVERYTHING, sort: [], scan: true, index: 'key' };
 
 export const SORT_FIELDS_MAX = 16;
 export const LISTED_FIELDS_MAX = 256;

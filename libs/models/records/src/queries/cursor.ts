@@ -1,14 +1,14 @@
 // A cursor of `FORMATS.queryCursor` is base64url of: the format byte, a checksum, the planner's choice, and a position.
 // The checksum covers the collection, the order, and the condition without its bounds. It detects mistakes, and is no signature.
 // With `sort`, a position means the same under any index, and the choice is empty. Otherwise the cursor keeps its pages on one plan.
-import { cursorAfter, keyOfCursor, type ListOrder } from '@synod/messages';
+import { keyOfCursor, type ScanRange } from '@synod/messages';
 import { ByteReader, ByteWriter, crc32, FORMATS, SynodError } from '@synod/runtime';
 import { type Condition, conditionText, conjunctsOf } from '../conditions/condition';
 import type { Layout } from '../layout';
 import { isPlainOrder, orderText } from '../ordering';
-import type { NamedRange } from '../plans/named-query';
 import { chosenPlan, type Plan } from '../plans/planner';
 import type { Position } from '../plans/positions';
+import { storedRangeOf } from '../plans/stored-range';
 import { packed, unpacked } from '../tuple';
 
 /** First byte of the cursor. Its high bit tells it from the cursor of a list. */
@@ -20,11 +20,12 @@ interface Direction {
   readonly reverse: boolean;
 }
 
+interface Decoded extends Pick<Plan, 'choice'> {
+  readonly position: Position;
+}
+
 /** @param position empty for the end of the results that lies behind the reader of the cursor */
 export function cursorAt(layout: Layout, plan: Plan, direction: Direction, position: Position): string {
-  // Release 0.3.0 reads the cursors of a query by name.
-  if (plan.namedRange && position !== '')
-    return cursorAfter(listOf(layout, plan.namedRange, direction), layout.keyAt(position));
   const choice = plan.order.length > 0 ? [] : plan.choice;
   const body = new ByteWriter().varint(choice.length);
   for (const number of choice) body.varint(number);
@@ -45,8 +46,8 @@ export function readCursor(
 ): { readonly plan: Plan; readonly position: Position | undefined } {
   const found = cursor.length > CURSOR_LENGTH_MAX ? undefined : decode(layout, best, direction, cursor);
   if (found === undefined) {
-    const same = best.namedRange ? 'index, values' : 'condition, sort';
-    const advice = `pass the cursor of the previous page, with the same ${same} and direction; only bounds may change`;
+    const advice =
+'pass the cursor of the previous page, with the same condition, sort and direction; only bounds may change';
     throw layout.error('invalid-argument', `${option} is not a cursor of this query: ${advice}`, {
       reason: 'invalid-cursor',
     });
@@ -64,19 +65,10 @@ export function readCursor(
   );
 }
 
-function decode(
-  layout: Layout,
-  plan: Plan,
-  direction: Direction,
-  cursor: string,
-): (Pick<Plan, 'choice'> & { position: Position }) | undefined {
+function decode(layout: Layout, plan: Plan, direction: Direction, cursor: string): Decoded | undefined {
   const bytes = Buffer.from(cursor, 'base64url');
   try {
-    if (plan.namedRange && bytes[0] !== FORMAT_BYTE)
-      return {
-        choice: plan.choice,
-        position: layout.placeOf(keyOfCursor(listOf(layout, plan.namedRange, direction), cursor, 'after')),
-      };
+    if (bytes[0] !== FORMAT_BYTE) return decodeListCursor(layout, plan, direction, cursor);
     const body = bytes.subarray(HEADER_BYTES);
     if (encode(layout, plan, direction, body) !== cursor) return undefined;
     const from = new ByteReader(body, 'cursor');
@@ -105,11 +97,11 @@ function withoutBounds(condition: Condition): Condition {
   return { kind: 'all', parts };
 }
 
-function listOf(layout: Layout, { start, end, scope }: NamedRange, { reverse }: Direction): ListOrder {
-  return {
-    start: layout.keyAt(start),
-    end: layout.keyAt(end),
-    reverse,
-    scope: { start: layout.keyAt(scope.start), end: layout.keyAt(scope.end) },
-  };
+/** Old data: a query by the name of an index had the cursors of a list. */
+function decodeListCursor(layout: Layout, plan: Plan, { reverse }: Direction, cursor: string): Decoded | undefined {
+  const range = storedRangeOf(plan);
+  if (range === undefined) return undefined;
+  const keysOf = ({ start, end }: typeof range.scope): ScanRange => ({ start: layout.keyAt(start), end: layout.keyAt(end) });
+  const key = keyOfCursor({ ...keysOf(range), reverse, scope: keysOf(range.scope) }, cursor, 'after');
+  return { choice: plan.choice, position: layout.placeOf(key) };
 }

@@ -190,12 +190,6 @@ export const CLIENT_METHODS: {
     GetQuotas: OWN_FIGURES,
   },
   'synod.storage.v1.Dispatch': { Poll: row([...STORE_USERS, 'txn-coordinator'], 'refused', LARGE) },
-  'synod.collections.v1.Collections': {
-    List: row(STORE_USERS, 'chosen', read(SMALL)),
-    Get: row(STORE_USERS, 'chosen', read(STORE)),
-    Find: row(STORE_USERS, 'chosen', page(STORE)),
-    Query: row(STORE_USERS, 'chosen', page(STORE)),
-  },
 
   // Coordinators.
   'synod.txn.v1.TransactionCoordinator': {
@@ -215,6 +209,7 @@ export const CLIENT_METHODS: {
     Execute: row(STORE_USERS, 'chosen', STORE),
     ListKeys: row(STORE_USERS, 'chosen', page(STORE)),
     DeclareCollection: row(STORE_USERS, 'chosen', STORE),
+    ListCollections: row(STORE_USERS, 'chosen', read(STORE)),
     WriteRecord: row(STORE_USERS, 'chosen', STORE),
     GetRecord: row(STORE_USERS, 'chosen', read(STORE)),
     QueryRecords: row(STORE_USERS, 'chosen', read(STORE)),

@@ -6,10 +6,8 @@
 // Invariant `live-results-are-snapshots`: each value is the query's result at one timestamp. The timestamps of a loop increase, and the
 // first is not before the loop's start.
 import {
-  asDeclared,
   type Condition,
   conditionText,
-  type DeclaredIndex,
   type Fields,
   joinedRecord,
   packed,
@@ -124,13 +122,11 @@ function share<V>(
 ): SharedQuery<V> {
   const { shares, declared } = context;
   const { query } = selection;
-  const index = query.named && declared.indexes.find(({ name }) => name === query.index);
-  const prefix = prefixOf(context, query.condition, exactKeyFields(context, query, index));
-  const { condition, sort, select, scan, named } = query;
-  const asked = [conditionText(condition), sort, select, scan, query.index, named && [...named.fields.keys()].sort()];
-  // Each read checks these parts of its handle's declaration.
-  const expected = [declared.key, index && asDeclared(index)];
-  return shares.use(`${question.name} ${JSON.stringify([packed(prefix), asked, expected])}`, user, (life) => {
+  const { condition, sort, select, scan, index } = query;
+  const prefix = prefixOf(context, condition);
+  // Each read checks the key of its handle's declaration.
+  const asked = [packed(prefix), conditionText(condition), sort, select, scan, index, declared.key];
+  return shares.use(`${question.name} ${JSON.stringify(asked)}`, user, (life) => {
     const own = { router: routerOf(context, prefix, life), needsOldRecords: question.needsOldRecords };
     return new SharedQuery(
       context,
@@ -155,7 +151,7 @@ function relatedSources(
   return include.flatMap((relation) => {
     const context = contextOf(relation.target);
     const reach = reachOf(relation, parents, declared.key);
-    const router = routerOf(context, prefixOf(context, reach, context.declared.key), life);
+    const router = routerOf(context, prefixOf(context, reach), life);
     return [
       { router, needsOldRecords: relation.kind === 'countOf' },
       ...relatedSources(context, relation, reach, life),
@@ -165,15 +161,4 @@ function relatedSources(
 
 function routerOf(context: Context, prefix: Buffer, user: AbortController): ChangeRouter {
   return context.shares.use(`records ${packed(prefix)}`, user, (life) => new ChangeRouter(context, prefix, life));
-}
-
-/** Returns the leading key fields that can narrow the watch. The index of a query by name may match a value in any letter case. */
-function exactKeyFields(
-  { declared: { key } }: Context,
-  query: Query,
-  index: DeclaredIndex | undefined,
-): readonly string[] {
-  if (query.named === undefined || query.index === 'key') return key;
-  const at = key.findIndex((field) => index === undefined || index.ignoreCase?.includes(field) === true);
-  return at < 0 ? key : key.slice(0, at);
 }

@@ -1,4 +1,5 @@
 import { SynodError } from '@synod/runtime';
+import { equals } from '../operators';
 import { type AnyRecord, anyOf, type Collection, gte, oneOf, type RecordPage } from '../../sdk';
 import { inMemory, type MemoryCollections, numbered } from '../../testing/memory-collections';
 import { SharedQuery } from './shared-query';
@@ -62,7 +63,8 @@ describe('equal live queries', () => {
     inMemory(async (client) => {
       const [things, other] = [await client.things(BY_N, numbered(2)), await client.synod.collection('things')];
       const loops: unknown[][] = [];
-      const join = (): unknown => loops.push(seen((loops.length % 2 ? things : other).find('byN').live(), ids));
+      const join = (): unknown =>
+        loops.push(seen((loops.length % 2 ? things : other).find({}, { index: 'byN' }).live(), ids));
       expect(await readsOf(client, () => numbered(198).map(join), join, join)).toBe(1);
       expect(await readsOf(client, () => things.put({ id: 2, n: 2 }))).toBe(1);
       expect(loops).toEqual(numbered(200).map(() => ['0,1', '0,1,2']));
@@ -206,7 +208,7 @@ describe('changes', () => {
     (call) =>
       inMemory(async (client) => {
         const things = await client.things(BY_N);
-        const loops = numbered(1_000).map((_, n) => seen<unknown>(things.find('byN', { n })[call]()));
+        const loops = numbered(1_000).map((_, n) => seen<unknown>(things.find({ n }, { index: 'byN' })[call]()));
         await client.sleep(5_000);
         const [parse, receive] = [jest.spyOn(JSON, 'parse'), jest.spyOn(SharedQuery.prototype, 'receive')];
         const parsesOf = async (collection: Collection): Promise<number> => {
@@ -260,13 +262,14 @@ describe('changes', () => {
   );
 
   it(
-    'a query by name follows the where and the ignoreCase of its index, also on a field of the key',
+    'a query of a partial index follows a field of the key in any letter case',
     inMemory(async (client) => {
       const older = await client.things();
       const things = await client.things({
         indexes: { byId: { fields: ['id'], ignoreCase: ['id'], where: { gone: null } } },
       });
-      const queries = [things, older].map((handle) => handle.find('byId', { id: 'Ada' }));
+      const condition = { id: equals('Ada', { ignoreCase: true }), gone: null };
+      const queries = [things, older].map((handle) => handle.find(condition, { index: 'byId' }));
       const loops = queries.map((query) => [seen(query.live(), ids), seen(query.liveCount())]);
       const records = [{ id: 'ADA' }, { id: 'Ada', gone: true }, { id: 'ada' }, { id: 'ADA', gone: true }];
       await readsOf(client, ...records.map((record) => () => things.put(record)));
@@ -290,7 +293,7 @@ describe('changes', () => {
       await readsOf(
         client,
         () => client.things(BY_N),
-        () => loops.push(seen(things.find('byN').liveCount())),
+        () => loops.push(seen(things.find({}, { index: 'byN' }).liveCount())),
         () => things.dropIndex('byN'),
         () => things.drop(),
       );
@@ -356,7 +359,7 @@ describe('liveCount', () => {
     inMemory(async (client) => {
       const things = await client.things(BY_N);
       duringNextRead(client, () => putLarge(things, 18));
-      const counts = seen(things.find('byN').liveCount());
+      const counts = seen(things.find({}, { index: 'byN' }).liveCount());
       await client.sleep(5_000);
       const deleteAll = (): Promise<unknown> =>
         client.synod.transaction(async (tx) => {

@@ -1,7 +1,6 @@
 import type { Query } from '@synod/records';
 import { type Call, type Cancel, UNLIMITED } from '@synod/runtime';
 import { type Context, inSnapshot } from '../context';
-import { runQuery } from '../query';
 import type { ChangeRouter, Recipient } from './change-router';
 import { Feed } from './feed';
 import { type LastingWatch, pauseOrFail } from './lasting-watch';
@@ -101,7 +100,7 @@ export class SharedQuery<V> {
       return { ...UNLIMITED, signal: this.life.signal };
     };
     return inSnapshot(context, nextCall, async (view) => ({
-      result: await runQuery(context, view, query, (scope, plan) => question.read(scope, plan)),
+      result: await context.reader.run(view, query, (scope, plan) => question.read(scope, plan)),
       readTs: view.readTs,
     }));
   }

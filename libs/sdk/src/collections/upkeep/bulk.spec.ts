@@ -1,10 +1,12 @@
 import { Layout } from '@synod/records';
 import { z } from 'zod';
 import type { AnyRecord, Collection } from '../../api/collections';
+import type { RecordCondition } from '../../api/conditions';
 import { inMemory, type MemoryCollections, numbered } from '../../testing/memory-collections';
+import { gte } from '../operators';
 
 const raise = (thing: AnyRecord) => ({ ...thing, n: Number(thing['n']) + 100 });
-const all = (things: Collection) => things.find('key').toArray();
+const all = (things: Collection) => things.find({}).toArray();
 
 describe('a slow change', () => {
   it.each([
@@ -94,10 +96,10 @@ describe.each([
   const RECORDS = numbered(12).map((thing) => ({ ...thing, plan: 'gold' }));
 
   /** Interrupts an update after one batch, copies the rows to a new store, and calls the update there. */
-  async function continued(index: string, where: AnyRecord) {
+  async function continued(index: string, where: RecordCondition<AnyRecord>) {
     const { prefix } = new Layout('things');
     const update = (things: Collection, options = {}) =>
-      things.find(index, where).updateMany(raise, { ...options, id: 'raise' });
+      things.find(where, { index }).updateMany(raise, { ...options, id: 'raise' });
     const rowsOf = ({ synod }: MemoryCollections) => synod.kv.entries(prefix).toArray();
     let rows: Awaited<ReturnType<typeof rowsOf>> = [];
     let end: unknown;
@@ -125,6 +127,6 @@ describe.each([
   });
 
   it('an update of a range says that it cannot continue', async () => {
-    expect(await continued('byN', { n: { gte: 0 } })).toMatch(/has changed 5 .* cannot continue/);
+    expect(await continued('byN', { n: gte(0) })).toMatch(/has changed 5 .* cannot continue/);
   });
 });

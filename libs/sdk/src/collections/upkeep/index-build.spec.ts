@@ -5,7 +5,7 @@ it(
   inMemory(async (client) => {
     await client.things({}, numbered(12));
     const things = await client.things({ indexes: { byN: ['n'] } });
-    expect(await things.find('byN').toArray()).toEqual(numbered(12));
+    expect(await things.find({}, { index: 'byN' }).toArray()).toEqual(numbered(12));
     expect(await things.dropIndex('byN')).toBe(true);
     expect(await things.check()).toEqual({ records: 12, entries: 0, problems: [] });
   }, 5),

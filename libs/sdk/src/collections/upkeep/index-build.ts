@@ -10,7 +10,6 @@ import {
   type Definition,
   type Index,
   indexPlace,
-  lacksArrayMarks,
   planEntries,
   withReadyIndex,
 } from '@synod/records';
@@ -28,11 +27,10 @@ export async function buildIndexes(
   { onProgress }: BuildOptions = {},
 ): Promise<void> {
   const { reader, layout, declared } = context;
-  const definition = reader.definitionIn(await newestRow(context, layout.prefix, nextCall()));
-  if (lacksArrayMarks(definition)) await changeDefinition(context, nextCall(), (stored) => stored && { ...stored });
+  const { indexes } = reader.definitionIn(await newestRow(context, layout.prefix, nextCall()));
   let unfit: SynodError | undefined;
   for (const { name } of declared.indexes) {
-    const index = definition.indexes.find((each) => each.name === name);
+    const index = indexes.find((each) => each.name === name);
     if (index === undefined) throw vanished(context, name);
     try {
       if (index.state === 'building') await build(context, index, nextCall, onProgress);
@@ -71,6 +69,8 @@ async function build(
       return rows.length;
     },
   };
+  // Encoding a definition adds the mark; see `lacksArrayMarks`.
+  if (index.entersArrays !== true) await changeDefinition(context, nextCall(), (stored) => stored && { ...stored });
   await new Sweep(context, task, nextCall).run();
   const row = await changeDefinition(context, nextCall(), (stored) => {
     checkExists(stored);

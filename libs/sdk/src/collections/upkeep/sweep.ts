@@ -1,5 +1,6 @@
 import type { Row } from '@synod/messages';
 import {
+  ALL_RECORDS,
   type Choice,
   chosenPlan,
   conditionText,
@@ -16,12 +17,13 @@ import {
   type Query,
   recordOf,
   rehearse,
+  storedRangeOf,
 } from '@synod/records';
 import { type Call, crc32, pause } from '@synod/runtime';
 import { SnapshotView, TransactionRows } from '@synod/store-client';
 import type { Timestamp } from '@synod/two-phase-commit';
 import type { BulkProgress } from '../../api/collections';
-import { checkedPlan, type Context, hasKind, warnOnce } from '../context';
+import { type Context, hasKind, warnOnce } from '../context';
 import { newestRow } from '../writes/single-write';
 
 /** Work on many records, such as the build of an index or a migration. */
@@ -43,9 +45,9 @@ export interface SweepTask {
 
 /** Value of a progress row (`FORMATS.collectionRows`). */
 interface Progress extends BulkProgress {
-  /** Checksum of the query. */
+  /** Checksum of the query: of its condition if there is a `choice`, and otherwise of its range. */
   readonly query: number;
-  /** Plan that gives `after` its meaning; absent for a query by name. */
+  /** Plan that gives `after` its meaning; absent for an index build, a migration, and a query by name of an earlier release. */
   readonly choice?: Choice;
   /** Timestamp of the first snapshot. */
   readonly readTs: string;
@@ -94,19 +96,10 @@ export class Sweep {
     const { store, reader, layout } = this.context;
     const nowTs = await store.timestamps.nextFor(this.nextCall());
     const now = new SnapshotView(store.reader, nowTs, this.nextCall);
-    const best = checkedPlan(this.context, planOf(layout, await reader.definition(now), this.task.query));
-    const { namedRange, choice } = best;
-    const identity = namedRange ? [namedRange.start, namedRange.end] : [conditionText(best.query.condition)];
-    const query = crc32(Buffer.from(JSON.stringify([...identity, this.task.visitsOnce === true])));
-    const progress = stored ?? {
-      query,
-      ...(!namedRange && { choice }),
-      readTs: String(nowTs),
-      visited: 0,
-      changed: 0,
-      done: false,
-    };
-    if (progress.query !== query)
+    const best = planOf(layout, await reader.definition(now), this.task.query);
+    const { choice } = best;
+    const progress = stored ?? this.firstProgress(best, nowTs);
+    if (progress.query !== this.checksumOf(best, progress))
       throw layout.error('invalid-argument', 'the id belongs to another query or call; choose a new one');
     if (progress.done) return progress;
     const plan = chosenPlan(best.definition, { ...best.query, scan: true }, progress.choice ?? choice);
@@ -130,6 +123,23 @@ export class Sweep {
       if (hasKind(error, 'expired') && hasFirst && !(await this.isFirstSnapshot(firstTs))) return undefined;
       throw error;
     }
+  }
+
+  private firstProgress(plan: Plan, readTs: Timestamp): Progress {
+    // All releases identify index builds and migrations by their range, so that their processes can share the work.
+    const form = this.task.query === ALL_RECORDS ? {} : { choice: plan.choice };
+    const query = this.checksumOf(plan, form) as number;
+    return { query, ...form, readTs: String(readTs), visited: 0, changed: 0, done: false };
+  }
+
+  /** Returns undefined if no progress of that form can belong to the plan. */
+  private checksumOf(plan: Plan, { choice }: Pick<Progress, 'choice'>): number | undefined {
+    const checksum = (...identity: string[]): number =>
+      crc32(Buffer.from(JSON.stringify([...identity, this.task.visitsOnce === true])));
+    if (choice !== undefined)
+      return this.task.query === ALL_RECORDS ? undefined : checksum(conditionText(plan.query.condition));
+    const range = storedRangeOf(plan);
+    return range && checksum(range.start, range.end);
   }
 
   /** Runs a query once in advance, so that a missing index or an unclear path fails the work before its first change. */

@@ -14,7 +14,7 @@ import {
 } from '@synod/records';
 import type { Call } from '@synod/runtime';
 import type { BulkProgress } from '../../api/collections';
-import { checkedPlan, type Context, warnOnce } from '../context';
+import { type Context, warnOnce } from '../context';
 import type { TransactionScope } from '../scope';
 import { BulkChange } from '../upkeep/bulk';
 
@@ -62,7 +62,7 @@ async function editMatches(
   const { view } = await scope.open(() => call);
   if (view.isWritable !== true) throw layout.error('invalid-argument', 'a snapshot cannot write; use a transaction');
   return reader.run(view, { ...query, select: undefined }, async (queryScope, plan) => {
-    const execution = new Execution(queryScope, checkedPlan(context, plan), { output: 'keys', reverse: false });
+    const execution = new Execution(queryScope, plan, { output: 'keys', reverse: false });
     const places = new Set<Edit['place']>();
     while (execution.goesOn()) {
       for (const { row } of await execution.next(TRANSACTION_KEYS_MAX + 1 - places.size))
