@@ -6,7 +6,7 @@ import { builtProgram, eventually, freePorts, IN_CAMPAIGN, LoggedProcess, synod 
 import { addressesOf, type ClusterPlan, flagsOf, listedPorts } from '@synod/launcher';
 import { collectionPrefix, Namespace, ORDERED_PREFIX } from '@synod/messages';
 import { LOGICAL_BITS, readStoreState } from '@synod/metadata';
-import { STORE_VERSION } from '@synod/runtime';
+import { OLDEST_STORE_VERSION, STORE_VERSION } from '@synod/runtime';
 import { rangeOf } from '@synod/routing';
 import { asc, desc, equals, hasWords, some } from '@synod/sdk';
 import { type KeptSample, keptSamples, sha256, unpack } from '../src/testing/kept-samples';
@@ -20,6 +20,8 @@ const NODES = [
 ] as const;
 /** Samples that the releases wrote. The campaign opens the others too. */
 const RELEASED = ['storage-1', 'storage-4', 'storage-6-split', 'storage-7-namespace', 'storage-8-quota'];
+/** Sample with the folder formats of the present store version. */
+const FINALIZED = 'storage-9';
 const HOUR_MS = 3_600_000;
 const SHOP = Namespace.of('shop');
 
@@ -157,6 +159,10 @@ it.each(keptSamples().filter(({ name }) => IN_CAMPAIGN || RELEASED.includes(name
     expect(await rowsOf(opened, sample.earlier.readTs)).toEqual(sample.earlier.rows);
     await expectRows(opened, sample);
     await expectQuotas(sample);
+    // Nobody has finalized, so the cluster has raised an older store version by itself.
+    const { settings } = await readStoreState(opened.etcd);
+    expect(settings.storeVersion).toBe(sample.name === FINALIZED ? STORE_VERSION : OLDEST_STORE_VERSION);
+    expect(settings.comparesAfterUpgrade).toBe(/^storage-[1-4]\b/.test(sample.name) || undefined);
 
     // Registrations of the killed processes stay until their leases end.
     await eventually('the upgrade', async () =>
