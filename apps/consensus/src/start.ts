@@ -61,7 +61,7 @@ export async function startConsensus(context: ServiceContext): Promise<Running> 
       security,
       maintenance: { storage: { gauge, limits: { quotaBytes, reserveBytes } }, retention, digestPeriodUs: periodUs },
       storeVersion: data.version.storeVersion,
-      recordStoreVersion: (storeVersion) => storage.recordStoreVersion(storeVersion),
+      recordStoreVersion: (storeVersion) => data.recordStoreVersion(storeVersion),
       stateDiffers: damage.differs,
       failed: damage.failed,
     });

@@ -61,7 +61,7 @@ export async function startStorageShard(context: ServiceContext): Promise<Runnin
       clusterId: data.version.clusterId,
       returnsTo: data.version.returnsTo,
       join: (clusterId) => data.join(clusterId),
-      recordStoreVersion: (storeVersion) => storage.recordStoreVersion(storeVersion),
+      recordStoreVersion: (storeVersion) => data.recordStoreVersion(storeVersion),
       recordOrderedShard: (shard) => data.recordOrderedShard(shard),
       advertised,
       ports: { ...ports, channels },

@@ -4,7 +4,6 @@ import {
   type Log,
   type Random,
   type Scheduler,
-  STORE_VERSION,
   SynodError,
   systemClock,
   type Timers,
@@ -17,7 +16,7 @@ import type { ConsensusConfig } from '../config/config';
 import type { ConsensusNodeOptions } from '../node-options';
 import { checkRepairable, checkTables, findCorruption, recoverDisk } from './disk-recovery';
 import type { StorageGauge } from '../alarms/quota';
-import { DATA_FOLDER, TABLES_FOLDER, WAL_FOLDER } from '../data-format';
+import { TABLES_FOLDER, WAL_FOLDER } from '../data-format';
 import { claimLogFolder } from './log-folder';
 import { ALL_ROWS, tablesIn } from '../tables-folder';
 
@@ -80,12 +79,6 @@ export class NodeStorage {
   /** Records damage in the folder, so that the next start replaces the data. */
   recordCorruption(description: string): Promise<void> {
     return this.data.recordCorruption(description);
-  }
-
-  /** Records the store version of the cluster. The previous release refuses the folder once the upgrade is finalized. */
-  async recordStoreVersion(storeVersion: number): Promise<void> {
-    if (storeVersion >= STORE_VERSION) await this.data.recordFormat(DATA_FOLDER.format);
-    await this.data.recordStoreVersion(storeVersion);
   }
 
   /** Returns the free bytes on the data folder's disk or on the log's disk, whichever is smaller. */

@@ -10,6 +10,7 @@ import {
   type LockHolder,
   type Log,
   silentLog,
+  STORE_VERSION,
   syncFile,
   syncFolder,
   SynodError,
@@ -44,7 +45,7 @@ export interface Version {
 
 /** Formats of a service's data folders. */
 export interface FolderFormats {
-  /** Newest format. */
+  /** Newest format. A folder gets it when the upgrade of its cluster is finalized. */
   readonly format: number;
   /** Format of a new or migrated folder, which the previous release opens too. By default, it is `format`. */
   readonly initialFormat?: number;
@@ -116,6 +117,7 @@ export class DataFolder {
     readonly folder: string,
     private readonly lock: FolderLock,
     private current: Version,
+    private readonly formats: FolderFormats,
     /** Whether the folder was empty when this process opened it. */
     readonly wasEmpty: boolean,
   ) {}
@@ -128,7 +130,7 @@ export class DataFolder {
   static async open(options: Owner & { readonly folder: string; readonly log?: Log }): Promise<DataFolder> {
     const data = await DataFolder.lock(options);
     try {
-      await data.migrate(options, options.log ?? silentLog);
+      await data.migrate(options.log ?? silentLog);
       return data;
     } catch (error) {
       await data.release();
@@ -178,7 +180,7 @@ export class DataFolder {
           `${folder} is being quarantined: some of its files are in ${path.join(folder, version.settingAside)} already; start its node to finish the quarantine`,
         );
       }
-      return new DataFolder(folder, lock, version, false);
+      return new DataFolder(folder, lock, version, options, false);
     } catch (error) {
       await lock.release();
       throw error;
@@ -189,7 +191,7 @@ export class DataFolder {
     const found = await readVersion(folder);
     if (found !== undefined) {
       checkOwner(folder, found, wanted);
-      const data = new DataFolder(folder, lock, found, false);
+      const data = new DataFolder(folder, lock, found, wanted, false);
       // If a crash interrupted a quarantine, finish it now.
       await data.finishQuarantine();
       return data;
@@ -203,7 +205,7 @@ export class DataFolder {
     const { service, nodeId, initialFormat: format = wanted.format } = wanted;
     const version: Version = { service, nodeId, format, incarnation: drawIncarnation() };
     await writeVersion(folder, version);
-    return new DataFolder(folder, lock, version, true);
+    return new DataFolder(folder, lock, version, wanted, true);
   }
 
   /**
@@ -211,8 +213,8 @@ export class DataFolder {
    * @throws {SynodError} `corrupt` if the old store is damaged or missing; `outcome-unknown` if the disk has no room for the new one. The
    * folder is then unchanged.
    */
-  migrate({ migrations = {} }: FolderFormats, log: Log): Promise<void> {
-    return migrateFolder(this, migrations, log);
+  migrate(log: Log): Promise<void> {
+    return migrateFolder(this, this.formats.migrations ?? {}, log);
   }
 
   /**
@@ -267,7 +269,9 @@ export class DataFolder {
     await this.save();
   }
 
+  /** Stores the cluster's store version. Once the upgrade is finalized, the folder gets the newest format, which the previous release rejects. */
   async recordStoreVersion(storeVersion: number): Promise<void> {
+    if (storeVersion >= STORE_VERSION) await this.recordFormat(this.formats.format);
     if (storeVersion <= (this.current.storeVersion ?? 0)) return;
     this.current = { ...this.current, storeVersion };
     await this.save();

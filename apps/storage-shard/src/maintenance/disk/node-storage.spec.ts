@@ -34,7 +34,7 @@ it('a node compresses tables, and a rescue reads them', async () => {
 it('release 0.5.0 opens a folder until the upgrade is finalized, and this release still does afterwards', async () => {
   const stepBackAt = async (storeVersion: number): Promise<void> => {
     const storage = await open();
-    await storage.recordStoreVersion(storeVersion);
+    await storage.data.recordStoreVersion(storeVersion);
     await storage.data.release();
     await (await DataFolder.open({ folder, service: 'storage-shard', nodeId: 's1', format: 8 })).release();
   };

@@ -1,7 +1,7 @@
 import { access } from 'node:fs/promises';
 import path from 'node:path';
 import { type CorruptFolder, corruptFolder, freeBytesOf } from '@synod/membership';
-import { FORMATS, type Log, openDisk, type Scheduler, STORE_VERSION, SynodError } from '@synod/runtime';
+import { FORMATS, type Log, openDisk, type Scheduler, SynodError } from '@synod/runtime';
 import { createFolder, DataFolder } from '@synod/service-kit';
 import { sizesWithCache, TableStore } from '@synod/store';
 import { checkLog } from './disk-recovery';
@@ -62,12 +62,6 @@ export class NodeStorage implements WatchedFolder {
     // A deleted folder gets the record too. Files that the deletion has missed then go to quarantine.
     await createFolder(this.data.folder);
     await this.data.recordCorruption(description);
-  }
-
-  /** Records the store version of the cluster. Once the upgrade is finalized, the previous release rejects the folder. */
-  async recordStoreVersion(storeVersion: number): Promise<void> {
-    if (storeVersion >= STORE_VERSION) await this.data.recordFormat(DATA_FOLDER.format);
-    await this.data.recordStoreVersion(storeVersion);
   }
 
   freeBytes(): Promise<number> {

@@ -34,7 +34,7 @@ export async function openNode(
     const node = new OpenNode(context, options, { ...telemetry, ...files }, shutdown);
     await node.listenForProbes();
     // The probes come first. A supervisor that gets no answer during a long conversion would restart the node, again and again.
-    await node.data.migrate(options, telemetry.log);
+    await node.data.migrate(telemetry.log);
     await assemble(node);
     return {
       stop: () => {
