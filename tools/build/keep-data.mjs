@@ -343,6 +343,7 @@ async function compress(nodeId) {
   const { TableStore, sizesWithCache } = await load(inCheckout('libs/replication/store/src/index.ts'));
   const { tablesIn } = await load(inCheckout('apps/storage-shard/src/maintenance/folders.ts'));
   const sizes = { ...sizesWithCache(), largeTables: Number.EPSILON };
+  // `mayCompress` is a function, because the engine of release 0.5.0 calls it. The present engine takes it for true.
   const store = await TableStore.open({ ...tablesIn(path.join(folder, nodeId)), sizes, mayCompress: () => true });
   while (store.usage.storedBytes > store.usage.recordBytes / 2) await sleep(100);
   await store.close();

@@ -297,10 +297,9 @@ export class SimulatedCluster {
       shardOptions: { sessionRetentionMs: this.shape.sessionRetentionMs, collectRows: this.shape.collectRows ?? 64 },
       ...(this.shape.checkPeriodUs === undefined ? {} : { checkPeriodUs: this.shape.checkPeriodUs }),
     };
-    const mayCompress = (): boolean => true;
     const node = await this.createStorage(options, async (onCorruption) => {
       const draws = this.world.draws('engine', `${name}#${this.world.node(name)?.incarnation?.number}`);
-      const engine = await openEngine({ ports, clusterId: options.clusterId, mayCompress }, draws, onCorruption);
+      const engine = await openEngine({ ports, clusterId: options.clusterId, mayCompress: true }, draws, onCorruption);
       this.stores.set(name, engine.reader);
       return engine;
     });

@@ -31,8 +31,8 @@ export async function openEngine(
   {
     ports,
     clusterId,
-    mayCompress = () => false,
-  }: Pick<StorageNodeOptions, 'clusterId'> & { readonly ports: NodePorts; readonly mayCompress?: () => boolean },
+    mayCompress = false,
+  }: Pick<StorageNodeOptions, 'clusterId'> & { readonly ports: NodePorts; readonly mayCompress?: boolean },
   draws: Draws,
   onCorruption: (corruption: SynodError) => void = () => undefined,
 ): Promise<Engine> {

@@ -12,7 +12,7 @@ it(`the engine gives no wrong answer in ten million writes, with the sizes that 
   // The rows are too few for the size at which a node compresses.
   const compressing = {
     compression: systemCompression,
-    mayCompress: () => true,
+    mayCompress: true,
     sizes: { ...sizesWithCache(), largeTables: 8 },
   };
   const open = () => TableStore.open({ disk: openDisk(root), timers: systemTimers, folder: 'tables', ...compressing });

@@ -100,7 +100,7 @@ export class NodeStorage implements WatchedFolder {
     return TableStore.open({
       sizes: sizesWithCache(this.options.cacheBytes),
       ...tablesIn(data.folder),
-      mayCompress: () => true,
+      mayCompress: true,
       scheduler: this.options.scheduler,
       mode: clusterId === undefined ? 'create' : 'existing',
       // If the space cannot be measured, the next write reports what is wrong with the disk.

@@ -43,7 +43,7 @@ it.each([1, 2, 3, 4, 5, 6])(
     let [durable, starts, compressedStarts] = [0, 0, 0];
     const node = world.addNode('n', async ({ disk, timers }) => {
       // The store begins to compress in the middle of its life, as after an upgrade.
-      const compressing = { compression: simulatedCompression(timers), mayCompress: () => starts > 20 };
+      const compressing = { compression: simulatedCompression(timers), mayCompress: starts >= 20 };
       const store = await TableStore.open({ disk, timers, folder: 't', sizes: SIZES, ...compressing }).catch(
         (error: Error) => {
           if (!error.message.includes('EIO')) throw error;

@@ -112,7 +112,7 @@ describe('against a model', () => {
     let nowUs = 0;
     const more = {
       compression: systemCompression,
-      mayCompress: () => true,
+      mayCompress: true,
       clock: { monotonicUs: () => (nowUs += 500) },
     };
     expect((await play(seed, undefined, more)).refusals).toBeGreaterThan(4);

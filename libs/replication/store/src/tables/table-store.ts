@@ -47,8 +47,8 @@ export interface TableStoreOptions {
   readonly clock?: Pick<Clock, 'monotonicUs'>;
   /** Without it, a store that has compressed tables cannot be opened. */
   readonly compression?: Compression;
-  /** Reports whether the store may begin to compress tables, which earlier releases cannot read. Default: never. */
-  readonly mayCompress?: () => boolean;
+  /** Whether merges may compress tables, which needs `compression`. Default: false. */
+  readonly mayCompress?: boolean;
   /** Folder on the disk. The caller must make sure that no other process writes to it. */
   readonly folder: string;
   /** Name of the folder in error messages. Default: `folder`. */
@@ -139,7 +139,7 @@ export class TableStore implements Store {
       timers,
       reserveBytes,
       freeBytes: freeBytes ?? (() => Promise.resolve(Infinity)),
-      mayCompress: () => folder.compression !== undefined && mayCompress?.() === true,
+      mayCompress: folder.compression !== undefined && (mayCompress ?? false),
       failed: (error) => void this.fail(error),
     });
     this.readPacer = new Pacer(sizes.stepBytes / READ_STEPS, scheduler?.pause ?? pause, folder.latency);

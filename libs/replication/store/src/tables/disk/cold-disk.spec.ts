@@ -20,7 +20,7 @@ describe.each(['plain', 'compressed'])('three runs of %s tables on a cold disk',
     bench = new RowBench();
     const options = {
       sizes: { ...SIZES, cacheBytes: 1 << 20, largeTables: 4 },
-      mayCompress: () => form === 'compressed',
+      mayCompress: form === 'compressed',
     };
     await bench.reopen(options);
     for (const first of [0, 1, 2]) await bench.write(first, ROWS, 4);

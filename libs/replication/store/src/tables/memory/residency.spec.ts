@@ -41,7 +41,7 @@ function damageFirstBlock(): void {
 describe.each(['plain', 'compressed'])('%s tables of four times the budget, after a restart', (form) => {
   beforeEach(async () => {
     bench = new RowBench();
-    await bench.reopen({ mayCompress: () => form === 'compressed' });
+    await bench.reopen({ mayCompress: form === 'compressed' });
     await bench.write(0, ROWS);
     await bench.reopen({ sizes: { ...SIZES, residentBytes: BUDGET }, onCorruption: onCorruption.mockClear() });
     expect(bench.store.usage.storedBytes < bench.store.usage.recordBytes).toBe(form === 'compressed');

@@ -21,7 +21,7 @@ export interface CompactorOptions extends Omit<WriterContext, 'roomFor'> {
   readonly timers: Timers;
   readonly freeBytes: () => Promise<number>;
   readonly reserveBytes: number;
-  readonly mayCompress: () => boolean;
+  readonly mayCompress: boolean;
   /** Called if the disk fails. */
   readonly failed: (error: unknown) => void;
 }
@@ -163,7 +163,7 @@ export class Compactor {
     const { folder, sizes, timers, mayCompress } = this.options;
     this.flushedBytes += flushedBytes;
     if (this.flushedBytes < QUIET.tables * sizes.tableBytes || this.stopped) return;
-    if (!mayCompress() || !isLarge(folder.runs, sizes)) return;
+    if (!mayCompress || !isLarge(folder.runs, sizes)) return;
     this.flushedBytes = 0;
     this.writes = 'busy';
     this.idleTimer?.();
@@ -207,7 +207,7 @@ export class Compactor {
       freeBytes: merges.reduce((left, [, claimed]) => left - claimed, freeBytes + this.options.folder.leavingBytes),
       load: this.load,
       writes: this.writes,
-      mayCompress: this.options.mayCompress(),
+      mayCompress: this.options.mayCompress,
       isHeld: (run) => merges.some(([merge]) => merge.holds(run)),
     });
   }

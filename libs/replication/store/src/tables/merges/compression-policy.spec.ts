@@ -13,7 +13,7 @@ const timers: Timers = {
     return () => void longTimers.delete(fire);
   },
 };
-const COMPRESSING = { timers, mayCompress: () => true };
+const COMPRESSING = { timers, mayCompress: true };
 
 let bench: RowBench;
 afterEach(() => bench.remove());
