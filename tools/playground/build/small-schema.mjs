@@ -5,7 +5,7 @@ import { readFile } from 'node:fs/promises';
 /** @typedef {{ nested: Record<string, Package | undefined> }} Package */
 
 /** Packages of the services that no chapter starts. The chapters on MapReduce pass plain objects. */
-const UNUSED_PACKAGES = ['grpc.reflection', 'synod.collections', 'synod.mapreduce', 'synod.store', 'synod.trace'];
+const UNUSED_PACKAGES = ['grpc.reflection', 'synod.mapreduce', 'synod.store', 'synod.trace'];
 /** Options for the code generators of other languages. */
 const FOREIGN_OPTION = /^(go|java|csharp|objc)_/;
 
