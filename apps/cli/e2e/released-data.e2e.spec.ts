@@ -1,5 +1,5 @@
 // Today's programs open what each release has written. See ../testdata/releases/README.md.
-import { eventually } from '@synod/harness';
+import { eventually, succeeds } from '@synod/harness';
 import {
   type AnyRecord,
   type Collection,
@@ -21,7 +21,7 @@ import {
   valuesOf,
 } from './released-data/contents';
 import { keptSamples } from './released-data/sample';
-import { JOB_NODES, SampleCluster, STORE_NODES } from './released-data/sample-cluster';
+import { JOB_NODES, LATE_NODE, SampleCluster, STORE_NODES } from './released-data/sample-cluster';
 
 const SAMPLES = keptSamples();
 
@@ -61,8 +61,8 @@ describe.each(SAMPLES)('the data of release $release', (sample) => {
 
   beforeAll(async () => {
     cluster = await SampleCluster.unpack(sample);
+    // The cluster must raise its store version by itself, although a storage node is down.
     await cluster.start(STORE_NODES);
-    await eventually('the upgrade', () => cluster.clients.synod('upgrade', 'finalize').catch(() => undefined));
     synod = await cluster.clients.connection();
   });
 
@@ -251,6 +251,18 @@ describe.each(SAMPLES)('the data of release $release', (sample) => {
       await expectRecords(imported, 'declared', users.records);
       expect(await (await imported.collection('declared')).describe()).toEqual({ ...users.info, name: 'declared' });
     });
+
+  it('the storage node that was down catches up, and the upgrade can be finalized', async () => {
+    await cluster.start([LATE_NODE]);
+    await eventually('a healthy cluster', () => succeeds(cluster.clients.synod('status', '--check')));
+    await cluster.clients.synod('upgrade', 'finalize');
+    // Each shard now needs the vote of the late node.
+    await cluster.stop('storage-shard-1');
+    const accounts = Object.entries(main.keys.values).filter(([key]) => key.startsWith('account/'));
+    await synod.transaction(async (tx) => accounts.forEach(([key, value]) => tx.put(key, value)));
+    for (const space of spaces) await expectKeys(await cluster.clients.connection(space.namespace), space);
+    if (users !== undefined) await expectRecords(synod, 'users', users.records);
+  });
 
   if (files.includes('backup'))
     it('the backup restores', () =>

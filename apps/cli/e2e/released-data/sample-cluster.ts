@@ -8,15 +8,10 @@ import { connect, type Synod } from '@synod/sdk';
 import { Place } from '../test-cluster';
 import { clockOf, type Sample, unpack } from './sample';
 
-export const STORE_NODES = [
-  'consensus-1',
-  'storage-shard-1',
-  'storage-shard-2',
-  'storage-shard-3',
-  'txn-coordinator-1',
-] as const;
+export const STORE_NODES = ['consensus-1', 'storage-shard-1', 'storage-shard-2', 'txn-coordinator-1'] as const;
+export const LATE_NODE = 'storage-shard-3';
 export const JOB_NODES = ['mapreduce-master-1', 'mapreduce-worker-1'] as const;
-const NODES = [...STORE_NODES, ...JOB_NODES] as const;
+const NODES = [...STORE_NODES, LATE_NODE, ...JOB_NODES] as const;
 type NodeName = (typeof NODES)[number];
 const PORTS = ['client', 'http', 'peer'] as const;
 
@@ -51,7 +46,7 @@ export class Clients {
 export class SampleCluster {
   readonly clients: Clients;
   private readonly folder = mkdtempSync(path.join(tmpdir(), 'synod-released-'));
-  private readonly processes: LoggedProcess[] = [];
+  private readonly processes = new Map<NodeName, LoggedProcess>();
   private readonly env: Record<string, string>;
 
   private constructor(
@@ -74,12 +69,17 @@ export class SampleCluster {
 
   /** Starts nodes, and waits until they are ready. */
   async start(nodes: readonly NodeName[]): Promise<void> {
-    const started = nodes.map((node) => {
+    const starts = nodes.map((node) => {
       const program = builtProgram(node.replace(/-\d+$/, ''));
-      return new LoggedProcess(node, { program, flags: this.flagsOf(node), env: this.env });
+      const started = new LoggedProcess(node, { program, flags: this.flagsOf(node), env: this.env });
+      this.processes.set(node, started);
+      return started.logged('"ready"');
     });
-    this.processes.push(...started);
-    await Promise.all(started.map((each) => each.logged('"ready"')));
+    await Promise.all(starts);
+  }
+
+  async stop(node: NodeName): Promise<void> {
+    await this.processes.get(node)?.end('SIGTERM');
   }
 
   /** Calls the coordinator's service `Store` as a program without the SDK does. */
@@ -114,7 +114,7 @@ export class SampleCluster {
 
   async remove(): Promise<void> {
     await this.clients.close();
-    await Promise.all(this.processes.map((each) => each.end('SIGKILL')));
+    await Promise.all([...this.processes.values()].map((each) => each.end('SIGKILL')));
     rmSync(this.folder, { recursive: true });
   }
 
