@@ -57,212 +57,17 @@ describe.each(SAMPLES)('the data of release $release', (sample) => {
   const [main] = spaces;
   const { users, stock, events } = main.collections;
   let cluster: SampleCluster;
-  let synod: Synod;
+  let started: Promise<void>;
 
   beforeAll(async () => {
     cluster = await SampleCluster.unpack(sample);
-    // The cluster must raise its store version by itself, although a storage node is down.
-    await cluster.start(STORE_NODES);
-    synod = await cluster.clients.connection();
+    // The cluster must raise its store version by itself, although a storage node is down. It first waits for the leases of the killed
+    // nodes to end, so the restores run meanwhile.
+    started = cluster.start(STORE_NODES);
+    started.catch(() => undefined);
   });
 
   afterAll(() => cluster.remove());
-
-  it('the cluster has every key, record and message', async () => {
-    await expectSpaces(cluster.clients, sample);
-    expect(await coordinationOf(cluster.clients)).toEqual(sample.coordination);
-  });
-
-  if (past !== undefined)
-    it('a snapshot reads the overwritten values', async () => {
-      const entries = await synod.snapshot((then) => then.entries().toArray(), { at: BigInt(past.timestamp) });
-      expect(valuesOf(entries)).toEqual(past.values);
-    });
-
-  if (cursors !== undefined)
-    it('the cursors of keys go on', async () => {
-      for (const { range, reverse, cursor, rest } of cursors.lists) {
-        const entries = await synod.kv.entries(range, { reverse, after: cursor }).toArray();
-        expect(entries.map(({ key }) => key)).toEqual(rest);
-      }
-      const { cursor, rest } = cursors.keyWatch;
-      const changes = await firstChanges(synod.kv.watch({ prefix: 'key/' }, { after: cursor }), rest.length);
-      expect(changes.map(({ type, key, value = '' }) => `${type} ${key} ${value}`.trim())).toEqual(rest);
-    });
-
-  const { recordWatch, byName, byCondition } = cursors ?? {};
-  if (recordWatch !== undefined)
-    it('the cursor of a watch of records goes on', async () => {
-      const watch = (await synod.collection('users')).watch({}, { after: recordWatch.cursor });
-      const changes = await firstChanges(watch, recordWatch.rest.length);
-      expect(changes.map(({ type, key }) => `${type} ${String(key['id'])}`)).toEqual(recordWatch.rest);
-    });
-
-  /** Returns the ids of the users in Oslo that follow a cursor. */
-  const idsAfter = async (after: string): Promise<unknown[]> => {
-    const query = (await synod.collection('users')).find({ city: 'Oslo' }, { sort: { age: 'asc' } });
-    return (await query.page({ after })).records.map(({ id }) => id);
-  };
-
-  if (byCondition !== undefined)
-    it('the cursor of a query goes on', async () => {
-      expect(await idsAfter(byCondition.cursor)).toEqual(byCondition.rest);
-    });
-
-  if (byName !== undefined)
-    it('the cursor of a query that named its index is refused by the equal condition', async () => {
-      await expect(idsAfter(byName.cursor)).rejects.toMatchObject({ kind: 'invalid-argument' });
-    });
-
-  if (users !== undefined)
-    it('the indexes find their records, and refuse a duplicate', async () => {
-      const collection = await synod.collection('users');
-      const cases: Record<string, [condition: RecordCondition<AnyRecord>, ids: number[]]> = {
-        byEmail: [{ email: 'moved@example.com' }, [1]],
-        byCity: [{ city: '杭州' }, [9, 6, 3, 1, 0]],
-        byTag: [{ tags: 'even' }, [0, 2, 4, 6, 8]],
-        byName: [{ city: 'Oslo', name: equals('ADA 4', { ignoreCase: true }) }, [4]],
-        byWords: [{ about: hasWords('gruner 绿茶') }, [0, 4, 8]],
-        byNewest: [{ city: '杭州' }, [9, 6, 3, 1, 0]],
-        byRole: [{ teams: some({ role: 'admin' }) }, [0, 1]],
-      };
-      for (const { name } of users.info.indexes) {
-        const [condition = {}, ids] = cases[name] ?? [];
-        const found = await collection.find(condition, { index: name }).toArray();
-        expect({ [name]: found.map(({ id }) => id) }).toEqual({ [name]: ids });
-      }
-      const duplicate = collection.insert({ id: 100, email: 'moved@example.com' });
-      await expect(duplicate).rejects.toMatchObject({ kind: 'already-exists' });
-      expect((await collection.getEntry({ id: 5 }))?.expiresAt).toBeDefined();
-    });
-
-  if (events !== undefined)
-    it('the interrupted build of an index finishes', async () => {
-      const collection = await synod.collection('events', { key: ['id'], indexes: { byDay: ['day'] } });
-      const { length } = events.records;
-      expect(await collection.describe()).toMatchObject({ indexes: [{ state: 'ready' }] });
-      expect(await collection.check()).toMatchObject({ records: length, entries: length, problems: [] });
-    });
-
-  for (const [id, changed] of Object.entries(bulkChanges ?? {}))
-    it(`the bulk change ${id} changes no record twice`, async () => {
-      const collection = await synod.collection('stock');
-      const total = stock?.records.length;
-      const outcome = await repeatBulkChange(collection, id).catch((error: unknown) => error);
-      // The same id with a condition in place of the index's name is another call, which may be refused.
-      const isRefused = /^by(Name|Range)/.test(id) && outcome instanceof SynodError;
-      expect(outcome).toMatchObject(isRefused ? { kind: 'invalid-argument' } : { visited: total, changed: total });
-      const added = (await collection.find({}).toArray()).map((record) => Number(record[id]) - Number(record['id']));
-      expect(added).toEqual(stock?.records.map((_, index) => (isRefused && index >= changed ? 0 : 100)));
-      expect(await collection.check()).toMatchObject({ problems: [] });
-    });
-
-  for (const { namespace, queues } of spaces) {
-    const { messages } = queues;
-    if (messages === undefined) continue;
-    it(`each due message of the namespace ${namespace ?? 'default'} is delivered once`, async () => {
-      const own = await cluster.clients.connection(namespace);
-      for (const id of ['done', 'waiting', 'delayed'])
-        expect(await own.queues.enqueue('mail', 'again', { id })).toEqual({ id, duplicate: true });
-      const due = messages.filter(({ state }) => state === 'waiting' || state === 'running');
-      const delivered = await drain(own, 'mail', due.length);
-      expect(delivered).toHaveLength(due.length);
-      for (const { id, state, data } of due)
-        expect(delivered.find((each) => each.id === id)).toMatchObject({ data, attempt: state === 'running' ? 2 : 1 });
-      const grouped = (all: readonly Pick<Message, 'id' | 'group'>[]): string[] =>
-        all.filter(({ group }) => group !== undefined).map(({ id }) => id);
-      expect(grouped(delivered)).toEqual(grouped(due));
-
-      expect(await own.queues.counts('mail')).toMatchObject({ delayed: 1, dead: 1 });
-      expect((await own.queues.get('mail', 'dead'))?.error).toContain('no such address');
-      expect(await own.queues.retry('mail')).toBe(1);
-      expect(await drain(own, 'mail', 1)).toMatchObject([{ id: 'dead', data: 'fails' }]);
-      expect(await own.queues.cancel('mail', 'delayed')).toBe(true);
-      expect(await own.queues.peek('mail')).toEqual([]);
-    });
-  }
-
-  if (schedules !== undefined)
-    it('the schedules are listed, and a run that became due in the outage is delivered', async () => {
-      expect(await synod.queues.schedules()).toMatchObject(schedules);
-      const enqueuedAtMs = schedules.find(({ name }) => name === 'soon')?.nextAtMs;
-      expect(await drain(synod, 'reports', 1)).toMatchObject([{ data: { days: 1 }, enqueuedAtMs }]);
-    });
-
-  if (requests !== undefined)
-    it('a repeated request gets its first answer, and a receipt acknowledges its message', async () => {
-      for (const { method, request, answer } of requests)
-        expect(await cluster.callStore(method, request)).toEqual(answer);
-      expect(await synod.kv.get('sold')).toBe('1');
-      expect(await synod.queues.peek('orders')).toMatchObject([{ state: 'running' }]);
-      const taken = requests.find(({ method }) => method === 'Take')?.answer as { messages: [{ receipt: string }] };
-      await cluster.callStore('Acknowledge', { queue: 'orders', receipt: taken.messages[0].receipt });
-      expect(await synod.queues.peek('orders')).toEqual([]);
-    });
-
-  if (quotas !== undefined)
-    it('the quotas hold', async () => {
-      const lines = (await cluster.clients.synod('namespace', 'quota', '--json')).trim().split('\n');
-      const listed = Object.entries(quotas).map(([namespace, limitBytes]) => ({ namespace, limitBytes }));
-      expect(lines.map((line): unknown => JSON.parse(line))).toMatchObject(listed);
-      const { kv } = await cluster.clients.connection('attic');
-      expect(await kv.get('box')).toHaveLength(2 * Number(quotas['attic']));
-      const refusal = await eventually('a refused write', () => kv.put('more', '').catch((error: unknown) => error));
-      expect(refusal).toMatchObject({ kind: 'no-space' });
-    });
-
-  describe('with a master and a worker', () => {
-    let outputBefore: string[];
-
-    beforeAll(async () => {
-      outputBefore = Object.keys(await textsBelow(synod, 'running/'));
-      await cluster.start(JOB_NODES);
-    });
-
-    if (runningJobs !== undefined)
-      it('the running jobs finish with the right output', async () => {
-        // These keys depend on the tasks that were stalled.
-        for (const key of ['running/job/all', 'running/second/text/7']) expect(outputBefore).not.toContain(key);
-        for (const id of runningJobs.ids) await (await synod.jobs.get(id)).done();
-        expect(await textsBelow(synod, 'running/')).toEqual(runningJobs.output);
-      });
-
-    it('the finished jobs are listed, and a new job reads the output of one', async () => {
-      for (const id of finishedJobs.ids) expect((await synod.jobs.get(id)).latest.state).toBe('succeeded');
-      const options = { input: cluster.file('counts'), output: 'store:running/again/', pattern: '.' };
-      await (await synod.jobs.run('grep', options)).done();
-      const lines = Object.entries(finishedJobs.counts).map((pair) => pair.join('\t'));
-      expect(Object.values(await textsBelow(synod, 'running/again/')).sort()).toEqual(lines);
-    });
-  });
-
-  if (files.includes('keys.jsonl'))
-    it('the exports import', async () => {
-      const imported = await cluster.clients.connection('imported');
-      const run = (...args: string[]): Promise<string> => cluster.clients.synod(...args, '--namespace', 'imported');
-      await run('kv', 'import', cluster.file('keys.jsonl'));
-      await expectKeys(imported, main);
-      if (users === undefined) return;
-      await imported.collection('users', { key: ['id'] });
-      await run('collection', 'import', 'users', cluster.file('users.jsonl'));
-      await expectRecords(imported, 'users', users.records);
-      if (!files.includes('declared-users.jsonl')) return;
-      await run('collection', 'import', 'declared', cluster.file('declared-users.jsonl'));
-      await expectRecords(imported, 'declared', users.records);
-      expect(await (await imported.collection('declared')).describe()).toEqual({ ...users.info, name: 'declared' });
-    });
-
-  it('the storage node that was down catches up, and the upgrade can be finalized', async () => {
-    await cluster.start([LATE_NODE]);
-    await eventually('a healthy cluster', () => succeeds(cluster.clients.synod('status', '--check')));
-    await cluster.clients.synod('upgrade', 'finalize');
-    // Each shard now needs the vote of the late node.
-    await cluster.stop('storage-shard-1');
-    const accounts = Object.entries(main.keys.values).filter(([key]) => key.startsWith('account/'));
-    await synod.transaction(async (tx) => accounts.forEach(([key, value]) => tx.put(key, value)));
-    for (const space of spaces) await expectKeys(await cluster.clients.connection(space.namespace), space);
-    if (users !== undefined) await expectRecords(synod, 'users', users.records);
-  });
 
   if (files.includes('backup'))
     it('the backup restores', () =>
@@ -282,4 +87,212 @@ describe.each(SAMPLES)('the data of release $release', (sample) => {
       await clients.synod('backup', 'restore', cluster.file('followed'), '--store-only');
       await expectSpaces(clients, sample);
     }));
+
+  describe('in its own folders', () => {
+    let synod: Synod;
+
+    beforeAll(async () => {
+      await started;
+      synod = await cluster.clients.connection();
+    });
+
+    it('the cluster has every key, record and message', async () => {
+      await expectSpaces(cluster.clients, sample);
+      expect(await coordinationOf(cluster.clients)).toEqual(sample.coordination);
+    });
+
+    if (past !== undefined)
+      it('a snapshot reads the overwritten values', async () => {
+        const entries = await synod.snapshot((then) => then.entries().toArray(), { at: BigInt(past.timestamp) });
+        expect(valuesOf(entries)).toEqual(past.values);
+      });
+
+    if (cursors !== undefined)
+      it('the cursors of keys go on', async () => {
+        for (const { range, reverse, cursor, rest } of cursors.lists) {
+          const entries = await synod.kv.entries(range, { reverse, after: cursor }).toArray();
+          expect(entries.map(({ key }) => key)).toEqual(rest);
+        }
+        const { cursor, rest } = cursors.keyWatch;
+        const changes = await firstChanges(synod.kv.watch({ prefix: 'key/' }, { after: cursor }), rest.length);
+        expect(changes.map(({ type, key, value = '' }) => `${type} ${key} ${value}`.trim())).toEqual(rest);
+      });
+
+    const { recordWatch, byName, byCondition } = cursors ?? {};
+    if (recordWatch !== undefined)
+      it('the cursor of a watch of records goes on', async () => {
+        const watch = (await synod.collection('users')).watch({}, { after: recordWatch.cursor });
+        const changes = await firstChanges(watch, recordWatch.rest.length);
+        expect(changes.map(({ type, key }) => `${type} ${String(key['id'])}`)).toEqual(recordWatch.rest);
+      });
+
+    /** Returns the ids of the users in Oslo that follow a cursor. */
+    const idsAfter = async (after: string): Promise<unknown[]> => {
+      const query = (await synod.collection('users')).find({ city: 'Oslo' }, { sort: { age: 'asc' } });
+      return (await query.page({ after })).records.map(({ id }) => id);
+    };
+
+    if (byCondition !== undefined)
+      it('the cursor of a query goes on', async () => {
+        expect(await idsAfter(byCondition.cursor)).toEqual(byCondition.rest);
+      });
+
+    if (byName !== undefined)
+      it('the cursor of a query that named its index is refused by the equal condition', async () => {
+        await expect(idsAfter(byName.cursor)).rejects.toMatchObject({ kind: 'invalid-argument' });
+      });
+
+    if (users !== undefined)
+      it('the indexes find their records, and refuse a duplicate', async () => {
+        const collection = await synod.collection('users');
+        const cases: Record<string, [condition: RecordCondition<AnyRecord>, ids: number[]]> = {
+          byEmail: [{ email: 'moved@example.com' }, [1]],
+          byCity: [{ city: '杭州' }, [9, 6, 3, 1, 0]],
+          byTag: [{ tags: 'even' }, [0, 2, 4, 6, 8]],
+          byName: [{ city: 'Oslo', name: equals('ADA 4', { ignoreCase: true }) }, [4]],
+          byWords: [{ about: hasWords('gruner 绿茶') }, [0, 4, 8]],
+          byNewest: [{ city: '杭州' }, [9, 6, 3, 1, 0]],
+          byRole: [{ teams: some({ role: 'admin' }) }, [0, 1]],
+        };
+        for (const { name } of users.info.indexes) {
+          const [condition = {}, ids] = cases[name] ?? [];
+          const found = await collection.find(condition, { index: name }).toArray();
+          expect({ [name]: found.map(({ id }) => id) }).toEqual({ [name]: ids });
+        }
+        const duplicate = collection.insert({ id: 100, email: 'moved@example.com' });
+        await expect(duplicate).rejects.toMatchObject({ kind: 'already-exists' });
+        expect((await collection.getEntry({ id: 5 }))?.expiresAt).toBeDefined();
+      });
+
+    if (events !== undefined)
+      it('the interrupted build of an index finishes', async () => {
+        const collection = await synod.collection('events', { key: ['id'], indexes: { byDay: ['day'] } });
+        const { length } = events.records;
+        expect(await collection.describe()).toMatchObject({ indexes: [{ state: 'ready' }] });
+        expect(await collection.check()).toMatchObject({ records: length, entries: length, problems: [] });
+      });
+
+    for (const [id, changed] of Object.entries(bulkChanges ?? {}))
+      it(`the bulk change ${id} changes no record twice`, async () => {
+        const collection = await synod.collection('stock');
+        const total = stock?.records.length;
+        const outcome = await repeatBulkChange(collection, id).catch((error: unknown) => error);
+        // The same id with a condition in place of the index's name is another call, which may be refused.
+        const isRefused = /^by(Name|Range)/.test(id) && outcome instanceof SynodError;
+        expect(outcome).toMatchObject(isRefused ? { kind: 'invalid-argument' } : { visited: total, changed: total });
+        const added = (await collection.find({}).toArray()).map((record) => Number(record[id]) - Number(record['id']));
+        expect(added).toEqual(stock?.records.map((_, index) => (isRefused && index >= changed ? 0 : 100)));
+        expect(await collection.check()).toMatchObject({ problems: [] });
+      });
+
+    for (const { namespace, queues } of spaces) {
+      const { messages } = queues;
+      if (messages === undefined) continue;
+      it(`each due message of the namespace ${namespace ?? 'default'} is delivered once`, async () => {
+        const own = await cluster.clients.connection(namespace);
+        for (const id of ['done', 'waiting', 'delayed'])
+          expect(await own.queues.enqueue('mail', 'again', { id })).toEqual({ id, duplicate: true });
+        const due = messages.filter(({ state }) => state === 'waiting' || state === 'running');
+        const delivered = await drain(own, 'mail', due.length);
+        expect(delivered).toHaveLength(due.length);
+        for (const { id, state, data } of due)
+          expect(delivered.find((each) => each.id === id)).toMatchObject({
+            data,
+            attempt: state === 'running' ? 2 : 1,
+          });
+        const grouped = (all: readonly Pick<Message, 'id' | 'group'>[]): string[] =>
+          all.filter(({ group }) => group !== undefined).map(({ id }) => id);
+        expect(grouped(delivered)).toEqual(grouped(due));
+
+        expect(await own.queues.counts('mail')).toMatchObject({ delayed: 1, dead: 1 });
+        expect((await own.queues.get('mail', 'dead'))?.error).toContain('no such address');
+        expect(await own.queues.retry('mail')).toBe(1);
+        expect(await drain(own, 'mail', 1)).toMatchObject([{ id: 'dead', data: 'fails' }]);
+        expect(await own.queues.cancel('mail', 'delayed')).toBe(true);
+        expect(await own.queues.peek('mail')).toEqual([]);
+      });
+    }
+
+    if (schedules !== undefined)
+      it('the schedules are listed, and a run that became due in the outage is delivered', async () => {
+        expect(await synod.queues.schedules()).toMatchObject(schedules);
+        const enqueuedAtMs = schedules.find(({ name }) => name === 'soon')?.nextAtMs;
+        expect(await drain(synod, 'reports', 1)).toMatchObject([{ data: { days: 1 }, enqueuedAtMs }]);
+      });
+
+    if (requests !== undefined)
+      it('a repeated request gets its first answer, and a receipt acknowledges its message', async () => {
+        for (const { method, request, answer } of requests)
+          expect(await cluster.callStore(method, request)).toEqual(answer);
+        expect(await synod.kv.get('sold')).toBe('1');
+        expect(await synod.queues.peek('orders')).toMatchObject([{ state: 'running' }]);
+        const taken = requests.find(({ method }) => method === 'Take')?.answer as { messages: [{ receipt: string }] };
+        await cluster.callStore('Acknowledge', { queue: 'orders', receipt: taken.messages[0].receipt });
+        expect(await synod.queues.peek('orders')).toEqual([]);
+      });
+
+    if (quotas !== undefined)
+      it('the quotas hold', async () => {
+        const lines = (await cluster.clients.synod('namespace', 'quota', '--json')).trim().split('\n');
+        const listed = Object.entries(quotas).map(([namespace, limitBytes]) => ({ namespace, limitBytes }));
+        expect(lines.map((line): unknown => JSON.parse(line))).toMatchObject(listed);
+        const { kv } = await cluster.clients.connection('attic');
+        expect(await kv.get('box')).toHaveLength(2 * Number(quotas['attic']));
+        const refusal = await eventually('a refused write', () => kv.put('more', '').catch((error: unknown) => error));
+        expect(refusal).toMatchObject({ kind: 'no-space' });
+      });
+
+    describe('with a master and a worker', () => {
+      let outputBefore: string[];
+
+      beforeAll(async () => {
+        outputBefore = Object.keys(await textsBelow(synod, 'running/'));
+        await cluster.start(JOB_NODES);
+      });
+
+      if (runningJobs !== undefined)
+        it('the running jobs finish with the right output', async () => {
+          // These keys depend on the tasks that were stalled.
+          for (const key of ['running/job/all', 'running/second/text/7']) expect(outputBefore).not.toContain(key);
+          for (const id of runningJobs.ids) await (await synod.jobs.get(id)).done();
+          expect(await textsBelow(synod, 'running/')).toEqual(runningJobs.output);
+        });
+
+      it('the finished jobs are listed, and a new job reads the output of one', async () => {
+        for (const id of finishedJobs.ids) expect((await synod.jobs.get(id)).latest.state).toBe('succeeded');
+        const options = { input: cluster.file('counts'), output: 'store:running/again/', pattern: '.' };
+        await (await synod.jobs.run('grep', options)).done();
+        const lines = Object.entries(finishedJobs.counts).map((pair) => pair.join('\t'));
+        expect(Object.values(await textsBelow(synod, 'running/again/')).sort()).toEqual(lines);
+      });
+    });
+
+    if (files.includes('keys.jsonl'))
+      it('the exports import', async () => {
+        const imported = await cluster.clients.connection('imported');
+        const run = (...args: string[]): Promise<string> => cluster.clients.synod(...args, '--namespace', 'imported');
+        await run('kv', 'import', cluster.file('keys.jsonl'));
+        await expectKeys(imported, main);
+        if (users === undefined) return;
+        await imported.collection('users', { key: ['id'] });
+        await run('collection', 'import', 'users', cluster.file('users.jsonl'));
+        await expectRecords(imported, 'users', users.records);
+        if (!files.includes('declared-users.jsonl')) return;
+        await run('collection', 'import', 'declared', cluster.file('declared-users.jsonl'));
+        await expectRecords(imported, 'declared', users.records);
+        expect(await (await imported.collection('declared')).describe()).toEqual({ ...users.info, name: 'declared' });
+      });
+
+    it('the storage node that was down catches up, and the upgrade can be finalized', async () => {
+      await cluster.start([LATE_NODE]);
+      await eventually('a healthy cluster', () => succeeds(cluster.clients.synod('status', '--check')));
+      await cluster.clients.synod('upgrade', 'finalize');
+      // Each shard now needs the vote of the late node.
+      await cluster.stop('storage-shard-1');
+      const accounts = Object.entries(main.keys.values).filter(([key]) => key.startsWith('account/'));
+      await synod.transaction(async (tx) => accounts.forEach(([key, value]) => tx.put(key, value)));
+      for (const space of spaces) await expectKeys(await cluster.clients.connection(space.namespace), space);
+      if (users !== undefined) await expectRecords(synod, 'users', users.records);
+    });
+  });
 });
