@@ -10,7 +10,6 @@ import {
   type RecordCondition,
   some,
   type Synod,
-  SynodError,
 } from '@synod/sdk';
 import {
   coordinationOf,
@@ -126,20 +125,16 @@ describe.each(SAMPLES)('the data of release $release', (sample) => {
         expect(changes.map(({ type, key }) => `${type} ${String(key['id'])}`)).toEqual(recordWatch.rest);
       });
 
-    /** Returns the ids of the users in Oslo that follow a cursor. */
-    const idsAfter = async (after: string): Promise<unknown[]> => {
-      const query = (await synod.collection('users')).find({ city: 'Oslo' }, { sort: { age: 'asc' } });
-      return (await query.page({ after })).records.map(({ id }) => id);
-    };
-
     if (byCondition !== undefined)
       it('the cursor of a query goes on', async () => {
-        expect(await idsAfter(byCondition.cursor)).toEqual(byCondition.rest);
+        const query = (await synod.collection('users')).find({ city: 'Oslo' }, { sort: { age: 'asc' } });
+        expect((await query.page({ after: byCondition.cursor })).records.map(({ id }) => id)).toEqual(byCondition.rest);
       });
 
     if (byName !== undefined)
-      it('the cursor of a query that named its index is refused by the equal condition', async () => {
-        await expect(idsAfter(byName.cursor)).rejects.toMatchObject({ kind: 'invalid-argument' });
+      it('the cursor of a query that named its index goes on with the equal condition', async () => {
+        const query = (await synod.collection('users')).find({ city: 'Oslo' }, { index: 'byCity' });
+        expect((await query.page({ after: byName.cursor })).records.map(({ id }) => id)).toEqual(byName.rest);
       });
 
     if (users !== undefined)
@@ -172,16 +167,13 @@ describe.each(SAMPLES)('the data of release $release', (sample) => {
         expect(await collection.check()).toMatchObject({ records: length, entries: length, problems: [] });
       });
 
-    for (const [id, changed] of Object.entries(bulkChanges ?? {}))
-      it(`the bulk change ${id} changes no record twice`, async () => {
+    for (const id of Object.keys(bulkChanges ?? {}))
+      it(`the bulk change ${id} ends with each record changed once`, async () => {
         const collection = await synod.collection('stock');
         const total = stock?.records.length;
-        const outcome = await repeatBulkChange(collection, id).catch((error: unknown) => error);
-        // The same id with a condition in place of the index's name is another call, which may be refused.
-        const isRefused = /^by(Name|Range)/.test(id) && outcome instanceof SynodError;
-        expect(outcome).toMatchObject(isRefused ? { kind: 'invalid-argument' } : { visited: total, changed: total });
+        expect(await repeatBulkChange(collection, id)).toEqual({ visited: total, changed: total });
         const added = (await collection.find({}).toArray()).map((record) => Number(record[id]) - Number(record['id']));
-        expect(added).toEqual(stock?.records.map((_, index) => (isRefused && index >= changed ? 0 : 100)));
+        expect(added).toEqual(stock?.records.map(() => 100));
         expect(await collection.check()).toMatchObject({ problems: [] });
       });
 
