@@ -3,6 +3,7 @@ const { default: Sequencer } = require('@jest/test-sequencer');
 
 /** Longest end-to-end tests, in descending order of duration. They start first, so that no long test runs alone at the end. */
 const LONGEST_FIRST = [
+  'apps/cli/e2e/released-data',
   'apps/cli/e2e/splits',
   'apps/storage-shard/e2e/data-format',
   'apps/cli/e2e/rolling',
