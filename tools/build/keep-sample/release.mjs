@@ -89,7 +89,7 @@ export class Release {
   }
 
   /**
-   * Starts a program in a process group of its own, so that `stop` also ends the tasks of a worker.
+   * Starts a program in a process group of its own, which `stop` ends. The task processes of 0.2.0 and 0.2.1 may outlive their worker.
    * @param {string} name
    * @param {string} app
    * @param {string[]} args
