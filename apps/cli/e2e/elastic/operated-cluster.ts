@@ -136,6 +136,6 @@ export class OperatedCluster {
 
   async remove(): Promise<void> {
     await this.supervisor.stop();
-    for (const folder of [this.folder, this.programs]) rmSync(folder, { recursive: true });
+    for (const folder of [this.folder, this.programs]) rmSync(folder, { recursive: true, force: true });
   }
 }
