@@ -1,6 +1,8 @@
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { gunzipSync } from 'node:zlib';
+import { eventually } from '@synod/harness';
+import { serviceDefinition } from '@synod/messages';
 import { GrpcChannels } from '@synod/rpc';
 import { DATA_FOLDER } from '../src/data-format';
 import { restoreSnapshot } from '../src/snapshot/snapshot-restore';
@@ -120,6 +122,19 @@ it.each(keptFolders())('opens the data folders $name of an earlier release', asy
   await killed(cluster);
   await opened(cluster);
   await expectContents(cluster, kept.contents);
+});
+
+it("the cluster's own keys in the folders of 0.1.0 leave the key space of clients", async () => {
+  const kept = keptFolders().find(({ name }) => name === 'format-1-trio')!;
+  const cluster = await planned(kept.members);
+  unpack(kept, cluster);
+  await opened(cluster);
+  const { Range } = serviceDefinition('etcdserverpb.KV');
+  const range = { key: Buffer.from('\0'), rangeEnd: Buffer.from('a'), countOnly: true };
+  await eventually('the keys to leave', async () => {
+    const { count } = await channels.callUnary(at(cluster, 0).address, Range, range, { deadlineMs: 20_000 });
+    return Number(count) === 0;
+  });
 });
 
 it('this release reads and restores a snapshot of an earlier release', async () => {
