@@ -33,8 +33,6 @@ const MIGRATIONS = { consensus: 'src/migrations.ts', 'storage-shard': 'src/maint
 
 /** Projects of one layer that must not import a project above them, by the name of the lower project. */
 const ABOVE = { routing: ['store-client', 'dispatch', 'backup'], 'store-client': ['dispatch', 'backup'] };
-/** Import names of the projects that have more than one. */
-const IMPORT_NAMES = { sdk: ['@synod/sdk', '@synod/client'] };
 
 const projects = ['apps', 'libs', 'tools'].flatMap(projectsBelow).map((root) => {
   const { name, tags } = JSON.parse(readFileSync(path.join(import.meta.dirname, root, 'project.json'), 'utf8'));
@@ -71,7 +69,7 @@ function boundaries({ name, root, layer }, { inTests, servesClient = false, migr
   );
   const patterns = [
     {
-      group: forbidden.flatMap((other) => IMPORT_NAMES[other.name] ?? [`@synod/${other.name}`]),
+      group: forbidden.map((other) => `@synod/${other.name}`),
       message: `${root} is in layer ${layer}, which may import ${allowed.join(', ') || 'no other project'}.`,
     },
     {
@@ -98,7 +96,7 @@ function boundaries({ name, root, layer }, { inTests, servesClient = false, migr
   }
   if (!inTests && !servesClient && (SERVERS.has(name) || layer === 'kit')) {
     patterns.push({
-      regex: '^(synod|@synod/(client|sdk))$',
+      regex: '^(synod|@synod/sdk)$',
       message:
         'Servers and libraries do not import the client. The parts that they share with it are in @synod/store-client.',
     });

@@ -48,17 +48,17 @@ const planted: readonly (readonly [name: string, filePath: string, text: string]
   [
     'an adapter that imports a kit',
     'libs/replication/wal/src/planted.ts',
-    "import { connect } from '@synod/client'; connect;",
+    "import { connect } from '@synod/sdk'; connect;",
   ],
   [
     'a service that imports the client',
     'apps/storage-shard/src/planted.ts',
-    "import { connect } from '@synod/client'; connect;",
+    "import { connect } from '@synod/sdk'; connect;",
   ],
   [
     'a coordinator that imports the client outside its service Store',
     'apps/txn-coordinator/src/planted.ts',
-    "import { connect } from '@synod/client'; connect;",
+    "import { connect } from '@synod/sdk'; connect;",
   ],
   ['an integration that imports a kit', 'libs/integrations/src/planted.ts', "import { x } from '@synod/routing'; x;"],
   ['an integration that bundles the SDK', 'libs/integrations/src/planted.ts', "import { x } from '@synod/sdk'; x;"],
@@ -68,7 +68,7 @@ const planted: readonly (readonly [name: string, filePath: string, text: string]
     "import { x } from '@synod/store-client'; x;",
   ],
   ['a model that imports routing', 'libs/models/queues/src/planted.ts', "import { x } from '@synod/routing'; x;"],
-  ['a model that imports the client', 'libs/models/records/src/planted.ts', "import { x } from '@synod/client'; x;"],
+  ['a model that imports the client', 'libs/models/records/src/planted.ts', "import { x } from '@synod/sdk'; x;"],
   ['a kit that imports the client', 'libs/backup/src/planted.ts', "import { connect } from 'synod'; connect;"],
   ['a kit that imports the simulator', 'libs/sdk/src/planted.ts', "import { World } from '@synod/simulation'; World;"],
   [
@@ -143,10 +143,10 @@ const innocent: typeof planted = [
   [
     "the coordinator's service Store that imports the client",
     'apps/txn-coordinator/src/store/planted.ts',
-    "import { connect } from '@synod/client'; connect;",
+    "import { connect } from '@synod/sdk'; connect;",
   ],
   ['an integration that imports the package', 'libs/integrations/src/planted.ts', "import { gt } from 'synod'; gt;"],
-  ['an app that imports a kit', 'apps/cli/src/planted.ts', "import { connect } from '@synod/client'; connect;"],
+  ['an app that imports a kit', 'apps/cli/src/planted.ts', "import { connect } from '@synod/sdk'; connect;"],
   [
     'the installed program that imports a service',
     'apps/cli/src/planted.ts',

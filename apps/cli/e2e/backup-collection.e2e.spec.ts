@@ -1,11 +1,10 @@
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { restoreCollection } from '@synod/backup';
-import { type Client, openClient } from '@synod/client';
 import { builtProgram, eventually, type Finished, LoggedProcess } from '@synod/harness';
 import { Layout } from '@synod/records';
 import { rangeOf } from '@synod/routing';
-import { type AnyRecord, type Collection, gte } from '@synod/sdk';
+import { type AnyRecord, type Client, type Collection, gte, openClient } from '@synod/sdk';
 import { namedTarget } from '../src/session';
 import { Place } from './test-cluster';
 

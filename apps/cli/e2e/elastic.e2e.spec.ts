@@ -1,9 +1,9 @@
 import { renameSync, rmSync } from 'node:fs';
 import path from 'node:path';
-import { type Client, type Location, openClient } from '@synod/client';
 import { eventually, processesNaming } from '@synod/harness';
 import { fixedPorts } from '@synod/launcher';
 import { readStoreState } from '@synod/metadata';
+import { type Client, type Location, openClient } from '@synod/sdk';
 import { SteadyLoad } from './elastic/steady-load';
 import { Place, REPLICATED_STORE } from './test-cluster';
 

@@ -1,9 +1,8 @@
-import { openClient } from '@synod/client';
 import { eventually } from '@synod/harness';
 import { fixedPorts } from '@synod/launcher';
 import { storageProtocol } from '@synod/messages';
 import { dialCluster, FailoverClient } from '@synod/routing';
-import { connect, type Synod, type SynodError } from '@synod/sdk';
+import { connect, openClient, type Synod, type SynodError } from '@synod/sdk';
 import { Place, type ReadyLine, REPLICATED_STORE } from './test-cluster';
 
 const times = <T>(count: number, make: (index: number) => T) =>

@@ -1,8 +1,7 @@
 import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
-import type { JobProgress } from '@synod/client';
 import { eventually, IN_CAMPAIGN, processesNaming, WORKSPACE } from '@synod/harness';
-import { connect, type Job, type Synod } from '@synod/sdk';
+import { connect, type Job, type JobStatus, type Synod } from '@synod/sdk';
 import { type Workload, writeWorkloads } from './pipelines/workloads';
 import { Place } from './test-cluster';
 
@@ -55,7 +54,7 @@ async function killMasterAndWorker({ id }: Job): Promise<void> {
   for (;;) {
     const { state, master, workers } = JSON.parse(
       (await place.synod(['mr', 'show', id, '--json'])).output,
-    ) as JobProgress;
+    ) as JobStatus;
     expect(['planning', 'mapping']).toContain(state);
     if (workers.length === 0) continue;
     const victims = [master, workers[0]!.nodeId].flatMap((node) => processesNaming(path.join(place.data, node)));

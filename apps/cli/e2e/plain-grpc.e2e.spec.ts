@@ -1,13 +1,12 @@
 // Uses the coordinators' service Store as a program without the SDK does: with grpcurl, from Python, and as a restricted user.
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
-import { openClient } from '@synod/client';
 import { eventually, LoggedProcess, PYTHON, whereInstalled, wherePythonHas, WORKSPACE } from '@synod/harness';
 import { serviceDefinition } from '@synod/messages';
 import { rangeOf } from '@synod/routing';
 import { channelTls, clientTlsFiles, GrpcChannels, TlsMaterial } from '@synod/rpc';
 import { silentLog } from '@synod/runtime';
-import { connect, timeOf } from '@synod/sdk';
+import { connect, openClient, timeOf } from '@synod/sdk';
 import { runCommands } from './guide-commands';
 import { Place, type ReadyLine } from './test-cluster';
 

@@ -2,7 +2,6 @@ import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { Readable } from 'node:stream';
 import { CertsFolder, DAY_MS } from '@synod/certificates';
-import { NodeClient, openClient } from '@synod/client';
 import { eventually, succeeds } from '@synod/harness';
 import {
   fileDescriptors,
@@ -16,7 +15,7 @@ import {
 import { prefixRange, type Service, SERVICES } from '@synod/metadata';
 import { channelTls, clientTlsFiles, GrpcChannels, TlsMaterial } from '@synod/rpc';
 import { silentLog } from '@synod/runtime';
-import { connect } from '@synod/sdk';
+import { connect, NodeClient, openClient } from '@synod/sdk';
 import { type Probe, probeTable } from './security/probes';
 import type { RawCaller } from './security/raw-caller';
 import {

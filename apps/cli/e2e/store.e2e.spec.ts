@@ -1,11 +1,10 @@
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
-import { openClient } from '@synod/client';
 import { eventually, finished, whereInstalled, WORKSPACE } from '@synod/harness';
 import { fixedPorts } from '@synod/launcher';
 import { serviceDefinition, type storageV1 } from '@synod/messages';
 import { GrpcChannels } from '@synod/rpc';
-import { connect, type Entry, type Synod } from '@synod/sdk';
+import { connect, type Entry, openClient, type Synod } from '@synod/sdk';
 import { Place, type ReadyLine, REPLICATED_STORE } from './test-cluster';
 
 const { DeleteRange, Get, Mutate, Scan } = serviceDefinition('synod.storage.v1.Storage');

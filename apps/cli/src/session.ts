@@ -1,7 +1,6 @@
 import { isatty } from 'node:tty';
 import { UsageError } from '@synod/service-kit';
 import { type Command, Option } from 'commander';
-import { type Client, clientTracer, NodeClient, openClient } from '@synod/client';
 import { addressesOf, DEFAULT_PORT_BASE, DEFAULT_SHAPE, fixedPorts, planCluster } from '@synod/launcher';
 import { Namespace, serviceDefinition } from '@synod/messages';
 import {
@@ -15,6 +14,7 @@ import {
 } from '@synod/rpc';
 import { linkTo, tunnelWanted } from '@synod/routing';
 import { SynodError } from '@synod/runtime';
+import { type Client, clientTracer, NodeClient, openClient } from '@synod/sdk';
 import { DEFAULT_FOLDER } from './foreground';
 import { localPlan } from './local-nodes';
 import { type Identity, identityOf, type IdentityOptions } from './identity/identity';

@@ -1,7 +1,6 @@
 // Long cases of the console. With SYNOD_SCREENSHOTS=FOLDER, the first test also saves a picture of each view.
 import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { lastOf } from '@synod/client';
 import {
   builtProgram,
   eventually,
@@ -11,7 +10,7 @@ import {
   synod,
   whereInstalled,
 } from '@synod/harness';
-import { connect } from '@synod/sdk';
+import { connect, lastOf } from '@synod/sdk';
 import { datedTxnId } from '@synod/two-phase-commit';
 import { type Browser, chromium } from 'playwright-core';
 import { ODD_KEY, persistently, ShownCluster } from './shown-cluster';

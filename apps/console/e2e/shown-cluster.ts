@@ -1,13 +1,13 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { type Client, clientTracer, loadProgram, openClient } from '@synod/client';
 import { builtProgram, eventually, freePortBase, LoggedProcess } from '@synod/harness';
 import { DEFAULT_SHAPE, fixedPorts, planCluster } from '@synod/launcher';
 import { serviceDefinition } from '@synod/messages';
 import { encodeHolder, placeKey } from '@synod/metadata';
 import { channelTls, clientTlsFiles, GrpcChannels, TlsMaterial } from '@synod/rpc';
 import { prefixEnd, silentLog, UNLIMITED } from '@synod/runtime';
+import { type Client, clientTracer, loadProgram, openClient } from '@synod/sdk';
 import { isKind } from '../src/failure';
 
 const KV = serviceDefinition('etcdserverpb.KV');

@@ -1,7 +1,7 @@
-import { listNamespaces } from '@synod/client';
 import { Namespace } from '@synod/messages';
 import { channelTls, GrpcChannels, TlsMaterial } from '@synod/rpc';
 import { silentLog, SynodError, systemClock } from '@synod/runtime';
+import { listNamespaces } from '@synod/sdk';
 import * as z from 'zod';
 import {
   type CallName,

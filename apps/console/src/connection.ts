@@ -1,8 +1,8 @@
-import { type Client, type NodeAddress, NodeClient, openClient } from '@synod/client';
 import type { EtcdCoordination, PasswordCredentials } from '@synod/metadata';
 import { type ClusterLink, linkTo } from '@synod/routing';
 import { type GrpcChannels, statusOf, type TlsFiles } from '@synod/rpc';
 import { SynodError } from '@synod/runtime';
+import { type Client, type NodeAddress, NodeClient, openClient } from '@synod/sdk';
 
 /** Location of the cluster. `tls` contains no client certificate, so the console has no rights of its own. */
 export interface Target {

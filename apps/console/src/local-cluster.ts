@@ -1,7 +1,7 @@
 import path from 'node:path';
-import type { NodeAddress } from '@synod/client';
 import { addressOf, type ClusterPlan, type Supervisor } from '@synod/launcher';
 import { SynodError } from '@synod/runtime';
+import type { NodeAddress } from '@synod/sdk';
 import { processUsing } from '@synod/service-kit';
 import type { NodeAction } from './api';
 

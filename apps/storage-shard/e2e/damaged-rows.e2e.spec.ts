@@ -1,10 +1,10 @@
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { type Client, openClient } from '@synod/client';
 import { builtProgram, eventually, freePorts, IN_CAMPAIGN, LoggedProcess } from '@synod/harness';
 import { addressesOf, flagsOf, listedPorts, planCluster, portCount, type ProcessPlan } from '@synod/launcher';
 import { readStoreState, remainingMoves, underReplicated } from '@synod/metadata';
+import { type Client, openClient } from '@synod/sdk';
 
 const SHAPE = { consensus: 1, 'storage-shard': 3, 'txn-coordinator': 0, 'mapreduce-master': 0, 'mapreduce-worker': 0 };
 const KEYS = Array.from({ length: 300 }, (_, index) => `account/${1_000 + index}`);

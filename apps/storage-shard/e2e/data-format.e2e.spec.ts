@@ -1,14 +1,13 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { type Client, openClient } from '@synod/client';
 import { builtProgram, eventually, freePorts, IN_CAMPAIGN, LoggedProcess, synod } from '@synod/harness';
 import { addressesOf, type ClusterPlan, flagsOf, listedPorts } from '@synod/launcher';
 import { collectionPrefix, Namespace, ORDERED_PREFIX } from '@synod/messages';
 import { LOGICAL_BITS, readStoreState } from '@synod/metadata';
 import { OLDEST_STORE_VERSION, STORE_VERSION } from '@synod/runtime';
 import { rangeOf } from '@synod/routing';
-import { asc, desc, equals, hasWords, some } from '@synod/sdk';
+import { asc, type Client, desc, equals, hasWords, openClient, some } from '@synod/sdk';
 import { type KeptSample, keptSamples, sha256, unpack } from '../src/testing/kept-samples';
 
 const NODES = [

@@ -1,11 +1,11 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { openClient } from '@synod/client';
 import { stateRange } from '@synod/groups';
 import { builtProgram, eventually, type Finished, freePorts, LoggedProcess, synod } from '@synod/harness';
 import { addressesOf, type ClusterPlan, flagsOf, listedPorts, planCluster, portCount } from '@synod/launcher';
 import { silentLog } from '@synod/runtime';
+import { openClient } from '@synod/sdk';
 import { NodeStorage } from '../src/maintenance/disk/node-storage';
 import { groupOf, prefixOf } from '../src/state/shard-groups';
 import { RowKeys } from '../src/state/rows/shard-rows';

@@ -1,7 +1,6 @@
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { type Client, openClient } from '@synod/client';
 import { builtProgram, eventually, freePorts, LoggedProcess, succeeds } from '@synod/harness';
 import {
   addressesOf,
@@ -13,6 +12,7 @@ import {
   type ProcessPlan,
 } from '@synod/launcher';
 import { readStoreState, remainingMoves, underReplicated } from '@synod/metadata';
+import { type Client, openClient } from '@synod/sdk';
 import { TableStore } from '@synod/store';
 import { tablesIn } from '../src/maintenance/folders';
 import { prefixOf } from '../src/state/shard-groups';

@@ -1,7 +1,6 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { type Client, openClient } from '@synod/client';
 import {
   addressesOf,
   type ClusterPlan,
@@ -17,6 +16,7 @@ import {
 import type { EtcdCredentials, Service } from '@synod/metadata';
 import { channelTls, clientTlsFiles, GrpcChannels, TlsMaterial } from '@synod/rpc';
 import { silentLog } from '@synod/runtime';
+import { type Client, openClient } from '@synod/sdk';
 
 /** Folder with the bundled programs of all services. */
 export const PROGRAMS = path.resolve(__dirname, '../../apps');

@@ -1,9 +1,9 @@
 import { rm } from 'node:fs/promises';
 import path from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
-import type { Client } from '@synod/client';
 import { freePorts, listedPorts, planStorageNode, withProcess } from '@synod/launcher';
 import { readStoreState, remainingMoves, type ShardMember, type StoreState, underReplicated } from '@synod/metadata';
+import type { Client } from '@synod/sdk';
 import type { DemoCluster } from './demo-cluster';
 import { Latencies, rounded } from './latencies';
 import { checkDocuments, write } from './load';

@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { JobProgress, Masters, TaskStatus } from '@synod/client';
+import type { JobStatus, Masters, TaskStatus } from '@synod/sdk';
 import type { DemoCluster } from './demo-cluster';
 import type { Report } from './report';
 
@@ -14,7 +14,7 @@ export interface RunningJob {
 
 /** Kills a worker whose map outputs are still needed, and checks that those map tasks run again. */
 export async function killWorker(report: Report, cluster: DemoCluster, running: RunningJob): Promise<void> {
-  const holderOf = ({ workers }: JobProgress): string | undefined =>
+  const holderOf = ({ workers }: JobStatus): string | undefined =>
     workers.find((worker) => worker.unfetchedMapOutputs > 0)?.nodeId;
   const before = await pollUntil(running, (job) => hasMapped(job, 0.3) && holderOf(job) !== undefined);
   const victim = holderOf(before);
@@ -62,8 +62,8 @@ export async function killMaster(report: Report, cluster: DemoCluster, running: 
 /** Waits until a job meets a condition or ends. Uses polling, because the demo's jobs are short and a watch sends updates too rarely. */
 async function pollUntil(
   { client, jobId }: RunningJob,
-  condition: (job: JobProgress) => boolean | Promise<boolean>,
-): Promise<JobProgress> {
+  condition: (job: JobStatus) => boolean | Promise<boolean>,
+): Promise<JobStatus> {
   for (;;) {
     const job = await client.job(jobId);
     if ((await condition(job)) || hasEnded(job)) return job;
@@ -76,11 +76,11 @@ async function restart({ supervisor }: DemoCluster, id: string): Promise<void> {
   await supervisor.ready(READY_MS, [id]);
 }
 
-function hasMapped({ maps }: JobProgress, share: number): boolean {
+function hasMapped({ maps }: JobStatus, share: number): boolean {
   return maps.total > 0 && maps.completed >= maps.total * share;
 }
 
-function hasEnded({ state }: JobProgress): boolean {
+function hasEnded({ state }: JobStatus): boolean {
   return state === 'succeeded' || state === 'failed' || state === 'cancelled';
 }
 

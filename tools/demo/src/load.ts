@@ -1,6 +1,6 @@
-import type { Client } from '@synod/client';
 import { VALUE_BYTES_MAX } from '@synod/messages';
 import { type ErrorKind, SynodError } from '@synod/runtime';
+import type { Client } from '@synod/sdk';
 import { cutAtLineEnds, readCorpus } from './corpus';
 import { Latencies, rounded, speed } from './latencies';
 import type { Report } from './report';

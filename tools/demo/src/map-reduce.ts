@@ -1,6 +1,6 @@
 import { readdir } from 'node:fs/promises';
 import path from 'node:path';
-import type { JobProgress, JobRequest } from '@synod/client';
+import type { JobRequest, JobStatus } from '@synod/sdk';
 import { readCorpus } from './corpus';
 import type { DemoCluster } from './demo-cluster';
 import { killMaster, killWorker } from './job-faults';
@@ -64,12 +64,12 @@ async function runJob(
   title: string,
   request: JobRequest,
   fault: typeof killWorker | undefined,
-): Promise<JobProgress> {
+): Promise<JobStatus> {
   const synod = await cluster.connect();
   try {
     const client = synod.masters;
     const jobId = await client.submit(request);
-    let latest: JobProgress | undefined;
+    let latest: JobStatus | undefined;
     const watch = async (): Promise<void> => {
       for await (const progress of client.watch(jobId)) latest = progress;
     };
@@ -81,7 +81,7 @@ async function runJob(
   }
 }
 
-function tasksOf(name: string, job: JobProgress | undefined): Progress {
+function tasksOf(name: string, job: JobStatus | undefined): Progress {
   if (job === undefined) return { done: 0, total: 1, text: name };
   const { maps, reduces } = job;
   return {

@@ -1,7 +1,7 @@
 import { setTimeout as pause } from 'node:timers/promises';
-import type { Client } from '@synod/client';
 import type { EtcdCredentials } from '@synod/metadata';
 import { SynodError } from '@synod/runtime';
+import type { Client } from '@synod/sdk';
 import { OutcomeUnknownError } from '@synod/store-client';
 import { consensusLeader } from './consensus-leader';
 import type { DemoCluster } from './demo-cluster';

@@ -2,10 +2,10 @@ import { randomBytes, randomInt } from 'node:crypto';
 import { readdirSync, statSync } from 'node:fs';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type Client, openClient } from '@synod/client';
 import { eventually } from '@synod/harness';
 import type { Mutation } from '@synod/messages';
 import { rangeOf } from '@synod/routing';
+import { type Client, openClient } from '@synod/sdk';
 import { ProcessCluster } from './process-cluster';
 
 const OVERWRITES = Number(process.env.SYNOD_OVERWRITES ?? 10_000_000);

@@ -1,6 +1,6 @@
-import { type Client, openClient } from '@synod/client';
 import { eventually, succeeds } from '@synod/harness';
 import { callWithin, systemClock, systemRandom, systemTimers } from '@synod/runtime';
+import { type Client, openClient } from '@synod/sdk';
 import { verdictLines } from '@synod/simulation';
 import { Bank } from '../src/workload/bank';
 import { ListAppend } from '../src/workload/list-append';

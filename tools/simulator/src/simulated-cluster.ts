@@ -1,11 +1,11 @@
 import { openGuard } from '@synod/access';
-import { type Client, createClient } from '@synod/client';
 import { EtcdCoordination, type EtcdOptions, StoreAdmin } from '@synod/metadata';
 import { type LogLimits } from '@synod/groups';
 import { stateDigest } from '@synod/groups/testing';
 import type { NodePorts, SimNode, World } from '@synod/simulation';
 import { TableStore } from '@synod/store';
 import { type StoreReader, type Tracer } from '@synod/runtime';
+import { type Client, createClient } from '@synod/sdk';
 import { Passwords } from '../../../apps/consensus/src/auth/passwords';
 import { ClusterPlanner } from '../../../apps/consensus/src/leader/cluster-planner';
 import { ConsensusNode } from '../../../apps/consensus/src/node';

@@ -1,7 +1,6 @@
 import { mkdirSync, mkdtempSync, rmSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { type Client, openClient } from '@synod/client';
 import { builtProgram, eventually, freePorts, succeeds, synod, WORKSPACE, TEST_SHARDS } from '@synod/harness';
 import {
   addressesOf,
@@ -19,6 +18,7 @@ import {
 } from '@synod/launcher';
 import { type Service, SERVICES } from '@synod/metadata';
 import { clientTlsFiles } from '@synod/rpc';
+import { type Client, openClient } from '@synod/sdk';
 import { PreviousRelease } from './previous-release';
 import { SteadyLoad } from './steady-load';
 

@@ -8,10 +8,10 @@ import {
   type OnProgress,
   saveBackup,
 } from '@synod/backup';
-import { type Client, openClient } from '@synod/client';
 import { resolvePlace } from '@synod/files';
 import { listening } from '@synod/rpc';
 import { callWithin, pause, SynodError, systemClock, systemTimers, UNLIMITED, waitFor } from '@synod/runtime';
+import { type Client, openClient } from '@synod/sdk';
 import { UsageError } from '@synod/service-kit';
 import { createBackupFolder, millisecondsOf, print, warn } from './folder';
 import { Reports } from './follow-reports';

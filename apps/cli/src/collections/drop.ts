@@ -1,8 +1,7 @@
 import { abandonRestore, storedDefinition } from '@synod/backup';
-import type { Client } from '@synod/client';
 import { Namespace } from '@synod/messages';
 import { checkName, Layout } from '@synod/records';
-import { SynodError } from '@synod/sdk';
+import { type Client, SynodError } from '@synod/sdk';
 import { UsageError } from '@synod/service-kit';
 import { confirm } from '../confirmation';
 import { type EndpointOptions, withClient } from '../session';

@@ -1,5 +1,5 @@
-import { checkDroppable, dropNamespaceKeys, listNamespaces } from '@synod/client';
 import { SynodError } from '@synod/runtime';
+import { checkDroppable, dropNamespaceKeys, listNamespaces } from '@synod/sdk';
 import { Command } from 'commander';
 import { dropStored } from '../collections/drop';
 import { confirm } from '../confirmation';

@@ -1,8 +1,8 @@
 import { readFile } from 'node:fs/promises';
 import { buffer } from 'node:stream/consumers';
 import { Command } from 'commander';
-import type { Client } from '@synod/client';
 import { decodeText, SynodError } from '@synod/runtime';
+import type { Client } from '@synod/sdk';
 import { escapeBytes } from '../format';
 import { withClient, withNamespace, type EndpointOptions } from '../session';
 import { withTrace } from '../story-text';

@@ -1,7 +1,7 @@
 import { Command } from 'commander';
-import { follow, readFirst } from '@synod/client';
 import type { CoordinationEvent } from '@synod/metadata';
 import { prefixEnd, SynodError, UNLIMITED } from '@synod/runtime';
+import { follow, readFirst } from '@synod/sdk';
 import { escapeBytes } from '../format';
 import { withClient, withNamespace, type EndpointOptions } from '../session';
 import { colorsOf } from '../terminal';

@@ -1,6 +1,5 @@
 import { readAccounts, readQuotas } from '@synod/accounts';
 import { CertsFolder } from '@synod/certificates';
-import { type Client, NodeClient, openClient } from '@synod/client';
 import { ORDERED_SPAN, serviceDefinition, slotsOf } from '@synod/messages';
 import {
   type BrokenLink,
@@ -24,6 +23,7 @@ import {
 } from '@synod/metadata';
 import { tlsMismatch } from '@synod/routing';
 import { type Channels, SynodError } from '@synod/runtime';
+import { type Client, NodeClient, openClient } from '@synod/sdk';
 import { type Target, withChannels } from '../session';
 import { readAlarms } from '../store/alarms';
 import { splitsOf } from '../store/splits/split-progress';

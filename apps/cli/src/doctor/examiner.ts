@@ -1,8 +1,8 @@
-import type { NodeAddress, NodeClient } from '@synod/client';
 import { serviceDefinition } from '@synod/messages';
 import type { Service } from '@synod/metadata';
 import type { Channels } from '@synod/runtime';
 import { hostNames } from '@synod/rpc';
+import type { NodeAddress, NodeClient } from '@synod/sdk';
 import type { Target } from '../session';
 import type { Facts, KnownNode, NodeFacts } from './facts';
 import { parseSamples, type Sample } from './samples';

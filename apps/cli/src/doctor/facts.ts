@@ -1,8 +1,7 @@
 import type { TopRow } from '@synod/accounts';
 import type { ListedCertificate } from '@synod/certificates';
-import type { LogLine } from '@synod/client';
 import type { AgedBackup, BrokenLink, Quota, Service, SpannedState } from '@synod/metadata';
-import type { QueueCounts } from '@synod/sdk';
+import type { LogLine, QueueCounts } from '@synod/sdk';
 import type { RaisedAlarm } from '../store/alarms';
 import type { Sample } from './samples';
 

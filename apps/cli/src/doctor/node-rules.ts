@@ -1,5 +1,5 @@
-import type { LogLine } from '@synod/client';
 import { OVERLOAD_BEGINS, OVERLOAD_ENDS } from '@synod/runtime';
+import type { LogLine } from '@synod/sdk';
 import { SYNOD } from '../terminal';
 import { countText, sizeText } from '../units';
 import { callerText, dominantCallerText } from './caller-rules';

@@ -1,5 +1,5 @@
-import type { Client } from '@synod/client';
 import { QUEUE_BYTES_MAX } from '@synod/queues';
+import type { Client } from '@synod/sdk';
 import { findQueues, type FoundQueue } from '@synod/store-client';
 import { DEADLINE_MS, type Examiner } from './examiner';
 import type { Coordination, CountedQueue, NodeFacts, QueueFacts } from './facts';

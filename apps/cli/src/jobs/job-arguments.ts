@@ -1,7 +1,7 @@
 import { UsageError } from '@synod/service-kit';
 import { type Command, InvalidArgumentError, Option } from 'commander';
-import { checkTimeIsUsed, isPipeline, type JobRequest, loadProgram } from '@synod/client';
 import { conditionText, parseCondition } from '@synod/records';
+import { checkTimeIsUsed, isPipeline, type JobRequest, loadProgram } from '@synod/sdk';
 import { parseSize } from '../units';
 
 /** Flags that describe a job. */

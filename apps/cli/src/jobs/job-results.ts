@@ -1,7 +1,6 @@
-import { type JobOutput, type JobProgress, openClient, outputOf, resultsOf } from '@synod/client';
 import { stringifyRecord } from '@synod/records';
 import { SynodError } from '@synod/runtime';
-import type { Synod } from '@synod/sdk';
+import { type JobOutput, type JobStatus, openClient, outputOf, resultsOf, type Synod } from '@synod/sdk';
 import { escapeBytes } from '../format';
 import type { Target } from '../session';
 import { print } from '../terminal';
@@ -13,7 +12,7 @@ const NEWLINE = 0x0a;
  * @param stage stage of a pipeline whose output is wanted
  * @throws {SynodError} `failed-precondition` if the job has not succeeded
  */
-export async function printResults(whole: JobProgress, target: Target, stage?: string): Promise<void> {
+export async function printResults(whole: JobStatus, target: Target, stage?: string): Promise<void> {
   const job = outputOf(whole, stage);
   const [, place, name = ''] = /^(store|collection):(.*)$/s.exec(job.output) ?? [];
   if (place === undefined) return printFiles(job);
@@ -39,7 +38,8 @@ async function printKeys({ kv }: Synod, prefix: string): Promise<void> {
 
 async function printRecords(synod: Synod, name: string): Promise<void> {
   const collection = await synod.collection(name);
-  for await (const { record } of collection.find({}, { index: 'key' }).entries()) await print(`${stringifyRecord(record)}\n`);
+  for await (const { record } of collection.find({}, { index: 'key' }).entries())
+    await print(`${stringifyRecord(record)}\n`);
 }
 
 async function printFiles(job: JobOutput): Promise<void> {

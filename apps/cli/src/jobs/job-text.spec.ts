@@ -1,4 +1,4 @@
-import type { JobProgress, StageStatus } from '@synod/client';
+import type { JobStatus, StageStatus } from '@synod/sdk';
 import { plainText } from '../terminal';
 import { jobDetails, jobTable, resultText, statusText } from './job-text';
 
@@ -32,7 +32,7 @@ const pipeline = {
     }),
     aStage('3-top', { after: ['2-join'], output: '/top' }),
   ],
-} as Partial<JobProgress> as JobProgress;
+} as Partial<JobStatus> as JobStatus;
 
 it('the progress of a pipeline names a few of its running stages', () => {
   expect(statusText(pipeline)).toBe('50% stages 1/3, 2-join 75%');

@@ -1,4 +1,4 @@
-import type { JobProgress, StageStatus } from '@synod/client';
+import type { JobStatus, StageStatus } from '@synod/sdk';
 import { table } from '../format';
 import { colorsOf, SYNOD } from '../terminal';
 import { countText, durationText } from '../units';
@@ -12,7 +12,7 @@ export function jsonLine(value: unknown): string {
 }
 
 /** Formats a running job's progress as one line, including the time left and the most recent machine fault. */
-export function statusText(job: JobProgress): string {
+export function statusText(job: JobStatus): string {
   const { state, progress, documents, maps, reduces, remainingMs, skipped, lastFault, stages } = job;
   const work =
     state === 'planning' && documents > 0
@@ -34,7 +34,7 @@ function stagesText(stages: readonly StageStatus[]): string {
 }
 
 /** Returns a message with the location of a successful job's results and the numbers of all that it has left out or changed. */
-export function resultText({ jobId, output, reduces, skipped, counters, stages }: JobProgress): string {
+export function resultText({ jobId, output, reduces, skipped, counters, stages }: JobStatus): string {
   const results =
     /^(store|collection):/.test(output) || reduces.total === 0 ? 'results' : countText(reduces.total, 'part');
   const omissions = [
@@ -53,7 +53,7 @@ export function resultText({ jobId, output, reduces, skipped, counters, stages }
 }
 
 /** Formats the state, the faults, the counters and the stages of a job. */
-export function jobDetails(job: JobProgress): string {
+export function jobDetails(job: JobStatus): string {
   const rows = [
     ['job', job.jobId],
     ['program', job.program],
@@ -73,7 +73,7 @@ export function jobDetails(job: JobProgress): string {
   return job.stages.length === 0 ? details : `${details}\n${stageTable(job)}`;
 }
 
-function stageTable(job: JobProgress): string {
+function stageTable(job: JobStatus): string {
   const { bold } = colorsOf(process.stdout);
   const rows = job.stages.map(({ name, state, progress, rows: count, elapsedMs, jobId, after, inputs, output }) => [
     name,
@@ -91,7 +91,7 @@ function stageTable(job: JobProgress): string {
   return table([['stage', 'state', 'rows', 'time', 'job', 'reads', 'output'].map(bold), ...rows]);
 }
 
-export function jobTable(jobs: readonly JobProgress[]): string {
+export function jobTable(jobs: readonly JobStatus[]): string {
   const { bold } = colorsOf(process.stdout);
   // Jobs have owners only in a secure cluster.
   const ownerHeading = jobs.some(({ owner }) => owner) ? bold('owner') : '';
@@ -111,7 +111,7 @@ export function jobTable(jobs: readonly JobProgress[]): string {
   ]);
 }
 
-function stateText(state: JobProgress['state']): string {
+function stateText(state: JobStatus['state']): string {
   const { green, red, yellow } = colorsOf(process.stdout);
   return (state === 'succeeded' ? green : hasEnded(state) ? red : yellow)(state);
 }

@@ -1,6 +1,6 @@
 import { Command } from 'commander';
-import { lastOf, type Masters } from '@synod/client';
 import { SynodError, UNLIMITED } from '@synod/runtime';
+import { lastOf, type Masters } from '@synod/sdk';
 import { type EndpointOptions, type Target, withClient, withNamespace } from '../session';
 import { withTrace } from '../story-text';
 import { colorsOf, progressBar, proseText, SYNOD } from '../terminal';

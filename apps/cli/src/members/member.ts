@@ -1,8 +1,8 @@
 import { isIPv6 } from 'node:net';
 import { Command, InvalidArgumentError } from 'commander';
-import { openClient } from '@synod/client';
 import { formatAddress, isWildcard, parseEndpoint } from '@synod/rpc';
 import { SynodError } from '@synod/runtime';
+import { openClient } from '@synod/sdk';
 import { NODE_ID } from '@synod/service-kit';
 import { escapeBytes, table } from '../format';
 import { type EndpointOptions, targetOf, withEndpoints } from '../session';

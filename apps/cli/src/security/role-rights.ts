@@ -1,5 +1,4 @@
 import { type EtcdPermission, type KeyUse, permissionOf, rightOf } from '@synod/access';
-import { queueKeys } from '@synod/client';
 import {
   collectionPrefix,
   isDefinitionKey,
@@ -9,6 +8,7 @@ import {
   QUEUES_PREFIX,
 } from '@synod/messages';
 import { prefixEnd, successor, SynodError } from '@synod/runtime';
+import { queueKeys } from '@synod/sdk';
 import { UsageError } from '@synod/service-kit';
 import { escapeBytes } from '../format';
 import { SYNOD } from '../terminal';

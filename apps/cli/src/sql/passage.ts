@@ -4,7 +4,7 @@ import { randomUUID } from 'node:crypto';
 import { open, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { type Client, type JobProgress, resultsOf } from '@synod/client';
+import { type Client, type JobStatus, resultsOf } from '@synod/sdk';
 import { UsageError } from '@synod/service-kit';
 import { wholeLines } from '../jobs/job-results';
 import { warn } from '../terminal';
@@ -26,7 +26,7 @@ export function newPassage(via: string = VIA): QueryOutput {
 /** Copies the rows of a finished query into a file without a name, and returns its lines of JSON. */
 export async function fetchRows(
   client: Client,
-  job: JobProgress,
+  job: JobStatus,
   passage: QueryOutput,
   signal: AbortSignal,
 ): Promise<AsyncIterable<string>> {
@@ -54,7 +54,7 @@ export async function removeRows({ kv }: Client, passage: QueryOutput): Promise<
   }
 }
 
-async function* piecesOf({ kv }: Client, job: JobProgress, passage: QueryOutput): AsyncGenerator<Uint8Array> {
+async function* piecesOf({ kv }: Client, job: JobStatus, passage: QueryOutput): AsyncGenerator<Uint8Array> {
   if ('folder' in passage) for (const file of await resultsOf({ ...job, output: passage.folder })) yield* file.stream();
   if (!('store' in passage)) return;
   const held: Uint8Array[] = [];

@@ -1,8 +1,8 @@
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { type JobRequest, loadProgram } from '@synod/client';
 import { SynodError } from '@synod/runtime';
+import { type JobRequest, loadProgram } from '@synod/sdk';
 import type { TableInput, Value } from './sql-arguments';
 
 /** Argument of a pipeline's `write`. */

@@ -1,6 +1,6 @@
 import { Command, Option } from 'commander';
-import { type Client, type JobProgress, lastOf } from '@synod/client';
 import { SynodError, UNLIMITED } from '@synod/runtime';
+import { type Client, type JobStatus, lastOf } from '@synod/sdk';
 import { UsageError } from '@synod/service-kit';
 import { resultText, statusText } from '../jobs/job-text';
 import { type EndpointOptions, withClient, withNamespace } from '../session';
@@ -118,7 +118,7 @@ function outputOf(place: string): QueryOutput {
 }
 
 /** Waits until a job has succeeded. A signal cancels the job, and the wait goes on until it has ended. */
-function endOf({ masters }: Client, jobId: string, signal: AbortSignal): Promise<JobProgress> {
+function endOf({ masters }: Client, jobId: string, signal: AbortSignal): Promise<JobStatus> {
   const lost = new AbortController();
   const cancel = (): void =>
     void masters

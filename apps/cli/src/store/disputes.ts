@@ -1,8 +1,8 @@
 import { Command, InvalidArgumentError } from 'commander';
-import { type Client, disputedRows, readDispute, settleDispute } from '@synod/client';
 import type { DisputedRow, DisputePage, RowVariant } from '@synod/messages';
 import { LOGICAL_BITS } from '@synod/metadata';
 import { SynodError, systemTimers } from '@synod/runtime';
+import { type Client, disputedRows, readDispute, settleDispute } from '@synod/sdk';
 import { UsageError } from '@synod/service-kit';
 import { escapeBytes, table } from '../format';
 import { type EndpointOptions, withClient, withEndpoints } from '../session';

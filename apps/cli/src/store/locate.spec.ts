@@ -1,4 +1,4 @@
-import type { Location } from '@synod/client';
+import type { Location } from '@synod/sdk';
 import { locationText } from './locate';
 
 const SETTLED: Location = {

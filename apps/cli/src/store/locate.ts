@@ -1,7 +1,7 @@
 import { Command } from 'commander';
-import { locate, type LocatedNode, type Location, NodeClient } from '@synod/client';
 import { SLOT_COUNT } from '@synod/consistent-hashing';
 import type { storeV1 } from '@synod/messages';
+import { locate, type LocatedNode, type Location, NodeClient } from '@synod/sdk';
 import { UsageError } from '@synod/service-kit';
 import { escapeBytes, table } from '../format';
 import { withChannels, withClient, withNamespace } from '../session';

@@ -1,6 +1,6 @@
-import { type NodeAddress, NodeClient } from '@synod/client';
 import { serviceDefinition } from '@synod/messages';
 import { listening } from '@synod/rpc';
+import { type NodeAddress, NodeClient } from '@synod/sdk';
 import { type Target, withChannels } from '../session';
 
 const { GetVitals } = serviceDefinition('synod.node.v1.Node');

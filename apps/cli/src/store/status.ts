@@ -1,5 +1,4 @@
 import type { Command } from 'commander';
-import type { Client } from '@synod/client';
 import { serviceDefinition } from '@synod/messages';
 import {
   type AgedBackup,
@@ -18,6 +17,7 @@ import {
   wantedReplicas,
   withAge,
 } from '@synod/metadata';
+import type { Client } from '@synod/sdk';
 import type { ClusterStatus } from '@synod/store-client';
 import { escapeBytes, table } from '../format';
 import { type Target, withChannels, withClient } from '../session';

@@ -1,9 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { type ClusterReport, type Grouping, GROUPINGS, readAccounts, SORTS, type Window } from '@synod/accounts';
-import type { Client, NodeClient } from '@synod/client';
 import { readStoreState } from '@synod/metadata';
 import { SynodError } from '@synod/runtime';
+import type { Client, NodeClient } from '@synod/sdk';
 import { withNodeClient } from '../session';
 import { show, viewCommand, type ViewOptions } from '../store/admin-api';
 import { redraw } from '../terminal';

@@ -34,7 +34,7 @@ export interface Sought {
   scope: string;
 }
 
-/** Way from a key to its nodes; `Location` of @synod/client explains the fields. */
+/** Way from a key to its nodes; `Location` of @synod/sdk explains the fields. */
 export interface Location {
   hashed: string | null;
   tagged: boolean;

@@ -1,4 +1,3 @@
-import type { NodeAddress } from '@synod/client';
 import { type etcdserverpb, serviceDefinition } from '@synod/messages';
 import {
   clusterCodec,
@@ -13,6 +12,7 @@ import {
   ringNodes,
   type StoreState,
 } from '@synod/metadata';
+import type { NodeAddress } from '@synod/sdk';
 import type { ClusterView, Move, ShardView } from '../api';
 
 const CLUSTER = serviceDefinition('etcdserverpb.Cluster');

@@ -1,6 +1,5 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { readQuotas, readUsage, USAGE_DEADLINE_MS } from '@synod/accounts';
-import type { NodeAddress } from '@synod/client';
 import { serviceDefinition } from '@synod/messages';
 import {
   brokenLinks,
@@ -14,6 +13,7 @@ import {
 } from '@synod/metadata';
 import type { GrpcChannels } from '@synod/rpc';
 import { SynodError, systemClock } from '@synod/runtime';
+import type { NodeAddress } from '@synod/sdk';
 import type { ClusterView, Examination, Health, LinkGroupView } from '../api';
 import { shownName } from '../byte-text';
 import { Connection, type Target } from '../connection';

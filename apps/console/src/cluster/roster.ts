@@ -1,5 +1,5 @@
-import type { NodeAddress } from '@synod/client';
 import { SERVICES } from '@synod/metadata';
+import type { NodeAddress } from '@synod/sdk';
 import type { Health, NodeVitals } from '../api';
 
 /** Time for which a coordinator, master or worker stays in the list after its registration has ended. */

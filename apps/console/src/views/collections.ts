@@ -1,5 +1,4 @@
 import { inspect } from 'node:util';
-import type { Client } from '@synod/client';
 import { LOGICAL_BITS } from '@synod/metadata';
 import {
   type Fields,
@@ -14,7 +13,7 @@ import {
   stringifyRecord,
   withAdviceIn,
 } from '@synod/records';
-import type { Collection, Query, RecordCondition } from '@synod/sdk';
+import type { Client, Collection, Query, RecordCondition } from '@synod/sdk';
 import { type Cell, COUNTED_RECORDS_MAX, PAGE_ROWS, type RecordQuery, type RequestOf, type ResultOf } from '../api';
 import { shownValue } from '../byte-text';
 import { conditionOf, quotedIfUnclear } from '../condition-text';

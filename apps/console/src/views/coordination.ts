@@ -1,8 +1,8 @@
-import type { Client } from '@synod/client';
 import { type etcdserverpb, Namespace, NAMESPACE_MARKS, serviceDefinition } from '@synod/messages';
 import { decodeHolder, type EtcdCoordination, lockNameOf, queueRange } from '@synod/metadata';
 import { statusOf } from '@synod/rpc';
 import { prefixEnd, successor } from '@synod/runtime';
+import type { Client } from '@synod/sdk';
 import { readableText } from '@synod/service-kit';
 import { type KeyHistory, type Listing, type Lock, PAGE_ROWS, type ResultOf, type WatchedRange } from '../api';
 import { bytesOf, KEY_SHOWN_BYTES, shownKey, shownValue } from '../byte-text';

@@ -1,12 +1,12 @@
-import type { JobProgress } from '@synod/client';
+import type { JobStatus } from '@synod/sdk';
 import { listJobs, readJob } from './jobs';
 
 const JOBS = Array.from({ length: 10_000 }, (_, index) => ({
   jobId: `j${index}`,
   state: index % 100 === 0 ? 'mapping' : 'succeeded',
-  stages: [] as JobProgress['stages'],
+  stages: [] as JobStatus['stages'],
 }));
-const master = { list: () => Promise.resolve(JOBS as JobProgress[]) };
+const master = { list: () => Promise.resolve(JOBS as JobStatus[]) };
 
 async function page(filter: 'all' | 'running', skip: number) {
   const { count, jobs } = await listJobs(master, { filter, skip });

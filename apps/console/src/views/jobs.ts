@@ -1,5 +1,5 @@
-import type { JobProgress, Masters } from '@synod/client';
 import { parseAttemptId } from '@synod/mapreduce';
+import type { JobStatus, Masters } from '@synod/sdk';
 import { type BadRecord, type Job, type JobDetails, PAGE_ROWS, type RequestOf, type ResultOf } from '../api';
 import { groupsOf } from './groups';
 
@@ -65,7 +65,7 @@ function errorOf({ message, document }: BadRecord): string {
   return `${stage} failed${rest.startsWith(`${document}: `) ? rest.slice(document.length) : rest}`;
 }
 
-function summaryOf(job: JobProgress): Job {
+function summaryOf(job: JobStatus): Job {
   const { jobId: id, program, owner, progress, submittedAtMs, elapsedMs } = job;
   const state = job.state === 'mapping' && job.stages.length > 0 ? 'running' : job.state;
   return { id, state, program, owner, progress, submittedMs: submittedAtMs, elapsedMs };

@@ -1,6 +1,13 @@
-import { type Client, type FoundMessage, messageOf, queueKeys, scanMessages } from '@synod/client';
 import { SynodError } from '@synod/runtime';
-import type { LimitChanges, StoredMessage } from '@synod/sdk';
+import {
+  type Client,
+  type FoundMessage,
+  type LimitChanges,
+  messageOf,
+  queueKeys,
+  scanMessages,
+  type StoredMessage,
+} from '@synod/sdk';
 import {
   type Group,
   type Message,

@@ -1,7 +1,7 @@
-import { type Client, locate, type NodeClient } from '@synod/client';
 import { bySpan, outlineShards, readStoreState, type ShardOutline } from '@synod/metadata';
 import { spanText } from '@synod/records';
 import { systemClock } from '@synod/runtime';
+import { type Client, locate, type NodeClient } from '@synod/sdk';
 import { definitionsAt } from '@synod/store-client';
 import { PAGE_ROWS, type RequestOf, type ResultOf, type ShardOrder, type Sought } from '../api';
 import { bytesOf, shownValue } from '../byte-text';

@@ -1,8 +1,8 @@
-import type { Client } from '@synod/client';
 import { type Row, serviceDefinition } from '@synod/messages';
 import { LOGICAL_BITS } from '@synod/metadata';
 import { rangeOf } from '@synod/routing';
 import { successor } from '@synod/runtime';
+import type { Client } from '@synod/sdk';
 import { readableText } from '@synod/service-kit';
 import type { StoreClient } from '@synod/store-client';
 import { type Listing, PAGE_ROWS, type RequestOf, type ResultOf, type StoreRow } from '../api';

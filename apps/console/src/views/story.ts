@@ -1,4 +1,4 @@
-import type { Client } from '@synod/client';
+import type { Client } from '@synod/sdk';
 import { readableText } from '@synod/service-kit';
 import type { RequestOf, Story } from '../api';
 

@@ -1,6 +1,6 @@
-import type { Client } from '@synod/client';
 import { type Fields, parseGroups, parseSort, totalsTable, withAdviceIn } from '@synod/records';
 import { SynodError } from '@synod/runtime';
+import type { Client } from '@synod/sdk';
 import { type RequestOf, type ResultOf, SHOWN_GROUPS_MAX } from '../api';
 import { cellOf, FORM_FIELDS, QUERY_MS, queryOf, shortened } from './collections';
 

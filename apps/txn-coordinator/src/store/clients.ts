@@ -1,6 +1,6 @@
-import { type Client, RemoteQueues } from '@synod/client';
 import type { Namespace } from '@synod/messages';
 import { type Cancel, SynodError, type Timers } from '@synod/runtime';
+import { type Client, RemoteQueues } from '@synod/sdk';
 
 /** Time for which a client outlives its last call. */
 const IDLE_US = 60_000_000;

@@ -1,6 +1,6 @@
-import type { StoreTransaction } from '@synod/client';
 import { type storeV1, TRANSACTION_BYTES_MAX } from '@synod/messages';
 import { SynodError, tooLarge } from '@synod/runtime';
+import type { StoreTransaction } from '@synod/sdk';
 import { explained } from './errors';
 import { deleteStep, getStep, incrementStep, keyCondition, putStep } from './keys';
 import { acknowledgeStep, cancelStep, enqueueStep } from './messages';

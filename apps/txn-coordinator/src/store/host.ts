@@ -1,7 +1,7 @@
-import { type Client, createClient, type Ports, type StoredCollection } from '@synod/client';
 import type { EtcdCoordination } from '@synod/metadata';
 import type { CallContext } from '@synod/rpc';
 import { callWithin, type Cancel, pause, SynodError, UNLIMITED } from '@synod/runtime';
+import { type Client, createClient, type Ports, type StoredCollection } from '@synod/sdk';
 import { Shares } from '../shares';
 import { Clients } from './clients';
 import type { Plan, StoreCall } from './plan';

@@ -1,6 +1,6 @@
 import { isUtf8 } from 'node:buffer';
-import type { Entry, StoreTransaction } from '@synod/client';
 import { integerFromWire, KEY_BYTES_MAX, type storeV1 } from '@synod/messages';
+import type { Entry, StoreTransaction } from '@synod/sdk';
 import { expiryToWire, invalid, PAGE_BYTES_MAX, pageLimitOf, type Plan, type Step, ttlOf } from './plan';
 import type { CallRights } from './rights';
 

@@ -1,9 +1,9 @@
-import { queueKeys, storedGroupKey, storedKey } from '@synod/client';
 import { hashOf, hashTag, Ring, slotOf, tokenOfShard } from '@synod/consistent-hashing';
 import { isOrderedKey, type storeV1 } from '@synod/messages';
 import { remainingMoves, ringNodes, Roster, type StoreState } from '@synod/metadata';
 import { Layout, parseRecord, spanText } from '@synod/records';
 import { SynodError } from '@synod/runtime';
+import { queueKeys, storedGroupKey, storedKey } from '@synod/sdk';
 import { readableText } from '@synod/service-kit';
 import { invalid, type Plan, type StoreCall } from './plan';
 import { openForKey } from './records';

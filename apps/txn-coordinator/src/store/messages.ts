@@ -1,3 +1,5 @@
+import { integerFromWire, type storeV1 } from '@synod/messages';
+import { parseRecord } from '@synod/records';
 import {
   checkName,
   ID_BYTES_MAX,
@@ -7,9 +9,7 @@ import {
   type QueueChanges,
   RetryLaterError,
   type TakenMessage,
-} from '@synod/client';
-import { integerFromWire, type storeV1 } from '@synod/messages';
-import { parseRecord } from '@synod/records';
+} from '@synod/sdk';
 import { invalid, PAGE_BYTES_MAX, type Plan, type Step, type StoreCall } from './plan';
 import type { Once } from './request-ids';
 import type { CallRights } from './rights';

@@ -1,6 +1,6 @@
-import type { CallOptions, Client, RemoteQueues, StoredCollection, StoreTransaction } from '@synod/client';
 import { integerFromWire, type storeV1, TTL_MS_MAX } from '@synod/messages';
 import { type Call, SynodError } from '@synod/runtime';
+import type { CallOptions, Client, RemoteQueues, StoredCollection, StoreTransaction } from '@synod/sdk';
 
 /** Size that gRPC clients accept by default. A larger answer would reach its caller as RESOURCE_EXHAUSTED, although it has taken effect. */
 export const ANSWER_BYTES_MAX = 4 << 20;

@@ -1,4 +1,3 @@
-import type { CallOptions, RecordEntry, ScopedRecords, StoredCollection, StoredQuery } from '@synod/client';
 import type { storeV1 } from '@synod/messages';
 import {
   conditionOf,
@@ -14,6 +13,7 @@ import {
   withAdviceIn,
   withFields,
 } from '@synod/records';
+import type { CallOptions, RecordEntry, ScopedRecords, StoredCollection, StoredQuery } from '@synod/sdk';
 import {
   expiryToWire,
   invalid,

@@ -7,9 +7,9 @@
 // HASH stands for the namespace, the user and the id. No namespace can be named `.requests`, so no list or watch of an application shows
 // these rows, and backups hold them.
 import { createHash, type Hash } from 'node:crypto';
-import type { StoreTransaction } from '@synod/client';
 import { NAMESPACE_MARKS, VALUE_BYTES_MAX } from '@synod/messages';
 import { FORMATS, SynodError, tooLarge } from '@synod/runtime';
+import type { StoreTransaction } from '@synod/sdk';
 import { ANSWER_BYTES_MAX, invalid, type StoreCall } from './plan';
 import type { CallRights } from './rights';
 

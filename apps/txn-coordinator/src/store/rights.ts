@@ -1,8 +1,8 @@
 import type { Effect, KeyUse, Permit } from '@synod/access';
-import { queueKeys } from '@synod/client';
 import { type Footprint, type Namespace, ORDERED_PREFIX } from '@synod/messages';
 import { Layout } from '@synod/records';
 import { prefixEnd } from '@synod/runtime';
+import { queueKeys } from '@synod/sdk';
 
 /**
  * Rights of a caller, by the names that requests use. Storage nodes trust a coordinator with all keys, so every request must pass these

@@ -1,7 +1,6 @@
 import type { mapreduceV1 } from '@synod/messages';
 import { type ErrorKind, SynodError } from '@synod/runtime';
-
-export type JobState = 'planning' | 'mapping' | 'reducing' | 'committing' | 'succeeded' | 'failed' | 'cancelled';
+import type { JobState } from '../api/jobs';
 
 export interface TaskCounts {
   readonly total: number;
@@ -12,7 +11,7 @@ export interface TaskCounts {
 }
 
 /** State of a job, as reported by its master. */
-export interface JobProgress {
+export interface JobStatus {
   readonly jobId: string;
   readonly state: JobState;
   readonly program: string;
@@ -112,7 +111,7 @@ const STATES: Readonly<Record<mapreduceV1.JobState__Output, JobState>> = {
 };
 const NO_TASKS: TaskCounts = { total: 0, running: 0, completed: 0, failures: 0 };
 
-export function progressOf(job: mapreduceV1.Job__Output | null): JobProgress {
+export function progressOf(job: mapreduceV1.Job__Output | null): JobStatus {
   if (job === null) throw new SynodError('corrupt', 'the master answered without a job');
   const { jobId, program, owner, namespace, output, reason, documents, mapsRerun, workers } = job;
   const { progress, skipped, machineFaults, lastFault, backups, master } = job;

@@ -4,7 +4,7 @@ import { SynodError } from '@synod/runtime';
 import type { ResultFile } from '../api/jobs';
 import { invalid } from '../arguments';
 import { endable, type Ending } from '../iteration';
-import type { JobProgress, StageStatus } from './job-progress';
+import type { JobStatus, StageStatus } from './job-progress';
 
 /** One output of a job, with the state of the job or stage that writes it. */
 export type JobOutput = Pick<StageStatus, 'jobId' | 'state' | 'output'>;
@@ -13,7 +13,7 @@ export type JobOutput = Pick<StageStatus, 'jobId' | 'state' | 'output'>;
  * Returns a job's only output, or that of the named stage.
  * @throws {SynodError} `invalid-argument` unless this leaves exactly one output
  */
-export function outputOf(job: JobProgress, stage?: string): JobOutput {
+export function outputOf(job: JobStatus, stage?: string): JobOutput {
   const { jobId, state, stages, parent } = job;
   // The output of a stage's job may be scratch data, and only its pipeline knows.
   if (parent !== '') throw invalid(`job ${jobId} is a stage; ask for the results of its pipeline ${parent}`);

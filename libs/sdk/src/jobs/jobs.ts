@@ -9,7 +9,7 @@ import type { Calls } from '../calls';
 import { endable } from '../iteration';
 import { checkOptions, guard } from '../signatures/guard';
 import { JOB, JOB_ITERATION_OPTIONS, RESULT_FILE, SCHEDULED_JOB_OPTIONS } from '../signatures/signatures';
-import type { JobProgress as JobState } from './job-progress';
+import type { JobStatus } from './job-progress';
 import { checkTimeIsUsed, isPipeline, type JobRequest, loadProgram } from './job-request';
 import { outputOf, resultsOf } from './job-results';
 import { jobSpec } from './job-spec';
@@ -52,7 +52,7 @@ export class ClusterJobs implements Jobs {
     return (await this.masters.list(this.calls.begin(options))).map((state) => this.listed(state));
   }
 
-  private listed(state: JobState): ListedJob {
+  private listed(state: JobStatus): ListedJob {
     return { ...this.job(state.jobId), program: state.program, output: state.output, latest: progressOf(state) };
   }
 
@@ -148,7 +148,7 @@ function checkJobOptions(options: unknown): void {
   if (words !== 'unicode' && words !== 'whitespace') throw wrong(words, 'words', '"unicode" or "whitespace"');
 }
 
-function progressOf(job: JobState): JobProgress {
+function progressOf(job: JobStatus): JobProgress {
   const { state, progress, reason, counters, remainingMs, skipped, badRecord, lastFault } = job;
   const stages = job.stages.map(({ progress: share, ...stage }) => ({
     ...stage,

@@ -12,7 +12,7 @@ import {
   UNLIMITED,
 } from '@synod/runtime';
 import { MemoryCluster } from '@synod/store-client/testing';
-import type { JobProgress } from './job-progress';
+import type { JobStatus } from './job-progress';
 import type { JobRequest } from './job-request';
 import { jobSpec } from './job-spec';
 import { lastOf, Masters } from './masters';
@@ -42,7 +42,7 @@ function connect(addresses: readonly string[], tokens?: TokenSource): Masters {
 const client = (...addresses: string[]): Masters => connect(addresses);
 
 /** Submits the job, and watches it to its end. */
-async function run(masters: Masters, onProgress?: (progress: JobProgress) => void): Promise<JobProgress> {
+async function run(masters: Masters, onProgress?: (progress: JobStatus) => void): Promise<JobStatus> {
   return lastOf(masters.watch(await masters.submit(request)), onProgress);
 }
 

@@ -26,7 +26,7 @@ import {
   type BadRecord,
   badRecordOf,
   failureOf,
-  type JobProgress,
+  type JobStatus,
   progressOf,
   type TaskStatus,
   taskStatus,
@@ -101,11 +101,11 @@ export class Masters {
   }
 
   /** Cancels a job, unless the job has ended or is committing. Returns the state of the job. */
-  async cancel(jobId: string, call = UNLIMITED): Promise<JobProgress> {
+  async cancel(jobId: string, call = UNLIMITED): Promise<JobStatus> {
     return progressOf((await this.ask(this.methods.CancelJob, { jobId }, CHANGE, call)).job);
   }
 
-  async job(jobId: string, call = UNLIMITED): Promise<JobProgress> {
+  async job(jobId: string, call = UNLIMITED): Promise<JobStatus> {
     return progressOf((await this.ask(this.methods.GetJob, { jobId }, READ, call)).job);
   }
 
@@ -121,14 +121,14 @@ export class Masters {
   async details(
     jobId: string,
     call = UNLIMITED,
-  ): Promise<{ job: JobProgress; skipped: BadRecord[]; timeline: AttemptSpan[] }> {
+  ): Promise<{ job: JobStatus; skipped: BadRecord[]; timeline: AttemptSpan[] }> {
     const request = { jobId, withSkipped: true, withTimeline: true };
     const { job, skipped, timeline } = await this.ask(this.methods.GetJob, request, READ, call);
     return { job: progressOf(job), skipped: skipped.map(badRecordOf), timeline: timeline.map(attemptSpanOf) };
   }
 
   /** Returns the jobs of this client's namespace. */
-  async list(call = UNLIMITED): Promise<JobProgress[]> {
+  async list(call = UNLIMITED): Promise<JobStatus[]> {
     return (await this.listAll(call)).filter(({ namespace }) => namespace === this.namespace.name);
   }
 
@@ -138,8 +138,8 @@ export class Masters {
   }
 
   /** Returns all running jobs and the most recent finished jobs of all namespaces, oldest first. */
-  async listAll(call = UNLIMITED): Promise<JobProgress[]> {
-    const all: JobProgress[] = [];
+  async listAll(call = UNLIMITED): Promise<JobStatus[]> {
+    const all: JobStatus[] = [];
     let fromMs = '0';
     do {
       const page = await this.ask(this.methods.ListJobs, { limit: PAGE_JOBS, fromMs }, READ, call);
@@ -154,7 +154,7 @@ export class Masters {
    * @throws {SynodError} after the final update, if the job failed or was cancelled; `not-found` if no master knows the job;
    * `unavailable` at the call's deadline; `outcome-unknown` if the watch fails for any other reason
    */
-  async *watch(jobId: string, call = UNLIMITED): AsyncGenerator<JobProgress> {
+  async *watch(jobId: string, call = UNLIMITED): AsyncGenerator<JobStatus> {
     let failed: mapreduceV1.Job__Output | null = null;
     try {
       // A master that shuts down may end the stream before the job ends.

@@ -1,5 +1,5 @@
 import { type JobSettings, parseSettings, type PreparedProgram } from '@synod/engine';
-import type { JobProgress, StageStatus } from '../jobs/job-progress';
+import type { JobStatus, StageStatus } from '../jobs/job-progress';
 
 /** Returns a prepared pipeline of three stages, with the required parameter `day`. It has no code. */
 export function aPipeline(time: Date): PreparedProgram {
@@ -26,8 +26,8 @@ export function aPipeline(time: Date): PreparedProgram {
 }
 
 /** Returns the state of the job `j`, with only the given fields and those that every caller reads. */
-export function aJob(fields: Partial<JobProgress> = {}): JobProgress {
-  return { jobId: 'j', output: '', stages: [], parent: '', ...fields } as JobProgress;
+export function aJob(fields: Partial<JobStatus> = {}): JobStatus {
+  return { jobId: 'j', output: '', stages: [], parent: '', ...fields } as JobStatus;
 }
 
 export function aStage(name: string, fields: Partial<StageStatus> = {}): StageStatus {

@@ -1,8 +1,8 @@
 import { readdirSync, statSync } from 'node:fs';
 import path from 'node:path';
-import { openClient } from '@synod/client';
 import { freePorts } from '@synod/launcher';
 import { serviceDefinition } from '@synod/messages';
+import { openClient } from '@synod/sdk';
 import { table, whole } from '../measure';
 import { limitCache, type ReplicaSet, startMongo } from '../mongodb';
 import { restartStorage, startSynod, type SynodCluster } from '../store/synod-cluster';

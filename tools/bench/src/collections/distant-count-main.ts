@@ -1,4 +1,4 @@
-import { openClient } from '@synod/client';
+import { openClient } from '@synod/sdk';
 import { closedLoop, inTurns, table } from '../measure';
 import { startSynod, SYNOD_ENDPOINTS } from '../zones/hosts';
 import { runIsolated } from '../zones/isolated-program';

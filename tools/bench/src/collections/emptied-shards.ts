@@ -1,7 +1,6 @@
-import { type Client, openClient } from '@synod/client';
 import { serviceDefinition } from '@synod/messages';
 import { Layout } from '@synod/records';
-import type { Collection } from '@synod/sdk';
+import { type Client, type Collection, openClient } from '@synod/sdk';
 import { Comparison } from '../store/comparison';
 import { fill } from '../store/keys';
 import { startSynod } from '../store/synod-cluster';

@@ -1,9 +1,9 @@
 import { randomBytes } from 'node:crypto';
-import { type Client, openClient } from '@synod/client';
 import { eventually } from '@synod/harness';
 import { serviceDefinition } from '@synod/messages';
 import { readStoreState, splitLimitsOf } from '@synod/metadata';
 import { Layout, RECORDS } from '@synod/records';
+import { type Client, openClient } from '@synod/sdk';
 import { startMongo } from '../mongodb';
 import { ClientProcesses } from '../store/client-processes';
 import { Comparison, type Side } from '../store/comparison';

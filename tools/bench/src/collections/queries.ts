@@ -1,9 +1,8 @@
-import { type Client, openClient } from '@synod/client';
 import { eventually } from '@synod/harness';
 import { serviceDefinition } from '@synod/messages';
 import { readStoreState } from '@synod/metadata';
 import { indexPlace, Layout } from '@synod/records';
-import { recordType, type Synod } from '@synod/sdk';
+import { type Client, openClient, recordType, type Synod } from '@synod/sdk';
 import type { MongoClient } from 'mongodb';
 import { startMongo } from '../mongodb';
 import { Comparison } from '../store/comparison';

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type Client, openClient } from '@synod/client';
 import { serviceDefinition } from '@synod/messages';
 import { readStoreState, splitLimitsOf } from '@synod/metadata';
+import { type Client, openClient } from '@synod/sdk';
 import { closedLoop, table } from '../measure';
 import { startMongo } from '../mongodb';
 import { Comparison } from '../store/comparison';

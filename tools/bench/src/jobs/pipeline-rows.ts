@@ -1,7 +1,7 @@
 import { link, mkdir, rm } from 'node:fs/promises';
 import path from 'node:path';
-import type { JobRequest } from '@synod/client';
 import { prepareProgram } from '@synod/engine';
+import type { JobRequest } from '@synod/sdk';
 import { PROGRAMS } from './peers';
 import type { Race, Runner } from './race';
 import type { Setup } from './rows';

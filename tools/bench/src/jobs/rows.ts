@@ -1,9 +1,8 @@
 import { existsSync, statSync } from 'node:fs';
 import { link, mkdir, rm } from 'node:fs/promises';
 import path from 'node:path';
-import type { JobProgress, JobRequest } from '@synod/client';
 import { prepareProgram } from '@synod/engine';
-import type { Synod } from '@synod/sdk';
+import type { JobRequest, JobStatus, Synod } from '@synod/sdk';
 import { FILES, storeText, writeOrders, writeRecords, writeText } from './inputs';
 import { type Peers, PROGRAMS } from './peers';
 import type { Race } from './race';
@@ -53,7 +52,7 @@ export function jobRows({ synod, jobs, peers, folder, bytes, s3 }: Setup): Recor
     const input = await generated(`tiny-${tasks}`, (target) => writeText(target, tasks * TINY_BYTES, tasks));
     return { runners: [jobs.runner({ ...wordCount(input), splitBytes: TINY_BYTES })], repeats };
   };
-  const killing = async (chooseVictim: (job: JobProgress) => string | undefined): Promise<Race> => {
+  const killing = async (chooseVictim: (job: JobStatus) => string | undefined): Promise<Race> => {
     const request = { ...wordCount(await text()), splitBytes: Math.ceil(bytes / FILES) };
     return { runners: [jobs.killing(request, chooseVictim), jobs.runner(request, 'no fault')] };
   };

@@ -1,8 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type JobProgress, type JobRequest, lastOf, Masters } from '@synod/client';
 import { addressesOf, type Supervisor } from '@synod/launcher';
 import type { GrpcChannels } from '@synod/rpc';
 import { systemClock, systemRandom, systemTimers } from '@synod/runtime';
+import { type JobRequest, type JobStatus, lastOf, Masters } from '@synod/sdk';
 import { READY_MS } from '../store/synod-cluster';
 import { familyCpuUs, familyOf, peakMemoryBytes, usageOf } from '../store/system';
 import { type Runner, secondsOf } from './race';
@@ -81,11 +81,11 @@ export class SynodJobs {
   }
 
   /** Returns a runner that kills a process when half of the map tasks are done. The process restarts after the job. */
-  killing(request: JobRequest, chooseVictim: (job: JobProgress) => string | undefined): Runner {
+  killing(request: JobRequest, chooseVictim: (job: JobStatus) => string | undefined): Runner {
     const run = async (output: string): Promise<number> => {
       let victim: string | undefined;
       let killed: Promise<void> | undefined;
-      const onProgress = (job: JobProgress): void => {
+      const onProgress = (job: JobStatus): void => {
         if (victim !== undefined || job.state !== 'mapping' || job.maps.completed < job.maps.total / 2) return;
         victim = chooseVictim(job);
         if (victim !== undefined) killed = this.supervisor.kill(victim);
@@ -104,7 +104,7 @@ export class SynodJobs {
     return { name: 'Synod', run };
   }
 
-  private async run(request: JobRequest, onProgress?: (job: JobProgress) => void): Promise<JobProgress> {
+  private async run(request: JobRequest, onProgress?: (job: JobStatus) => void): Promise<JobStatus> {
     return lastOf(this.masters.watch(await this.masters.submit(request)), onProgress);
   }
 }

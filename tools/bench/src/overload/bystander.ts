@@ -1,6 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type Client, openClient } from '@synod/client';
-import type { Lease } from '@synod/sdk';
+import { type Client, type Lease, openClient } from '@synod/sdk';
 import { median, quantile } from '../measure';
 import { anonymousBytes } from '../store/system';
 import type { Target } from './target';

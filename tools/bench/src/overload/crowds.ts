@@ -1,7 +1,7 @@
-import { openClient } from '@synod/client';
 import { ShardRouter } from '@synod/routing';
 import { GrpcChannels, grpcTransport } from '@synod/rpc';
 import { silentLog, systemClock, systemRandom, systemTimers } from '@synod/runtime';
+import { openClient } from '@synod/sdk';
 import { anyOf, CONNECTIONS, times } from './load';
 
 export const WATCHES = 1_000;

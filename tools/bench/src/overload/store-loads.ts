@@ -1,6 +1,6 @@
-import { type Client, openClient } from '@synod/client';
 import { storageProtocol, type StorageRequest } from '@synod/messages';
 import { dialCluster, FailoverClient } from '@synod/routing';
+import { type Client, openClient } from '@synod/sdk';
 import { anyOf, below, CALL_MS, CONNECTIONS, type Load, times } from './load';
 
 const CALL = { timeoutMs: CALL_MS };

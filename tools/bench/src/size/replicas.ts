@@ -1,8 +1,8 @@
 import { randomBytes } from 'node:crypto';
 import { setTimeout as pause } from 'node:timers/promises';
-import { type Client, openClient } from '@synod/client';
 import { freePorts, listedPorts, planStorageNode, type ProcessPlan, withProcess } from '@synod/launcher';
 import { remainingMoves } from '@synod/metadata';
+import { type Client, openClient } from '@synod/sdk';
 import { closedLoop, whole } from '../measure';
 import { until } from '../store/elastic-area';
 import { fill, uniform } from '../store/keys';

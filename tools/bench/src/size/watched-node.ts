@@ -3,11 +3,11 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { inspect } from 'node:util';
-import { type Client, openClient } from '@synod/client';
 import { freePorts, listedPorts, planStorageNode, withProcess } from '@synod/launcher';
 import { serviceDefinition } from '@synod/messages';
 import { readStoreState, remainingMoves, type StoreSettings } from '@synod/metadata';
 import { GrpcChannels } from '@synod/rpc';
+import { type Client, openClient } from '@synod/sdk';
 import { startSynod, type SynodCluster } from '../store/synod-cluster';
 import { usageOf } from '../store/system';
 

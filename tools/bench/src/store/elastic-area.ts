@@ -1,8 +1,8 @@
 import { randomBytes } from 'node:crypto';
 import { setTimeout as pause } from 'node:timers/promises';
-import { type Client, openClient } from '@synod/client';
 import { freePorts, listedPorts, planStorageNode, type ProcessPlan, withProcess } from '@synod/launcher';
 import { readStoreState, remainingMoves, type StoreState } from '@synod/metadata';
+import { type Client, openClient } from '@synod/sdk';
 import { closedLoop, figuresOf, ratioTable, type Sample, table, whole } from '../measure';
 import { fill, uniform } from './keys';
 import { KEYS, LARGE_VALUE_BYTES, putter } from './store-area';

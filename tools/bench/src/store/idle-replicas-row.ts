@@ -1,6 +1,6 @@
 import { setTimeout as pause } from 'node:timers/promises';
-import { openClient } from '@synod/client';
 import { readStoreState } from '@synod/metadata';
+import { openClient } from '@synod/sdk';
 import { table, whole } from '../measure';
 import { useOf } from './idle-row';
 import { startSynod } from './synod-cluster';

@@ -1,8 +1,8 @@
 import { randomBytes } from 'node:crypto';
 import { setTimeout as pause } from 'node:timers/promises';
-import { type Client, openClient } from '@synod/client';
 import { serviceDefinition } from '@synod/messages';
 import { readStoreState } from '@synod/metadata';
+import { type Client, openClient } from '@synod/sdk';
 import { closedLoop, median, table, whole } from '../measure';
 import { fill } from './keys';
 import { startSynod } from './synod-cluster';

@@ -1,9 +1,9 @@
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
-import type { Client } from '@synod/client';
 import { Layout } from '@synod/records';
 import {
   anyOf,
+  type Client,
   type Collection,
   contains,
   equals,

@@ -1,7 +1,7 @@
-import type { Client } from '@synod/client';
 import { placeOfKey } from '@synod/messages';
 import { orderSplit } from '@synod/metadata';
 import { type Fields, Layout, matches, parseCondition } from '@synod/records';
+import type { Client } from '@synod/sdk';
 import { type JobRead, readAsJob } from './job-reads';
 import { onCluster } from './quiet-cluster';
 

@@ -1,6 +1,5 @@
-import type { Client } from '@synod/client';
 import { SynodError } from '@synod/runtime';
-import type { AnyRecord, Collection } from '@synod/sdk';
+import type { AnyRecord, Client, Collection } from '@synod/sdk';
 import { openOutput } from '../../../../apps/mapreduce-master/src/store/output-gate';
 import { CollectionSink } from '../../../../apps/mapreduce-worker/src/store/collection-sink';
 import { FencedSink } from '../../../../apps/mapreduce-worker/src/store/fenced-sink';

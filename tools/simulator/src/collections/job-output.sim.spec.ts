@@ -1,8 +1,7 @@
-import type { Client } from '@synod/client';
 import type { JobSettings } from '@synod/engine';
 import { stringifyRecord } from '@synod/records';
 import { SynodError } from '@synod/runtime';
-import { type AnyRecord, type Collection, gte } from '@synod/sdk';
+import { type AnyRecord, type Client, type Collection, gte } from '@synod/sdk';
 import { closeOutput, openOutput } from '../../../../apps/mapreduce-master/src/store/output-gate';
 import { CollectionSink } from '../../../../apps/mapreduce-worker/src/store/collection-sink';
 import { onCluster } from './quiet-cluster';

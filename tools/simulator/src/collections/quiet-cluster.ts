@@ -1,7 +1,7 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
-import { type Client, createClient } from '@synod/client';
 import type { Coordination } from '@synod/metadata';
 import { STORE_VERSION } from '@synod/runtime';
+import { type Client, createClient } from '@synod/sdk';
 import { calmBut, World } from '@synod/simulation';
 import { withDistance } from '../distance';
 import { drawLogLimits } from '../log-limits';

@@ -1,12 +1,11 @@
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { abandonRestore, restoreCollection, type RestoredCollection } from '@synod/backup';
-import type { Client } from '@synod/client';
 import { ORDERED_PREFIX, type Row } from '@synod/messages';
 import { LOGICAL_BITS } from '@synod/metadata';
 import { decodeDefinition, type Definition, encodeDefinition, Layout } from '@synod/records';
 import { rangeOf } from '@synod/routing';
-import { type AnyRecord, type Collection, desc, hasWords } from '@synod/sdk';
+import { type AnyRecord, type Client, type Collection, desc, hasWords } from '@synod/sdk';
 import { onCluster } from './quiet-cluster';
 
 interface Saved {

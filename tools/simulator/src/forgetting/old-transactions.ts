@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import type { Client } from '@synod/client';
+import type { Client } from '@synod/sdk';
 import { datedTxnId, type ShardId } from '@synod/two-phase-commit';
 import { Broken } from '../broken';
 import { type ClientHost, counted, pause, type Workload, type WorkloadContext } from '../workload/workload';

@@ -1,7 +1,7 @@
-import { disputedRows, readDispute, settleDispute } from '@synod/client';
 import type { DisputedRow, Ruling } from '@synod/messages';
 import { disputedShards, readStoreState } from '@synod/metadata';
 import { SynodError } from '@synod/runtime';
+import { disputedRows, readDispute, settleDispute } from '@synod/sdk';
 import { type ClientHost, pause } from '../workload/workload';
 
 /** Maximum time between two looks at the status. Disputes must last long enough to meet faults. */

@@ -1,9 +1,8 @@
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
-import type { Client } from '@synod/client';
 import { Layout, planJobQuery, readQueryPart, recordOf, decodeDefinition } from '@synod/records';
 import { UNLIMITED } from '@synod/runtime';
-import { asc, type Collection, desc, hasWords, some } from '@synod/sdk';
+import { asc, type Client, type Collection, desc, hasWords, some } from '@synod/sdk';
 import { SnapshotView } from '@synod/store-client';
 import { onCluster } from '../collections/quiet-cluster';
 

@@ -1,6 +1,5 @@
-import type { Client } from '@synod/client';
 import { type Random, SynodError, type Timers } from '@synod/runtime';
-import type { Collection } from '@synod/sdk';
+import type { Client, Collection } from '@synod/sdk';
 import { checkListAppend, History, type ListStep, type Verdict } from '@synod/simulation';
 import { Broken } from '../broken';
 import { recordFailure, type Workload, type WorkloadContext } from '../workload/workload';

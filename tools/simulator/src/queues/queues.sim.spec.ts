@@ -1,6 +1,5 @@
-import { type Client, createClient } from '@synod/client';
 import type { Timers } from '@synod/runtime';
-import { type Message, timeOf } from '@synod/sdk';
+import { type Client, createClient, type Message, timeOf } from '@synod/sdk';
 import { type SimNode, World } from '@synod/simulation';
 import { drawLogLimits } from '../log-limits';
 import { simulatedChannels } from '../simulated-calls';

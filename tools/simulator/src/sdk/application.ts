@@ -1,6 +1,5 @@
-import { type Client, createClient } from '@synod/client';
 import { type Channels, onAbort, type Random, SynodError, type Timers, type Transport } from '@synod/runtime';
-import type { CallOptions } from '@synod/sdk';
+import { type CallOptions, type Client, createClient } from '@synod/sdk';
 import type { NodePorts, World } from '@synod/simulation';
 import { Broken } from '../broken';
 import { simulatedChannels } from '../simulated-calls';

@@ -1,5 +1,4 @@
-import { createClient } from '@synod/client';
-import type { Synod } from '@synod/sdk';
+import { createClient, type Synod } from '@synod/sdk';
 import { World } from '@synod/simulation';
 import { drawLogLimits } from '../log-limits';
 import { simulatedChannels } from '../simulated-calls';

@@ -1,8 +1,8 @@
 import { DiskFolder, saveBackup, totalsOf } from '@synod/backup';
-import type { Client } from '@synod/client';
 import { jobRowKey } from '@synod/messages';
 import { readStoreState, remainingMoves, StoreAdmin } from '@synod/metadata';
 import { surveyRoot } from '@synod/routing';
+import type { Client } from '@synod/sdk';
 import { onCluster, type TestProcess } from '../collections/quiet-cluster';
 
 const AUTO = { shards: 1, autoSplits: true };

@@ -1,7 +1,7 @@
-import type { Client } from '@synod/client';
 import { placeOfKey } from '@synod/messages';
 import { orderSplit, StoreAdmin } from '@synod/metadata';
 import { Layout } from '@synod/records';
+import type { Client } from '@synod/sdk';
 import { onCluster, type TestProcess } from '../collections/quiet-cluster';
 
 const layout = new Layout('things');

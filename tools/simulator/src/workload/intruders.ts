@@ -1,6 +1,6 @@
 import { ownedTxnId, RIGHTS_AGE_US_MAX } from '@synod/access';
-import type { Client } from '@synod/client';
 import { type ErrorKind, type Random, SynodError } from '@synod/runtime';
+import type { Client } from '@synod/sdk';
 import { verdictOf } from '@synod/simulation';
 import { GUEST_PREFIX, type SimulatedUsers } from '../simulated-users';
 import type { ClientHost, Workload, WorkloadContext } from './workload';

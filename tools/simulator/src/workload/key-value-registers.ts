@@ -1,5 +1,5 @@
-import type { Client } from '@synod/client';
 import { type Call, callWithin } from '@synod/runtime';
+import type { Client } from '@synod/sdk';
 import {
   asAtomic,
   checkRegisters,

@@ -1,6 +1,6 @@
-import type { Client } from '@synod/client';
 import type { Coordination } from '@synod/metadata';
 import { type Clock, type Random, SynodError, type Timers } from '@synod/runtime';
+import type { Client } from '@synod/sdk';
 import type { Pending, Verdict, World } from '@synod/simulation';
 import type { SimulatedUsers } from '../simulated-users';
 

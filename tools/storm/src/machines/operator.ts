@@ -1,8 +1,8 @@
-import { type Client, openClient } from '@synod/client';
 import { serviceDefinition, slotsOf } from '@synod/messages';
 import { type EtcdCoordination, presentSpans, readStoreState, remainingMoves, underReplicated } from '@synod/metadata';
 import { clientTlsFiles } from '@synod/rpc';
 import { SynodError } from '@synod/runtime';
+import { type Client, openClient } from '@synod/sdk';
 import { persist } from '../workloads/answers';
 import { ENDPOINTS } from './layout';
 

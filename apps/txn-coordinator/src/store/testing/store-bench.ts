@@ -1,11 +1,11 @@
 import { type Guard, openGuard } from '@synod/access';
-import { type Client, createClient } from '@synod/client';
 import { Dispatchers } from '@synod/dispatch';
 import { dispatchProtocol, type QueueRequest, serviceDefinition, type ServiceTypes } from '@synod/messages';
 import type { EtcdCoordination } from '@synod/metadata';
 import { ORACLE_NODES, STORAGE_NODES, storageAddress } from '@synod/routing/testing';
 import type { CallContext } from '@synod/rpc';
 import { type Channels, serveRequests } from '@synod/runtime';
+import { type Client, createClient } from '@synod/sdk';
 import { StoreClient } from '@synod/store-client';
 import { MemoryCluster, serveMemoryCoordinator } from '@synod/store-client/testing';
 import { StoreHost } from '../host';
