@@ -1,5 +1,5 @@
 import { spawnSync } from 'node:child_process';
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 
@@ -195,4 +195,17 @@ describe('lint', () => {
   it.each(innocent.map(([name], index) => [name, index + planted.length] as const))('allows %s', (_, index) => {
     expect(verdicts[index]).toEqual([]);
   });
+});
+
+it('each library has one import name, which is the name of its folder and of its project', () => {
+  const read = (file: string): unknown => JSON.parse(readFileSync(path.join(WORKSPACE, file), 'utf8'));
+  const { compilerOptions } = read('tsconfig.base.json') as { compilerOptions: { paths: Record<string, [string]> } };
+  const entries = Object.entries(compilerOptions.paths).filter(([name]) => name.startsWith('@synod/'));
+  const misnamed = entries.filter(([name, [file]]) => {
+    const root = file.slice(0, file.indexOf('/src/'));
+    const { name: project } = read(`${root}/project.json`) as { name: string };
+    return name.split('/')[1] !== path.basename(root) || project !== path.basename(root);
+  });
+  expect(entries.length).toBeGreaterThan(30);
+  expect(misnamed).toEqual([]);
 });
