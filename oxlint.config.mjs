@@ -212,9 +212,9 @@ export default {
         ...projects.filter(({ layer }) => layer === 'core').map(({ root }) => `${root}/src/**/*.ts`),
         // Hosts use ports only, so that the simulator runs them unchanged.
         'libs/replication/groups/src/**/*.ts',
-        'libs/replication/wal/src/**/*.ts',
+        'libs/storage/wal/src/**/*.ts',
         'libs/network/messages/src/**/*.ts',
-        'libs/runtime/src/request-stream.ts',
+        'libs/runtime/src/requests/request-stream.ts',
         'apps/*/src/node.ts',
         'apps/storage-shard/src/node/storage-node.ts',
       ],

@@ -47,7 +47,7 @@ const planted: readonly (readonly [name: string, filePath: string, text: string]
   ['a core that uses randomness', 'libs/algorithms/mapreduce/src/planted.ts', 'export const die = Math.random();'],
   [
     'an adapter that imports a kit',
-    'libs/replication/wal/src/planted.ts',
+    'libs/storage/wal/src/planted.ts',
     "import { connect } from '@synod/sdk'; connect;",
   ],
   [
@@ -105,7 +105,7 @@ const planted: readonly (readonly [name: string, filePath: string, text: string]
   [
     'a relative import across libraries',
     'libs/sdk/src/planted.ts',
-    "import { x } from '../../replication/wal/src/wal'; x;",
+    "import { x } from '../../storage/wal/src/wal'; x;",
   ],
   [
     'an import of a private file of another project',
@@ -164,7 +164,7 @@ const innocent: typeof planted = [
   ],
   [
     'a spec that imports the simulator',
-    'libs/replication/wal/src/planted.spec.ts',
+    'libs/storage/wal/src/planted.spec.ts',
     "import { World } from '@synod/simulation'; World;",
   ],
   [

@@ -325,7 +325,7 @@ async function storedRows(nodeId) {
     storage = await NodeStorage.open({ folder: copy, nodeId, reserveBytes: 0, log });
     store = await storage.openStore((error) => Promise.reject(error));
   } else {
-    const { LevelStore } = await load(inCheckout('libs/replication/store/src/index.ts'));
+    const { LevelStore } = await load(inCheckout('libs/storage/table-engine/src/index.ts'));
     store = await LevelStore.open({ folder: path.join(copy, 'level') });
   }
   const snapshot = store.snapshot();
@@ -340,7 +340,7 @@ async function storedRows(nodeId) {
 
 /** Lets the checkout's engine compress the store of a stopped node. A node does that only with more data than a sample should have. */
 async function compress(nodeId) {
-  const { TableStore, sizesWithCache } = await load(inCheckout('libs/replication/store/src/index.ts'));
+  const { TableStore, sizesWithCache } = await load(inCheckout('libs/storage/table-engine/src/index.ts'));
   const { tablesIn } = await load(inCheckout('apps/storage-shard/src/maintenance/folders.ts'));
   const sizes = { ...sizesWithCache(), largeTables: Number.EPSILON };
   // `mayCompress` is a function, because the engine of release 0.5.0 calls it. The present engine takes it for true.

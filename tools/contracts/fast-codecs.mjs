@@ -60,8 +60,8 @@ class Module {
   text(exported) {
     return [
       '// Generated from protos/ by tools/contracts/fast-codecs.mjs.',
-      `import type { ${this.generic && 'ByteList, '}WireReader } from '../../wire-reader';`,
-      "import type { WireWriter } from '../../wire-writer';",
+      `import type { ${this.generic && 'ByteList, '}WireReader } from '../../protobuf/wire-reader';`,
+      "import type { WireWriter } from '../../protobuf/wire-writer';",
       `export type Frequent${this.generic} = ${this.frequent};`,
       ...this.helpers,
       ...exported.map((each) => `export ${each}`),

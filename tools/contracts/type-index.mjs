@@ -39,7 +39,7 @@ function indexModule(packages) {
   const objects = [...packages.values()].flat();
   const names = [...packages.keys()];
   return lines([
-    `import type { ${shapesOf(objects).join(', ')} } from '../method-types';`,
+    `import type { ${shapesOf(objects).join(', ')} } from '../protobuf/method-types';`,
     ...names.map((name) => `import type * as ${namespaceOf(name)} from './packages/${name}';`),
     '',
     `export type { ${names.map(namespaceOf).join(', ')} };`,

@@ -25,7 +25,7 @@ const SUBJECTS = {
   'rights, namespaces and plain gRPC': { 'apps/cli': ['security', 'namespaces', 'tunnel', 'plain-grpc'] },
   'who and what': { 'apps/cli': ['top', 'quota'] },
   'the work for one operation': { 'tools/simulator': ['counts'] },
-  'kill -9': { 'libs/replication/wal': ['kill'], 'libs/replication/store': ['kill'], 'tools/simulator': ['faults'] },
+  'kill -9': { 'libs/storage/wal': ['kill'], 'libs/storage/table-engine': ['kill'], 'tools/simulator': ['faults'] },
   'the etcd twin': { 'apps/consensus': ['etcd-twin', 'etcd-http-twin', 'etcd-auth-twin'] },
   'nx serve and grpcurl': { 'apps/cli': ['first-cluster'] },
   'the browser': { 'apps/console': ['console'], 'tools/playground': ['start'] },

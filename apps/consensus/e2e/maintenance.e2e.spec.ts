@@ -6,7 +6,7 @@ import path from 'node:path';
 import { serviceDefinition } from '@synod/messages';
 import { eventually, freePorts, whereInstalled } from '@synod/harness';
 import { GrpcChannels } from '@synod/rpc';
-import { TableStore } from '@synod/store';
+import { TableStore } from '@synod/table-engine';
 import { tablesIn } from '../src/tables-folder';
 import { spaceOf } from '@synod/runtime';
 import { restoreSnapshot } from '../src/snapshot/snapshot-restore';

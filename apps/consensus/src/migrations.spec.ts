@@ -5,7 +5,7 @@ import { gunzipSync } from 'node:zlib';
 import { crc32, type Entry } from '@synod/runtime';
 import { DataFolder, migrateCopy, readVersion, type Version } from '@synod/service-kit';
 import { contentsOf, killMigration } from '@synod/service-kit/testing';
-import { TableStore } from '@synod/store';
+import { TableStore } from '@synod/table-engine';
 import { DATA_FOLDER } from './data-format';
 import { MIGRATIONS } from './migrations';
 import { ALL_ROWS, tablesIn } from './tables-folder';

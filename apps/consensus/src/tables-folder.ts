@@ -1,6 +1,6 @@
 import path from 'node:path';
 import { openDisk, systemTimers } from '@synod/runtime';
-import type { TableStoreOptions } from '@synod/store';
+import type { TableStoreOptions } from '@synod/table-engine';
 import { TABLES_FOLDER } from './data-format';
 
 /** Returns the options that open the store of a data folder. */

@@ -13,7 +13,7 @@ import {
 } from '@synod/launcher';
 import { readStoreState, remainingMoves, underReplicated } from '@synod/metadata';
 import { type Client, openClient } from '@synod/sdk';
-import { TableStore } from '@synod/store';
+import { TableStore } from '@synod/table-engine';
 import { tablesIn } from '../src/maintenance/folders';
 import { prefixOf } from '../src/state/shard-groups';
 

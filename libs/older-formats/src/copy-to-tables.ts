@@ -1,5 +1,5 @@
 import type { Entry, Log, PointTransaction } from '@synod/runtime';
-import { TableStore, type TableStoreOptions } from '@synod/store';
+import { TableStore, type TableStoreOptions } from '@synod/table-engine';
 
 /** Memory of the rows that may wait for the disk, in bytes. */
 const PENDING_BYTES_MAX = 16 << 20;

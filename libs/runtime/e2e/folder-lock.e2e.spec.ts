@@ -11,7 +11,7 @@ import { lockFolder, lockHolder } from '../src';
 /** Program that prints one line and then runs until its input ends. With `parent`, it starts a child that outlives it. */
 const PROGRAM = `
   import { spawn } from 'node:child_process';
-  import { lockFolder, lockHolder } from './libs/runtime/src/folder-lock';
+  import { lockFolder, lockHolder } from './libs/runtime/src/disk/folder-lock';
   const [action, folder] = process.argv.slice(2);
   const run = async () => {
     if (action === 'ask') return (await lockHolder(folder, 'LOCK')) === undefined ? 'free' : 'in use';

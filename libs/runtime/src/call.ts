@@ -1,4 +1,4 @@
-import type { Cancel, Clock, Timers } from './clock';
+import type { Cancel, Clock, Timers } from './time/clock';
 import { SynodError } from './errors';
 
 /**

@@ -1,11 +1,11 @@
 // Interfaces through which a node uses clocks, disks, networks and random numbers. Their simulated implementations are in
 // libs/testing/simulation.
-export type { Cancel, Clock, Timers } from './clock';
-export { BatchSpacing, gatheringUs, pipelineDepth, RoundTrip } from './round-trip';
-export { stopwatch } from './stopwatch';
-export type { BlockList, Compression } from './compression';
-export type { Random } from './random';
-export type { Disk, DiskFile, OpenOptions } from './disk';
+export type { Cancel, Clock, Timers } from './time/clock';
+export { BatchSpacing, gatheringUs, pipelineDepth, RoundTrip } from './time/round-trip';
+export { stopwatch } from './time/stopwatch';
+export type { BlockList, Compression } from './bytes/compression';
+export type { Random } from './random/random';
+export type { Disk, DiskFile, OpenOptions } from './disk/disk';
 export {
   STORE_KEY_BYTES_MAX,
   type Entry,
@@ -23,16 +23,16 @@ export {
   withMaintenanceSnapshot,
   withSnapshot,
   withSnapshotOf,
-} from './point-store';
-export { type Store, type StoreReader, type StoreSnapshot, type StoreTransaction } from './store';
-export type { Codec, Connection, ConnectionHandler, Protocol, Traffic, Transport } from './transport';
-export { posesAs, type Caller, type Identify, type TokenSource } from './caller';
-export type { CalledMethod, CallOptions, Channels, ClientStream, StreamHandler } from './channels';
-export { silentLog, type Log, type LogFields } from './log';
-export { RefusalLog } from './refusal-log';
-export { parseRelayed, type Relayed, relayedAddress } from './relayed-address';
-export { NODE_ROLES, type CertifiedNode, type NodeRole } from './certified-node';
-export { noProbes, type Probes } from './probes';
+} from './stores/point-store';
+export { type Store, type StoreReader, type StoreSnapshot, type StoreTransaction } from './stores/store';
+export type { Codec, Connection, ConnectionHandler, Protocol, Traffic, Transport } from './network/transport';
+export { posesAs, type Caller, type Identify, type TokenSource } from './network/caller';
+export type { CalledMethod, CallOptions, Channels, ClientStream, StreamHandler } from './network/channels';
+export { silentLog, type Log, type LogFields } from './telemetry/log';
+export { RefusalLog } from './telemetry/refusal-log';
+export { parseRelayed, type Relayed, relayedAddress } from './network/relayed-address';
+export { NODE_ROLES, type CertifiedNode, type NodeRole } from './network/certified-node';
+export { noProbes, type Probes } from './telemetry/probes';
 export {
   failureName,
   partsOfContext,
@@ -44,11 +44,11 @@ export {
   type Traced,
   traceIdOf,
   type Tracer,
-} from './tracer';
+} from './telemetry/tracer';
 export { ERROR_REASONS, NodeRemoved, SynodError, type ErrorKind, type ErrorReason } from './errors';
 export { isTooLarge, tooLarge } from './too-large';
-export { failureOfRead, mayResend } from './retry';
-export { Ticker, untilNextTick } from './ticker';
+export { failureOfRead, mayResend } from './requests/retry';
+export { Ticker, untilNextTick } from './time/ticker';
 
 // Time limits, aborts and retries of a call.
 export {
@@ -62,8 +62,8 @@ export {
   waitFor,
   type WaitPorts,
 } from './call';
-export { Patience } from './patience';
-export { Backoff } from './backoff';
+export { Patience } from './time/patience';
+export { Backoff } from './requests/backoff';
 export {
   type Delivery,
   type Effect,
@@ -73,27 +73,27 @@ export {
   gaveUp,
   type Reach,
   type Target,
-} from './failover';
+} from './requests/failover';
 
-// Implementations for production. The implementations of the store, the transport and the log are in @synod/store, @synod/rpc and
+// Implementations for production. The implementations of the store, the transport and the log are in @synod/table-engine, @synod/rpc and
 // @synod/service-kit.
-export { backgroundTimers, systemClock, systemTimers } from './system-time';
-export { systemRandom } from './system-random';
-export { loadNative } from './native-module';
-export { openFilesLimit } from './pooled-file';
+export { backgroundTimers, systemClock, systemTimers } from './time/system-time';
+export { systemRandom } from './random/system-random';
+export { loadNative } from './disk/native-module';
+export { openFilesLimit } from './disk/pooled-file';
 export { shareClass } from './shared-class';
-export { openDisk, syncFile, syncFolder } from './system-disk';
-export { systemCompression } from './system-compression';
-export { FolderInUse, lockFolder, lockHolder, type FolderLock, type LockHolder } from './folder-lock';
+export { openDisk, syncFile, syncFolder } from './disk/system-disk';
+export { systemCompression } from './bytes/system-compression';
+export { FolderInUse, lockFolder, lockHolder, type FolderLock, type LockHolder } from './disk/folder-lock';
 
 // Functions that all implementations of an interface share.
-export { compareBytes, prefixEnd, successor } from './byte-order';
+export { compareBytes, prefixEnd, successor } from './bytes/byte-order';
 export { partitionPoint } from './partition-point';
-export { crc32 } from './crc32';
-export { decodeText, markedEncoding } from './text';
-export { ByteReader, ByteWriter } from './record-bytes';
-export { spaceOf } from './disk-space';
-export { diskFolderParts, diskNameParts } from './disk-name';
+export { crc32 } from './bytes/crc32';
+export { decodeText, markedEncoding } from './bytes/text';
+export { ByteReader, ByteWriter } from './bytes/record-bytes';
+export { spaceOf } from './disk/disk-space';
+export { diskFolderParts, diskNameParts } from './disk/disk-name';
 
 // Client and server for requests and responses over a `Transport`.
 export {
@@ -102,9 +102,9 @@ export {
   type Numbered,
   type RemoteError,
   type RequestProtocol,
-} from './request-protocol';
-export { RequestStream } from './request-stream';
-export { serveRequests, type RequestObserver, type ServedRequest } from './request-server';
+} from './requests/request-protocol';
+export { RequestStream } from './requests/request-stream';
+export { serveRequests, type RequestObserver, type ServedRequest } from './requests/request-server';
 export {
   APPLICATION_HEADER,
   APPLICATION_NAME,
@@ -114,7 +114,7 @@ export {
   originOfCall,
   originOfPart,
   parseOrigin,
-} from './origin';
+} from './network/origin';
 
 // Overload: the scheduler of a node, and the queues of a client.
 export { Scheduler, type Starter } from './overload/scheduler';
@@ -146,4 +146,4 @@ export {
   type StoreFeature,
 } from './formats';
 export { COMMIT, RELEASE } from './release';
-export { GREETING_METADATA, greetingOf } from './greeting';
+export { GREETING_METADATA, greetingOf } from './network/greeting';

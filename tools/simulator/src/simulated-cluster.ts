@@ -3,7 +3,7 @@ import { EtcdCoordination, type EtcdOptions, StoreAdmin } from '@synod/metadata'
 import { type LogLimits } from '@synod/groups';
 import { stateDigest } from '@synod/groups/testing';
 import type { NodePorts, SimNode, World } from '@synod/simulation';
-import { TableStore } from '@synod/store';
+import { TableStore } from '@synod/table-engine';
 import { type StoreReader, type Tracer } from '@synod/runtime';
 import { type Client, createClient } from '@synod/sdk';
 import { Passwords } from '../../../apps/consensus/src/auth/passwords';

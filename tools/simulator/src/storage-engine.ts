@@ -1,6 +1,6 @@
 import type { PointStore, StoreReader, SynodError } from '@synod/runtime';
 import { type Draws, type NodePorts, simulatedCompression, withSlowRanges } from '@synod/simulation';
-import { type TableSizes, TableStore } from '@synod/store';
+import { type TableSizes, TableStore } from '@synod/table-engine';
 import type { StorageNodeOptions } from '../../../apps/storage-shard/src/maintenance/node-options';
 
 /** Folder of the store on a simulated disk. */

@@ -71,7 +71,7 @@ export function rollingUpgrade(mode: 'plain' | 'secure', ballastCount: number): 
     const calls = [
       () => late.kv.get('late'),
       () => late.kv.put('late', ''),
-      () => late.transaction((tx) => tx.put('late', '')),
+      () => late.transaction(async (tx) => tx.put('late', '')),
       () => late.queues.enqueue('late', ''),
       async () => (await late.collection('orders')).insert({ id: 'late' }),
     ];

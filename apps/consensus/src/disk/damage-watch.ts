@@ -1,7 +1,7 @@
 import { Scrubber, SelfRepair, type Standing } from '@synod/membership';
 import { type Log, SynodError, type Timers } from '@synod/runtime';
 import { RestartRequested } from '@synod/service-kit';
-import type { TableStore } from '@synod/store';
+import type { TableStore } from '@synod/table-engine';
 
 export interface DamageWatchOptions {
   readonly folder: {

@@ -1,7 +1,7 @@
 import { invariant } from '@synod/invariant';
 import type { NodeId } from '@synod/groups';
 import { type Disk, type Log, type Random, SynodError, type Timers, type Transport } from '@synod/runtime';
-import { TableStore, type TableStoreOptions } from '@synod/store';
+import { TableStore, type TableStoreOptions } from '@synod/table-engine';
 import { replay } from '@synod/wal';
 import { awaitRoom, type CorruptFolder, notRepaired } from '@synod/membership';
 import { WAL_FOLDER } from '../data-format';

@@ -10,7 +10,7 @@ import {
   type Transport,
 } from '@synod/runtime';
 import type { DataFolder } from '@synod/service-kit';
-import { sizesWithCache, TableStore } from '@synod/store';
+import { sizesWithCache, TableStore } from '@synod/table-engine';
 import { type CorruptFolder, corruptFolder, freeBytesOf } from '@synod/membership';
 import type { ConsensusConfig } from '../config/config';
 import type { ConsensusNodeOptions } from '../node-options';

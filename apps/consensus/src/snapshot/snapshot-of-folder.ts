@@ -3,7 +3,7 @@ import path from 'node:path';
 import { readOfflineGroup, type OfflineGroup } from '@synod/groups';
 import { type Disk, FolderInUse, openDisk, RELEASE, type Store, syncFile, SynodError } from '@synod/runtime';
 import { DataFolder, migrateCopy } from '@synod/service-kit';
-import { TableStore } from '@synod/store';
+import { TableStore } from '@synod/table-engine';
 import { DATA_FOLDER, STORE_PREFIX, WAL_FOLDER } from '../data-format';
 import { MIGRATIONS } from '../migrations';
 import { tablesIn } from '../tables-folder';

@@ -5,7 +5,7 @@ import { NO_BALLOT } from '@synod/paxos';
 import { type Member, type NodeId, writeBootstrapLog, writeGroupState } from '@synod/groups';
 import { openDisk, type Store, syncFile, SynodError } from '@synod/runtime';
 import { DataFolder } from '@synod/service-kit';
-import { TableStore } from '@synod/store';
+import { TableStore } from '@synod/table-engine';
 import { DATA_FOLDER, STORE_PREFIX, TABLES_FOLDER, WAL_FOLDER } from '../data-format';
 import { tablesIn } from '../tables-folder';
 import { CONSENSUS_GROUP } from '../membership/bootstrap-protocol';

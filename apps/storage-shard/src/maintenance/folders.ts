@@ -1,6 +1,6 @@
 import path from 'node:path';
 import { openDisk, systemClock, systemCompression, systemTimers } from '@synod/runtime';
-import type { TableStoreOptions } from '@synod/store';
+import type { TableStoreOptions } from '@synod/table-engine';
 
 /** Folder of the write-ahead log inside a storage node's data folder. */
 export const WAL_FOLDER = 'wal';

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { StoppedLog, survivingLog } from '@synod/groups';
 import { type PointStore, readRange, silentLog } from '@synod/runtime';
-import { TableStore } from '@synod/store';
+import { TableStore } from '@synod/table-engine';
 import { decodeCommand, DIGEST_KIND, type ShardCommand } from '../state/commands';
 import { shardOfGroup } from '../state/shard-groups';
 import { NodeStorage } from './disk/node-storage';

@@ -5,7 +5,7 @@ import { gunzipSync } from 'node:zlib';
 import { FORMATS, type PointStore, readRange } from '@synod/runtime';
 import { readVersion } from '@synod/service-kit';
 import { contentsOf, killMigration } from '@synod/service-kit/testing';
-import { TableStore } from '@synod/store';
+import { TableStore } from '@synod/table-engine';
 import { RowKeys } from '../state/rows/shard-rows';
 import { unpack } from '../testing/kept-samples';
 import { NodeStorage } from './disk/node-storage';

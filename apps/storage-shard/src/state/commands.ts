@@ -9,7 +9,7 @@ import type {
   Write,
 } from '@synod/messages';
 import { ByteReader, ByteWriter } from '@synod/runtime';
-import type { VersionId } from '@synod/store';
+import type { VersionId } from '@synod/table-engine';
 import type { Decision, Key, Read, ShardId, Timestamp, TxnHandle, Work } from '@synod/two-phase-commit';
 import type { Protection } from './rows/gc-limits';
 import { keyBytes, keyText } from './rows/key-text';

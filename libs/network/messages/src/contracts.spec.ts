@@ -1,7 +1,7 @@
-import { fileDescriptors } from './file-descriptors';
-import { messageCodec } from './message-codec';
-import { serviceDefinition } from './service-definition';
-import { wireInt64 } from './wire-int64';
+import { fileDescriptors } from './protobuf/file-descriptors';
+import { messageCodec } from './protobuf/message-codec';
+import { serviceDefinition } from './protobuf/service-definition';
+import { wireInt64 } from './protobuf/wire-int64';
 
 describe('message codecs', () => {
   it('64-bit integers stay exact, as decimal strings', () => {

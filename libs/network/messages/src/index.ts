@@ -1,27 +1,27 @@
 // Generated types of protos/, by package: `import type { storageV1, etcdserverpb } from '@synod/messages'`.
 export type * from './gen/types';
-export type { BidiStream, ClientStream, MessageShape, MethodShape, ServerStream, Unary } from './method-types';
+export type { BidiStream, ClientStream, MessageShape, MethodShape, ServerStream, Unary } from './protobuf/method-types';
 // Encoding and decoding of messages.
-export { CONVERSION, messageCodec, withEncoded, type MessageCodec } from './message-codec';
+export { CONVERSION, messageCodec, withEncoded, type MessageCodec } from './protobuf/message-codec';
 // Messages in JSON.
-export { jsonCodecs, JsonError, type JsonCodec } from './json-codec';
+export { jsonCodecs, JsonError, type JsonCodec } from './protobuf/json-codec';
 // Service definitions for gRPC.
 export {
   serviceDefinition,
   type MethodDefinition,
   type ServiceDefinition,
   type ServiceName,
-} from './service-definition';
+} from './protobuf/service-definition';
 export { CLIENT_METHODS, type ClientService, PEER_SERVICES, ruleOfMethod } from './methods/client-methods';
 export type { Audience, EtcdAccess, MethodLimits, MethodRule } from './methods/method-rule';
 export { exceedsEntries } from './methods/list-entries';
 // Descriptors of the .proto files, for reflection.
-export { fileDescriptors, type FileDescriptor } from './file-descriptors';
-export { expiryFromWire, recordToWire } from './wire';
-export { fromWireByMember, responseCodec, toWireByKind, withTraceparent } from './exchange';
-export { WireError } from './wire-error';
-export { required } from './required';
-export { integerFromWire, wireInt64 } from './wire-int64';
+export { fileDescriptors, type FileDescriptor } from './protobuf/file-descriptors';
+export { expiryFromWire, recordToWire } from './protocols/wire';
+export { fromWireByMember, responseCodec, toWireByKind, withTraceparent } from './protocols/exchange';
+export { WireError } from './protobuf/wire-error';
+export { required } from './protobuf/required';
+export { integerFromWire, wireInt64 } from './protobuf/wire-int64';
 // Changes of single keys.
 export {
   type BatchResult,
@@ -35,17 +35,17 @@ export {
   writesOf,
   mutationBytes,
   type MutationResult,
-} from './mutation';
-export { mutationFromWire } from './mutation-codec';
+} from './rows/mutation';
+export { mutationFromWire } from './protocols/mutation-codec';
 export {
   AMOUNTS_BYTES_MAX,
   checkIncrements,
   incrementBytes,
   type IncrementResult,
   type RecordIncrement,
-} from './record-increment';
+} from './storage/record-increment';
 // Types and limits of transactions.
-export { expires, type Expiry, type Footprint, type ReadRange, type ReadVersion, type Write } from './transaction';
+export { expires, type Expiry, type Footprint, type ReadRange, type ReadVersion, type Write } from './rows/transaction';
 export {
   BATCH_OPERATIONS_MAX,
   checkAttemptNumber,
@@ -74,7 +74,7 @@ export {
   VALUE_BYTES_MAX,
 } from './limits';
 // Requests that services send to each other, and their codecs.
-export type { Row } from './row';
+export type { Row } from './rows/row';
 export {
   checkAnswer,
   type DeclaredProtocol,
@@ -90,18 +90,27 @@ export {
   STORAGE_REQUESTS,
   valueBytesOf,
 } from './requests/tables';
-export type { NewestValue, StorageRequest, StorageResponse } from './storage';
-export { SAFE_POINT_SHARD, type GcReport, type GcTarget } from './storage';
-export type { ListRequest, ListResult } from './list';
-export type { Change, ChangesRequest, ChangesResult, Notice, Subscription, WatchedKeys } from './watch';
-export { checkWatchedKeys, noticeProtocol, watchedRange, withPacked } from './watch';
-export { checkClaims, type Claim, CLAIM_LEASE_MS_MAX, type Claimant, type ClaimRequest } from './claim';
-export { HOLD_MS_MAX, POLL_US, TAKE_COUNT_MAX } from './dispatch';
-export { dispatchProtocol } from './dispatch-codec';
-export type { Counted, Fence, MessageCounts, Offer, Offers, QueueRequest, QueueResponse, Take } from './dispatch';
-export { addToCounter, counterError, type CounterFault } from './counter';
-export { packRows, rowBounds } from './packed-rows';
-export { isJobRowKey, jobRowKey } from './job-rows';
+export type { NewestValue, StorageRequest, StorageResponse } from './storage/storage';
+export { SAFE_POINT_SHARD, type GcReport, type GcTarget } from './storage/storage';
+export type { ListRequest, ListResult } from './storage/list';
+export type { Change, ChangesRequest, ChangesResult, Notice, Subscription, WatchedKeys } from './storage/watch';
+export { checkWatchedKeys, noticeProtocol, watchedRange, withPacked } from './storage/watch';
+export { checkClaims, type Claim, CLAIM_LEASE_MS_MAX, type Claimant, type ClaimRequest } from './storage/claim';
+export { HOLD_MS_MAX, POLL_US, TAKE_COUNT_MAX } from './requests/dispatch';
+export { dispatchProtocol } from './protocols/dispatch-codec';
+export type {
+  Counted,
+  Fence,
+  MessageCounts,
+  Offer,
+  Offers,
+  QueueRequest,
+  QueueResponse,
+  Take,
+} from './requests/dispatch';
+export { addToCounter, counterError, type CounterFault } from './rows/counter';
+export { packRows, rowBounds } from './rows/packed-rows';
+export { isJobRowKey, jobRowKey } from './rows/job-rows';
 export {
   findNamespaces,
   isNamespacedKey,
@@ -113,10 +122,10 @@ export {
   namespaceNameOf,
   passesNamespaces,
   visibleParts,
-} from './namespace';
-export { growsNamespace, grownNamespace, rangesOfNamespace } from './namespace-growth';
-export { jobRequestIdIn } from './job-request-id';
-export { escapeName, queueNameOf, queuePrefix, QUEUES_PREFIX, unescapeName } from './queue-keys';
+} from './namespaces/namespace';
+export { growsNamespace, grownNamespace, rangesOfNamespace } from './namespaces/namespace-growth';
+export { jobRequestIdIn } from './namespaces/job-request-id';
+export { escapeName, queueNameOf, queuePrefix, QUEUES_PREFIX, unescapeName } from './rows/queue-keys';
 export {
   collectionOf,
   collectionPrefix,
@@ -127,7 +136,7 @@ export {
   isOrderedKey,
   ORDERED_PREFIX,
   PROGRESS_MARK,
-} from './ordered-keys';
+} from './rows/ordered-keys';
 export {
   type Epochs,
   ORDERED_SPAN,
@@ -140,21 +149,21 @@ export {
   spanOfRoot,
   spanOwns,
   isWithinOneTag,
-} from './span';
-export type { IssuedTimestamps, TimestampRequest, TimestampResponse } from './oracle';
-export type { CoordinatorRequest, CoordinatorResponse } from './coordinator';
-export { rowToWire, storageProtocol, type StorageProtocol } from './storage-codec';
-export { oracleProtocol, type OracleProtocol } from './oracle-codec';
-export { coordinatorProtocol, type CoordinatorProtocol } from './coordinator-codec';
+} from './ranges/span';
+export type { IssuedTimestamps, TimestampRequest, TimestampResponse } from './requests/oracle';
+export type { CoordinatorRequest, CoordinatorResponse } from './requests/coordinator';
+export { rowToWire, storageProtocol, type StorageProtocol } from './protocols/storage-codec';
+export { oracleProtocol, type OracleProtocol } from './protocols/oracle-codec';
+export { coordinatorProtocol, type CoordinatorProtocol } from './protocols/coordinator-codec';
 export * as fastPeerMessage from './gen/fast/peer-message';
-export { WireReader } from './wire-reader';
-export { WireWriter } from './wire-writer';
-export type { DisputedRow, DisputePage, RowHolder, RowVariant, Ruling, StoredRows } from './dispute';
-export { confirms, type Lead, type ShardLead, type Attestation } from './attestation';
+export { WireReader } from './protobuf/wire-reader';
+export { WireWriter } from './protobuf/wire-writer';
+export type { DisputedRow, DisputePage, RowHolder, RowVariant, Ruling, StoredRows } from './storage/dispute';
+export { confirms, type Lead, type ShardLead, type Attestation } from './storage/attestation';
 export { ALL_KEYS, cursorAfter, keyOfCursor, type ListOrder } from './ranges/cursor';
 export { bounded, contains, rangeAfter, type ScanRange } from './ranges/scan-range';
-export { workerSessionProtocol } from './worker-session';
-export { decodeStatusDetails, encodeStatusDetails, type ErrorInfo } from './status-details';
+export { workerSessionProtocol } from './protocols/worker-session';
+export { decodeStatusDetails, encodeStatusDetails, type ErrorInfo } from './protobuf/status-details';
 export {
   FIRST_PART_BYTES_MAX,
   firstPartLength,
@@ -163,4 +172,4 @@ export {
   type Subject,
   type SubjectKind,
   subjectOf,
-} from './subject';
+} from './namespaces/subject';

@@ -1,9 +1,9 @@
 import { slotOf } from '@synod/consistent-hashing';
 import { ByteReader, SynodError, tooLarge } from '@synod/runtime';
 import type { TxnAttempt, TxnHandle } from '@synod/two-phase-commit';
-import { type ConditionalWrite, type Mutation, mutationBytes } from './mutation';
-import { expires, type Expiry, type Footprint, type ReadRange, type ReadVersion, type Write } from './transaction';
-import { collectionOf, decodeDependents, definitionKeyOf, isOrderedKey } from './ordered-keys';
+import { type ConditionalWrite, type Mutation, mutationBytes } from './rows/mutation';
+import { expires, type Expiry, type Footprint, type ReadRange, type ReadVersion, type Write } from './rows/transaction';
+import { collectionOf, decodeDependents, definitionKeyOf, isOrderedKey } from './rows/ordered-keys';
 
 // Limits of the sharded store. A shard rejects larger requests. Clients and coordinators check the limits before they send a request, to
 // report the mistake early.

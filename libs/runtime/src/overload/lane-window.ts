@@ -1,4 +1,4 @@
-import type { Clock } from '../clock';
+import type { Clock } from '../time/clock';
 import type { Task } from './task';
 
 /** Ratio of the largest window to the smallest, and the number of bytes that must finish in time to widen a window by one. */

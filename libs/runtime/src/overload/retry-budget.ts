@@ -1,4 +1,4 @@
-import type { Clock } from '../clock';
+import type { Clock } from '../time/clock';
 
 /** Number of retries that may fail in a row. An election must not use them up. */
 const BURST = 256;

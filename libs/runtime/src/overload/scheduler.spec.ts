@@ -1,4 +1,4 @@
-import { silentLog } from '../log';
+import { silentLog } from '../telemetry/log';
 import { SteppedTime } from '../testing/stepped-time';
 import { Scheduler } from './scheduler';
 import { exceedsShare, type Task } from './task';

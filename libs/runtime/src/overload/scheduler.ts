@@ -1,6 +1,6 @@
-import type { Clock, Timers } from '../clock';
+import type { Clock, Timers } from '../time/clock';
 import type { SynodError } from '../errors';
-import type { Log } from '../log';
+import type { Log } from '../telemetry/log';
 import { LaneWindow } from './lane-window';
 import { RoundRobin } from './round-robin';
 import { Shedding } from './shedding';

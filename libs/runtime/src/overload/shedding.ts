@@ -1,6 +1,6 @@
-import type { Cancel, Clock, Timers } from '../clock';
-import type { Log } from '../log';
-import { parseOrigin } from '../origin';
+import type { Cancel, Clock, Timers } from '../time/clock';
+import type { Log } from '../telemetry/log';
+import { parseOrigin } from '../network/origin';
 
 /** Message of the line that a node logs when an overload begins. Its fields are `request` and `client`, and `user` and `application` if they are known. */
 export const OVERLOAD_BEGINS = 'overloaded: shedding requests';

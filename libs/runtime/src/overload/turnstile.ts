@@ -1,5 +1,5 @@
 import { type Call, orWithin, waitFor, type WaitPorts } from '../call';
-import type { Cancel } from '../clock';
+import type { Cancel } from '../time/clock';
 import type { SynodError } from '../errors';
 import { AdmissionWindow } from './admission-window';
 import { waitedTooLong } from './service-time';

@@ -1,11 +1,11 @@
 import type { SynodError } from '../errors';
-import { silentLog } from '../log';
-import type { RequestProtocol } from '../request-protocol';
-import { serveRequests } from '../request-server';
-import { RequestStream } from '../request-stream';
-import { systemRandom } from '../system-random';
+import { silentLog } from '../telemetry/log';
+import type { RequestProtocol } from '../requests/request-protocol';
+import { serveRequests } from '../requests/request-server';
+import { RequestStream } from '../requests/request-stream';
+import { systemRandom } from '../random/system-random';
 import { SteppedTime } from '../testing/stepped-time';
-import type { Connection, ConnectionHandler, Transport } from '../transport';
+import type { Connection, ConnectionHandler, Transport } from '../network/transport';
 import { Scheduler } from './scheduler';
 
 const LARGE = 128 << 10;

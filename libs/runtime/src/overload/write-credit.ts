@@ -1,5 +1,5 @@
 import { onAbort } from '../call';
-import type { Clock, Timers } from '../clock';
+import type { Clock, Timers } from '../time/clock';
 import { SynodError } from '../errors';
 
 /** Size of a request's values from which it needs credit. Refusing a smaller one costs a node little. */

@@ -1,4 +1,4 @@
-import type { Disk } from '../disk';
+import type { Disk } from '../disk/disk';
 
 /** Disk for one contract test, and a function that simulates a power cut. */
 export interface DiskBench {

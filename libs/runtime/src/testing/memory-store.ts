@@ -1,6 +1,6 @@
 import BTree from 'sorted-btree';
-import { type Entry, type KeyRange, locateWhole } from '../point-store';
-import type { Store, StoreSnapshot, StoreTransaction } from '../store';
+import { type Entry, type KeyRange, locateWhole } from '../stores/point-store';
+import type { Store, StoreSnapshot, StoreTransaction } from '../stores/store';
 
 /** In-memory store for tests. Writes count as durable immediately. If a transaction throws, all its changes are undone. */
 export class MemoryStore implements Store {

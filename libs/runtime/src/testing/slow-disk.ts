@@ -1,5 +1,5 @@
-import type { Clock } from '../clock';
-import type { Disk } from '../disk';
+import type { Clock } from '../time/clock';
+import type { Disk } from '../disk/disk';
 
 const PAGE_BYTES = 4 << 10;
 

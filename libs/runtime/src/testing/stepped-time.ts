@@ -1,4 +1,4 @@
-import type { Cancel, Clock, Timers } from '../clock';
+import type { Cancel, Clock, Timers } from '../time/clock';
 
 /** Clock that a test sets, with an event loop that the test turns. Code under test uses processor time by raising `nowUs`. */
 export class SteppedTime implements Clock, Timers {

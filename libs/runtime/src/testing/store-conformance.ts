@@ -1,4 +1,4 @@
-import { compareBytes, successor } from '../byte-order';
+import { compareBytes, successor } from '../bytes/byte-order';
 import {
   type Entry,
   type KeyRange,
@@ -6,8 +6,8 @@ import {
   type PointStore,
   readRange,
   STORE_KEY_BYTES_MAX,
-} from '../point-store';
-import { type Store, type StoreReader } from '../store';
+} from '../stores/point-store';
+import { type Store, type StoreReader } from '../stores/store';
 
 /** Contract test fixture: a store and a function that simulates a power cut. */
 export interface StoreBench<S = Store> {

@@ -1,5 +1,5 @@
-import type { Clock, Timers } from '../clock';
-import type { Random } from '../random';
+import type { Clock, Timers } from '../time/clock';
+import type { Random } from '../random/random';
 
 /** Clock and timers of one node, for one contract test. */
 export interface TimeBench {

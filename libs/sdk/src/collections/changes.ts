@@ -8,7 +8,11 @@ import { watchOf } from '../store/watch';
 import type { Context } from './context';
 
 /** Implements `Collection.watch`. */
-export function watchRecords(context: Context, key: unknown = {}, options: unknown = {}): RecordWatch<Fields, string[]> {
+export function watchRecords(
+  context: Context,
+  key: unknown = {},
+  options: unknown = {},
+): RecordWatch<Fields, string[]> {
   const { store, calls, pageRows, layout, declared } = context;
   checkFields(options, 'options', ['after', 'snapshot', 'progress', 'signal', 'timeoutMs']);
   const { condition } = queryOf(layout, key);

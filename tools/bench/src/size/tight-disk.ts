@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { type Disk, openDisk, systemTimers } from '@synod/runtime';
-import { TableStore } from '@synod/store';
+import { TableStore } from '@synod/table-engine';
 import { uniform } from '../store/keys';
 
 const VALUE = Buffer.alloc(1_000, 'x');

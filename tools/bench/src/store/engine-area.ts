@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { ClassicLevel } from 'classic-level';
 import { openDisk, type PointStore, readRange, systemTimers } from '@synod/runtime';
-import { TableStore } from '@synod/store';
+import { TableStore } from '@synod/table-engine';
 import { table, whole } from '../measure';
 
 const VALUE = Buffer.alloc(100, 'x');

@@ -1,2 +1,2 @@
 // Stands in for `node:zlib`.
-export { crc32InJavaScript as crc32 } from '../../../../libs/runtime/src/crc32-table';
+export { crc32InJavaScript as crc32 } from '../../../../libs/runtime/src/bytes/crc32-table';

@@ -1,6 +1,6 @@
 import { type Draws, SimFile, type SimNode } from '@synod/simulation';
 
-/** Magic bytes that start each write-ahead log batch; see libs/replication/wal. */
+/** Magic bytes that start each write-ahead log batch; see libs/storage/wal. */
 const BATCH_MAGIC = Buffer.from('SBt1');
 /** Size of a write-ahead log segment's header. The segment's first batch follows the header. */
 const SEGMENT_HEADER_BYTES = 64;

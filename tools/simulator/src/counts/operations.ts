@@ -1,7 +1,7 @@
 import { DEFAULT_LOG_LIMITS } from '@synod/groups';
 import type { Collection } from '@synod/sdk';
 import type { World } from '@synod/simulation';
-import { TableStore } from '@synod/store';
+import { TableStore } from '@synod/table-engine';
 import { SpanTracer, StepBook } from '@synod/tracing';
 import { StorageNode } from '../../../../apps/storage-shard/src/node/storage-node';
 import { type ClusterShape, SimulatedCluster } from '../simulated-cluster';

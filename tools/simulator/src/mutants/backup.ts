@@ -29,7 +29,7 @@ export const BACKUP_MUTANTS: readonly Mutant[] = [
     name: 'restore-keeps-old-sessions',
     area: 'backup',
     breaks: 'A restored cluster refuses the clients of the old cluster.',
-    file: 'libs/runtime/src/request-server.ts',
+    file: 'libs/runtime/src/requests/request-server.ts',
     find: 'wanted === own',
     replace: 'own !== undefined',
   },

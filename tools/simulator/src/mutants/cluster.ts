@@ -56,11 +56,11 @@ export const CLUSTER_MUTANTS: readonly Mutant[] = [
     name: 'lost-write-sent-again',
     area: 'cluster',
     breaks: 'A request is retried only if it had no effect or is idempotent.',
-    file: 'libs/runtime/src/retry.ts',
+    file: 'libs/runtime/src/requests/retry.ts',
     find: 'return request.idempotent;',
     replace: 'return request.idempotent || true;',
     test: {
-      file: 'libs/runtime/src/retry.spec.ts',
+      file: 'libs/runtime/src/requests/retry.spec.ts',
       title: 'a request whose answer was lost is resent only if it is idempotent',
     },
   },

@@ -194,10 +194,13 @@ export const LASTING_MUTANTS: readonly Mutant[] = [
     name: 'hung-node-keeps-its-clients',
     area: 'lasting',
     breaks: 'A server whose requests may never end sends no heartbeats for them.',
-    file: 'libs/runtime/src/request-server.ts',
+    file: 'libs/runtime/src/requests/request-server.ts',
     find: 'this.server.isStuck?.() !== true',
     replace: 'true',
-    test: { file: 'libs/runtime/src/request-server.spec.ts', title: 'a patient client leaves a server that is stuck' },
+    test: {
+      file: 'libs/runtime/src/requests/request-server.spec.ts',
+      title: 'a patient client leaves a server that is stuck',
+    },
   },
   {
     name: 'member-keeps-streams-without-calls',

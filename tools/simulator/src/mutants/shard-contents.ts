@@ -9,7 +9,7 @@ const SCANS = {
   title: 'a scan returns each key once while ordered shards empty, fill again, split and change their leaders',
 };
 const SAMPLES = {
-  file: 'libs/replication/store/src/mvcc/sample.spec.ts',
+  file: 'libs/storage/table-engine/src/mvcc/sample.spec.ts',
   title: 'a sample counts no replaced, deleted, collected or moved row',
 };
 
@@ -46,11 +46,11 @@ export const SHARD_CONTENTS_MUTANTS: readonly Mutant[] = [
     name: 'emptiness-from-an-old-snapshot',
     area: 'splits',
     breaks: 'A row that is newer than the snapshot keeps its shard from counting as empty.',
-    file: 'libs/replication/store/src/mvcc/merged-page.ts',
+    file: 'libs/storage/table-engine/src/mvcc/merged-page.ts',
     find: 'hasChanged || ',
     replace: '',
     test: {
-      file: 'libs/replication/store/src/mvcc/merged-page.spec.ts',
+      file: 'libs/storage/table-engine/src/mvcc/merged-page.spec.ts',
       title: 'a source counts as empty only if it has no live key at the time of the page or later',
     },
   },
@@ -85,7 +85,7 @@ export const SHARD_CONTENTS_MUTANTS: readonly Mutant[] = [
     name: 'sample-counts-replaced-rows',
     area: 'splits',
     breaks: 'The size of a shard leaves out the rows that newer tables replace.',
-    file: 'libs/replication/store/src/tables/sample.ts',
+    file: 'libs/storage/table-engine/src/tables/sample.ts',
     find: ' && !isReplaced(key, age)',
     replace: '',
     test: SAMPLES,
@@ -94,7 +94,7 @@ export const SHARD_CONTENTS_MUTANTS: readonly Mutant[] = [
     name: 'sample-counts-old-values',
     area: 'splits',
     breaks: 'The size of a shard leaves out old versions.',
-    file: 'libs/replication/store/src/mvcc/versions.ts',
+    file: 'libs/storage/table-engine/src/mvcc/versions.ts',
     find: 'version !== place.version',
     replace: 'false',
     test: SAMPLES,

@@ -226,7 +226,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     name: 'expired-repeat-sent-again',
     area: 'store',
     breaks: 'If a repeated batch finds its session expired, the outcome is unknown.',
-    file: 'libs/runtime/src/failover.ts',
+    file: 'libs/runtime/src/requests/failover.ts',
     find: 'throw lost ?? error;',
     replace: 'throw error;',
   },

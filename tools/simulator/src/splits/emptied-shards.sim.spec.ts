@@ -1,7 +1,7 @@
 import { placeOfKey } from '@synod/messages';
 import { orderSplit } from '@synod/metadata';
 import { Layout } from '@synod/records';
-import { Versions } from '@synod/store';
+import { Versions } from '@synod/table-engine';
 import { onCluster, type TestProcess } from '../collections/quiet-cluster';
 
 const layout = new Layout('log');

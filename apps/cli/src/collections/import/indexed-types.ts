@@ -47,7 +47,9 @@ export class IndexedTypes {
 
 /** Yields the records at both ends of the key and of each index. */
 export async function* sampleOf(collection: Collection, info: CollectionInfo): AsyncGenerator<Fields> {
-  const ready = info.indexes.filter(({ state, words }) => state === 'ready' && words === undefined).map(({ name }) => name);
+  const ready = info.indexes
+    .filter(({ state, words }) => state === 'ready' && words === undefined)
+    .map(({ name }) => name);
   for (const index of ['key', ...ready]) {
     const { condition, options } = indexSearchOf(info, index);
     const query = collection.find(condition as RecordCondition<Fields>, options);

@@ -1,5 +1,5 @@
 import type { Clock, Probes } from '@synod/runtime';
-import type { VersionId } from '@synod/store';
+import type { VersionId } from '@synod/table-engine';
 import type { Timestamp } from '@synod/two-phase-commit';
 import type { Leadership, Term } from '../leadership';
 import type { ShardHostOptions } from '../options';

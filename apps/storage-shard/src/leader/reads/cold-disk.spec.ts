@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { NewestValue } from '@synod/messages';
 import { type Disk, openDisk, Scheduler, silentLog, systemTimers, type Work } from '@synod/runtime';
-import { sizesWithCache, TableStore } from '@synod/store';
+import { sizesWithCache, TableStore } from '@synod/table-engine';
 import { listAtNode } from '../../requests/kinds/list';
 import { prefixOf } from '../../state/shard-groups';
 import { scanOf } from '../../testing/requests';

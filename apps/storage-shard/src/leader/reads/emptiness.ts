@@ -1,4 +1,4 @@
-import type { ScanPage } from '@synod/store';
+import type { ScanPage } from '@synod/table-engine';
 import type { Timestamp } from '@synod/two-phase-commit';
 import type { ShardStateMachine } from '../../state/shard-state-machine';
 

@@ -1,7 +1,7 @@
 // Reads of single keys block the event loop. These functions keep a request with many keys from doing so for long (`turns-stay-short`).
 import type { NewestValue } from '@synod/messages';
 import { type Clock, withSnapshot } from '@synod/runtime';
-import { isCold, prefetchNewest } from '@synod/store';
+import { isCold, prefetchNewest } from '@synod/table-engine';
 import type { ShardRows } from '../../state/rows/shard-rows';
 import type { GuardedRows } from '../gate/guarded-rows';
 

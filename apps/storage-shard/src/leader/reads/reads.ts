@@ -8,7 +8,7 @@ import {
   type NewestValue,
 } from '@synod/messages';
 import { type Clock, KEY_COST_BYTES, type Probes, successor, SynodError, tooLarge, type Work } from '@synod/runtime';
-import type { ScanPage, Version } from '@synod/store';
+import type { ScanPage, Version } from '@synod/table-engine';
 import type { Key, Lock, Timestamp, ShardId } from '@synod/two-phase-commit';
 import type { Gate } from '../gate/gate';
 import type { GuardedRows } from '../gate/guarded-rows';

@@ -1,7 +1,7 @@
 import type { Lead } from '@synod/messages';
 import { type ByteRange, keyOfPlace, type Layout, type RowCursor, type ViewRange } from '@synod/records';
 import type { Work } from '@synod/runtime';
-import type { StoredVersions } from '@synod/store';
+import type { StoredVersions } from '@synod/table-engine';
 import type { Key, Timestamp } from '@synod/two-phase-commit';
 import { keyText } from '../../state/rows/key-text';
 import { snapshotExpired } from '../gc/gc-requests';

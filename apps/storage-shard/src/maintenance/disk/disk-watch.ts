@@ -2,7 +2,7 @@ import { LostData } from '@synod/groups';
 import { Scrubber, SelfRepair, type Standing } from '@synod/membership';
 import { type Clock, type Log, type SynodError, Ticker, type Timers } from '@synod/runtime';
 import { RestartRequested } from '@synod/service-kit';
-import type { TableStore } from '@synod/store';
+import type { TableStore } from '@synod/table-engine';
 
 /** Intervals between two checks that the data folder still exists. A node that writes nothing loses no writes while it waits. */
 const CHECK_PERIODS = { busyUs: 500_000, idleUs: 5_000_000 };

@@ -3,7 +3,7 @@ import path from 'node:path';
 import { type CorruptFolder, corruptFolder, freeBytesOf } from '@synod/membership';
 import { FORMATS, type Log, openDisk, type Scheduler, SynodError } from '@synod/runtime';
 import { createFolder, DataFolder } from '@synod/service-kit';
-import { sizesWithCache, TableStore } from '@synod/store';
+import { sizesWithCache, TableStore } from '@synod/table-engine';
 import { checkLog } from './disk-recovery';
 import { MIGRATIONS } from '../migrations';
 import type { WatchedFolder } from './disk-watch';

@@ -1,5 +1,5 @@
 import type { Metrics } from '@synod/service-kit';
-import type { StoreUsage } from '@synod/store';
+import type { StoreUsage } from '@synod/table-engine';
 
 /** Registers the metrics of the store's memory and disk. */
 export function exposeStore(metrics: Metrics, store: { readonly usage: StoreUsage }): void {

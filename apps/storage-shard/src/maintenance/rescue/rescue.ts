@@ -2,7 +2,7 @@ import { SLOT_COUNT, shardOf } from '@synod/consistent-hashing';
 import { isJobRowKey } from '@synod/messages';
 import { LOGICAL_BITS } from '@synod/metadata';
 import { SynodError } from '@synod/runtime';
-import type { ScanEntry } from '@synod/store';
+import type { ScanEntry } from '@synod/table-engine';
 import type { ShardId, Timestamp } from '@synod/two-phase-commit';
 import { later } from '../../state/rows/timestamps';
 import { BestCopies, type BestCopy, type StoppedFolder, refusal } from './best-copies';

@@ -1,5 +1,5 @@
 import { isOrderedKey, TIMESTAMP_MAX } from '@synod/messages';
-import type { ScanEntry } from '@synod/store';
+import type { ScanEntry } from '@synod/table-engine';
 import type { Timestamp } from '@synod/two-phase-commit';
 import { earlier } from '../../state/rows/timestamps';
 import type { ShardCopy } from './shard-copy';

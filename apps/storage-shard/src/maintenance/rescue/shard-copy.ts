@@ -2,7 +2,7 @@ import { slotPrefix, type SurvivingLog } from '@synod/groups';
 import { InvariantViolation } from '@synod/invariant';
 import { TIMESTAMP_MAX } from '@synod/messages';
 import { type PointStore, type PointTransaction, prefixEnd, readRange, SynodError, withSnapshot } from '@synod/runtime';
-import type { KeyWindow, ScanEntry } from '@synod/store';
+import type { KeyWindow, ScanEntry } from '@synod/table-engine';
 import {
   beganBefore,
   type Decision,

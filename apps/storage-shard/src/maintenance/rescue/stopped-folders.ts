@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { FORMATS, openDisk, type PointStore, SynodError } from '@synod/runtime';
 import { migrateCopy, processUsing, readVersion, type Version } from '@synod/service-kit';
-import { TableStore } from '@synod/store';
+import { TableStore } from '@synod/table-engine';
 import { isDamage, type StoppedFolder, refusal } from './best-copies';
 import { tablesIn } from '../folders';
 import { MIGRATIONS } from '../migrations';

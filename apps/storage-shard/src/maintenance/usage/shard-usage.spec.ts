@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { usageRows } from '@synod/accounts';
 import { encodeDefinition, indexPlace } from '@synod/records';
 import { openDisk, systemTimers } from '@synod/runtime';
-import { TableStore } from '@synod/store';
+import { TableStore } from '@synod/table-engine';
 import { RowKeys, ShardMemory, ShardRowsReader } from '../../state/rows/shard-rows';
 import { Ownership } from '../../state/splits/ownership';
 import { NOTHING_RECEIVED } from '../../state/splits/span-row';

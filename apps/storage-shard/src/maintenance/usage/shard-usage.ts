@@ -5,7 +5,7 @@ import type { UsageLabels, UsageLine } from '@synod/accounts';
 import { Namespace, NAMESPACE_MARKS, namespaceNameOf, rangesOfNamespace, subjectOf } from '@synod/messages';
 import { type Definition, decodeDefinition, ENTRIES, indexPlace, recordsOrIndexOf } from '@synod/records';
 import { prefixEnd, successor, SynodError, withMaintenanceSnapshot } from '@synod/runtime';
-import { type CountedKey, SizeEstimate } from '@synod/store';
+import { type CountedKey, SizeEstimate } from '@synod/table-engine';
 import type { ShardHost } from '../../leader/shard-host';
 
 export interface ShardUsage {

@@ -7,7 +7,7 @@ import { USAGE_SHARDS_MAX } from '@synod/accounts';
 import { rangesOfNamespace, type storageV1 } from '@synod/messages';
 import type { CallContext } from '@synod/rpc';
 import { openDisk, systemTimers } from '@synod/runtime';
-import { TableStore } from '@synod/store';
+import { TableStore } from '@synod/table-engine';
 import { RowKeys, ShardMemory, ShardRowsReader } from '../../state/rows/shard-rows';
 import { Ownership } from '../../state/splits/ownership';
 import { accountsService } from './accounts-service';

@@ -8,7 +8,7 @@ import { type Fields, recordOf } from '@synod/records';
 import { decodeResult, encodeStep, ArrayCollection } from '@synod/records/testing';
 import { openDisk, systemTimers, URGENT, type Work } from '@synod/runtime';
 import { SlowDisk } from '@synod/runtime/testing';
-import { sizesWithCache, TableStore } from '@synod/store';
+import { sizesWithCache, TableStore } from '@synod/table-engine';
 import { keyText } from '../../state/rows/key-text';
 import { spanOf } from '../../state/rows/timestamps';
 import { prefixOf } from '../../state/shard-groups';

@@ -12,7 +12,7 @@ import {
   VersionCursor,
   type VersionId,
   Versions,
-} from '@synod/store';
+} from '@synod/table-engine';
 import {
   ByteReader,
   ByteWriter,

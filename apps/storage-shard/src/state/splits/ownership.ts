@@ -8,7 +8,7 @@ import {
   spanOwns,
 } from '@synod/messages';
 import { SynodError } from '@synod/runtime';
-import type { KeyWindow } from '@synod/store';
+import type { KeyWindow } from '@synod/table-engine';
 import type { ShardId } from '@synod/two-phase-commit';
 import type { ShardWork } from '../commands';
 import { keyBytes } from '../rows/key-text';

@@ -20,7 +20,11 @@ const BOUNDS = ['gt', 'gte', 'lt', 'lte', 'startsWith'] as const;
  * @param values such as `{ project: 'web', number: { gte: 7 } }`
  * @throws {SynodError} `invalid-argument` if the values select no single range
  */
-export function indexSearchOf(collection: Declaration & { readonly name: string }, name: string, values: Fields = {}): IndexSearch {
+export function indexSearchOf(
+  collection: Declaration & { readonly name: string },
+  name: string,
+  values: Fields = {},
+): IndexSearch {
   const options = { index: name, scan: true } as const;
   const index = collection.indexes.find((each) => each.name === name);
   // The planner refuses the name, and lists the known ones.
@@ -62,5 +66,8 @@ function testOf(field: string, value: unknown, options: { readonly ignoreCase: b
     throw new FieldError(field, 'needs a text in startsWith, and no other bound');
   if (new Set(names.map((name) => name[0])).size < names.length)
     throw new FieldError(field, 'has two bounds on the same side');
-  return new Operator('allOf', names.map((name) => new Operator(name, [value[name], options])));
+  return new Operator(
+    'allOf',
+    names.map((name) => new Operator(name, [value[name], options])),
+  );
 }

@@ -47,7 +47,7 @@ export function readCursor(
   const found = cursor.length > CURSOR_LENGTH_MAX ? undefined : decode(layout, best, direction, cursor);
   if (found === undefined) {
     const advice =
-'pass the cursor of the previous page, with the same condition, sort and direction; only bounds may change';
+      'pass the cursor of the previous page, with the same condition, sort and direction; only bounds may change';
     throw layout.error('invalid-argument', `${option} is not a cursor of this query: ${advice}`, {
       reason: 'invalid-cursor',
     });
@@ -101,7 +101,10 @@ function withoutBounds(condition: Condition): Condition {
 function decodeListCursor(layout: Layout, plan: Plan, { reverse }: Direction, cursor: string): Decoded | undefined {
   const range = storedRangeOf(plan);
   if (range === undefined) return undefined;
-  const keysOf = ({ start, end }: typeof range.scope): ScanRange => ({ start: layout.keyAt(start), end: layout.keyAt(end) });
+  const keysOf = ({ start, end }: typeof range.scope): ScanRange => ({
+    start: layout.keyAt(start),
+    end: layout.keyAt(end),
+  });
   const key = keyOfCursor({ ...keysOf(range), reverse, scope: keysOf(range.scope) }, cursor, 'after');
   return { choice: plan.choice, position: layout.placeOf(key) };
 }

@@ -3,7 +3,7 @@
 import { NODE_ROLES } from '@synod/runtime';
 import type { ServiceTypes } from '../gen/types';
 import { TRANSACTION_BYTES_MAX } from '../limits';
-import type { ServiceName } from '../service-definition';
+import type { ServiceName } from '../protobuf/service-definition';
 import type { Audience, EtcdAccess, MethodLimits, MethodRule, NamespaceUse } from './method-rule';
 
 /** Services of the peer ports, which admit only nodes of the same role. */

@@ -1,5 +1,5 @@
 import fc from 'fast-check';
-import { messageCodec } from '../message-codec';
+import { messageCodec } from '../protobuf/message-codec';
 import { exceedsEntries } from './list-entries';
 
 const TXN = '/etcdserverpb.KV/Txn';

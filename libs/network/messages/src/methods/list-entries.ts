@@ -1,5 +1,5 @@
 import protobuf from 'protobufjs';
-import { messageType, serviceType } from '../schema';
+import { messageType, serviceType } from '../protobuf/schema';
 
 const WIRE_TYPES: Readonly<Record<string, number>> = protobuf.types.basic;
 const LENGTH_DELIMITED = 2;

@@ -1,7 +1,7 @@
 import type { ScanRange } from '../ranges/scan-range';
 import { type Effect, type RequestProtocol, SynodError } from '@synod/runtime';
-import type { Mutation } from '../mutation';
-import type { Write } from '../transaction';
+import type { Mutation } from '../rows/mutation';
+import type { Write } from '../rows/transaction';
 
 export interface Message {
   readonly kind: string;

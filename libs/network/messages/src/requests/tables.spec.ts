@@ -1,5 +1,5 @@
-import type { Mutation } from '../mutation';
-import type { StorageRequest, StorageResponse } from '../storage';
+import type { Mutation } from '../rows/mutation';
+import type { StorageRequest, StorageResponse } from '../storage/storage';
 import { checkAnswer } from './declaration';
 import { declarationOf } from './tables';
 

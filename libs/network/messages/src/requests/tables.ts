@@ -1,13 +1,13 @@
 import { prefixEnd } from '@synod/runtime';
-import { collectionPrefix } from '../ordered-keys';
+import { collectionPrefix } from '../rows/ordered-keys';
 import type { ScanRange } from '../ranges/scan-range';
-import type { CoordinatorRequest, CoordinatorResponse } from '../coordinator';
-import type { QueueRequest, QueueResponse } from '../dispatch';
-import { checkedKeysOf, mutationBytes, writesOf } from '../mutation';
-import type { TimestampRequest, TimestampResponse } from '../oracle';
-import type { StorageRequest, StorageResponse } from '../storage';
-import type { Footprint } from '../transaction';
-import { type WatchedKeys, watchedRange } from '../watch';
+import type { CoordinatorRequest, CoordinatorResponse } from './coordinator';
+import type { QueueRequest, QueueResponse } from './dispatch';
+import { checkedKeysOf, mutationBytes, writesOf } from '../rows/mutation';
+import type { TimestampRequest, TimestampResponse } from './oracle';
+import type { StorageRequest, StorageResponse } from '../storage/storage';
+import type { Footprint } from '../rows/transaction';
+import { type WatchedKeys, watchedRange } from '../storage/watch';
 import type { Message, RequestDeclaration, RequestTable, TouchedKeys } from './declaration';
 
 /** Rights follow from the keys, so each request to a shard must declare them, even if it has none. */

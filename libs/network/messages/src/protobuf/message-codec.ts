@@ -1,0 +1,97 @@
+import protobuf from 'protobufjs';
+import type { MessageTypes } from '../gen/types';
+import { converterOf } from './converter';
+import loaderOptions from '../loader-options.json';
+import { messageType } from './schema';
+import { WireWriter } from './wire-writer';
+import { WireError } from './wire-error';
+
+/**
+ * Options for decoded messages. The generated types and the codecs rely on these options:
+ * - 64-bit integers are decimal strings, enums are names, and bytes are Buffers.
+ * - A missing scalar field has its default value. A missing nested message is null.
+ * - For each oneof, an additional field contains the name of the field that was sent.
+ */
+export const CONVERSION = {
+  longs: loaderOptions.longs === 'String' ? String : Number,
+  enums: loaderOptions.enums === 'String' ? String : Number,
+  defaults: loaderOptions.defaults,
+  oneofs: loaderOptions.oneofs,
+};
+
+export interface MessageCodec<Input, Output> {
+  /** Encodes a message. @throws {Error} if a value does not fit the type of its field */
+  encode(message: Input): Buffer;
+  /**
+   * Decodes a message. Binary fields share memory with the input buffer.
+   * @throws {WireError} if the input is not a valid message of this type
+   */
+  decode(bytes: Uint8Array): Output;
+}
+
+const ENCODED = Symbol('encoded fields');
+
+/**
+ * Adds fields that are already encoded to a top-level message. Protobuf joins the repeated fields of concatenated messages, so a long
+ * list can be encoded in pieces, or once for many receivers.
+ * @param pieces encoded messages of the same type
+ */
+export function withEncoded<Message extends object>(message: Message, pieces: readonly Buffer[]): Message {
+  return { ...message, [ENCODED]: pieces };
+}
+
+/** Writer that all codecs share. A single writer is enough, because encoding is synchronous. */
+const writer = new WireWriter();
+const codecs = new Map<string, MessageCodec<unknown, unknown>>();
+
+/** Returns the codec for a message type. The name is the full name, such as `synod.storage.v1.Row`. Repeated calls are cheap. */
+export function messageCodec<Name extends keyof MessageTypes>(
+  name: Name,
+): MessageCodec<MessageTypes[Name]['input'], MessageTypes[Name]['output']> {
+  let codec = codecs.get(name);
+  if (codec === undefined) {
+    codec = createCodec(name);
+    codecs.set(name, codec);
+  }
+  return codec as MessageCodec<MessageTypes[Name]['input'], MessageTypes[Name]['output']>;
+}
+
+function createCodec(name: string): MessageCodec<unknown, unknown> {
+  const type = messageType(name);
+  // The encoder accepts our objects as they are, except for the names of enums. So only messages with enums are converted first.
+  const ready = namesEnum(type, new Set())
+    ? (message: unknown) => type.fromObject(message as Record<string, unknown>)
+    : (message: unknown) => message as protobuf.Message;
+  const converter = converterOf(type);
+  return {
+    encode: (message) => {
+      const bytes = writer.encode(type, ready(message));
+      const pieces = (message as { readonly [ENCODED]?: readonly Buffer[] })[ENCODED];
+      return pieces === undefined ? bytes : Buffer.concat([bytes, ...pieces]);
+    },
+    // protobufjs returns fields as Buffers only if its input is a Buffer. From a plain Uint8Array it returns plain arrays, which print and
+    // compare differently.
+    decode: (bytes) => {
+      try {
+        return converter.toObject(type.decode(asBuffer(bytes)), CONVERSION);
+      } catch (cause) {
+        throw new WireError((cause as Error).message, { cause });
+      }
+    },
+  };
+}
+
+/** Reports whether this type or a nested message has an enum field. */
+function namesEnum(type: protobuf.Type, seen: Set<protobuf.Type>): boolean {
+  if (seen.has(type)) return false;
+  seen.add(type);
+  return type.fieldsArray.some((field) => {
+    const { resolvedType } = field.resolve();
+    if (resolvedType === null) return false;
+    return resolvedType instanceof protobuf.Enum || namesEnum(resolvedType, seen);
+  });
+}
+
+function asBuffer(bytes: Uint8Array): Buffer {
+  return Buffer.isBuffer(bytes) ? bytes : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
+}
