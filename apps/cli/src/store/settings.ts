@@ -6,7 +6,6 @@ import {
   splitLimitsOf,
   type StoreSettings,
 } from '@synod/metadata';
-import { SynodError } from '@synod/runtime';
 import { table } from '../format';
 import { withClient } from '../session';
 import { durationText, parseCount, parseDuration, parseSize, sizeText } from '../units';
@@ -64,26 +63,12 @@ async function settings(options: SettingsOptions): Promise<void> {
     if (Object.keys(changes).length > 0) await order(coordination, ADMIN.ChangeSettings, changes);
     return readStoreState(coordination);
   });
-  if (leaderZone) checkLeaderZone(store, leaderZone);
+  if (leaderZone) warnIfNoMemberIn(store, leaderZone);
   const limits = { ...splitLimitsOf(store), slowQueryMs: store.settings.slowQueryMs ?? SLOW_QUERY_MS_DEFAULT };
-  if (
-    (slowQuery ?? limits.slowQueryMs) !== limits.slowQueryMs ||
-    (splitSize ?? limits.splitBytes) !== limits.splitBytes ||
-    (splitLoad ?? limits.splitLoad) !== limits.splitLoad
-  )
-    throw new SynodError('failed-precondition', 'a consensus member has ignored the limit; upgrade all members first');
   show(options, { ...store.settings, ...limits }, settingsText(store.settings, limits));
 }
 
-function checkLeaderZone(
-  { settings: stored, registrations }: Awaited<ReturnType<typeof readStoreState>>,
-  wanted: string,
-): void {
-  if (stored.leaderZone !== wanted)
-    throw new SynodError(
-      'failed-precondition',
-      'a consensus member has ignored --leader-zone; upgrade all members first',
-    );
+function warnIfNoMemberIn({ registrations }: Awaited<ReturnType<typeof readStoreState>>, wanted: string): void {
   if (!registrations.some(({ service, zone }) => service === 'consensus' && zone === wanted))
     process.stderr.write(
       `warning: no consensus member runs with --zone ${wanted}, so timestamps may come from another zone\n`,
