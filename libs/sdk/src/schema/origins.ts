@@ -2,8 +2,7 @@ import { partnersOf } from './elements';
 import { childOf, idOf, isSame, type Path, stepsOf } from './paths';
 
 /** Place in the stored record from which a value of the caller's record comes. */
-export interface Origin {
-  readonly path: Path;
+interface Origin {
   readonly storedPath: Path;
   /** Whether the caller has left the value as it was. */
   readonly isUntouched: boolean;
@@ -15,7 +14,7 @@ export function originsOf(record: unknown, storedRecord: unknown): Map<string, O
   const visit = (given: unknown, stored: unknown, path: Path, storedPath: Path): void => {
     if (stored === undefined) return;
     const isUntouched = isSame(given, stored);
-    origins.set(idOf(path), { path, storedPath, isUntouched });
+    origins.set(idOf(path), { storedPath, isUntouched });
     const partners = !isUntouched && Array.isArray(given) && Array.isArray(stored) && partnersOf(given, stored);
     for (const step of stepsOf(given)) {
       const from = partners ? partners[step as number] : step;

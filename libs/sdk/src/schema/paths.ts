@@ -18,7 +18,7 @@ export function fieldText(path: Path): string {
   return names.length === 0 ? 'the record' : `the field ${JSON.stringify(names.join('.'))}`;
 }
 
-export function isContainer(value: unknown): value is Fields {
+function isContainer(value: unknown): value is Fields {
   return Array.isArray(value) || isPlain(value);
 }
 
