@@ -1,5 +1,5 @@
 // All parts, assembled for one caller.
-export { StoreClient, type ClusterStatus, type ScanPage, type ShardStatus } from './store-client';
+export { StoreClient, type ClusterStatus, type ScanPage } from './store-client';
 export type { UnwritableShard } from './write-check';
 export { coversAllKeys, deleteKeys, deleteRange } from './range-deletion';
 
@@ -23,7 +23,7 @@ export { type OpenWatch, StoreWatches, type WatchOptions } from './watches/store
 
 // Reads and writes of collections.
 export { LateView, readNewest } from './collections/present-views';
-export { PresentView, SnapshotView } from './collections/row-view';
+export { SnapshotView } from './collections/row-view';
 export { TransactionRows } from './collections/transaction-rows';
 export { definitionsAt } from './collections/span-definitions';
 

@@ -38,7 +38,7 @@ import { authorizeWrites } from '../requests/dispatch';
 import { authorizeWatch } from '../requests/kinds/changes';
 
 /** The parts of a storage node that `storageService` uses. */
-export interface ServedNode {
+interface ServedNode {
   readonly nodeId: string;
   readonly routing: Routing;
   readonly router: ShardRouter;

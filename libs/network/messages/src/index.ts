@@ -82,14 +82,7 @@ export {
   type RequestDeclaration,
   type TouchedKeys,
 } from './requests/declaration';
-export {
-  type AnswerTo,
-  COORDINATOR_REQUESTS,
-  declarationOf,
-  type RequestOf,
-  STORAGE_REQUESTS,
-  valueBytesOf,
-} from './requests/tables';
+export { type AnswerTo, declarationOf, type RequestOf, STORAGE_REQUESTS, valueBytesOf } from './requests/tables';
 export type { NewestValue, StorageRequest, StorageResponse } from './storage/storage';
 export { SAFE_POINT_SHARD, type GcReport, type GcTarget } from './storage/storage';
 export type { ListRequest, ListResult } from './storage/list';
