@@ -47,7 +47,7 @@ export interface JobSpec {
 /** Fields that tell a repeated request from another request with the same id. */
 export interface RequestIdentity {
   readonly requestId: string;
-  /** Digest of the request as the master has received it. Absent in the jobs of release 0.4.0, and in stages. */
+  /** Digest of the request as the master has received it. Absent in stages. Old data: also in the jobs of 0.4.0 and earlier. */
   readonly digest?: string | undefined;
   /** Digest that the client has sent, if any. */
   readonly fingerprint?: string | undefined;

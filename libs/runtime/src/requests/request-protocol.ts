@@ -12,7 +12,7 @@ export interface Numbered<T> {
   readonly traceparent?: string | undefined;
   /** Application and user for which a request is sent; see origin.ts. */
   readonly origin?: string | undefined;
-  /** Time for which the caller waits for the answer. Absent if the client or the protocol is too old to say. */
+  /** Time for which the caller waits for the answer. Absent if the client names none, or if the protocol carries none. */
   readonly timeoutMs?: number | undefined;
   /** Whether the message only says that the caller of request `id` has left. It gets no response of its own. */
   readonly cancels?: true | undefined;

@@ -9,7 +9,7 @@ export class LockBusyError extends SynodError {
 
   /**
    * @param lock name of the lock or the election
-   * @param holder process that holds the lock; undefined for an election, for etcdctl and for older clients
+   * @param holder process that holds the lock; undefined for an election, and for other clients of etcd
    */
   constructor(
     message: string,

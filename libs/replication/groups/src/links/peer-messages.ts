@@ -10,7 +10,7 @@ export interface LedGroup {
 
 /** Versions of the peer protocol that a release supports. */
 export interface PeerRelease {
-  /** Peer protocol version that a release sends; 0 for releases that predate versioning. */
+  /** Peer protocol version that a release sends; 0 for a release before 0.4.0, which is refused. */
   readonly speaks: number;
   /** Lowest version of the peer protocol that the release can read. */
   readonly understands: number;
