@@ -161,3 +161,14 @@ it(
     await expect(things.update(KEY, reversed)).rejects.toThrow('the field "lines.n" as it is stored');
   }),
 );
+
+it(
+  'an update that meets a value from before a rule names the remedy, and succeeds after that migration',
+  inMemory(async (client) => {
+    await client.things({}, [{ ...KEY, name: 'a', code: 'Ab' }]);
+    const things = await client.things({ schema: named({ code: z.string().toUpperCase() }) });
+    await expect(things.update(KEY, { name: 'b' })).rejects.toThrow(/"code" as it is stored.*correct it with migrate/);
+    await things.migrate((record) => ({ ...record, code: String(record['code']).toUpperCase() }));
+    expect(await things.update(KEY, { name: 'b' })).toEqual({ ...KEY, name: 'b', code: 'AB' });
+  }),
+);

@@ -12,6 +12,8 @@ import { derivedDraft } from './derive';
 
 /** Remedy for a schema that does not describe the stored record. */
 const CONVERSION_ADVICE = 'convert input before the call, and compute fields in derive; see docs/develop/schemas.md';
+/** Remedy for a value that was stored before the schema had a rule such as `toUpperCase`. */
+const OLD_VALUE_ADVICE = 'if the value is older than the rule, correct it with migrate';
 
 /**
  * Returns the draft of a new record.
@@ -78,7 +80,7 @@ async function checkedUpdate(context: Context, schema: RecordSchema, row: Row, g
     case 'erasing':
       throw erasure(verdict.field);
     case 'converted':
-      throw conversionError(context, verdict.field);
+      throw conversionError(context, verdict.field, `${OLD_VALUE_ADVICE}; otherwise ${CONVERSION_ADVICE}`);
   }
 }
 
@@ -95,8 +97,8 @@ function refusalError({ layout }: Context, issues: readonly Issue[], unfit?: Pat
   return layout.error('invalid-argument', problem + (advice ?? ''), { cause: issues });
 }
 
-function conversionError({ layout }: Context, field: Path): SynodError {
-  return layout.error('invalid-argument', `${mismatchText(field)}: ${CONVERSION_ADVICE}`);
+function conversionError({ layout }: Context, field: Path, advice = CONVERSION_ADVICE): SynodError {
+  return layout.error('invalid-argument', `${mismatchText(field)}: ${advice}`);
 }
 
 function mismatchText(field: Path): string {
