@@ -7,6 +7,8 @@ import { SYNOD } from '../terminal';
 import { ADMIN, order } from './admin-api';
 
 const RETRY_MS = 1_000;
+/** Number of refusals at which the cause is shown. The first ones are usual, while the registrations of killed nodes end. */
+const SHOWN_REFUSAL = 15;
 
 /**
  * Finalizes an upgrade of the cluster on this machine, whose nodes all start with the installed release. Resolves after the first try.
@@ -16,6 +18,7 @@ export async function finalizeLocalCluster(plan: ClusterPlan, stop: Promise<void
   let link: ClusterLink | undefined;
   let retry: NodeJS.Timeout | undefined;
   let hasEnded = false;
+  let refusalCount = 0;
   const end = (): void => {
     if (!hasEnded) link?.release();
     hasEnded = true;
@@ -30,6 +33,8 @@ export async function finalizeLocalCluster(plan: ClusterPlan, stop: Promise<void
       if (!(error instanceof SynodError)) throw error;
       if (hasEnded) return;
       if (link !== undefined && error.kind !== 'permission-denied' && error.kind !== 'unauthenticated') {
+        refusalCount++;
+        if (refusalCount === SHOWN_REFUSAL) process.stderr.write(`the upgrade is waiting: ${error.message}\n`);
         retry = setTimeout(() => void attempt(), RETRY_MS);
         return;
       }

@@ -36,6 +36,17 @@ it('the present SDK and a client of etcd are no obstacle', async () => {
   expect(await obstacle()).toBeUndefined();
 });
 
+it('a program with several streams is named once, until the last has ended', async () => {
+  const { c1, obstacle } = trio();
+  const [first, second] = [c1.add(from('10.0.0.7:4001', SDK)), c1.add(from('10.0.0.7:4001', SDK))];
+  const once = 'connected from 10.0.0.7:4001 (Synod 0.5.0 or earlier);';
+  expect(await obstacle()).toContain(once);
+  first();
+  expect(await obstacle()).toContain(once);
+  second();
+  expect(await obstacle()).toBeUndefined();
+});
+
 it('a member that does not answer is an obstacle', async () => {
   expect(await trio(['c2']).obstacle()).toBe('c2 did not say which programs are connected; try again');
 });

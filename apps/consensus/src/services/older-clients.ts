@@ -53,7 +53,9 @@ export class OlderClients {
   }
 
   private listOwn(): Listed {
-    return { clients: [...this.own].slice(0, LISTED_MAX), count: this.own.size };
+    // A program may have several watch streams on its connection.
+    const byAddress = new Map([...this.own].map((client) => [client.address, client]));
+    return { clients: [...byAddress.values()].slice(0, LISTED_MAX), count: byAddress.size };
   }
 
   /** Returns undefined if the member gives no answer. */
