@@ -62,10 +62,10 @@ it('a follower reports its first moment at once, then six a minute, and the last
 
 it.each([
   ['permission-denied', '--operate'],
-  ['unimplemented', 'after 0.3.0'],
+  ['unimplemented', 'no such call'],
 ] as const)('a follower goes on after %s, warns once, and reports when it can', async (kind, advice) => {
   const follower = new Follower();
-  follower.failure = new SynodError(kind, 'no');
+  follower.failure = new SynodError(kind, 'no such call');
   follower.heartbeat.reached(7);
   await time.advance(60 * SECOND_US);
   expect(follower).toMatchObject({ follows: true, warnings: [expect.stringContaining(advice)] });
