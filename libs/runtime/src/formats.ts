@@ -31,6 +31,11 @@ export const FORMATS = {
   spanRows: 1,
   /** Values of the keys of queues and schedules, which clients write. */
   queueRows: 1,
+  /**
+   * Data of a message or a schedule, and result of a message. 2: has Dates, bigints or bytes, and needs store version 8. Any other
+   * keeps format 1, which is plain JSON and carries no number.
+   */
+  queuePayload: 2,
   /** Receipt of a message that was taken over plain gRPC, which its worker keeps. */
   receipt: 1,
   /** Rows in which coordinators keep the answer to a request with an id. */
@@ -95,7 +100,7 @@ export const OLDEST_FORMATS = {
  */
 export const STORE_VERSIONS = [
   { version: 7, peerProtocols: { storage: 9, consensus: 3 }, features: [] },
-  { version: 8, peerProtocols: { storage: 10, consensus: 4 }, features: ['named-clients'] },
+  { version: 8, peerProtocols: { storage: 10, consensus: 4 }, features: ['named-clients', 'tagged-messages'] },
 ] as const;
 
 export type StoreFeature = (typeof STORE_VERSIONS)[number]['features'][number];

@@ -2,10 +2,13 @@
 export {
   type Fields,
   isPlain,
+  isTag,
   parseRecord,
   parseStored,
   parseWholeRecord,
+  stringifyPlain,
   stringifyRecord,
+  stringifyTagged,
   stringifyValue,
 } from './record-json';
 export { HIGHEST, NULL, packed } from './tuple';

@@ -6,11 +6,14 @@ import { SynodError } from '@synod/runtime';
 import { describe, FieldError } from './field-error';
 import { dateOf, inexactNumber, isBase64, isInteger, parseJson, survivesParsing } from './foreign-json';
 import { jsonSizeOf } from './json-size';
+import { unfitProblem, valueError } from './unfit-values';
 
 export type Fields = Record<string, unknown>;
 
 const TAG = /^\$+(date|bigint|bytes|buffer)$/;
 export const DEPTH_MAX = 100;
+/** Depth of JSON without tags. No node parses such a value, so the limit only protects the stack. */
+const PLAIN_DEPTH_MAX = 1_000;
 /**
  * Maximum length of a bigint in a key, a condition or an increment. Converting digits takes more than linear time, in which a node serves
  * nobody else. Every amount that fits into an increment is shorter.
@@ -22,6 +25,17 @@ const TOKEN = /("[^"\\]*(?:\\.[^"\\]*)*")\s*(:)?|[{}[\]]|-?\d[\d.eE+-]*/g;
 
 /** Function that converts an object with a tag to its value. */
 type Untag = (tag: string, tagged: Fields, field: string) => unknown;
+
+/** Rules by which a value becomes text. */
+interface Dialect {
+  /** Whether Dates, bigints and bytes get tags. Otherwise they are refused. */
+  readonly hasTags: boolean;
+  readonly depthMax: number;
+  /** Name of the value in an error; undefined for a record. */
+  readonly name?: string;
+}
+
+const RECORD: Dialect = { hasTags: true, depthMax: DEPTH_MAX };
 
 /** Reports whether a value is an object literal, of any realm. */
 export function isPlain(value: unknown): value is Fields {
@@ -36,11 +50,25 @@ export function isPlain(value: unknown): value is Fields {
  */
 export function stringifyRecord(record: unknown): string {
   if (!isPlain(record)) throw new FieldError('', `is ${describe(record)}: pass a plain object`);
-  return stringify(record, []);
+  return stringify(record, [], RECORD);
 }
 
 export function stringifyValue(value: unknown): string {
-  return stringify(value, []);
+  return stringify(value, [], RECORD);
+}
+
+/**
+ * Converts a value that is no part of a record, such as a message, by the rules of records.
+ * @param name name of the value in an error
+ * @throws {SynodError} `invalid-argument` for a value that would not come back as it is
+ */
+export function stringifyTagged(value: unknown, name: string): string {
+  return stringify(value, [], { hasTags: true, depthMax: DEPTH_MAX, name });
+}
+
+/** Converts as `stringifyTagged` does, but to text for `JSON.parse`. So it refuses Dates, bigints and bytes, and escapes no name. */
+export function stringifyPlain(value: unknown, name: string): string {
+  return stringify(value, [], { hasTags: false, depthMax: PLAIN_DEPTH_MAX, name });
 }
 
 export function stringifyName(name: string): string {
@@ -97,39 +125,51 @@ function checkValueCount(text: string, name: string): void {
     });
 }
 
-function stringify(value: unknown, path: (string | number)[]): string {
+function stringify(value: unknown, path: (string | number)[], dialect: Dialect): string {
+  const { hasTags, depthMax } = dialect;
   if (typeof value === 'string') return JSON.stringify(value);
   if (typeof value === 'number' && Number.isFinite(value)) return Object.is(value, -0) ? '-0' : String(value);
   if (typeof value === 'boolean' || value === null) return String(value);
-  if (typeof value === 'bigint') return `{"$bigint":"${value}"}`;
-  if (path.length >= DEPTH_MAX)
-    throw new FieldError(String(path[0]), `contains itself, or has over ${DEPTH_MAX} levels`);
-  if (Array.isArray(value)) return `[${Array.from(value, (item, at) => stringifyAt(item, path, at)).join(',')}]`;
+  if (typeof value === 'bigint' && hasTags) return `{"$bigint":"${value}"}`;
+  if (path.length >= depthMax)
+    throw refusal(dialect, String(path[0]), `contains itself, or has over ${depthMax} levels`);
+  if (Array.isArray(value))
+    return `[${Array.from(value, (item, at) => stringifyAt(item, path, at, dialect)).join(',')}]`;
   if (isPlain(value)) {
     let text = '';
     for (const name of Object.keys(value)) {
       const item = value[name];
       if (item === undefined) continue;
-      text += `${text && ','}${stringifyName(name)}:${stringifyAt(item, path, name)}`;
+      const quoted = hasTags ? stringifyName(name) : JSON.stringify(name);
+      text += `${text && ','}${quoted}:${stringifyAt(item, path, name, dialect)}`;
     }
     return `{${text}}`;
   }
+  if (!hasTags || !(isDate(value) || isUint8Array(value))) throw unfit(dialect, path.join('.'), value);
   if (Buffer.isBuffer(value)) return `{"$buffer":"${value.toString('base64')}"}`;
   if (isUint8Array(value)) return `{"$bytes":"${Buffer.from(value).toString('base64')}"}`;
-  if (!isDate(value))
-    throw new FieldError(path.join('.'), `is ${describe(value)}: a record holds JSON values, Dates, bigints and bytes`);
-  if (Number.isNaN(value.getTime())) throw new FieldError(path.join('.'), 'is an invalid Date');
+  if (Number.isNaN(value.getTime())) throw refusal(dialect, path.join('.'), 'is an invalid Date');
   return `{"$date":"${value.toISOString()}"}`;
 }
 
-function stringifyAt(value: unknown, path: (string | number)[], step: string | number): string {
+function stringifyAt(value: unknown, path: (string | number)[], step: string | number, dialect: Dialect): string {
   path.push(step);
-  const text = stringify(value, path);
+  const text = stringify(value, path, dialect);
   path.pop();
   return text;
 }
 
-function isTag(name: string): boolean {
+function unfit({ name }: Dialect, field: string, value: unknown): SynodError {
+  if (name !== undefined) return valueError(name, field, unfitProblem(value));
+  return new FieldError(field, `is ${describe(value)}: a record holds JSON values, Dates, bigints and bytes`);
+}
+
+function refusal({ name }: Dialect, field: string, problem: string): SynodError {
+  return name === undefined ? new FieldError(field, problem) : valueError(name, field, problem);
+}
+
+/** Reports whether a name is a tag, or a name of the application that must be escaped. */
+export function isTag(name: string): boolean {
   return name.startsWith('$') && TAG.test(name);
 }
 
