@@ -60,6 +60,7 @@ export const ERROR_REASONS = [
   'invalid-cursor',
   'invalid-json',
   'inexact-value',
+  'value-dropped',
   'reserved-key',
   'too-large',
   'value-too-large',

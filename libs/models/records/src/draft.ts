@@ -16,8 +16,8 @@ export interface Draft {
 /** Argument `change` of an update. */
 export interface Change {
   readonly apply: (record: Fields) => unknown;
-  /** Whether the change is an object that sets no field. */
-  readonly isEmpty: boolean;
+  /** Whether the change is an object that has fields, all of which are undefined. */
+  readonly isAllUndefined: boolean;
 }
 
 const OPERATOR_OR_PATH = /^\$|\./;
@@ -29,7 +29,7 @@ export function encodeDraft(layout: Layout, declared: Declaration, value: unknow
 }
 
 export function changeOf({ layout }: OpenCollection, change: unknown): Change {
-  if (typeof change === 'function') return { apply: change as Change['apply'], isEmpty: false };
+  if (typeof change === 'function') return { apply: change as Change['apply'], isAllUndefined: false };
   if (!isPlain(change))
     throw layout.error('invalid-argument', 'an update takes a function, or an object with the fields to replace');
   const operator = Object.keys(change).find((field) => OPERATOR_OR_PATH.test(field));
@@ -44,7 +44,7 @@ export function changeOf({ layout }: OpenCollection, change: unknown): Change {
     refuseOperators(layout.name, record, fields, 'pass a function, or call increment');
     return { ...record, ...fields };
   };
-  return { apply, isEmpty: Object.keys(fields).length === 0 };
+  return { apply, isAllUndefined: Object.keys(fields).length === 0 && Object.keys(change).length > 0 };
 }
 
 /**

@@ -29,8 +29,8 @@ import { type Found, recordEntryOf, ScopedQuery } from './query';
 import { childOf, isSame } from '../schema/paths';
 import type { Scope } from './scope';
 import { checkKeepsSums } from './writes/derive';
-import { putDerived } from './writes/derived-put';
 import { draftOf, draftsOf, updatedDraft } from './writes/draft';
+import { putRecord } from './writes/put';
 import type { Insert } from './writes/single-write';
 
 type WriteOptions = ExpiryOptions & VersionOptions;
@@ -112,17 +112,8 @@ export class ScopedRecords<S extends Scope = Scope>
     return scope.run(async () => {
       const call = begin(context, options, WRITE_OPTIONS);
       const expiry = expiryIn(options) ?? {};
-      if (context.derive !== undefined) {
-        const check = (place: Place, row: Row | undefined): void => this.checkVersion(place, row, options);
-        return putDerived(context, { record, expiry, check }, (edit) => scope.edit(edit, call));
-      }
-      const draft = await draftOf(context, record);
-      const decide = (row: Row | undefined): Replacement => {
-        this.checkVersion(draft.place, row, options);
-        return { draft, expiry };
-      };
-      await scope.edit({ place: draft.place, decide }, call);
-      return draft.record;
+      const check = (place: Place, row: Row | undefined): void => this.checkVersion(place, row, options);
+      return putRecord(context, { record, expiry, check }, (edit) => scope.edit(edit, call));
     });
   }
 

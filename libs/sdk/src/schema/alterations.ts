@@ -27,7 +27,7 @@ export function alterationsOf(given: unknown, output: unknown, path: Path = []):
 }
 
 /** Reports whether the schema has only trimmed a text, put it in lower case, or coerced a date. */
-export function isTidying({ given, output }: Alteration): boolean {
+export function isTidying({ given, output }: Pick<Alteration, 'given' | 'output'>): boolean {
   if (isDate(output))
     return (typeof given === 'string' || typeof given === 'number') && isSame(new Date(given), output);
   if (typeof given !== 'string') return false;

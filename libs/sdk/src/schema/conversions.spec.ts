@@ -120,7 +120,7 @@ describe.each([
     it(
       'stores the price 0, which stays as it is, and still refuses the next price',
       inMemory(async (client) => {
-        const things = await client.things({ schema, ...declaration }, [{ ...KEY, price: 0, unknown: true }]);
+        const things = await client.things({ schema, ...declaration }, [{ ...KEY, price: 0 }]);
         await expect(things.put({ ...KEY, price: 5 })).rejects.toMatchObject(refusalOf('price'));
         await expect(things.update(KEY, { price: 5 })).rejects.toMatchObject(refusalOf('price'));
         expect(await things.update(KEY, { name: 'b' })).toMatchObject({ name: 'b', price: 0 });
@@ -185,10 +185,10 @@ describe.each([
         since: type('Date').default(() => new Date()),
       }),
     ],
-  ])('lets a schema of %s fill in defaults, trim, coerce dates and strip unknown fields', (_vendor, schema) =>
+  ])('lets a schema of %s fill in defaults, trim and coerce dates', (_vendor, schema) =>
     inMemory(async (client) => {
       const things = await client.things({ schema, ...declaration });
-      const stored = await things.put({ ...KEY, mail: ' Ada ', at: DAY, admin: true });
+      const stored = await things.put({ ...KEY, mail: ' Ada ', at: DAY });
       const defaults: AnyRecord = { code: expect.any(String), since: expect.any(Date) };
       expect(stored).toEqual({ ...KEY, mail: 'ada', at: new Date(DAY), ...defaults });
       expect(await things.update(KEY, { mail: ' Bob' })).toEqual({ ...stored, mail: 'bob' });
@@ -221,14 +221,5 @@ it(
     const [first, second, third, fourth] = runs.map(([, atUs]) => atUs);
     expect(runs.map(([input]) => input)).toEqual([KEY, { ...KEY, n: 1 }, KEY, { ...KEY, n: 1 }]);
     expect([first === second, third === fourth]).toEqual([false, true]);
-  }),
-);
-
-it(
-  'a put accepts a cycle in a field that the schema strips',
-  inMemory(async (client) => {
-    const record: AnyRecord = { ...KEY };
-    record['self'] = record;
-    expect(await (await client.things({ schema: keyed({}) })).put(record)).toEqual(KEY);
   }),
 );

@@ -43,6 +43,14 @@ describe.each([
     ],
     ['trims a new text', named({ text: z.string().trim() }), { text: 'a' }, { text: ' b ' }, { text: 'b' }],
     ['coerces a new date', named({ at: z.coerce.date() }), { at: new Date(0) }, { at: DAY }, { at: new Date(DAY) }],
+    ['coerces a text to the stored number', named({ n: z.coerce.number() }), { n: 1 }, { n: '1' }, { n: 1 }],
+    [
+      'takes the stored text in another spelling',
+      named({ code: z.string().toUpperCase() }),
+      { code: 'A' },
+      { code: 'a' },
+      { code: 'A' },
+    ],
     ['coerces a new number', named({ n: z.coerce.number() }), { n: 1 }, { n: '2' }, { n: 2 }],
     [
       'keeps values from before a rule',
@@ -50,14 +58,6 @@ describe.each([
       { mail: ' A', at: DAY, tags: [' old'] },
       (it) => ({ ...it, tags: [' new', ' old'] }),
       { mail: ' A', at: DAY, tags: ['new', ' old'] },
-    ],
-    ['strips a new field that the schema does not know', named({}), {}, { admin: true }, {}],
-    [
-      'gives a new element no unknown field of a stored one',
-      named({ lines: z.array(z.object({ n: z.number() })) }),
-      { lines: LINES },
-      { lines: [{ n: 3, note: 'newer' }, ...LINES] },
-      { lines: [{ n: 3 }, ...LINES] },
     ],
     [
       'keeps a newer field while it mends an invalid record',
@@ -119,7 +119,36 @@ describe.each([
   it.each<[string, RecordSchema, AnyRecord, Change, RegExp]>([
     ['an invalid value', named({ text: z.string().trim() }), { text: ' a' }, { text: 1 }, /fails its schema: text/],
     ['an invalid stored record', named({ level: z.number() }), {}, { name: 'b' }, /fails its schema: level/],
-    ['a change of a newer field', named({}), { newer: 1 }, { newer: 2 }, /"newer" is stored, but not in the schema/],
+    ['a change of a newer field', named({}), { newer: 1 }, { newer: 2 }, /strips the field "newer"/],
+    ['a new field that the schema does not know', named({}), {}, { admin: null }, /strips the field "admin"/],
+    [
+      'a new element with the unknown field of a stored one',
+      named({ lines: z.array(z.object({ n: z.number() })) }),
+      { lines: LINES },
+      { lines: [{ n: 3, note: 'newer' }, ...LINES] },
+      /strips the field "lines.note"/,
+    ],
+    [
+      'to move an element with a newer field into another array',
+      named({ lines: z.array(z.object({ n: z.number() })), later: z.array(z.object({ n: z.number() })) }),
+      { lines: LINES, later: [] },
+      { lines: [], later: LINES },
+      /strips the field "later.note"/,
+    ],
+    [
+      'a new value for the field of a former variant',
+      z.union(VARIANTS),
+      { kind: 'card', number: '4' },
+      { kind: 'cash', number: '5' },
+      /strips the field "number"/,
+    ],
+    [
+      'a new value for a field that the schema computes',
+      named({ n: z.number(), twice: z.number() }).transform((it) => ({ ...it, twice: it.n * 2 })),
+      { n: 1, twice: 2 },
+      { twice: 3 },
+      /undoes the change of the field "twice"/,
+    ],
     ['a cycle', named({}), {}, (it) => Object.assign(it, { self: it }), /contains itself/],
     ['a new field in a strict object', named({}).strict(), { newer: 1 }, { admin: true }, /fails its schema.*admin/],
     [

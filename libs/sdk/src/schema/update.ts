@@ -1,12 +1,14 @@
 // A schema describes the stored record: it accepts that record, and returns it unchanged. An update therefore passes three steps.
 //   1. check    run the schema on the changed record. If that comes back as it is, it is the result. Most updates end here.
 //   2. keep     put back what the caller has not changed: the fields of a newer release, and texts from before a rule such as `trim`
-//   3. confirm  check that the schema returns its own output unchanged
+//   3. confirm  check that the schema returns its own output unchanged, and that this output has all the caller's changes
 // The schema sees only the changed record, the stored one, and its own output.
+import { isDate } from 'node:util/types';
 import { FieldError, type Fields, isPlain } from '@synod/records';
 import type { RecordSchema } from '../api/collections';
 import { type Alteration, alterationsOf, isReplacement, isTidying } from './alterations';
 import type { ConversionCheck } from './conversions';
+import { omissionsOf } from './omissions';
 import { originsOf } from './origins';
 import { type Assignment, hasCycle, idOf, isSame, leavesOf, type Path, valueAt, withValues } from './paths';
 import { firstPathOf, type Trial, trial, unknownFieldsOf } from './validation';
@@ -15,14 +17,14 @@ import { firstPathOf, type Trial, trial, unknownFieldsOf } from './validation';
  * Result of the check of an update.
  * - `valid`: `value` is the record to store
  * - `invalid`: the schema refuses the record. `unfit` is a field in which it also refuses or replaces the stored record.
- * - `erasing`: the caller has changed a stored field that the schema leaves out
+ * - `stripped`: the caller has set a field that the schema leaves out
+ * - `undone`: the schema turns the caller's new value back into the stored one, as it does if it computes the field
  * - `converted`: the schema does not describe the stored record, because it converts or computes a field
  */
 export type Verdict =
   | { readonly kind: 'valid'; readonly value: unknown }
   | { readonly kind: 'invalid'; readonly refusal: Trial; readonly unfit?: Path | undefined }
-  | { readonly kind: 'erasing'; readonly field: Path }
-  | { readonly kind: 'converted'; readonly field: Path };
+  | { readonly kind: 'stripped' | 'undone' | 'converted'; readonly field: Path };
 
 /** Result of a schema for a record without the fields that a strict object has refused. */
 interface LenientTrial extends Trial {
@@ -57,7 +59,8 @@ export async function checkUpdate(
 
   let before: Trial | undefined;
   const kept: Alteration[] = [];
-  for (const alteration of alterationsOf(given, result.value)) {
+  const alterations = alterationsOf(given, result.value);
+  for (const alteration of alterations) {
     const { path, output } = alteration;
     const origin = origins.get(idOf(path));
     const hasStoredValue = isUntouched(path) || leavesOf(alteration.given, path).some(([leaf]) => isUntouched(leaf));
@@ -74,8 +77,10 @@ export async function checkUpdate(
 
   const converted = await conversions.convertedField(schema, result.value);
   if (converted !== undefined) return { kind: 'converted', field: converted };
-  const erased = kept.find(({ path, output }) => output === undefined && !isUntouched(path));
-  if (erased !== undefined) return { kind: 'erasing', field: erased.path };
+  const stripped = omissionsOf(given, result.value).find((path) => !isUntouched(path));
+  if (stripped !== undefined) return { kind: 'stripped', field: stripped };
+  const undone = alterations.find((alteration) => isUndoing(alteration, stored));
+  if (undone !== undefined) return { kind: 'undone', field: undone.path };
   const values = kept.map((alteration): Assignment => [alteration.path, alteration.given]);
   return { kind: 'valid', value: withValues(result.value, values) };
 }
@@ -85,8 +90,10 @@ export function checkNoCycle(record: unknown): void {
   if (hasCycle(record)) throw new FieldError('', 'contains itself');
 }
 
-export function erasure(field: Path): FieldError {
-  return new FieldError(field.join('.'), 'is stored, but not in the schema, so its change would erase it');
+/** Reports whether the schema has put the stored value in the place of a new one. A text may be the stored one in another spelling. */
+function isUndoing({ path, given, output }: Alteration, stored: Fields): boolean {
+  const isOfOneType = isDate(given) ? isDate(output) : typeof given === typeof output && typeof given !== 'object';
+  return isOfOneType && typeof given !== 'string' && isSame(output, valueAt(stored, path));
 }
 
 /**

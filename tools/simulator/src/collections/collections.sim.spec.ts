@@ -327,7 +327,7 @@ describe('change under load', () => {
       });
       const newer = await other.collection('things', BY_N);
       await newer.insert({ id: 1, n: 7, a: { b: 1, c: 1 } });
-      await older.update({ id: 1 }, (thing) => ({ ...thing, stray: 1, a: { ...thing.a, b: 2 } }));
+      await older.update({ id: 1 }, (thing) => ({ ...thing, a: { ...thing.a, b: 2 } }));
       await synod.collection('things', PLAIN);
       expect(await newer.find({ n: 7 }, { index: 'byN' }).toArray()).toEqual([{ id: 1, n: 7, a: { b: 2, c: 1 } }]);
     }),

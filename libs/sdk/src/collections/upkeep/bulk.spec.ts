@@ -58,15 +58,26 @@ describe('a slow change', () => {
 
 it.each<[string, (thing: AnyRecord) => AnyRecord | undefined]>([
   ['did not return it', (thing) => void (thing['n'] = -1)],
-  ['the schema has no field "m"', (thing) => ({ ...thing, m: 1 })],
-])('a migration that changes nothing by mistake keeps its id free: %s', (warning, mistaken) =>
+  ['strips the field "m"', (thing) => ({ ...thing, m: 1 })],
+])('a mistaken migration fails, and keeps its id free: %s', (problem, mistaken) =>
   inMemory(async (client) => {
     const things = await client.things({ schema: z.object({ id: z.number(), n: z.number() }) }, numbered(12));
-    expect(await things.migrate(mistaken, { id: 'raise' })).toEqual({ visited: 12, changed: 0 });
-    expect(client.warnings).toEqual([expect.stringContaining(warning)]);
+    await expect(things.migrate(mistaken, { id: 'raise' })).rejects.toThrow(problem);
     await things.migrate(raise, { id: 'raise' });
     expect(await all(things)).toEqual(numbered(12).map(raise));
   }, 5)(),
+);
+
+it(
+  'updateMany refuses a change whose fields are all undefined, also in a transaction',
+  inMemory(async (client) => {
+    const things = await client.things({}, numbered(1));
+    const [where, change] = [{ id: 0 }, { n: undefined }];
+    await expect(things.find(where).updateMany(change)).rejects.toThrow('all fields of the change are undefined');
+    await expect(client.synod.transaction((tx) => things.in(tx).find(where).updateMany(change))).rejects.toThrow(
+      'all fields of the change are undefined',
+    );
+  }),
 );
 
 it(

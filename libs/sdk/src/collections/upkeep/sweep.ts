@@ -36,8 +36,6 @@ export interface SweepTask {
   readonly visitsOnce?: boolean;
   /** Does the slow work for the rows of a batch. Returns the first row that is not ready; the batch then ends before it. */
   readonly prepare?: (rows: readonly Row[]) => Promise<Row | undefined>;
-  /** Reports whether the task has left a record alone by an evident mistake. Until it changes one, no progress is stored then. */
-  readonly isMistaken?: () => boolean;
   /** Handles the records of a batch that still match, in its transaction, and returns the number of changed records. */
   visit(tx: TransactionRows, rows: readonly Row[], definition: Definition): Promise<number>;
   readonly onProgress?: ((progress: BulkProgress) => void) | undefined;
@@ -237,14 +235,13 @@ export class Sweep {
           visited: before.visited + count,
           changed: before.changed + changed,
         };
-        const isStored = progressKey !== undefined && (progress.changed > 0 || this.task.isMistaken?.() !== true);
-        if (isStored) tx.write([{ key: progressKey, value: Buffer.from(JSON.stringify(progress)) }]);
-        return { progress, isStored };
+        if (progressKey !== undefined) tx.write([{ key: progressKey, value: Buffer.from(JSON.stringify(progress)) }]);
+        return progress;
       },
       { call: this.nextCall() },
     );
-    if (committed.value?.isStored === true) this.storedAfter = committed.value.progress.after;
-    return committed.value?.progress;
+    if (committed.value !== undefined) this.storedAfter = committed.value.after;
+    return committed.value;
   }
 
   /** Returns the number of leading rows that the task can visit now. */

@@ -91,11 +91,51 @@ describe.each([
   );
 
   it(
-    'replaces a value that the caller passes for a derived field',
+    'refuses a new value for a derived field at each write',
     inMemory(async (client) => {
       const carts = await open(client, postageOf, declaration);
-      const results = [await carts.insert({ ...KEY, total: 20, postage: 1 }), await carts.update(KEY, { postage: 2 })];
-      expect(results.map(({ postage }) => postage)).toEqual([5, 5]);
+      const stored = await carts.insert({ ...KEY, total: 20 });
+      const [changed, added] = [
+        { ...stored, postage: 1 },
+        { id: 2, total: 20, postage: 1 },
+      ];
+      const writes = [
+        () => carts.insert(added),
+        () => carts.insertMany([added]),
+        () => carts.put(added),
+        () => carts.put(changed),
+        () => carts.upsert({ id: 2 }, () => added),
+        () => carts.upsert(KEY, () => changed),
+        () => carts.update(KEY, { total: 60, postage: 1 }),
+        () => carts.find(KEY).updateMany({ postage: 1 }),
+        () => client.synod.transaction((tx) => carts.in(tx).update(KEY, { postage: 1 })),
+      ];
+      for (const write of writes)
+        await expect(write()).rejects.toMatchObject({
+          ...refusal(/derive would discard the new value of the field "postage"/),
+          details: { reason: 'value-dropped', field: 'postage' },
+        });
+      expect(await carts.find({}).toArray()).toEqual([stored]);
+    }),
+  );
+
+  it(
+    'takes the stored value of a derived field, or the one that it computes',
+    inMemory(async (client) => {
+      const carts = await open(client, postageOf, declaration);
+      const stored = await carts.insert({ ...KEY, total: 20, postage: 5 });
+      expect(await carts.put({ ...stored, total: 60 })).toEqual({ ...KEY, total: 60, postage: 0, was: 20 });
+    }),
+  );
+
+  it(
+    'lets a conditional put of an outdated record fail for its version',
+    inMemory(async (client) => {
+      const carts = await open(client, postageOf, declaration);
+      const stored = await carts.insert({ ...KEY, total: 20 });
+      const ifVersion = (await carts.getEntry(KEY))?.version;
+      await carts.update(KEY, { total: 60 });
+      await expect(carts.put(stored, { ifVersion })).rejects.toMatchObject({ details: { reason: 'version-mismatch' } });
     }),
   );
 
@@ -114,12 +154,13 @@ describe.each([
   );
 
   it(
-    'makes a migration warn if it undoes every change, and leaves the id free',
+    'fails a migration whose change it would undo, and leaves the id free',
     inMemory(async (client) => {
       await client.things({}, [{ ...KEY, total: 20, postage: 5, was: 20 }]);
       const carts = await open(client, postageOf, declaration);
-      await carts.migrate((cart) => ({ ...cart, postage: 7 }), { id: 'raise' });
-      expect(client.warnings).toEqual([expect.stringMatching(/derive .* undoes the change of the field "postage"/)]);
+      await expect(carts.migrate((cart) => ({ ...cart, postage: 7 }), { id: 'raise' })).rejects.toThrow(
+        'would discard',
+      );
       expect((await carts.migrate((cart) => ({ ...cart, total: 21 }), { id: 'raise' })).changed).toBe(1);
     }),
   );
@@ -133,6 +174,21 @@ describe('the result of derive', () => {
       await things.insert({ ...KEY, isOpen: false, closedBy: 'ada' });
       expect(await things.update(KEY, { n: 1 })).toEqual({ ...KEY, isOpen: false, closedBy: 'ada', n: 1 });
       expect(await things.update(KEY, { isOpen: true })).toStrictEqual({ ...KEY, isOpen: true, n: 1 });
+    }),
+  );
+
+  it(
+    'cannot remove a new value, but may tidy or sort it',
+    inMemory(async (client) => {
+      const things = await open(client, ({ mail, tags }) => ({
+        mail: String(mail).toLowerCase(),
+        tags: (tags as string[]).filter(Boolean).toSorted(),
+        closedBy: undefined,
+      }));
+      const stored = await things.insert({ ...KEY, mail: 'Ada', tags: ['b', 'a'] });
+      expect(stored).toEqual({ ...KEY, mail: 'ada', tags: ['a', 'b'] });
+      await expect(things.update(KEY, { closedBy: 'ada' })).rejects.toMatchObject(refusal(/discard.*"closedBy"/));
+      await expect(things.update(KEY, { tags: ['a', ''] })).rejects.toMatchObject(refusal(/discard.*"tags"/));
     }),
   );
 
@@ -151,7 +207,7 @@ describe('the result of derive', () => {
     [
       'a field that the schema lacks',
       () => ({ postage: 0, was: 0, postag: 1 }),
-      refusal(/"postag": add it to the schema/),
+      refusal(/"postag".*add the field to the schema/),
     ],
     ['a value that the schema refuses', () => ({ postage: 'free', was: 0 }), refusal(/fails its schema: postage/)],
   ])('fails every write if it is %s', (_name, derive, error) =>
@@ -257,7 +313,7 @@ describe('a key field', () => {
       const pages = await open(client, slugged);
       await pages.insert({ title: 'Tea' });
       expect(await pages.put({ title: 'TEA' })).toEqual({ id: 'tea', title: 'TEA', writes: 2 });
-      expect(await pages.put({ id: 'other', title: 'TeA' })).toEqual({ id: 'tea', title: 'TeA', writes: 3 });
+      await expect(pages.put({ id: 'other', title: 'TeA' })).rejects.toMatchObject(refusal(/discard.*"id"/));
       expect(await pages.find({}).count()).toBe(1);
     }),
   );
@@ -270,7 +326,9 @@ describe('a key field', () => {
       await expect(pages.update({ id: 'tea' }, { title: 'Milk' })).rejects.toMatchObject(
         refusal(/cannot change the key/),
       );
-      await expect(pages.upsert({ id: 'x' }, () => ({ title: 'Milk' }))).rejects.toMatchObject(refusal(/cannot store/));
+      await expect(pages.upsert({ id: 'x' }, () => ({ title: 'Milk' }))).rejects.toMatchObject(
+        refusal(/discard.*"id"/),
+      );
       await expect(pages.put({ id: 'tea', title: 'Milk' })).rejects.toMatchObject(
         refusal(/changes the key.*tea.*milk/),
       );
@@ -309,8 +367,8 @@ describe('a collection with derive', () => {
       await expect(carts.increment(KEY, { total: 1 })).rejects.toMatchObject({ kind: 'not-found' });
       const stored = await carts.insert({ ...KEY, total: 20 });
       await expect(carts.increment(KEY, { total: 81 })).rejects.toMatchObject(refusal(/fails its schema: total/));
-      await expect(carts.increment(KEY, { totl: 1 })).rejects.toMatchObject(refusal(/removes the field "totl"/));
-      await expect(carts.increment(KEY, { postage: 1 })).rejects.toMatchObject(refusal(/replaces the field "postage"/));
+      await expect(carts.increment(KEY, { totl: 1 })).rejects.toMatchObject(refusal(/strips the field "totl"/));
+      await expect(carts.increment(KEY, { postage: 1 })).rejects.toMatchObject(refusal(/discard.*"postage"/));
       await expect(carts.increment(KEY, { total: 1 }, { if: { postage: 0 } })).rejects.toMatchObject({
         kind: 'failed-precondition',
       });
@@ -341,8 +399,7 @@ describe('a collection with derive', () => {
       const migrate = (things: Collection) => things.migrate((thing) => ({ ...thing, rank: 1 }), { id: 'rank' });
       const old = await open(client, counted, { schema });
       await old.insert(KEY);
-      expect(await migrate(old)).toMatchObject({ changed: 0 });
-      expect(client.warnings).toEqual([expect.stringMatching(/field "rank";.*is not used up/)]);
+      await expect(migrate(old)).rejects.toMatchObject(refusal(/strips the field "rank"/));
       await migrate(await open(client, counted, { schema: schema.extend({ rank: z.number() }) }));
       expect(await old.get(KEY)).toEqual({ ...KEY, rank: 1, writes: 2 });
     }),

@@ -1,7 +1,9 @@
 import { isPromise } from 'node:util/types';
 import type { Row } from '@synod/messages';
 import { type Amounts, describe, type Draft, type Fields, isPlain, naming, recordOf } from '@synod/records';
-import { type Assignment, childOf, fieldText, isSame, valueAt, withValues } from '../../schema/paths';
+import type { SynodError } from '@synod/runtime';
+import { keepsValue } from '../../schema/omissions';
+import { type Assignment, childOf, fieldText, isSame, type Path, valueAt, withValues } from '../../schema/paths';
 import { checkNoCycle } from '../../schema/update';
 import type { Context, Derive } from '../context';
 
@@ -31,7 +33,7 @@ export async function derivedDraft(
     derivation = derivationOf(context, derive, tidied, row);
     draft = await check(derivation.record);
   }
-  checkKeepsDerived(context, derivation, draft.record);
+  checkKeepsGiven(context, derivation, given as Fields, row);
   return draft;
 }
 
@@ -75,11 +77,25 @@ export function copyOfRecord({ layout }: Context, given: unknown): Fields {
   return withValues(given) as Fields;
 }
 
-/** @throws {SynodError} `invalid-argument` if the schema has left a derived field out of the record */
-function checkKeepsDerived({ layout }: Context, { fields }: Derivation, record: Fields): void {
-  const lost = Object.keys(fields).find((name) => fields[name] !== undefined && childOf(record, name) === undefined);
-  if (lost !== undefined)
-    throw layout.error('invalid-argument', `derive returns ${fieldText([lost])}: add it to the schema`);
+/**
+ * Refuses a new value for a derived field, unless `derive` returns it. The stored value is not new, so a record that was read can be written.
+ * @param row row that the record replaces
+ */
+function checkKeepsGiven(context: Context, { fields }: Derivation, given: Fields, row: Row | undefined): void {
+  let stored: Fields | undefined;
+  for (const name of Object.keys(fields)) {
+    const value = childOf(given, name);
+    if (value === undefined || keepsValue(value, fields[name])) continue;
+    stored ??= row && recordOf(row);
+    if (isSame(value, childOf(stored, name))) continue;
+    const advice = 'leave the field out, or let derive return the given value';
+    throw droppingError(context, [name], `derive would discard the new value of ${fieldText([name])}: ${advice}`);
+  }
+}
+
+/** Returns the refusal of a write that would lose the caller's value for a field. */
+export function droppingError({ layout }: Context, field: Path, message: string): SynodError {
+  return layout.error('invalid-argument', message, { reason: 'value-dropped', field: field.join('.') });
 }
 
 /**
@@ -89,7 +105,6 @@ function checkKeepsDerived({ layout }: Context, { fields }: Derivation, record: 
 export function checkKeepsSums({ layout }: Context, amounts: Amounts, summed: Fields, record: Fields): void {
   const sumIn = (fields: Fields, field: string): unknown => childOf(fields, field) ?? valueAt(fields, field.split('.'));
   const lost = Object.keys(amounts).find((field) => sumIn(record, field) !== sumIn(summed, field));
-  if (lost === undefined) return;
-  const effect = sumIn(record, lost) === undefined ? 'removes' : 'replaces';
-  throw layout.error('invalid-argument', `the schema or derive ${effect} ${fieldText([lost])} of the increment`);
+  if (lost !== undefined)
+    throw layout.error('invalid-argument', `the schema or derive replaces ${fieldText([lost])} of the increment`);
 }

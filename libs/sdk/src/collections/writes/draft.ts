@@ -1,14 +1,16 @@
 import type { Row } from '@synod/messages';
-import { allEnded, type Draft, encodeDraft, FieldError, recordOf } from '@synod/records';
+import { allEnded, type Draft, encodeDraft, FieldError, isPlain, recordOf } from '@synod/records';
 import { SynodError } from '@synod/runtime';
 import type { RecordSchema } from '../../api/collections';
 import { fieldText, hasCycle, isSame, type Path, withValues } from '../../schema/paths';
-import { checkUpdate, erasure } from '../../schema/update';
+import { omissionsOf } from '../../schema/omissions';
+import { checkUpdate } from '../../schema/update';
 import { type Issue, issuesText, type Trial } from '../../schema/validation';
 import { type Context, hasKind } from '../context';
-import { derivedDraft } from './derive';
+import { derivedDraft, droppingError } from './derive';
 
-// A record becomes a draft in three steps: `derive`, the schema, and the encoding.
+// A record becomes a draft in three steps: `derive`, the schema, and the encoding. Invariant `given-values-are-kept`: a write fails if
+// `derive` or the schema would drop a value that the caller has set.
 
 /** Remedy for a schema that does not describe the stored record. */
 const CONVERSION_ADVICE = 'convert input before the call, and compute fields in derive; see docs/develop/schemas.md';
@@ -17,26 +19,30 @@ const OLD_VALUE_ADVICE = 'if the value is older than the rule, correct it with m
 
 /**
  * Returns the draft of a new record.
- * @param row row that a put replaces; only `derive` reads it
+ * @param row row that a put replaces
  */
 export async function draftOf(context: Context, given: unknown, row?: Row): Promise<Draft> {
   const { derive } = context;
-  if (derive === undefined) return checkedDraft(context, given);
-  return derivedDraft(context, derive, { given, row }, (record) => checkedDraft(context, withValues(record)));
+  if (derive === undefined) return checkedDraft(context, given, row);
+  return derivedDraft(context, derive, { given, row }, (record) => checkedDraft(context, withValues(record), row));
 }
 
 /** Runs the schema on a new record. If the output differs, the schema runs on the output too, so that a conversion fails before any update. */
-async function checkedDraft(context: Context, record: unknown): Promise<Draft> {
+async function checkedDraft(context: Context, record: unknown, row: Row | undefined): Promise<Draft> {
   const { schema, conversions } = context;
   if (schema === undefined) return encoded(context, { value: record });
-  // The comparison needs a copy, because a transform may change its argument. A cycle is no mistake if the schema strips its field.
+  // The comparison needs a copy, because a transform may change its argument.
   const input = hasCycle(record) ? undefined : withValues(record);
   const answer = schema['~standard'].validate(record);
   const draft = encoded(context, 'then' in answer ? await answer : answer);
   if (isSame(draft.record, input)) return draft;
   const converted = await conversions.convertedField(schema, draft.record);
   if (converted !== undefined) throw conversionError(context, converted);
-  return draft;
+  const [stripped] = omissionsOf(input ?? record, draft.record);
+  if (stripped === undefined) return draft;
+  if (row === undefined || !isPlain(input)) throw strippingError(context, stripped);
+  // The caller may have read the record, and pass along the fields of a newer release. These stay, as they do in an update.
+  return encoded(context, await checkedUpdate(context, schema, row, input));
 }
 
 /** Returns the drafts of new records. An error names the position of the first bad one. */
@@ -77,8 +83,14 @@ async function checkedUpdate(context: Context, schema: RecordSchema, row: Row, g
     case 'invalid':
       if (verdict.unfit === undefined || verdict.refusal.thrown !== undefined) return verdict.refusal;
       throw refusalError(context, verdict.refusal.issues ?? [], verdict.unfit);
-    case 'erasing':
-      throw erasure(verdict.field);
+    case 'stripped':
+      throw strippingError(context, verdict.field);
+    case 'undone':
+      throw droppingError(
+        context,
+        verdict.field,
+        `the schema undoes the change of ${fieldText(verdict.field)}: ${CONVERSION_ADVICE}`,
+      );
     case 'converted':
       throw conversionError(context, verdict.field, `${OLD_VALUE_ADVICE}; otherwise ${CONVERSION_ADVICE}`);
   }
@@ -95,6 +107,14 @@ function refusalError({ layout }: Context, issues: readonly Issue[], unfit?: Pat
   const problem = `the record fails its schema: ${issuesText(issues)}`;
   const advice = unfit && `; ${mismatchText(unfit)}: correct it in the update, or ${CONVERSION_ADVICE}`;
   return layout.error('invalid-argument', problem + (advice ?? ''), { cause: issues });
+}
+
+function strippingError(context: Context, field: Path): SynodError {
+  const problem =
+    typeof field.at(-1) === 'number'
+      ? `the schema removes an element of ${fieldText(field)}: filter the array before the call`
+      : `the schema strips ${fieldText(field)}, so its value would be lost: correct the name, add the field to the schema, or leave it out`;
+  return droppingError(context, field, problem);
 }
 
 function conversionError({ layout }: Context, field: Path, advice = CONVERSION_ADVICE): SynodError {

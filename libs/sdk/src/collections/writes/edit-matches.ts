@@ -14,9 +14,9 @@ import {
 } from '@synod/records';
 import type { Call } from '@synod/runtime';
 import type { BulkProgress } from '../../api/collections';
-import { type Context, warnOnce } from '../context';
+import type { Context } from '../context';
 import type { TransactionScope } from '../scope';
-import { BulkChange } from '../upkeep/bulk';
+import { bulkDecision } from '../upkeep/bulk';
 
 export async function updateMatches(
   context: Context,
@@ -25,21 +25,17 @@ export async function updateMatches(
   given: unknown,
   call: Call,
 ): Promise<BulkProgress> {
-  const { apply, isEmpty } = changeOf(context, given);
+  const change = changeOf(context, given);
   // A function that awaits could write one of the matches, and the call would then start again without end.
   const applyAtOnce = (record: Fields): unknown => {
-    const changed = apply(record);
+    const changed = change.apply(record);
     if (typeof (changed as Fields | undefined)?.['then'] !== 'function') return changed;
     throw context.layout.error(
       'invalid-argument',
       'in a transaction, the function of updateMany must not return a promise',
     );
   };
-  const change = new BulkChange(context, { apply: applyAtOnce, isEmpty });
-  const progress = await editMatches(context, scope, query, change.decide, call);
-  if (change.mistake !== undefined && progress.changed === 0)
-    warnOnce(context, `a bulk change has changed no record, because ${change.mistake}`);
-  return progress;
+  return editMatches(context, scope, query, bulkDecision(context, { ...change, apply: applyAtOnce }), call);
 }
 
 export function deleteMatches(

@@ -1,9 +1,11 @@
-// A put under `derive` needs the record that it replaces, and so its key. But `derive` or the schema may set the key, or normalize it.
+// The draft of a put depends on the record that it replaces if the collection has `derive`, or if the schema does not know one of its fields.
+// The put then needs the key first. But `derive` or the schema may set the key, or normalize it.
 //   1. If the caller has passed a key, the put reads that record, and computes its draft. Most puts end here.
 //   2. If the key was missing, or the draft has another one, the put reads the record with the draft's key, and computes the draft again.
 // As in an update, the key of a stored record cannot change.
 import type { Expiry, Row } from '@synod/messages';
-import type { Draft, Edit, Fields, Place, Replacement } from '@synod/records';
+import { type Draft, type Edit, type Fields, isPlain, type Place, type Replacement } from '@synod/records';
+import { withValues } from '../../schema/paths';
 import { type Context, hasKind } from '../context';
 import { copyOfRecord } from './derive';
 import { draftOf } from './draft';
@@ -15,24 +17,46 @@ export interface Put {
   readonly check: (place: Place, row: Row | undefined) => void;
 }
 
+type RunEdit = (edit: Edit) => Promise<Replacement | undefined>;
+
 /** Stores a record in place of the one with its key, and returns it as stored. */
-export async function putDerived(
-  context: Context,
-  { record, expiry, check }: Put,
-  run: (edit: Edit) => Promise<Replacement | undefined>,
-): Promise<Fields> {
+export async function putRecord(context: Context, put: Put, run: RunEdit): Promise<Fields> {
+  const { record, expiry, check } = put;
+  // A draft that is computed after a read needs a copy, because the caller may change the record meanwhile.
+  if (context.derive !== undefined) return putAfterRead(context, copyOfRecord(context, record), put, run);
+  const copy = context.schema !== undefined && isPlain(record) ? copyOfRecord(context, record) : undefined;
+  let draft: Draft;
+  try {
+    draft = await draftOf(context, record);
+  } catch (error) {
+    if (copy !== undefined && dropsValue(error)) return putAfterRead(context, copy, put, run);
+    throw error;
+  }
+  const decide = (row: Row | undefined): Replacement => {
+    check(draft.place, row);
+    return { draft, expiry };
+  };
+  await run({ place: draft.place, decide });
+  return draft.record;
+}
+
+async function putAfterRead(context: Context, given: Fields, { expiry, check }: Put, run: RunEdit): Promise<Fields> {
   const { layout, declared } = context;
-  // The draft is computed after a read, and the caller may change the record meanwhile.
-  const given = copyOfRecord(context, record);
   /** Draft for the case that the record is missing. It is computed once, because `derive` or the schema may draw a random key. */
   let fresh: Draft | undefined;
   const draftFor = async (row: Row | undefined): Promise<Draft> =>
-    row === undefined ? (fresh ??= await draftOf(context, given)) : draftOf(context, given, row);
+    row === undefined
+      ? (fresh ??= await draftOf(context, withValues(given)))
+      : draftOf(context, withValues(given), row);
 
   /** Returns undefined if the place is free, and the draft belongs to another one. */
   const putAt = async (place: Place): Promise<Fields | undefined> => {
     const decide = async (row: Row | undefined): Promise<Replacement | undefined> => {
-      const draft = await draftFor(row);
+      const draft = await draftFor(row).catch((error: unknown) => {
+        // An outdated copy of the record has outdated derived fields. The caller of a conditional put must hear of the version.
+        if (dropsValue(error)) check(place, row);
+        throw error;
+      });
       if (draft.place === place) {
         check(place, row);
         return { draft, expiry };
@@ -60,4 +84,8 @@ function placeIn({ layout, declared }: Context, record: Fields): Place | undefin
     if (hasKind(error, 'invalid-argument')) return undefined;
     throw error;
   }
+}
+
+function dropsValue(error: unknown): boolean {
+  return hasKind(error, 'invalid-argument') && error.details.reason === 'value-dropped';
 }
