@@ -112,6 +112,15 @@ it('the command line enqueues, replaces, shows and cancels a message by its id',
   expect(await cli('queue cancel remind a')).toMatchObject({ code: 1 });
 });
 
+it('the command line takes and shows the tags of records', async () => {
+  const data = '{"at":{"$date":"2030-01-31T12:00:00.000Z"},"n":{"$bigint":"7"}}';
+  await cli('queue enqueue echo --id a --result-ttl 1h', data);
+  expect((await synod.queues.get('echo', 'a'))?.data).toEqual({ at: new Date('2030-01-31T12:00:00Z'), n: 7n });
+  expect((await cli('queue peek echo --json')).output).toContain(`"data":${data}`);
+  synod.queues.work('echo', (message) => message.data);
+  expect((await cli('queue result echo a')).output).toBe(`${data}\n`);
+});
+
 it('the command line limits and pauses a queue, and awaits a result', async () => {
   expect((await cli('queue configure sums --concurrency 1 --key-rate 5/1m --dead-letter-ttl 7d')).output).toMatch(
     /^key-rate +5\/1m$/m,

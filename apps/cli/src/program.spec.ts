@@ -21,7 +21,7 @@ describe('synod', () => {
     ['two ids', ['queue', 'purge', 'q', '--id', 'a', '--id=b'], /--id is given twice/],
     ['two prefixes', ['kv', 'import', '--prefix', 'a', '--prefix', ''], /--prefix is given twice/],
     ['a rounded amount', ['kv', 'incr', 'a', '9007199254740990.5'], /expected a whole number/],
-    ['a rounded message', ['queue', 'enqueue', 'q', '[9007199254740993]'], /would become 9007199254740992/],
+    ['a rounded message', ['queue', 'enqueue', 'q', '[9007199254740993]'], /more digits than a number holds/],
     ['a repeated field', ['queue', 'enqueue', 'q', '{"a":1,"a":2}'], /"a" occurs twice/],
     ['30 February', ['queue', 'enqueue', 'q', '1', '--run-at', '2030-02-30T00:00:00Z'], /expected a time/],
     ['a rounded condition', ['collection', 'find', 'c', 'key', '{"id":1e-999}'], /would become 0/],

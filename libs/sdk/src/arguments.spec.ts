@@ -25,7 +25,7 @@ const MISTAKES: [named: string, call: (synod: Synod) => Promise<unknown>][] = [
   ['the key is 7', ({ kv }) => kv.delete(any(7))],
   ['the expected value is null', ({ kv }) => kv.compareAndSet('k', any(null), 'v')],
   ['the increment', ({ kv }) => kv.increment('k', any({ ttlMs: 5 }))],
-  ['JSON cannot', ({ kv }) => kv.putJson('k', { count: 1n })],
+  ['is a bigint', ({ kv }) => kv.putJson('k', { count: 1n })],
   ['options is 100', ({ kv }) => kv.put('k', 'v', any(100))],
   ['options is of type AbortSignal', ({ kv }) => kv.get('k', any(new AbortController().signal))],
   ['signal is of type', ({ kv }) => kv.get('k', { signal: any(new AbortController()) })],

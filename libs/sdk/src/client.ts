@@ -16,7 +16,6 @@ import { Suspects } from './queues/suspects';
 import { guard } from './signatures/guard';
 import { COLLECTION, COORDINATION, JOBS, KV, LOCKS, QUEUES, SYNOD } from './signatures/signatures';
 import { openStories } from './stories';
-import { JsonLosses } from './store/json-losses';
 import { StoredKeyValues } from './store/key-values';
 import { type CallContext, OutsideWrites } from './store/outside-writes';
 import { Transactions } from './store/transactions';
@@ -93,10 +92,9 @@ export function createClient(ports: Ports, options: ClientOptions): Client {
     () => store.routing.candidates('mapreduce-master'),
     namespace,
   );
-  const losses = new JsonLosses('putJson', warn);
   const keysIn = ({ keys }: Namespace): { kv: StoredKeyValues; transactions: Transactions } => ({
-    kv: new StoredKeyValues(store, calls, pageRows, losses, keys),
-    transactions: new Transactions(store, calls, pageRows, losses, keys),
+    kv: new StoredKeyValues(store, calls, pageRows, keys),
+    transactions: new Transactions(store, calls, pageRows, keys),
   });
   // Queues share their code with the dispatchers of the nodes, and so use stored keys.
   const stored = keysIn(Namespace.DEFAULT);
@@ -109,6 +107,7 @@ export function createClient(ports: Ports, options: ClientOptions): Client {
       namespace,
       kv: stored.kv,
       executor: new Executor(store),
+      require: (feature, name, options) => store.router.require(feature, name, { call: calls.begin(options) }),
       open: (buffered) => stored.transactions.open(buffered),
       snapshot: (work, options) => stored.transactions.snapshot(work, options),
       transaction: (...args) => stored.transactions.run(...args),

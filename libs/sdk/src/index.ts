@@ -19,7 +19,7 @@ export type { JobStatus, JobWorker, StageStatus, TaskCounts, TaskStatus } from '
 // Parts of a coordinator's service `Store`.
 export type { StoredCollection, StoredQuery } from './collections/collection';
 export type { ScopedRecords } from './collections/records';
-export { JsonText } from './queues/json-text';
+export { JsonText } from './queues/payloads';
 export { QUEUE_RANGES } from './queues/option-ranges';
 export type { TakenMessage } from './queues/remote/poll';
 export { RemoteQueues } from './queues/remote/remote-queues';

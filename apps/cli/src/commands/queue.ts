@@ -1,7 +1,15 @@
-import { lossIn, parseTime } from '@synod/records';
+import { jsonOfValue } from '@synod/queues';
+import { parseTime } from '@synod/records';
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { SynodError } from '@synod/runtime';
-import type { MessageOptions, MessageState, QueueCounts, Schedule, StoredMessage } from '@synod/sdk';
+import {
+  JsonText,
+  type MessageOptions,
+  type MessageState,
+  type QueueCounts,
+  type Schedule,
+  type StoredMessage,
+} from '@synod/sdk';
 import { UsageError } from '@synod/service-kit';
 import { escapeBytes, table } from '../format';
 import { type EndpointOptions, withClient, withNamespace } from '../session';
@@ -53,7 +61,7 @@ export function queueCommand(): Command {
     .option('--json', 'one JSON object for each message, with its whole data and error')
     .action(peek);
   onQueue('retry', 'Enqueue the dead letters of a queue again.').action(retry);
-  onQueue('purge', 'Delete messages. Running messages stay.')
+  onQueue('purge', 'Delete messages, and free their ids. Running messages stay.')
     .addOption(state(STATES.filter((each) => each !== 'running')))
     .addOption(new Option('--all', 'waiting, delayed and dead messages').conflicts(['state', 'id']))
     .addOption(new Option('--results', 'only the kept results of finished messages').conflicts(['state', 'id', 'all']))
@@ -67,7 +75,7 @@ export function queueCommand(): Command {
   withNamespace(queue.command('enqueue'))
     .description('Add a message, or replace one, and print its id.')
     .argument('<queue>')
-    .argument('<data>', 'JSON', jsonOf)
+    .argument('<data>', 'JSON, with tags as in a record', jsonOf)
     .option('--id <id>', 'id against duplicates')
     .option('--replace', 'take the place of a waiting or delayed message with this id')
     .option('--group <group>', 'group whose messages run one at a time')
@@ -134,12 +142,12 @@ async function result(name: string, id: string, options: EndpointOptions & { rea
   const value = await withClient(options, ({ queues }) =>
     queues.result(name, id, { timeoutMs: options.wait ?? Infinity }),
   );
-  process.stdout.write(`${JSON.stringify(value)}\n`);
+  process.stdout.write(`${jsonOfValue(value)}\n`);
 }
 
 async function enqueue(
   name: string,
-  data: unknown,
+  data: JsonText,
   options: EndpointOptions & MessageOptions & { readonly resultTtl?: number },
 ): Promise<void> {
   const { id, replace, group, runAt, attemptsMax, backoffMs, priority, limitKey, resultTtl: resultTtlMs } = options;
@@ -157,7 +165,7 @@ function printMessages(messages: readonly StoredMessage[], options: PrintOptions
     String(message.attempts),
     timeText(message.dueAtMs),
     text(message.group ?? ''),
-    shortened(JSON.stringify(message.data ?? null)),
+    shortened(jsonOfValue(message.data ?? null)),
     shortened(message.error?.split('\n', 1)[0] ?? ''),
   ]);
 }
@@ -245,7 +253,7 @@ function print<T>(
   heading: readonly string[],
   cells: (item: T) => string[],
 ): void {
-  if (json === true) for (const item of items) process.stdout.write(`${JSON.stringify(item)}\n`);
+  if (json === true) for (const item of items) process.stdout.write(`${jsonOfValue(item)}\n`);
   else process.stdout.write(items.length === 0 ? `${none}\n` : table([heading, ...items.map(cells)]));
 }
 
@@ -264,16 +272,14 @@ function timeText(timeMs: number): string {
   return new Date(timeMs).toISOString().replace(/\.\d+/, '');
 }
 
-function jsonOf(given: string): unknown {
-  let data: unknown;
+function jsonOf(given: string): JsonText {
   try {
-    data = JSON.parse(given);
-  } catch {
-    throw new InvalidArgumentError('expected JSON; text needs double quotes');
+    return new JsonText(given, 'data');
+  } catch (error) {
+    if (!(error instanceof SynodError)) throw error;
+    const isSyntax = error.details.reason === 'invalid-json';
+    throw new InvalidArgumentError(isSyntax ? 'expected JSON; text needs double quotes' : error.message);
   }
-  const loss = lossIn(given);
-  if (loss !== undefined) throw new InvalidArgumentError(loss);
-  return data;
 }
 
 function dateOf(given: string): Date {

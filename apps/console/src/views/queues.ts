@@ -1,7 +1,9 @@
+import { jsonOfPayload, jsonOfValue } from '@synod/queues';
 import { SynodError } from '@synod/runtime';
 import {
   type Client,
   type FoundMessage,
+  JsonText,
   type LimitChanges,
   messageOf,
   queueKeys,
@@ -78,7 +80,7 @@ export async function readMessage({ queues, kv }: Client, request: RequestOf<'me
   if (message !== undefined) return { message: shownMessage(message) };
   // `kv` adds the prefix of the namespace.
   const result = await kv.get(queueKeys(queue).result(id));
-  return { result: result === undefined ? undefined : shownJson(result) };
+  return { result: result === undefined ? undefined : shownJson(jsonOfPayload(result)) };
 }
 
 export function enqueue(
@@ -136,7 +138,7 @@ function shownMessage({ id, group, limitKey, data = null, error, ...rest }: Stor
     id: shownName(id),
     group: group && shownName(group),
     limitKey: limitKey && shownName(limitKey),
-    data: shownJson(JSON.stringify(data)),
+    data: shownJson(jsonOfValue(data)),
     error: error && shownValue(Buffer.from(error), Infinity).text,
   };
 }
@@ -147,10 +149,11 @@ function shownJson(text: string): Shown {
   return { ...shown, text: (shown.cut ? undefined : indentedJson(json)) ?? shown.text };
 }
 
-function parsed(json: string): unknown {
+function parsed(json: string): JsonText {
   try {
-    return JSON.parse(json);
-  } catch {
+    return new JsonText(json, 'data');
+  } catch (error) {
+    if (!(error instanceof SynodError) || error.details.reason !== 'invalid-json') throw error;
     throw new SynodError('invalid-argument', 'the data is no JSON; text needs double quotes');
   }
 }

@@ -1,4 +1,5 @@
 import type { storeV1 } from '@synod/messages';
+import { OLDEST_STORE_VERSION } from '@synod/runtime';
 import { type Caller, onBench, refusal, type StoreBench } from './testing/store-bench';
 
 const queue = 'mail';
@@ -48,7 +49,41 @@ it(
     await call('Acknowledge', { ...message, result: '[2.0]' });
     expect([(await result).result, await synod.queues.result(queue, id)]).toEqual(['[2.0]', [2]]);
     for (const bad of ['', 'NaN', '{"id":3889108265204450030}', '[1e999]', `"${'x'.repeat(1 << 20)}"`])
-      expect(await refusal(enqueue(bad))).toMatch(/^invalid-argument: data /);
+      expect(await refusal(enqueue(bad))).toMatch(/^invalid-argument: (data|the field "(id|data)") /);
+  }),
+);
+
+it(
+  'data and results have the tags of records',
+  withQueue(async ({ call, synod }, { takeOne, takeData, enqueue }) => {
+    const value = { at: new Date(0), n: 7n, $bytes: 1 };
+    const json = '{"at":{"$date":"1970-01-01T00:00:00.000Z"},"n":{"$bigint":"7"},"$$bytes":1}';
+    await enqueue(json, { id: 'a', resultTtlMs: 60_000 });
+    expect((await synod.queues.get(queue, 'a'))?.data).toEqual(value);
+    await call('Acknowledge', { ...(await takeOne()), result: json });
+    expect(await synod.queues.result(queue, 'a')).toEqual(value);
+    expect(await call('GetResult', { queue, id: 'a' })).toMatchObject({ result: json });
+    for (const data of [value, { $date: 'a field' }]) await synod.queues.enqueue(queue, data);
+    expect(await takeData()).toEqual([json, '{"$$date":"a field"}']);
+  }),
+);
+
+it(
+  'no call writes a tag before the upgrade is finalized',
+  withQueue(async ({ call, cluster, pass }, { takeOne, takeData, enqueue }) => {
+    cluster.finalizeUpgrade(OLDEST_STORE_VERSION);
+    await pass(1_000);
+    const data = '{"$bigint":"7"}';
+    await enqueue('1', { resultTtlMs: 60_000 });
+    const message = await takeOne();
+    const refusals = await Promise.all([
+      refusal(enqueue(data)),
+      refusal(call('Execute', { then: [{ enqueue: { queue, data } }] })),
+      refusal(call('Acknowledge', { ...message, result: data })),
+    ]);
+    for (const text of refusals) expect(text).toMatch(/^failed-precondition: .*synod upgrade finalize/);
+    await call('Acknowledge', { ...message, result: '7' });
+    expect(await takeData()).toEqual([]);
   }),
 );
 

@@ -109,7 +109,7 @@ export function acknowledgeStep(
   return {
     writes: true,
     run: async (tx, call) => {
-      await call.queues.acknowledge(tx, queue, receipt, value);
+      await call.queues.acknowledge(tx, queue, receipt, value, call.limits);
       return {};
     },
   };

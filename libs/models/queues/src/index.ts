@@ -22,6 +22,9 @@ export {
   type Settings,
 } from './settings';
 
+// Data and results of messages.
+export { isTagged, jsonOfPayload, jsonOfValue, payloadOfJson, payloadOfValue, valueOfPayload } from './payload';
+
 // Transitions of a message.
 export * as transitions from './messages/transitions';
 export { dueTime, type Failure, type Lease, leaseOf, type StartTime, type Waiting } from './messages/transitions';

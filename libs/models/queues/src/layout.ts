@@ -40,7 +40,7 @@ export interface Row {
   readonly lapsed?: true | undefined;
   /** Lease of a running message. It ends `ms` after the row's version. `token` makes the row of each attempt unique. */
   readonly lease?: { readonly token: string; readonly ms: number } | undefined;
-  /** Data as JSON; undefined if it has a key of its own. */
+  /** Payload; undefined if it has a key of its own. */
   readonly data: string | undefined;
 }
 

@@ -44,9 +44,10 @@ export function lossIn(json: string): string | undefined {
     if (token === '{') open.push(new Set());
     else if (token === '}') open.pop();
     else if (text === undefined) {
-      if (!fitsNumber(token)) return `the number ${token} would become ${Number(token)}`;
+      if (String(Number(token)) !== token && !fitsNumber(token))
+        return `the number ${token} would become ${Number(token)}`;
     } else if (colon !== undefined) {
-      const name = JSON.parse(text) as string;
+      const name = text.includes('\\') ? (JSON.parse(text) as string) : text.slice(1, -1);
       if (open.at(-1)?.has(name) === true) return `the field ${text} occurs twice`;
       open.at(-1)?.add(name);
     }

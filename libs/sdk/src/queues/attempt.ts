@@ -6,6 +6,7 @@ import {
   type QueueKeys,
   type Steps,
   transitions,
+  valueOfPayload,
   type Waiting,
 } from '@synod/queues';
 import { type Cancel, SynodError } from '@synod/runtime';
@@ -43,7 +44,7 @@ export class Attempt {
   readonly lease: Lease;
   /** Whether the handler's transaction has committed. */
   isAcknowledged = false;
-  /** JSON of the handler's return value, if the message keeps it. */
+  /** Payload of the handler's return value, if the message keeps it. */
   private result: string | undefined;
   private readonly aborter = new AbortController();
   private ending: Ending | undefined;
@@ -130,7 +131,7 @@ export class Attempt {
     const transaction: Message['transaction'] = (work, options) => this.transaction(work, options);
     const message: Message = {
       id,
-      data: JSON.parse(data),
+      data: valueOfPayload(data),
       group,
       attempt,
       enqueuedAtMs,
@@ -140,7 +141,7 @@ export class Attempt {
     const returned = await handler(guard(this.parts.calls, MESSAGE, message));
     // A handler that forgot to await its transaction must not be acknowledged without it.
     await this.committing;
-    if (!this.isAcknowledged) this.result = resultOf(this.lease.row, returned);
+    if (!this.isAcknowledged) this.result = await resultOf(store, this.lease.row, returned);
   }
 
   private transaction<R>(work: (tx: Transaction) => R | Promise<R>, options?: TransactionOptions): Promise<R> {
@@ -153,14 +154,15 @@ export class Attempt {
   }
 
   private async commit<R>(work: (tx: Transaction) => R | Promise<R>, options?: TransactionOptions): Promise<R> {
-    const { producer, ports, keys } = this.parts;
+    const { store, producer, ports, keys } = this.parts;
     const result = await producer.transaction(ports.outside.guarded(work), options, {
       before: async (tx) => {
         if (!(await perform(tx.buffered, transitions.isHeld(keys, this.lease)))) throw this.lose();
       },
       after: async (tx, returned) => {
+        const kept = await resultOf(store, this.lease.row, returned);
         if (this.ending !== undefined) throw over();
-        await perform(tx.buffered, transitions.acknowledge(keys, this.lease, resultOf(this.lease.row, returned)));
+        await perform(tx.buffered, transitions.acknowledge(keys, this.lease, kept));
       },
     });
     this.isAcknowledged = true;

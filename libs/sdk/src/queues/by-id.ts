@@ -34,7 +34,6 @@ export class ById {
     const found = await this.find(tx, id);
     if (found?.state !== 'waiting' && found?.state !== 'delayed') return false;
     await remove(tx, this.keys, found);
-    tx.delete(this.keys.id(id));
     return true;
   }
 

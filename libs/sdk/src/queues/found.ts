@@ -1,4 +1,4 @@
-import { decodeRow, type QueueKeys, type Row, timeIn, transitions } from '@synod/queues';
+import { decodeRow, type QueueKeys, type Row, timeIn, transitions, valueOfPayload } from '@synod/queues';
 import { perform } from '@synod/store-client';
 import type { Entry } from '../api/key-values';
 import type { MessageState, StoredMessage } from '../api/queues';
@@ -53,9 +53,9 @@ export async function messageOf(now: Snapshot, keys: QueueKeys, found: Found): P
   };
 }
 
-/** Deletes a row that the transaction has read. */
+/** Deletes a row that the transaction has read, and frees its id. */
 export function remove(tx: StoreTransaction, keys: QueueKeys, { entry, row }: Found): Promise<void> {
-  return perform(tx.buffered, transitions.remove(keys, { key: Buffer.from(entry.keyBytes), row }));
+  return perform(tx.buffered, transitions.purge(keys, { key: Buffer.from(entry.keyBytes), row }));
 }
 
 function foundOf(now: Snapshot, keys: QueueKeys, range: Range, entry: Entry): Found {
@@ -74,7 +74,7 @@ function stateOf({ version }: Entry, row: Row | undefined, dueAtMs: number, nowM
 
 function parsed(data: string | undefined): unknown {
   try {
-    return JSON.parse(data ?? '');
+    return valueOfPayload(data ?? '');
   } catch {
     return data;
   }

@@ -59,3 +59,28 @@ it('a list starts no dispatcher for a queue of which only the name is left', asy
   expect(await settle(queues.list())).toEqual([counts]);
   expect(dispatchers.all).toHaveLength(0);
 });
+
+it.each([{}, { state: 'waiting' }, { id: 'a' }] as const)('a purge of %j frees the id', async (choice) => {
+  for (const options of [{ id: 'a' }, { id: 'a', group: 'g' }]) {
+    const { queues, settle } = aQueue();
+    await settle(queues.enqueue('mail', 1, options));
+    expect(await settle(queues.purge('mail', choice))).toBe(1);
+    expect(await settle(queues.enqueue('mail', 2, options))).toEqual({ id: 'a', duplicate: false });
+  }
+});
+
+it('a purge frees the id of a dead letter, but no id whose latest message is done', async () => {
+  const { queues, settle, pass } = aQueue();
+  const worker = queues.work('mail', { attemptsMax: 1 }, ({ data }) => {
+    if (data === 'fails') throw new Error('no');
+  });
+  await settle(queues.enqueue('mail', 'works', { id: 'done' }));
+  for (const id of ['dead', 'replaced']) await settle(queues.enqueue('mail', 'fails', { id }));
+  await pass();
+  await settle(queues.enqueue('mail', 'works', { id: 'replaced', replace: true }));
+  await pass();
+  await settle(worker.close());
+  expect(await settle(queues.purge('mail'))).toBe(2);
+  const again = await settle(Promise.all(['done', 'dead', 'replaced'].map((id) => queues.enqueue('mail', 1, { id }))));
+  expect(again.filter(({ duplicate }) => duplicate).map(({ id }) => id)).toEqual(['done', 'replaced']);
+});

@@ -1,7 +1,8 @@
 import type { Namespace } from '@synod/messages';
-import type { Clock, Random, Timers } from '@synod/runtime';
+import type { Clock, Random, StoreFeature, Timers } from '@synod/runtime';
 import type { BufferedTransaction, Executor } from '@synod/store-client';
 import type { KeyValues } from '../api/key-values';
+import type { CallOptions } from '../api/options';
 import type { Synod } from '../api/synod';
 import type { TransactionOptions } from '../api/transactions';
 import type { OutsideWrites } from '../store/outside-writes';
@@ -15,6 +16,8 @@ export interface Store extends Pick<Synod, 'snapshot'> {
   readonly namespace: Namespace;
   readonly kv: KeyValues;
   readonly executor: Executor;
+  /** See `ShardRouter.require`. */
+  require(feature: StoreFeature, name: string, options: CallOptions): Promise<void>;
   /** Gives a transaction of the executor the calls that an application has. */
   open(buffered: BufferedTransaction): StoreTransaction;
   transaction<T>(work: (tx: StoreTransaction) => Promise<T>, options?: TransactionOptions): Promise<T>;

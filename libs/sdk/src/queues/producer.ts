@@ -5,6 +5,7 @@ import {
   groupTag,
   idTag,
   isInline,
+  isTagged,
   type QueueKeys,
   type Row,
   type StartTime,
@@ -20,15 +21,13 @@ import { checkFunction, checkInteger, checkObject, invalid, wrong } from '../arg
 import type { Calls } from '../calls';
 import { guard } from '../signatures/guard';
 import { TRANSACTION } from '../signatures/signatures';
-import { JsonLosses } from '../store/json-losses';
 import { timeOf } from '../store/time';
 import { checkReadsEnded } from '../store/transactions';
-import { toJson } from '../store/values';
 import { ById } from './by-id';
 import type { ClusterClock } from './cluster-clock';
-import { JsonText } from './json-text';
 import { checkName, ID_BYTES_MAX, keysOf } from './names';
 import { QUEUE_RANGES } from './option-ranges';
+import { payloadOf, requireTags } from './payloads';
 import type { QueuePorts, Store, StoreTransaction } from './ports';
 import { DAY_MS, DELAY_MS_MAX, startTimeOf } from './start-time';
 
@@ -65,7 +64,6 @@ export class Producer {
   private count = 0;
   /** Time of the latest message without a delay. A new reading of the clock must not put the next one before it. */
   private latestMs = 0;
-  private readonly losses = new JsonLosses('enqueue', (text) => this.ports.warn(text));
 
   constructor(
     private readonly store: Store,
@@ -78,6 +76,7 @@ export class Producer {
   async enqueue(queue: string, data: unknown, options: unknown): Promise<Enqueued> {
     const request = this.request(queue, data, options);
     const limits = this.calls.steps(options);
+    if (isTagged(request.data)) await requireTags(this.store, request.data, limits);
     const plan = await this.planAlone(request, limits);
     const call = this.calls.begin(limits());
     const { isDone } = await this.store.executor.commitPlan(
@@ -97,6 +96,7 @@ export class Producer {
     limits: () => CallOptions,
   ): Promise<Enqueued> {
     const request = this.request(queue, data, options);
+    await requireTags(this.store, request.data, limits);
     return { id: request.id ?? request.uid, duplicate: (await this.writeAll(tx, [request], limits)) === 0 };
   }
 
@@ -114,9 +114,12 @@ export class Producer {
       /** End of the last cancel. Cancels run one at a time, because they may share a group. */
       let cancelling: Promise<boolean> | undefined;
       let cancelCount = 0;
+      /** Payload of some message with tags. `enqueue` cannot wait for the version of the store, so the check comes at the end. */
+      let tagged: string | undefined;
       const enqueue = (queue: string, data: unknown, given?: MessageOptions): void => {
         if (deferred === undefined) throw ended();
         const request = this.request(queue, data, given);
+        if (isTagged(request.data)) tagged = request.data;
         const plan = planOf(enqueueOf(request, timeOf(tx.buffered.readTs)), []);
         if (plan === undefined) deferred.push(request);
         else tx.buffered.writeAll(plan.writes);
@@ -143,6 +146,8 @@ export class Producer {
         if (cancelling !== undefined) await cancelling;
         if (frame !== undefined) await frame.after(tx, result);
         while (deferred.length > 0) await this.writeAll(tx, deferred.splice(0), limits);
+        deferred = undefined;
+        if (tagged !== undefined) await requireTags(this.store, tagged, limits);
         return result;
       } finally {
         deferred = undefined;
@@ -203,28 +208,17 @@ export class Producer {
     if (given !== undefined) checkName(given, 'id', ID_BYTES_MAX);
     if (typeof replace !== 'boolean') throw wrong(replace, 'replace', 'true or false');
     if (replace && given === undefined) throw invalid('replace needs the id of the message');
+    if (given === undefined && options['idTtlMs'] !== undefined)
+      throw invalid('idTtlMs drops duplicates only by their id; pass an id, or leave idTtlMs out');
     if (group !== undefined) checkName(group, 'group', ID_BYTES_MAX);
-    const data = dataOf(value, VALUE_BYTES_MAX);
-    if (!(value instanceof JsonText)) this.losses.check(value, data);
+    const data = payloadOf(value, VALUE_BYTES_MAX);
     const { uid, tag: runTag } = this.next();
     if (this.count % WAKE_EVERY === 0) this.dispatch.count(keys, UNLIMITED).catch(() => undefined);
     // A result is awaited through the index of ids.
     const id = given ?? (policy.resultTtlMs === undefined ? undefined : uid);
-    if (id === undefined && options['idTtlMs'] !== undefined)
-      this.calls.warnOnce('a message has idTtlMs but no id, so idTtlMs is ignored and duplicates are not dropped');
     const tag = group !== undefined ? groupTag(group) : id !== undefined ? idTag(id) : runTag;
     return { keys, data, start, policy, id, idTtlMs, replace, group, uid, tag };
   }
-}
-
-/** Converts the data of a message to JSON. Undefined becomes null. */
-export function dataOf(value: unknown, bytesMax: number, name = 'the message'): string {
-  if (typeof value === 'function' || typeof value === 'symbol')
-    throw invalid(`${name} is a ${typeof value}, which JSON cannot represent`);
-  const data = value instanceof JsonText ? value.text : toJson(value ?? null);
-  if (data.length * 3 <= bytesMax || Buffer.byteLength(data) <= bytesMax) return data;
-  const advice = 'store the data elsewhere, and send its key';
-  throw invalid(`${name} has ${Buffer.byteLength(data)} bytes as JSON: at most ${bytesMax}; ${advice}`);
 }
 
 function policyOf({

@@ -1,5 +1,5 @@
 import type { DispatchClient } from '@synod/dispatch';
-import { decodeSettings, QUEUE_BYTES_MAX, QueueKeys } from '@synod/queues';
+import { decodeSettings, QUEUE_BYTES_MAX, QueueKeys, valueOfPayload } from '@synod/queues';
 import { BARE_COUNTS, findQueues, type FoundQueue } from '@synod/store-client';
 import type { CallOptions, MessageOptions } from '../api/options';
 import type {
@@ -170,7 +170,7 @@ class StoredQueues implements Queues {
   async result<T>(queue: string, id: string, options?: CallOptions): Promise<T> {
     const [call, keys] = [this.calls.begin(options), this.keysOf(queue)];
     checkName(id, 'id', ID_BYTES_MAX);
-    return JSON.parse(await awaitResult(this.background.shared, keys, id, call)) as T;
+    return valueOfPayload(await awaitResult(this.background.shared, keys, id, call)) as T;
   }
 
   async configure(queue: string, changes: QueueChanges): Promise<QueueSettings> {

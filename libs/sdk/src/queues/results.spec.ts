@@ -29,7 +29,7 @@ it('a result belongs to the latest message with its id', async () => {
 it('the wait for a result ends with a dead letter, a cancel, its time limit and the connection', async () => {
   const { synod, queues, settle, pass } = aQueue();
   const errorOf = (id: string, options = {}) => queues.result('mail', id, options).catch((error: unknown) => error);
-  queues.work('mail', () => 1n);
+  queues.work('mail', () => new Map());
   await settle(queues.enqueue('mail', 1, { ...KEEP, id: 'no JSON' }));
   expect(String(await settle(errorOf('no JSON')))).toMatch(/is a dead letter.*result cannot be kept/);
   for (const id of ['a', 'b']) await settle(queues.enqueue('mail', 1, { ...KEEP, id, delayMs: 60_000 }));

@@ -5,22 +5,27 @@ import type { CallOptions } from '../api/options';
 import type { Snapshot } from '../api/transactions';
 import { ById, readPlace } from './by-id';
 import { PermanentError } from './handler-errors';
-import { dataOf } from './producer';
+import { payloadOf, requireTags } from './payloads';
+import type { Store } from './ports';
 import type { Shared } from './shared';
 
 /**
- * Returns the JSON of a handler's value; undefined if the message keeps no result.
+ * Returns the payload of a handler's value; undefined if the message keeps no result. A handler without a value has the result null.
  * @throws {PermanentError} if the value cannot be kept, because another attempt would only repeat the handler's side effects
  */
-export function resultOf({ resultTtlMs }: Row, value: unknown): string | undefined {
+export async function resultOf(store: Store, { resultTtlMs }: Row, value: unknown): Promise<string | undefined> {
+  if (resultTtlMs === undefined) return undefined;
   try {
-    return resultTtlMs === undefined ? undefined : dataOf(value, VALUE_BYTES_MAX, 'the result');
+    const payload = payloadOf(value ?? null, VALUE_BYTES_MAX, 'the result');
+    await requireTags(store, payload, () => ({}));
+    return payload;
   } catch (cause) {
+    if (cause instanceof SynodError && cause.kind === 'unavailable') throw cause;
     throw new PermanentError("the handler's result cannot be kept", { cause });
   }
 }
 
-/** Returns the JSON of the result of the latest message with an id; undefined if that message is not done. */
+/** Returns the payload of the result of the latest message with an id; undefined if that message is not done. */
 export function readResult(
   { store }: Shared,
   keys: QueueKeys,
@@ -31,7 +36,7 @@ export function readResult(
 }
 
 /**
- * Waits until the latest message with an id is done, and returns the JSON of its result. Each step of that message changes its place, so a
+ * Waits until the latest message with an id is done, and returns the payload of its result. Each step of that message changes its place, so a
  * watch of one key suffices.
  */
 export async function awaitResult(

@@ -24,7 +24,7 @@ const RESERVED_CRON = 'upgrade synod in this process to run a schedule with the 
 export interface ScheduleRow extends Omit<Schedule, 'queue' | 'overlap'> {
   readonly overlap?: 'skip' | undefined;
   readonly group?: string | undefined;
-  /** Data of each message, as JSON. */
+  /** Payload of each message. */
   readonly data: string;
   /** Id of the last run; only with `overlap`. */
   readonly lastId?: string | undefined;

@@ -7,8 +7,8 @@ import { checkFields, checkObject, checkText, invalid, wrong } from '../argument
 import { timeOf } from '../store/time';
 import { DueTimes } from './due-times';
 import { checkName, ID_BYTES_MAX, keysOf } from './names';
+import { payloadOf, requireTags } from './payloads';
 import type { Store, StoreTransaction } from './ports';
-import { dataOf } from './producer';
 import { decodeSchedule, encodeSchedule, enqueueDue, enqueueRun, isDue, type ScheduleRow } from './scheduler';
 import type { Shared } from './shared';
 
@@ -44,7 +44,7 @@ export function definitionOf(name: unknown, options: unknown, namespace: Namespa
     checkObject(job, 'job');
     checkText(job['program'], 'job.program');
   }
-  const data = dataOf(job === undefined ? options['data'] : { program: job['program'] }, DATA_BYTES_MAX);
+  const data = payloadOf(job === undefined ? (options['data'] ?? null) : { program: job['program'] }, DATA_BYTES_MAX);
   return {
     keys: keysOf(job === undefined ? queue : JOB_QUEUE + name, namespace),
     times,
@@ -71,6 +71,7 @@ export async function saveSchedule(
   definition: Definition,
   limits: () => CallOptions,
 ): Promise<Schedule> {
+  await requireTags(shared.store, definition.row.data, limits);
   for (;;) {
     const saved = await shared.store.transaction((tx) => save(tx, shared, definition, limits), limits());
     if (hasSameTimes(saved, definition.row)) return scheduleOf(saved, definition.keys.queue);

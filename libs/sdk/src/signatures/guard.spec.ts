@@ -118,13 +118,11 @@ it('a call works without the options that it ignores, and warns once', async () 
     await settle(synod.kv.putJson(key, 1, { maxAgeMs: 5 } as never));
     expect(await settle(synod.kv.deleteRange(range))).toBe(1);
     expect(await settle(synod.transaction((tx) => errorOf(tx, 'delete', [key, { timeoutMs: 1 }])))).toBe('');
-    await settle(synod.queues.enqueue('mail', 1, { idTtlMs: 5 }));
   }
   expect(warnings).toEqual([
     'kv.putJson has no option "maxAgeMs", so it is ignored',
     'kv.deleteRange ignores timeoutMs in the range; pass it in the options',
     'tx.delete(key) takes no argument 2, so it is ignored',
-    expect.stringContaining('idTtlMs but no id'),
   ]);
 });
 

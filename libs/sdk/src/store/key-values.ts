@@ -19,7 +19,6 @@ import { checkFields, checkFunction, checkInteger, isOrdinary, wrong } from '../
 import type { Calls } from '../calls';
 import { ENTRIES_OPTIONS } from '../signatures/signatures';
 import { entriesOf, type RowSource } from './entries';
-import type { JsonLosses } from './json-losses';
 import { rangeToDelete, warnOfLimits } from './key-range';
 import { asBytes, asJson, asText, expiresAtOf, expiryOf, keyOf, toJson, valueOf, versionedEntryOf } from './values';
 import { watchOf } from './watch';
@@ -35,7 +34,6 @@ export class StoredKeyValues implements KeyValues {
     private readonly store: StoreClient,
     private readonly calls: Calls,
     private readonly pageRows: number,
-    private readonly losses: JsonLosses,
     private readonly prefix: KeyPrefix,
   ) {}
 
@@ -67,7 +65,6 @@ export class StoredKeyValues implements KeyValues {
 
   async putJson(key: Bytes, value: unknown, options?: WriteOptions): Promise<void> {
     const json = toJson(value);
-    this.losses.check(value, json);
     await this.mutate(
       { kind: 'put', key: keyOf(this.prefix, key), value: valueOf(json), ...expiryIn(options) },
       options,

@@ -19,7 +19,6 @@ import type { Ending } from '../iteration';
 import { guard } from '../signatures/guard';
 import { SNAPSHOT, TRANSACTION_ENTRIES_OPTIONS } from '../signatures/signatures';
 import { entriesOf, type RowSource } from './entries';
-import type { JsonLosses } from './json-losses';
 import { copyOneShot } from './one-shot';
 import { asBytes, asJson, asText, entryOf, expiryOf, keyOf, toJson, valueOf, versionedEntryOf } from './values';
 
@@ -36,7 +35,6 @@ export class Transactions {
     private readonly store: Pick<StoreClient, 'transactions'>,
     private readonly calls: Calls,
     private readonly pageRows: number,
-    private readonly losses: JsonLosses,
     private readonly prefix: KeyPrefix,
   ) {}
 
@@ -71,7 +69,7 @@ export class Transactions {
   }
 
   open(buffered: BufferedTransaction): OpenTransaction {
-    return new OpenTransaction(buffered, this.calls, this.pageRows, this.losses, this.prefix);
+    return new OpenTransaction(buffered, this.calls, this.pageRows, this.prefix);
   }
 
   private async commit<T>(
@@ -107,7 +105,6 @@ export class OpenTransaction implements StoreTransaction {
     readonly buffered: BufferedTransaction,
     readonly calls: Calls,
     private readonly pageRows: number,
-    private readonly losses: JsonLosses,
     private readonly prefix: KeyPrefix,
   ) {}
 
@@ -117,7 +114,7 @@ export class OpenTransaction implements StoreTransaction {
 
   within(prefix: KeyPrefix): StoreTransaction {
     if (prefix === this.prefix) return this;
-    return new OpenTransaction(this.buffered, this.calls, this.pageRows, this.losses, prefix);
+    return new OpenTransaction(this.buffered, this.calls, this.pageRows, prefix);
   }
 
   get(key: Bytes, options?: ReadOptions): Promise<string | undefined> {
@@ -156,9 +153,7 @@ export class OpenTransaction implements StoreTransaction {
   }
 
   putJson(key: Bytes, value: unknown, options?: unknown): void {
-    const json = toJson(value);
-    this.losses.check(value, json);
-    this.write(key, json, options);
+    this.write(key, toJson(value), options);
   }
 
   delete(key: Bytes): void {

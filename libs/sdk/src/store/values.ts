@@ -10,6 +10,7 @@ import {
   VALUE_BYTES_MAX,
 } from '@synod/messages';
 import { LOGICAL_BITS } from '@synod/metadata';
+import { lossIn, stringifyPlain } from '@synod/records';
 import { SynodError } from '@synod/runtime';
 import type { Entry, KeyValue } from '../api/key-values';
 import { bytesOf, invalid, wrong } from '../arguments';
@@ -30,19 +31,12 @@ export function valueOf(value: unknown, name = 'the value'): Buffer {
 }
 
 /**
- * Converts a value to JSON.
- * @throws {SynodError} `invalid-argument` if JSON cannot represent the value
+ * Converts a value to JSON. A field that is undefined counts as missing, as in a record.
+ * @throws {SynodError} `invalid-argument` for a value that would not come back as it is
  */
 export function toJson(value: unknown): string {
-  let text: string | undefined;
-  try {
-    text = JSON.stringify(value);
-  } catch (error) {
-    throw invalid(`JSON cannot represent the value: ${error instanceof Error ? error.message : String(error)}`);
-  }
-  if ((text as string | undefined) === undefined)
-    throw invalid('JSON cannot represent the value; delete the key instead');
-  return text;
+  if (value === undefined) throw invalid('the value is undefined, which JSON lacks: write null, or delete the key');
+  return stringifyPlain(value, 'the value');
 }
 
 /**
@@ -59,15 +53,19 @@ export function asText(key: Buffer, value: Buffer): string {
 
 /**
  * Parses a stored value as JSON.
- * @throws {SynodError} `failed-precondition` if the value is not JSON
+ * @throws {SynodError} `failed-precondition` if the value is not JSON, or if parsing would change it
  */
 export function asJson<T>(key: Buffer, value: Buffer): T {
   const text = asText(key, value);
+  let parsed: T;
   try {
-    return JSON.parse(text) as T;
+    parsed = JSON.parse(text) as T;
   } catch (error) {
     throw unreadable(key, `JSON: ${(error as Error).message}`);
   }
+  const loss = lossIn(text);
+  if (loss === undefined) return parsed;
+  throw unreadable(key, `JSON that JavaScript reads exactly: ${loss}; read its text with get`, 'inexact-value');
 }
 
 export function asBytes(_key: Buffer, value: Buffer): Buffer {
@@ -110,6 +108,8 @@ function ownCopy(bytes: Buffer): Buffer {
   return copy;
 }
 
-function unreadable(key: Buffer, wanted: string): SynodError {
-  return new SynodError('failed-precondition', `the value of ${JSON.stringify(key.toString())} is not ${wanted}`);
+function unreadable(key: Buffer, wanted: string, reason?: 'inexact-value'): SynodError {
+  return new SynodError('failed-precondition', `the value of ${JSON.stringify(key.toString())} is not ${wanted}`, {
+    ...(reason && { reason }),
+  });
 }

@@ -22,7 +22,7 @@ export const QUEUE_MUTANTS: readonly Mutant[] = [
     area: 'queues',
     breaks: 'The effect and the acknowledgement are one commit.',
     file: `${QUEUES}/attempt.ts`,
-    find: '        await perform(tx.buffered, transitions.acknowledge(keys, this.lease, resultOf(this.lease.row, returned)));\n      },\n    });\n    this.isAcknowledged = true;',
+    find: '        await perform(tx.buffered, transitions.acknowledge(keys, this.lease, kept));\n      },\n    });\n    this.isAcknowledged = true;',
     replace: '      },\n    });',
   },
   {
@@ -164,7 +164,7 @@ export const QUEUE_MUTANTS: readonly Mutant[] = [
     area: 'queues',
     breaks: "The handler's transaction writes the result.",
     file: `${QUEUES}/attempt.ts`,
-    find: 'this.lease, resultOf(this.lease.row, returned))',
+    find: 'this.lease, kept)',
     replace: 'this.lease)',
   },
 ];

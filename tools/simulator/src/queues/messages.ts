@@ -180,6 +180,8 @@ export class Messages implements Workload<Application> {
     const messages = waiting.kind === 'yes' ? waiting.value : [];
     const message = messages[app.random.below(messages.length + 1)];
     if (message === undefined) return;
+    // A purge frees a chosen id, so the repeat of its enqueue may add the message again, at the end of its group.
+    for (const id of this.sentWithId.get(message.id) ?? []) this.moved.add(id);
     const purged = await app.call((options) => queues.purge(QUEUE, { id: message.id, ...options }));
     if (purged.kind === 'yes' && purged.value === 0) return;
     for (const id of this.sharingId(message)) this.excused.add(id);

@@ -11,6 +11,7 @@
 //   expire        running               the same, if its worker is silent
 //   revive        dead                  waiting or held
 //   remove        waiting, held, dead   gone
+//   purge         waiting, held, dead   gone, and its id is free
 //
 // A transition that returns false has found another state, and has written nothing. All its keys have one hash tag, but for the settings
 // and the index of ids.
@@ -107,7 +108,7 @@ export function release({ key, value }: Lease, waiting: Waiting): Steps<boolean>
   return swap(key, value, waiting.value);
 }
 
-/** @param result JSON to keep, unless a later message has taken over the id */
+/** @param result payload to keep, unless a later message has taken over the id */
 export function* acknowledge(keys: QueueKeys, held: Lease, result?: string): Steps<boolean> {
   const { row } = held;
   if (!(yield* isHeld(keys, held))) return false;
@@ -145,6 +146,12 @@ export function* remove(keys: QueueKeys, { key, row }: Pick<Seen, 'key' | 'row'>
   if (row.group !== undefined && key.indexOf(keys.due) === 0) yield* passTurn(keys, row.group, row.turn);
 }
 
+/** Removes a row, and frees its id unless a later message has taken that over. The caller's transaction must have read the row. */
+export function* purge(keys: QueueKeys, seen: Pick<Seen, 'key' | 'row'>): Steps {
+  if (seen.row !== undefined && (yield* ownsId(keys, seen.row))) yield erase(keys.id(seen.row.id));
+  yield* remove(keys, seen);
+}
+
 export function* removeIfUnchanged(keys: QueueKeys, seen: Seen): Steps<boolean> {
   if ((yield* unchangedValue(seen)) === undefined) return false;
   yield* remove(keys, seen);
@@ -164,6 +171,13 @@ export function* isHeld(keys: QueueKeys, { key, row, value }: Lease): Steps<bool
   // The next step needs the place, which thus costs no round trip of its own.
   const [stored] = yield* row.indexed ? read(key, keys.place(row.id)) : read(key);
   return stored?.value?.equals(value) === true;
+}
+
+/** Reports whether a message is the one for which the queue remembers its id. */
+function* ownsId(keys: QueueKeys, row: Row): Steps<boolean> {
+  if (row.indexed) return (yield* placeOf(keys, row))?.name === row.name;
+  // An id that a producer has made up begins the name, and is not remembered. Old data: release 0.2.1 indexed no id.
+  return !row.name.startsWith(`${row.id}{`) && (yield* readText(keys.id(row.id))) === '';
 }
 
 function* unchangedValue({ key, version }: Seen): Steps<Buffer | undefined> {

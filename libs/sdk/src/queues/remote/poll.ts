@@ -1,5 +1,5 @@
 import { HOLD_MS_MAX, type Offers } from '@synod/messages';
-import { leaseOf, type QueueKeys, transitions, type Waiting } from '@synod/queues';
+import { jsonOfPayload, leaseOf, type QueueKeys, transitions, type Waiting } from '@synod/queues';
 import { type Call, callWithin, type Cancel, onAbort, pause } from '@synod/runtime';
 import { type BufferedTransaction, perform } from '@synod/store-client';
 import { missingData } from '../attempt';
@@ -29,7 +29,7 @@ export interface TakeOptions {
 
 export interface TakenMessage {
   readonly id: string;
-  /** Data as JSON. */
+  /** Data as JSON with the tags of records. */
   readonly data: string;
   readonly receipt: string;
   readonly attempt: number;
@@ -98,12 +98,13 @@ export class Poll {
       const lease = leaseOf(waiting, this.worker + (this.leaseCount++).toString(36), settings.leaseMs);
       if (!(await perform(tx, transitions.lease(keys, waiting, lease)))) continue;
       const { id, name, group, attempts: attempt, enqueuedAtMs } = lease.row;
-      const data = lease.row.data ?? (await tx.get(keys.data(name)))?.toString();
-      if (data === undefined) {
+      const payload = lease.row.data ?? (await tx.get(keys.data(name)))?.toString();
+      if (payload === undefined) {
         const failure = failureOf(lease.row, missingData(keys, name), settings, this.shared.ports.random);
         await perform(tx, transitions.fail(keys, lease, failure));
         continue;
       }
+      const data = jsonOfPayload(payload);
       const receipt = receiptOf(keys, lease, settings);
       taken.push({ id, data, receipt, attempt, enqueuedAtMs, ...(group !== undefined && { group }) });
       bytes += HEADER_BYTES + Buffer.byteLength(data);

@@ -1,15 +1,15 @@
 import { Namespace } from '@synod/messages';
-import { type Failure, type QueueKeys, type Settings, transitions } from '@synod/queues';
+import { type Failure, jsonOfPayload, type QueueKeys, type Settings, transitions } from '@synod/queues';
 import { callWithin, onAbort, SynodError } from '@synod/runtime';
 import { perform } from '@synod/store-client';
 import type { CallOptions, MessageOptions } from '../../api/options';
 import type { Enqueued, QueueChanges } from '../../api/queues';
 import { ById } from '../by-id';
 import { changeOf, changeSettings } from '../configuration';
-import type { JsonText } from '../json-text';
 import { checkName, ID_BYTES_MAX, keysOf } from '../names';
+import { type JsonText, requireTags } from '../payloads';
 import type { StoreTransaction } from '../ports';
-import { awaitResult, readResult, resultOf } from '../results';
+import { awaitResult, readResult } from '../results';
 import { failureOf } from '../retries';
 import type { Shared } from '../shared';
 import { Attendance } from './attendance';
@@ -91,10 +91,18 @@ export class RemoteQueues {
     await perform(buffered, transitions.extend(lease));
   }
 
-  async acknowledge({ buffered }: StoreTransaction, queue: string, receipt: string, result?: JsonText): Promise<void> {
+  async acknowledge(
+    { buffered }: StoreTransaction,
+    queue: string,
+    receipt: string,
+    result: JsonText | undefined,
+    limits: Limits,
+  ): Promise<void> {
     const keys = this.keysOf(queue);
     const { lease } = await readLease(buffered, keys, receipt);
-    await perform(buffered, transitions.acknowledge(keys, lease, resultOf(lease.row, result)));
+    const kept = lease.row.resultTtlMs === undefined ? undefined : (result?.payload ?? 'null');
+    await requireTags(this.shared.store, kept, limits);
+    await perform(buffered, transitions.acknowledge(keys, lease, kept));
   }
 
   /** Ends an attempt as if its handler had thrown `error`. Returns what has become of the message. */
@@ -106,8 +114,30 @@ export class RemoteQueues {
     return failure.kind;
   }
 
-  /** Returns the JSON of a result; undefined if the message is not done within `waitMs`. Throws as `Queues.result` does. */
+  /** Returns a result as JSON with tags; undefined if the message is not done within `waitMs`. Throws as `Queues.result` does. */
   async result(queue: string, id: string, waitMs: number, limits: Limits): Promise<string | undefined> {
+    const payload = await this.payloadOfResult(queue, id, waitMs, limits);
+    return payload && jsonOfPayload(payload);
+  }
+
+  /** Changes the settings and the pause of a queue in one step. */
+  async configure(
+    queue: string,
+    changes: QueueChanges,
+    paused: boolean | undefined,
+    limits: Limits,
+  ): Promise<Settings> {
+    const change = changeOf(changes);
+    const withPause = (old: Settings): Settings => ({ ...change(old), paused: paused ?? old.paused });
+    return changeSettings(this.shared, this.keysOf(queue), withPause, limits);
+  }
+
+  private async payloadOfResult(
+    queue: string,
+    id: string,
+    waitMs: number,
+    limits: Limits,
+  ): Promise<string | undefined> {
     const { shared, closing } = this;
     const { clock } = shared.ports;
     const keys = this.keysOf(queue);
@@ -128,18 +158,6 @@ export class RemoteQueues {
     } finally {
       for (const cancel of cancels) cancel();
     }
-  }
-
-  /** Changes the settings and the pause of a queue in one step. */
-  async configure(
-    queue: string,
-    changes: QueueChanges,
-    paused: boolean | undefined,
-    limits: Limits,
-  ): Promise<Settings> {
-    const change = changeOf(changes);
-    const withPause = (old: Settings): Settings => ({ ...change(old), paused: paused ?? old.paused });
-    return changeSettings(this.shared, this.keysOf(queue), withPause, limits);
   }
 
   private keysOf(queue: string): QueueKeys {
