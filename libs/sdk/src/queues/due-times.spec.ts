@@ -25,6 +25,15 @@ describe('the due times of a schedule', () => {
     expect(next(cron, 'Europe/Berlin', `2027-${after}Z`, expected.length)).toEqual(expected);
   });
 
+  // Nuuk skips 23:00 to midnight at 01:00 UTC on 28 March 2027.
+  it.each([
+    ['30 23 * * *', '2027-03-27T12:00Z', ['03-28T01:00', '03-29T00:30']],
+    ['0 23 27 3 *', '2026-07-01T00:00Z', ['03-28T01:00']],
+    ['30 * * * *', '2027-03-28T00:00Z', ['03-28T00:30', '03-28T01:30']],
+  ])('of "%s" follow the same rules in a gap that ends on the next day', (cron, after, expected) => {
+    expect(next(cron, 'America/Nuuk', after, expected.length)).toEqual(expected);
+  });
+
   it.each([
     ['0 3 * * *', '2027-01-01T03:00:00Z', '2027-01-01T03:00:59Z', '2027-01-01T03:00:00Z'],
     ['0 3 * * *', '2027-01-01T03:00:00Z', '2027-01-01T20:00:00Z', '2027-01-01T03:00:00Z'],
