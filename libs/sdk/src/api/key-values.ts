@@ -134,14 +134,17 @@ export interface KeyValues {
   getBytes(key: Bytes, options?: GetOptions): Promise<Uint8Array | undefined>;
   /**
    * Returns a value that was stored with `putJson`; undefined if the key does not exist.
-   * @throws {SynodError} `failed-precondition` if the value is not JSON
+   * @throws {SynodError} `failed-precondition` if the value is not JSON, has a number that would be rounded, or has a field twice
    */
   getJson<T = unknown>(key: Bytes, options?: GetOptions): Promise<T | undefined>;
   /** Returns a value with its version and its deadline; undefined if the key does not exist. */
   getEntry(key: Bytes, options?: GetOptions): Promise<Entry | undefined>;
   /** Stores a value. If the call fails with `outcome-unknown`, it is safe to call it again. */
   put(key: Bytes, value: Bytes, options?: WriteOptions): Promise<void>;
-  /** Stores a value as JSON. */
+  /**
+   * Stores a value as JSON. A field that is undefined counts as missing.
+   * @throws {SynodError} `invalid-argument` for a value that JSON would change, such as a promise, a `Date`, a `Map` or `NaN`
+   */
   putJson(key: Bytes, value: unknown, options?: WriteOptions): Promise<void>;
   /** Deletes a key. Does nothing if the key does not exist. */
   delete(key: Bytes, options?: CallOptions): Promise<void>;

@@ -31,7 +31,7 @@ export interface MessageOptions extends StartOptions {
   readonly backoffMs?: number | undefined;
   /** Id against duplicates, of at most 200 bytes. While the queue remembers an id, it drops further messages with that id. */
   readonly id?: string | undefined;
-  /** Time for which the queue remembers `id` after the delay, whatever becomes of the message; one day by default. */
+  /** Time for which the queue remembers `id` after the delay, unless the message is cancelled or purged; one day by default. Needs `id`. */
   readonly idTtlMs?: number | undefined;
   /**
    * Whether the message takes the place of a waiting or delayed one with its `id`. It is never dropped as a duplicate: if the earlier message

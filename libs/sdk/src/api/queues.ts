@@ -195,7 +195,7 @@ export interface QueueMetrics {
 
 /**
  * Durable queues in the sharded store. A handler runs at least once for each message, and its `transaction` commits at most once. A name is
- * any text of 1 to 100 bytes, and `data` any JSON of at most 1 MiB.
+ * any text of 1 to 100 bytes, and `data` at most 1 MiB of JSON values, Dates, bigints and bytes, as in a record. So is a result.
  * @example
  * ```ts
  * await synod.queues.enqueue('mail', { to: 'ada' });
@@ -209,7 +209,10 @@ export interface QueueMetrics {
  * ```
  */
 export interface Queues {
-  /** Adds a message. After `outcome-unknown`, the call is safe to repeat if the message has an `id`, and no `replace`. */
+  /**
+   * Adds a message. After `outcome-unknown`, the call is safe to repeat if the message has an `id`, and no `replace`.
+   * @throws {SynodError} `invalid-argument` for data that would not arrive as it is, such as a promise, a `Map` or `undefined`
+   */
   enqueue(queue: string, data: unknown, options?: MessageOptions & CallOptions): Promise<Enqueued>;
   /**
    * Returns the latest message with an id; undefined if it is done or gone. For an id that the enqueue was given, the cost does not depend
@@ -257,7 +260,7 @@ export interface Queues {
   ): Promise<StoredMessage<T>[]>;
   /** Enqueues the dead letters again, or those with one id, with no attempts counted. Returns their number. */
   retry(queue: string, options?: Omit<Selection, 'state'>): Promise<number>;
-  /** Deletes messages; by default all but the running ones, which cannot be selected. Returns their number. */
+  /** Deletes messages, and frees their ids; by default all but the running ones, which cannot be selected. Returns their number. */
   purge(queue: string, options?: Selection): Promise<number>;
   /** Deletes the kept results of finished messages, before their time is over. Returns their number. */
   purgeResults(queue: string, options?: CallOptions): Promise<number>;

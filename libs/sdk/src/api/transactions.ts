@@ -55,6 +55,7 @@ export interface Transaction extends Snapshot {
   getEntry(key: Bytes, options?: ReadOptions): Promise<Entry | undefined>;
   /** Buffers a write, which takes effect when the transaction commits. */
   put(key: Bytes, value: Bytes, options?: ExpiryOptions): void;
+  /** Buffers a write of JSON. Refuses the values that `KeyValues.putJson` refuses. */
   putJson(key: Bytes, value: unknown, options?: ExpiryOptions): void;
   /** Deletes a key when the transaction commits. */
   delete(key: Bytes): void;
