@@ -1,4 +1,4 @@
-import { isDate, isMap, isSet, isUint8Array } from 'node:util/types';
+import { isDate, isUint8Array } from 'node:util/types';
 import { SynodError } from '@synod/runtime';
 import { describe } from './field-error';
 
@@ -21,6 +21,7 @@ function adviceFor(value: unknown): string {
   if (typeof (value as Partial<PromiseLike<unknown>>).then === 'function') return 'await it';
   if (isDate(value)) return 'write date.toISOString(), or use a collection';
   if (isUint8Array(value)) return 'write base64, or use a collection';
-  if (isMap(value)) return 'write Object.fromEntries(map) or [...map]';
-  return isSet(value) ? 'write [...set]' : 'copy its data into a plain object, or convert it to a string';
+  const tag = (value as { readonly [Symbol.toStringTag]?: unknown })[Symbol.toStringTag];
+  if (tag === 'Map') return 'write Object.fromEntries(map) or [...map]';
+  return tag === 'Set' ? 'write [...set]' : 'copy its data into a plain object, or convert it to a string';
 }
