@@ -12,6 +12,9 @@ import { until } from './release.mjs';
 
 /** Time until the schedule `soon` is due. The recorder ends before that time, and the test begins after it. */
 const SOON_MS = 20 * 60_000;
+
+/** Stack that the dead letter keeps. The real one would name the recorder's folder. */
+const STACK = 'Error: no such address\n    at sendMail (mail.js:7:9)';
 const HOUR_MS = 3_600_000;
 
 /**
@@ -30,7 +33,7 @@ export async function writeQueues(release, { queues }) {
   await queues.enqueue('mail', 'succeeds', { id: 'done', ...(hasResults && { resultTtlMs: 24 * HOUR_MS }) });
   await enqueue('dead', 'fails', { id: 'dead' });
   const worker = queues.work('mail', { attemptsMax: 1, onError() {} }, ({ data }) => {
-    if (data === 'fails') throw new Error('no such address');
+    if (data === 'fails') throw Object.assign(new Error('no such address'), { stack: STACK });
     return 'sent';
   });
   await until('a dead letter', async () => {
