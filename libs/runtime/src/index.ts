@@ -46,6 +46,7 @@ export {
   type Tracer,
 } from './telemetry/tracer';
 export { ERROR_REASONS, NodeRemoved, SynodError, type ErrorKind, type ErrorReason } from './errors';
+export { type Warn, type WarningName, WARNINGS } from './warnings';
 export { isTooLarge, tooLarge } from './too-large';
 export { failureOfRead, mayResend } from './requests/retry';
 export { Ticker, untilNextTick } from './time/ticker';
@@ -88,6 +89,7 @@ export { FolderInUse, lockFolder, lockHolder, type FolderLock, type LockHolder }
 
 // Functions that all implementations of an interface share.
 export { compareBytes, prefixEnd, successor } from './bytes/byte-order';
+export { isNear } from './spelling';
 export { partitionPoint } from './partition-point';
 export { crc32 } from './bytes/crc32';
 export { decodeText, markedEncoding } from './bytes/text';

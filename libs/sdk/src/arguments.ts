@@ -1,5 +1,5 @@
 import { isUint8Array } from 'node:util/types';
-import { SynodError } from '@synod/runtime';
+import { isNear, SynodError } from '@synod/runtime';
 
 // Checks of the arguments that an application passes. Types protect only callers that use TypeScript. Each function throws a `SynodError`
 // of kind `invalid-argument` that contains `name`.
@@ -87,15 +87,6 @@ export function checkSpelling(options: Readonly<Record<string, unknown>>, names:
 /** Returns a name without case, separators, unit and plural. */
 function stemOf(name: string): string {
   return name.toLowerCase().replace(/[_-]|(ms|us|millis|milliseconds|secs?|seconds|(?<!s)s)$/g, '');
-}
-
-/** Reports whether two stems are equal. Long stems may differ in one letter, or in the order of two letters. */
-function isNear(known: string, given: string): boolean {
-  if (known.length < 6 || known === given) return known === given;
-  let at = 0;
-  while (known[at] === given[at]) at++;
-  const [a, b] = [known.slice(at), given.slice(at)];
-  return a.slice(1) === b || a === b.slice(1) || a.slice(1) === b.slice(1) || `${a[1]}${a[0]}${a.slice(2)}` === b;
 }
 
 export function invalid(message: string): SynodError {
