@@ -17,21 +17,21 @@ export interface Served {
 
 /**
  * Returns the addresses of a member and of the initial members, with the certificates for them.
- * @param warnings list to which warnings are added
+ * @param notes list to which notes are added
  * @throws {UsageError} if an address is not allowed
  */
-export function addressesOf(read: Read, dataDir: string, warnings: string[]) {
+export function addressesOf(read: Read, dataDir: string, notes: string[]) {
   if (read.values.certsDir !== undefined) refusePlaintext(read);
-  const clients = readClients(read, dataDir, warnings);
-  const { peers, initialMembers } = readPeers(read, dataDir, warnings);
+  const clients = readClients(read, dataDir, notes);
+  const { peers, initialMembers } = readPeers(read, dataDir, notes);
   return {
     clients,
     peers,
     /** Certificates for connections to other members; undefined if they are those of the peer port. */
     peerDialTls: peerDialFilesOf(read, peers.tls),
     /** Listeners for the HTTP requests of clients. If there are any, the listeners of `clients` serve only gRPC. */
-    clientHttp: readClientHttp(read, clients, warnings),
-    http: readHttp(read, clients, warnings),
+    clientHttp: readClientHttp(read, clients, notes),
+    http: readHttp(read, clients, notes),
     initialMembers,
   };
 }
@@ -55,11 +55,11 @@ function refusePlaintext({ values, sources }: Read): void {
   }
 }
 
-function readClients(read: Read, dataDir: string, warnings: string[]): Served {
+function readClients(read: Read, dataDir: string, notes: string[]): Served {
   const { values, sources } = read;
   const tls = tlsFilesOf(read, 'client', dataDir);
   const flag = sources.listen ?? '--listen';
-  const { listeners } = readListeners(read, values.listen, { flag, certFlag: '--cert-file', tls }, warnings);
+  const { listeners } = readListeners(read, values.listen, { flag, certFlag: '--cert-file', tls }, notes);
   const advertised = values.advertise ?? values.listen;
   const wildcard = advertised.find(({ address }) => isWildcard(address));
   if (wildcard !== undefined) {
@@ -75,16 +75,12 @@ function readClients(read: Read, dataDir: string, warnings: string[]): Served {
   };
 }
 
-function readPeers(
-  read: Read,
-  dataDir: string,
-  warnings: string[],
-): { peers: Served; initialMembers: InitialMember[] } {
+function readPeers(read: Read, dataDir: string, notes: string[]): { peers: Served; initialMembers: InitialMember[] } {
   const { values, sources } = read;
   const { nodeId, peerListen } = values;
   const tls = tlsFilesOf(read, 'peer', dataDir);
   const flag = sources.peerListen ?? '--peer-listen';
-  const { listeners } = readListeners(read, peerListen, { flag, certFlag: '--peer-cert-file', tls }, warnings);
+  const { listeners } = readListeners(read, peerListen, { flag, certFlag: '--peer-cert-file', tls }, notes);
   const advertised = values.peerAdvertise?.[0];
   if ((values.peerAdvertise?.length ?? 0) > 1) {
     throw new UsageError(
@@ -126,20 +122,20 @@ function readPeers(
   };
 }
 
-function readClientHttp(read: Read, { tls }: Served, warnings: string[]): readonly Listener[] {
+function readClientHttp(read: Read, { tls }: Served, notes: string[]): readonly Listener[] {
   const { listenClientHttpUrls: endpoints = [] } = read.values;
   const flag = read.sources.listenClientHttpUrls ?? '--listen-client-http-urls';
-  return readListeners(read, endpoints, { flag, certFlag: '--cert-file', tls }, warnings).listeners;
+  return readListeners(read, endpoints, { flag, certFlag: '--cert-file', tls }, notes).listeners;
 }
 
 /** Returns the additional listeners for metrics and health. The client port serves the same pages. */
-function readHttp(read: Read, clients: Served, warnings: string[]): readonly Listener[] {
+function readHttp(read: Read, clients: Served, notes: string[]): readonly Listener[] {
   const { values, sources } = read;
   const flag = sources.httpListen ?? '--http-listen';
   // Outside a secure cluster, these listeners use plain HTTP unless the URL says https, because most health probes have no client certificate.
   return (values.httpListen ?? []).flatMap((endpoint) => {
     const tls = endpoint.scheme === 'https' || values.certsDir !== undefined ? clients.tls : undefined;
-    return readListeners(read, [endpoint], { flag, certFlag: '--cert-file', tls }, warnings).listeners;
+    return readListeners(read, [endpoint], { flag, certFlag: '--cert-file', tls }, notes).listeners;
   });
 }
 
@@ -147,11 +143,11 @@ function readListeners(
   { values }: Read,
   endpoints: readonly Endpoint[],
   { flag, certFlag, tls }: { flag: string; certFlag: string; tls: TlsFiles | undefined },
-  warnings: string[],
+  notes: string[],
 ): { readonly listeners: readonly Listener[] } {
   const { insecureListen } = values;
   const found = listenersOf(endpoints, { flag, certFlag, hasCertificate: tls !== undefined, insecureListen });
-  warnings.push(...found.warnings);
+  notes.push(...found.notes);
   return found;
 }
 

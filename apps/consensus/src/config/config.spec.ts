@@ -40,13 +40,13 @@ describe('without settings', () => {
       initialMembers: [{ nodeId: 'default', address: '127.0.0.1:2380' }],
       times: { heartbeatUs: 100_000, electionTimeoutUs: 1_000_000 },
       limits: { requestBytesMax: 1_572_864, txnOperationsMax: 128 },
-      warnings: [],
+      notes: [],
     });
   });
 });
 
 describe("etcd's own flags", () => {
-  it("etcd's flags are accepted as in its clustering guide, with a warning for each address that other machines reach", () => {
+  it("etcd's flags are accepted as in its clustering guide, with a note for each address that other machines reach", () => {
     const config = read(GUIDE);
     expect(config).toMatchObject({
       nodeId: 'infra_1',
@@ -66,7 +66,7 @@ describe("etcd's own flags", () => {
       '10.0.1.11:2380',
       '10.0.1.12:2380',
     ]);
-    expect(config.warnings).toEqual([
+    expect(config.notes).toEqual([
       '--listen-client-urls http://10.0.1.11:2379 is reachable from other machines and has no TLS',
       '--listen-peer-urls http://10.0.1.11:2380 is reachable from other machines and has no TLS',
     ]);
@@ -75,13 +75,13 @@ describe("etcd's own flags", () => {
   it.each([
     [2, 0],
     [4, 1],
-  ])('an even number of members, %i, causes a warning', (count, spare) => {
+  ])('an even number of members, %i, causes a note', (count, spare) => {
     const members = ['default', 'b', 'c', 'd']
       .slice(0, count)
       .map((name, index) => `${name}=http://127.0.0.1:${2380 + index}`);
     const config = read(['--initial-cluster', members.join()]);
     expect(config.initialMembers).toHaveLength(count);
-    expect(config.warnings).toEqual([
+    expect(config.notes).toEqual([
       `--initial-cluster: of ${count} members ${spare} may fail, as with ${count - 1} members, but every write waits for one more member`,
     ]);
   });
@@ -174,7 +174,7 @@ describe("etcd's own flags", () => {
     expect(read(flags)).toMatchObject({
       jsonGateway: false,
       httpAccess: { hosts: new Set(['localhost', 'db']), origins: new Set(['*']) },
-      warnings: [],
+      notes: [],
     });
   });
 
@@ -186,7 +186,7 @@ describe("etcd's own flags", () => {
   });
 
   it('flags set whether the leader answers reads under a lease, and the clock drift that the lease allows for', () => {
-    expect(read([])).toMatchObject({ leases: undefined, warnings: [] });
+    expect(read([])).toMatchObject({ leases: undefined, notes: [] });
     expect(read(['--lease-reads']).leases).toEqual({ maxClockDriftPpm: 100_000 });
     expect(read(['--lease-reads', '--max-clock-drift-ppm=500']).leases).toEqual({ maxClockDriftPpm: 500 });
     expect(() => read(['--max-clock-drift-ppm=1000000'])).toThrow('--max-clock-drift-ppm');
@@ -194,11 +194,11 @@ describe("etcd's own flags", () => {
 
   it('a flag turns the checks of membership changes off', () => {
     expect(read([]).strictReconfigCheck).toBe(true);
-    expect(read(['--strict-reconfig-check=false'])).toMatchObject({ strictReconfigCheck: false, warnings: [] });
+    expect(read(['--strict-reconfig-check=false'])).toMatchObject({ strictReconfigCheck: false, notes: [] });
   });
 
   it('flags set the history and the amount of data that are kept', () => {
-    expect(read([])).toMatchObject({ retention: undefined, quotaBytes: 2 * 2 ** 30, warnings: [] });
+    expect(read([])).toMatchObject({ retention: undefined, quotaBytes: 2 * 2 ** 30, notes: [] });
     expect(read(['--auto-compaction-retention', '1h30m']).retention).toEqual({
       mode: 'periodic',
       periodUs: 5_400_000_000,
@@ -216,12 +216,13 @@ describe("etcd's own flags", () => {
     expect(read(['--quota-backend-bytes=8589934592']).quotaBytes).toBe(8_589_934_592);
   });
 
-  it('an unknown ETCD_ variable causes a warning, and an unsupported one that affects safety an error', () => {
-    expect(read([], { ETCD_PORT: 'tcp://10.0.0.1:2379' }).warnings).toEqual([
+  it('an unknown ETCD_ variable causes a note, and an unsupported one that affects safety an error', () => {
+    expect(() => read([], { ETCD_CLIENT_CERT_AUHT: 'true' })).toThrow('did you mean ETCD_CLIENT_CERT_AUTH?');
+    expect(read([], { ETCD_PORT: 'tcp://10.0.0.1:2379' }).notes).toEqual([
       'ETCD_PORT is not a setting of consensus; ignored',
     ]);
     expect(errorOf([], { ETCD_DISCOVERY: 'x' })).toMatch(/^ETCD_DISCOVERY "x": there is no discovery/);
-    expect(read([], { ETCD_AUTO_TLS: 'false', ETCD_CERT_FILE: '' }).warnings).toEqual([]);
+    expect(read([], { ETCD_AUTO_TLS: 'false', ETCD_CERT_FILE: '' }).notes).toEqual([]);
   });
 });
 
@@ -248,7 +249,6 @@ describe("etcd's configuration file", () => {
       peer-transport-security: { cert-file: p.pem, key-file: p.key, client-cert-auth: false }
       log-outputs: [stderr]
       proxy: 'off'
-      colour: red
     `);
     const config = read(['--config-file', name, '--name=other'], { ETCD_DATA_DIR: '/elsewhere' });
     expect(config).toMatchObject({
@@ -260,16 +260,22 @@ describe("etcd's configuration file", () => {
       peers: { tls: { identity: { cert: { path: 'p.pem' } } } },
     });
     expect(config.clients.listeners.map(({ address }) => address)).toEqual(['127.0.0.1:1', '127.0.0.1:2']);
-    expect(config.warnings).toContain(`"colour" in ${name}:14 is not a setting of consensus; ignored`);
     expect(read([], { ETCD_CONFIG_FILE: name }).nodeId).toBe('infra0');
+  });
+
+  it('must not have an unknown key', () => {
+    const name = file('client-transport-security: { client-cert-auht: true }');
+    expect(errorOf(['--config-file', name])).toMatch(
+      /client-cert-auht" in .*:1 is not a setting of consensus; correct it/,
+    );
   });
 
   it('restricts the names in certificates with lists', () => {
     const security = (rule: string): string => `{ cert-file: c, key-file: k, trusted-ca-file: a, ${rule} }`;
     const names = (client: string, peer: string): unknown[] => {
       const text = `client-transport-security: ${security(client)}\npeer-transport-security: ${security(peer)}`;
-      const { clients, peers, warnings } = read(['--config-file', file(text)]);
-      return [clients.tls?.requiredName, peers.tls?.requiredName, ...warnings];
+      const { clients, peers, notes } = read(['--config-file', file(text)]);
+      return [clients.tls?.requiredName, peers.tls?.requiredName, ...notes];
     };
     expect(names('allowed-cn: [a, b]', 'allowed-hostname: [c]')).toEqual([
       { kind: 'common-name', name: 'a', alternatives: ['b'] },
@@ -292,7 +298,7 @@ describe("etcd's configuration file", () => {
     expect(read(['--config-file', name])).toMatchObject({
       initialCorruptCheck: true,
       watchProgressUs: 5_000_000,
-      warnings: [
+      notes: [
         `${name}:4: socket-options.reuse-port has no effect here; ignored`,
         `${name}:5: experimental-snapshot-catch-up-entries has no effect here; ignored`,
       ],
@@ -327,7 +333,7 @@ describe('TLS', () => {
     });
     expect(config.peers.advertised).toEqual([{ scheme: 'https', address: '127.0.0.1:2380' }]);
     const abroad = ['--listen-client-urls=https://0.0.0.0:2379', '--advertise-client-urls=https://db1:2379'];
-    expect(read([...CERTS, ...abroad]).warnings).toEqual([]);
+    expect(read([...CERTS, ...abroad]).notes).toEqual([]);
   });
 
   it("etcd's rules for certificates apply to clients or members", () => {
@@ -367,8 +373,14 @@ describe('TLS', () => {
     });
   });
 
-  it('a listener with an http URL does not use TLS, and a warning says so', () => {
-    expect(read([...CERTS, '--listen-client-urls', 'http://127.0.0.1:1']).warnings).toEqual([
+  it('an http URL for other machines is refused beside a certificate, unless it is meant', () => {
+    const flags = [...CERTS, '--listen-client-urls', 'http://10.0.0.1:1'];
+    expect(errorOf(flags)).toContain('write https://, or add --insecure-listen');
+    expect(read([...flags, '--insecure-listen']).clients.listeners).toMatchObject([{ tls: false }]);
+  });
+
+  it('a listener with an http URL does not use TLS, and a note says so', () => {
+    expect(read([...CERTS, '--listen-client-urls', 'http://127.0.0.1:1']).notes).toEqual([
       '--listen-client-urls http://127.0.0.1:1 does not use TLS, and ignores --cert-file',
     ]);
   });
@@ -487,7 +499,7 @@ describe('--certs-dir', () => {
   });
 
   it('every port has TLS, and certificates identify users', () => {
-    const { clients, peers, http, clientCertAuth, warnings } = read([
+    const { clients, peers, http, clientCertAuth, notes } = read([
       ...SECURE,
       '--listen',
       '10.0.0.1:1',
@@ -500,7 +512,7 @@ describe('--certs-dir', () => {
       { node, port: 'client' },
       { node, port: 'peer' },
     ]);
-    expect([clientCertAuth, warnings]).toEqual([true, []]);
+    expect([clientCertAuth, notes]).toEqual([true, []]);
   });
 
   it.each([

@@ -38,8 +38,10 @@ export function readConfig(given: ConfigSources) {
   const { sources, unknownKeys } = sourcesOf(given);
   const read = readSettings('consensus', 'a member of the coordination service (etcd v3 API)', SETTINGS, sources);
   const { values } = read;
-  const warnings = [
-    ...unknownKeys.map((key) => `${key} is not a setting of consensus; ignored`),
+  // A misspelt `client-cert-auth` would leave the port open.
+  if (unknownKeys.length > 0)
+    throw new UsageError(`${unknownKeys[0]} is not a setting of consensus; correct it, or remove it`);
+  const notes = [
     ...unknownVariables(SETTINGS, sources.env, 'ETCD_').map((name) => `${name} is not a setting of consensus; ignored`),
     ...withoutEffect(read),
   ];
@@ -47,13 +49,13 @@ export function readConfig(given: ConfigSources) {
   const shards = initialShardsOf(String(values.shards));
   if (shards === undefined) throw new UsageError(`--shards ${values.shards}: must be ${SHARDS_WANTED}`);
   const dataDir = values.dataDir ?? `${values.nodeId}.etcd`;
-  const addresses = addressesOf(read, dataDir, warnings);
+  const addresses = addressesOf(read, dataDir, notes);
   const { initialMembers } = addresses;
   const joins = values.initialClusterState === 'existing';
   if (!joins && initialMembers.length % 2 === 0) {
     const name = read.sources.initialCluster ?? '--initial-cluster';
     const spare = initialMembers.length / 2 - 1;
-    warnings.push(
+    notes.push(
       `${name}: of ${initialMembers.length} members ${spare} may fail, as with ${initialMembers.length - 1} members, but every write waits for one more member`,
     );
   }
@@ -110,8 +112,8 @@ export function readConfig(given: ConfigSources) {
     certsDir: values.certsDir,
     shards,
     foundingStorageNodes: values.foundingStorageNodes,
-    /** Warnings about the settings. The caller must log them. */
-    warnings,
+    /** Notes about the settings. The caller must log them. */
+    notes,
   };
 }
 
@@ -185,7 +187,7 @@ function logFormatOf({ values: { logger, logFormat } }: Read): LogFormat {
   return logFormat === 'json' && logger === 'capnslog' ? 'zap' : logger;
 }
 
-/** Returns one warning for each setting and feature gate that the member ignores. */
+/** Returns one note for each setting and feature gate that the member ignores. */
 function withoutEffect({ values, sources }: Read): string[] {
   const sourceOf: Readonly<Partial<Record<string, string>>> = sources;
   const gates = GATES_WITHOUT_EFFECT.filter((gate) => values.featureGates?.has(gate));

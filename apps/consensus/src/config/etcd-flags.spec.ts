@@ -31,10 +31,10 @@ const NEW_IN_3_6 = `feature-gates log-format discovery-token discovery-endpoints
   warning-unary-request-duration experimental-warning-unary-request-duration watch-progress-notify-interval`;
 const FLAGS = [FLAGS_OF_3_4, NEW_IN_3_5, NEW_IN_3_6].flatMap((text) => text.split(/\s+/));
 
-/** Returns the error or the warnings that settings cause. */
+/** Returns the error or the notes that settings cause. */
 function complaints(argv: readonly string[], env: Record<string, string> = {}): readonly string[] {
   try {
-    return read(argv, env).warnings;
+    return read(argv, env).notes;
   } catch (error) {
     return [(error as Error).message];
   }
@@ -49,7 +49,7 @@ describe('flags of etcd', () => {
     expect(found.filter((text) => /unknown argument|is not a setting/.test(text))).toEqual([]);
   });
 
-  it('without a meaning here cause one warning each', () => {
+  it('without a meaning here cause one note each', () => {
     expect(
       complaints(['--max-wals', '5', '--pre-vote', '--host-whitelist=*', '--max-wals=6', '--memory-mlock']),
     ).toEqual([
@@ -69,7 +69,7 @@ describe('flags of etcd', () => {
     [['--watch-progress-notify-interval=5s'], 5_000_000],
     [['--experimental-watch-progress-notify-interval=1ms'], 100_000],
   ])('%j sets the interval of progress notifications to %s µs', (argv, watchProgressUs) => {
-    expect(read(argv)).toMatchObject({ watchProgressUs, warnings: [] });
+    expect(read(argv)).toMatchObject({ watchProgressUs, notes: [] });
   });
 
   it.each([
@@ -107,10 +107,10 @@ describe('feature gates', () => {
     ['--experimental-compact-hash-check-enabled --corrupt-check-time=5s', false, 5],
     ['--corrupt-check-time=300', false, 1],
   ])('%s: initial check %s, comparisons every %i s', (flags, initialCorruptCheck, seconds) => {
-    expect(read(flags.split(' '))).toMatchObject({ initialCorruptCheck, stateCheckUs: seconds * 1e6, warnings: [] });
+    expect(read(flags.split(' '))).toMatchObject({ initialCorruptCheck, stateCheckUs: seconds * 1e6, notes: [] });
   });
 
-  it('without a meaning here cause one warning each', () => {
+  it('without a meaning here cause one note each', () => {
     expect(
       complaints([], { ETCD_FEATURE_GATES: 'SetMemberLocalAddr=true, LeaseCheckpoint=1,LeaseCheckpoint=t' }),
     ).toEqual([

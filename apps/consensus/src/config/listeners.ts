@@ -20,26 +20,30 @@ export interface ListenRules {
 /**
  * Converts endpoints to listeners, with or without TLS.
  * - An `https://` endpoint uses TLS and needs a certificate.
- * - An `http://` endpoint does not use TLS. If other machines can reach it, the log gets a warning.
+ * - An `http://` endpoint does not use TLS. If there is a certificate, it must be a loopback address.
  * - An endpoint without a scheme uses TLS if there is a certificate. Otherwise it must be a loopback address.
- * @returns the listeners, and the warnings to log
+ * @returns the listeners, and the notes to log
  * @throws {UsageError} if an endpoint is not allowed; the message names the setting
  */
 export function listenersOf(
   endpoints: readonly Endpoint[],
   { flag, certFlag, hasCertificate, insecureListen }: ListenRules,
-): { readonly listeners: readonly Listener[]; readonly warnings: readonly string[] } {
-  const warnings: string[] = [];
+): { readonly listeners: readonly Listener[]; readonly notes: readonly string[] } {
+  const notes: string[] = [];
   const listeners = endpoints.map((endpoint): Listener => {
     const { scheme, address } = endpoint;
     const tls = scheme === undefined ? hasCertificate : scheme === 'https';
     const named = `${flag} ${formatUrl(endpoint)}`;
     if (tls && !hasCertificate) throw new UsageError(`${named}: https needs ${certFlag} and its key`);
-    if (scheme === 'http' && hasCertificate) warnings.push(`${named} does not use TLS, and ignores ${certFlag}`);
+    if (scheme === 'http' && hasCertificate && !insecureListen && !isLoopback(parseAddress(address)))
+      throw new UsageError(
+        `${named} would serve other machines without ${certFlag}; write https://, or add --insecure-listen`,
+      );
+    if (scheme === 'http' && hasCertificate) notes.push(`${named} does not use TLS, and ignores ${certFlag}`);
     else if (scheme === 'http' && !isLoopback(parseAddress(address)))
-      warnings.push(`${named} is reachable from other machines and has no TLS`);
-    else if (!tls) warnings.push(...checkPlaintext({ [flag]: address }, insecureListen));
+      notes.push(`${named} is reachable from other machines and has no TLS`);
+    else if (!tls) notes.push(...checkPlaintext({ [flag]: address }, insecureListen));
     return { address, tls };
   });
-  return { listeners, warnings };
+  return { listeners, notes };
 }

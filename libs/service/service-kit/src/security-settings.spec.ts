@@ -11,21 +11,21 @@ const read = (settings: Partial<SecuritySettings>) =>
   });
 
 it('a node on loopback needs no certificates', () => {
-  expect(read({})).toEqual({ tls: {}, warnings: [] });
+  expect(read({})).toEqual({ tls: {}, notes: [] });
 });
 
 it.each([
   ['listen', '--listen'],
   ['peerListen', '--peer-listen'],
   ['httpListen', '--http-listen'],
-])('%s off loopback needs --certs-dir, or --insecure-listen with a warning', (name, flag) => {
+])('%s off loopback needs --certs-dir, or --insecure-listen with a note', (name, flag) => {
   const open = { [name]: '0.0.0.0:1' };
   expect(() => read(open)).toThrow(new RegExp(`^${flag} 0.0.0.0:1 is reachable .*--certs-dir.*--insecure-listen`));
   expect(() => read({ ...open, consensusCaFile: 'ca.pem' })).toThrow('has no TLS');
-  expect(read({ ...open, insecureListen: true }).warnings).toEqual([expect.stringContaining(`${flag} 0.0.0.0:1`)]);
+  expect(read({ ...open, insecureListen: true }).notes).toEqual([expect.stringContaining(`${flag} 0.0.0.0:1`)]);
   expect(read({ ...open, certsDir: 'certs', advertise: 'm1:1', peerAdvertise: 'm1:2' })).toMatchObject({
     tls: { clients: { cluster: { port: 'client' } }, peers: { cluster: { port: 'peer' } } },
-    warnings: [],
+    notes: [],
   });
 });
 

@@ -21,18 +21,18 @@ export interface SecuritySettings {
 }
 
 /**
- * Returns the certificate files of a node, and the warnings to log.
+ * Returns the certificate files of a node, and the notes to log.
  * @throws {UsageError} if settings conflict, or if an unprotected port would be exposed without `--insecure-listen`
  */
 export function readSecurity(
   role: NodeRole,
   config: SecuritySettings,
-): { readonly tls: NodeTlsFiles; readonly warnings: readonly string[] } {
+): { readonly tls: NodeTlsFiles; readonly notes: readonly string[] } {
   const { certsDir, nodeId, listen, peerListen, httpListen, insecureListen } = config;
   const calls = consensusTlsFiles(config);
   if (certsDir === undefined) {
     const addresses = { '--listen': listen, '--peer-listen': peerListen, '--http-listen': httpListen };
-    return { tls: { calls }, warnings: checkPlaintext(addresses, insecureListen) };
+    return { tls: { calls }, notes: checkPlaintext(addresses, insecureListen) };
   }
   if (insecureListen) throw conflictWithCertsDir('--insecure-listen');
   if (calls !== undefined) throw conflictWithCertsDir('--consensus-ca-file');
@@ -47,7 +47,7 @@ export function readSecurity(
   }
   const clients = nodeTlsFiles(certsDir, { role, nodeId }, 'client');
   const peers = peerListen === undefined ? undefined : nodeTlsFiles(certsDir, { role, nodeId }, 'peer');
-  return { tls: { clients, peers, calls: clients }, warnings: [] };
+  return { tls: { clients, peers, calls: clients }, notes: [] };
 }
 
 /** Returns the error for a setting that is not allowed in a secure cluster. */
@@ -56,7 +56,7 @@ export function conflictWithCertsDir(setting: string): UsageError {
 }
 
 /**
- * Checks the addresses on which a service listens without TLS. Returns a warning for each address that other machines can reach.
+ * Checks the addresses on which a service listens without TLS. Returns a note for each address that other machines can reach.
  * @param addresses listen addresses, keyed by flag name (such as `--listen`)
  * @throws {UsageError} if other machines can reach an address and `insecureListen` is false
  */

@@ -1,4 +1,6 @@
+import { isNear } from '@synod/runtime';
 import type { z } from 'zod';
+import { UsageError } from './usage-error';
 
 /** Alternative name for a setting, accepted for compatibility with another program such as etcd. */
 export interface Alias {
@@ -75,7 +77,13 @@ export function unknownVariables(
   prefix: string,
 ): string[] {
   const known = new Set(namesOf(settings).flatMap(({ variables }) => variables));
-  return Object.keys(env).filter((name) => name.startsWith(prefix) && env[name] !== '' && !known.has(name));
+  const unknown = Object.keys(env).filter((name) => name.startsWith(prefix) && env[name] !== '' && !known.has(name));
+  // Other programs use the prefix too, as Kubernetes does for a service's ports. So only a slip of the pen is refused.
+  for (const name of unknown) {
+    const meant = [...known].find((each) => isNear(each.slice(prefix.length), name.slice(prefix.length)));
+    if (meant !== undefined) throw new UsageError(`${name} is not a setting; did you mean ${meant}?`);
+  }
+  return unknown;
 }
 
 /** Returns the flag for a setting: `peerListen` becomes `--peer-listen`. */

@@ -6,7 +6,7 @@ import { etcd } from './schemas';
 const WITH_EFFECT = ['InitialCorruptCheck', 'CompactHashCheck'] as const;
 export type FeatureGate = (typeof WITH_EFFECT)[number];
 
-/** Feature gates of etcd that cause a warning and nothing else. None of them restricts access or protects data. */
+/** Feature gates of etcd that cause a line in the log and nothing else. None of them restricts access or protects data. */
 export const GATES_WITHOUT_EFFECT = [
   'AllBeta',
   'LeaseCheckpoint',

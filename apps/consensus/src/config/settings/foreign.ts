@@ -24,7 +24,7 @@ const GRADUATED = [
   'warningUnaryRequestDuration',
 ];
 
-/** Settings of etcd that cause a warning and nothing else. None of them restricts access or protects data. */
+/** Settings of etcd that cause a line in the log and nothing else. None of them restricts access or protects data. */
 export const WITHOUT_EFFECT: readonly string[] = [
   // Raft and its files.
   ...['initialElectionTickAdvance', 'maxSnapshots', 'maxWals', 'preVote', 'raftReadTimeout', 'raftWriteTimeout'],

@@ -10,7 +10,7 @@ import { TLS_SETTINGS } from './tls';
 
 /**
  * Settings of the consensus service, with every flag of etcd 3.4 to 3.6. A flag of etcd that restricts access or protects data takes effect
- * or ends the start. Any other takes effect or causes one warning.
+ * or ends the start. Any other takes effect or causes one line in the log.
  */
 export const SETTINGS = {
   ...MEMBER_SETTINGS,

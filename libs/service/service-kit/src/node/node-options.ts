@@ -21,8 +21,8 @@ export interface NodeConfig {
   readonly dataDir: string;
   /** Value of `--host`. */
   readonly host?: string | undefined;
-  /** Warnings about the settings, for the log. */
-  readonly warnings: readonly string[];
+  /** Notes about the settings, for the log. */
+  readonly notes: readonly string[];
 }
 
 /** Description of a node, for `openNode`. */

@@ -33,7 +33,7 @@ beforeEach(async () => {
 afterEach(() => rmSync(root, { recursive: true }));
 
 function optionsOf(change: Partial<Parameters<typeof commonOptions>[0]> = {}): NodeOptions {
-  const config = { nodeId: 'n1', dataDir, logLevel: 'info', warnings: [], tls: {}, ...addresses, ...change };
+  const config = { nodeId: 'n1', dataDir, logLevel: 'info', notes: [], tls: {}, ...addresses, ...change };
   return { ...OWNER, ...commonOptions(config) };
 }
 
@@ -166,7 +166,7 @@ describe('a node leaves the disk untouched', () => {
 
   it.each(['listen', 'peerListen', 'httpListen'] as const)('if the port of %s is in use', async (name) => {
     const { address, servers } = await listenAt(addresses[name], () => createServer());
-    const message = await refusal(optionsOf({ warnings: ['a warning'] }));
+    const message = await refusal(optionsOf({ notes: ['a note'] }));
     for (const server of servers) server.close();
     expect(message).toContain(`cannot listen on ${addresses[name]}: port ${address.port} is in use`);
     expect(await held()).toEqual([]);

@@ -52,7 +52,7 @@ function startTelemetry(context: ServiceContext, options: NodeOptions, shutdown:
   const identity = { service: options.service, node: options.config.nodeId };
   const { level, format, outputs = context.output } = options.log;
   const log = new ServiceLog(identity, level, outputs, format);
-  for (const warning of options.config.warnings) log.warn(warning);
+  for (const note of options.config.notes) log.info(note);
   shutdown.add('process', hostNames.logTo(log));
   const metrics = new Metrics(identity);
   const tracer = nodeTracer(identity, log, metrics);
