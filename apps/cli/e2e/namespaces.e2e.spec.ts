@@ -206,6 +206,24 @@ it('the doctor finds a role that got a whole namespace, and keys that a right to
   await root.coordination.delete('synod:store/note');
 });
 
+it('a role gets its rights in the namespace of SYNOD_NAMESPACE, and a revocation without effect changes nothing', async () => {
+  const env = { SYNOD_NAMESPACE: 'staging' };
+  const added = await cluster.printed('role add clerk --collection orders --read a --read ab', 0, env);
+  expect(added).toContain('collection "orders" in the namespace staging');
+  expect(await cluster.printed('role revoke clerk --collection orders --read ab', 1, env)).toContain(
+    'nothing was revoked',
+  );
+  expect(await cluster.printed('role grant clerk --read a', 0, env)).toBe(added);
+
+  await cluster.printed('role add auditor --read-collection orders', 0, env);
+  await cluster.printed('user add cleo --role clerk --role auditor --no-password');
+  expect(await cluster.printed('user revoke cleo auditor', 1)).toContain('through the role clerk');
+  await cluster.printed('user revoke cleo auditor --keep-shared');
+  await cluster.printed('user revoke cleo clerk');
+  for (const line of ['backup save all', 'backup follow all', 'backup restore all', 'snapshot save all'])
+    expect(await cluster.printed(line, 2, env)).toContain('holds all namespaces');
+});
+
 it('a user without a right to any collection cannot list them', async () => {
   await cluster.printed('user add nina --no-password');
   await cluster.printed('certs add user nina');

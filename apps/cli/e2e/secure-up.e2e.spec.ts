@@ -71,6 +71,7 @@ afterAll(async () => {
 describe('synod up --secure', () => {
   it('an existing cluster keeps its data, and clients with the wrong TLS settings learn why they fail', async () => {
     await run('kv', 'put', 'old', 'kept', '--endpoints', place.endpoint);
+    expect(await run('role', 'add', 'early', '--endpoints', place.endpoint)).toContain('only in a secure cluster');
     await certs('create');
     expect(await synod('kv get old')).toContain('does not use TLS');
     await stop();

@@ -123,10 +123,10 @@ class JsonCommands {
     await this.json('mr watch', `${skipping} --json`);
     await this.json('mr skipped', `${skipping} --json`);
     await this.json('mr show', `${jobId} --json`);
-    await this.run('role add', 'reader');
-    await this.run('role grant', 'reader --read a --write a --jobs');
-    await this.run('user add', 'ada --no-password');
-    await this.run('user grant', 'ada reader');
+    await this.run('role add', 'reader --allow-open-cluster');
+    await this.run('role grant', 'reader --read a --write a --jobs --allow-open-cluster');
+    await this.run('user add', 'ada --no-password --allow-open-cluster');
+    await this.run('user grant', 'ada reader --allow-open-cluster');
     await Promise.all([this.runPipeline(), this.runOnNamespace(), this.trace()]);
     await this.json('status', '--check --json');
     const views = ['status', 'shards', 'node list', 'moves list', 'settings', 'upgrade status', 'doctor'];

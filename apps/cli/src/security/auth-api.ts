@@ -3,7 +3,8 @@ import { serviceDefinition } from '@synod/messages';
 import type { EtcdCoordination } from '@synod/metadata';
 import { statusOf } from '@synod/rpc';
 import { SynodError } from '@synod/runtime';
-import { type EndpointOptions, withClient } from '../session';
+import type { Command } from 'commander';
+import { type EndpointOptions, type Target, withClient, withEndpoints } from '../session';
 import { SYNOD } from '../terminal';
 
 /** Methods of etcd's API for users and roles. */
@@ -22,19 +23,41 @@ const EXPLANATIONS = new Map([
   ['etcdserver: permission denied', 'permission denied: managing users and roles needs the role root'],
 ]);
 
+/** Options of a command that changes users or roles. */
+export interface ChangeOptions extends EndpointOptions {
+  readonly allowOpenCluster?: boolean;
+}
+
+/** Adds the options of a command that changes users or roles. */
+export function withChangeOptions(command: Command): Command {
+  return withEndpoints(command).option(
+    '--allow-open-cluster',
+    'prepare users and roles in a cluster that is not secure yet',
+  );
+}
+
 /**
- * Runs `work`, which reads or changes users and roles. Replaces etcd's error messages with clearer ones. Prints a warning if the cluster is
- * not secure.
+ * Like `administer`, for a change.
+ * @throws {SynodError} `failed-precondition` if the cluster is not secure, because everybody would keep all rights there
  */
-export function administer<T>(options: EndpointOptions, work: (auth: EtcdCoordination) => Promise<T>): Promise<T> {
-  return withClient(options, async ({ etcd: coordination }, { certsDir }) => {
-    if (certsDir === undefined) {
-      process.stderr.write(
-        `warning: the store and jobs check users only in a secure cluster; see "${SYNOD} up --help"\n`,
-      );
-    }
+export function changeUsers<T>(options: ChangeOptions, work: (auth: EtcdCoordination) => Promise<T>): Promise<T> {
+  return administer(options, (auth, { certsDir }) => {
+    if (certsDir !== undefined || options.allowOpenCluster === true) return work(auth);
+    throw new SynodError(
+      'failed-precondition',
+      `the store and jobs check users only in a secure cluster; start it with "${SYNOD} up --secure" or --certs-dir, or add --allow-open-cluster to prepare users for later`,
+    );
+  });
+}
+
+/** Runs `work`, which reads or changes users and roles. Replaces etcd's error messages with clearer ones. */
+export function administer<T>(
+  options: EndpointOptions,
+  work: (auth: EtcdCoordination, target: Target) => Promise<T>,
+): Promise<T> {
+  return withClient(options, async ({ etcd: coordination }, target) => {
     try {
-      return await work(coordination);
+      return await work(coordination, target);
     } catch (error) {
       const explanation = EXPLANATIONS.get(statusOf(error)?.details ?? '');
       if (explanation === undefined || !(error instanceof SynodError)) throw error;

@@ -4,9 +4,10 @@ import {
   describePermission,
   describeRole,
   granting,
-  keptRights,
+  inNamespace,
   permissionsIn,
   revoking,
+  revokingAll,
   type RightOptions,
 } from './role-rights';
 
@@ -119,13 +120,50 @@ it('the text about a role shows how far each right reaches', () => {
   expect(describeRole('app', [])).toBe('The role app now has no rights.\n');
 });
 
-it('a revocation warns if a wider right still gives the same', () => {
+describe('a revocation', () => {
   const held = [
-    { read: ['a'], write: ['a/b', 'b'] },
+    { read: ['a', 'a/'], write: ['a/', 'a/b', 'b'] },
     { coordination: true, write: [''] },
   ].flatMap(permissionsIn);
-  expect(keptRights(held, [both])).toEqual([
-    'the role may still read store prefix "a/", because it may read store prefix "a"',
-  ]);
-  expect(keptRights(held, [write])).toEqual([]);
+
+  it.each([[both], [read], permissionsIn({ read: ['a/secret'] })])(
+    'fails if a wider right still gives the same',
+    (right) => {
+      expect(() => revokingAll(held, [right])).toThrow(
+        /could still read store prefix "a\/.*because it may read store prefix "a"/,
+      );
+    },
+  );
+
+  it('passes if the wider right goes too, or is for another use or another store', () => {
+    expect(revokingAll(held, permissionsIn({ read: ['a', 'a/'] }))).toHaveLength(2);
+    expect(revokingAll(held, [write])).toEqual([read]);
+  });
+
+  it.each([{ collection: ['c'] }, { queue: ['q'] }, { read: ['k'] }])(
+    'of %j fails while the role has all of the namespace, or of the store',
+    (part) => {
+      const named = permissionsIn({ ...part, namespace: 'shop' });
+      for (const wide of [{ namespace: 'shop' }, { read: [''] }])
+        expect(() => revokingAll([...named, ...permissionsIn(wide)], named)).toThrow('nothing was revoked');
+    },
+  );
+});
+
+describe('SYNOD_NAMESPACE', () => {
+  const given = (options: RightOptions): string[] =>
+    permissionsIn(inNamespace(options, 'staging')).map(describePermission);
+
+  it.each(['read', 'write', 'queue', 'collection', 'readCollection'])('narrows the option %s', (name) => {
+    expect(given({ [name]: ['x'] })).toEqual([expect.stringMatching(/ in the namespace staging$/)]);
+  });
+
+  it('gives no right by itself, and yields to --namespace', () => {
+    expect([given({}), given({ jobs: true })]).toEqual([[], ['run jobs']]);
+    expect(given({ readCollection: ['c'], namespace: 'shop' })).toEqual(['read collection "c" in the namespace shop']);
+  });
+
+  it('is refused if it is empty', () => {
+    expect(() => inNamespace({ read: [''] }, '')).toThrow('SYNOD_NAMESPACE');
+  });
 });

@@ -37,6 +37,17 @@ const USES = { READ: 'read', WRITE: 'write', READWRITE: 'read and write' };
 /** A single zero byte. When used as both the key and the range end, it selects all keys in etcd's API. */
 const ALL = Buffer.alloc(1);
 
+/**
+ * Applies SYNOD_NAMESPACE to the keys, collections and queues that the options name. The variable alone names no right, so
+ * `role add guest` never gives a whole namespace.
+ */
+export function inNamespace(options: RightOptions, variable: string | undefined): RightOptions {
+  const { read, write, queue, collection, readCollection, namespace } = options;
+  const namesData = (read ?? write ?? queue ?? collection ?? readCollection) !== undefined;
+  if (namespace !== undefined || variable === undefined || !namesData) return options;
+  return { ...options, namespace: Namespace.of(variable, 'SYNOD_NAMESPACE').name };
+}
+
 /** Converts the command-line options to permissions, one for each key range. */
 export function permissionsIn(options: RightOptions): EtcdPermission[] {
   const { queue = [], collection = [], readCollection = [], coordination, jobs, operate } = options;
@@ -110,6 +121,26 @@ export function revoking(held: readonly EtcdPermission[], removed: EtcdPermissio
   );
 }
 
+/**
+ * Returns the changes that revoke several permissions.
+ * @throws {SynodError} `failed-precondition` if a wider permission would still give one of them; otherwise as `revoking`
+ */
+export function revokingAll(held: readonly EtcdPermission[], removed: readonly EtcdPermission[]): PermissionChange[] {
+  // A role has one permission for each range, and a revocation changes only that one.
+  const remaining = held.flatMap((permission) => {
+    const named = removed.find((each) => typeOfRange([permission], each) !== undefined);
+    const after = named === undefined ? permission : revoking(held, named);
+    return 'permType' in after ? [after] : [];
+  });
+  const [kept] = keptRights(remaining, removed);
+  if (kept === undefined) return removed.map((permission) => revoking(held, permission));
+  throw new SynodError(
+    'failed-precondition',
+    `nothing was revoked: the role could still ${describePermission(kept.right)}, because it may ${describePermission(kept.through)}; ` +
+      'revoke that right too, and grant the parts that the role needs',
+  );
+}
+
 /** Reports whether a permission allows all that another one does. */
 export function includes(wide: EtcdPermission, narrow: EtcdPermission): boolean {
   if (rightOf(wide)?.kind !== rightOf(narrow)?.kind) return false;
@@ -125,13 +156,15 @@ function endOf({ key, rangeEnd }: EtcdPermission): Buffer | undefined {
   return rangeEnd.equals(ALL) ? undefined : rangeEnd;
 }
 
-/** Returns a warning for each revoked right that a wider one still gives. */
-export function keptRights(held: readonly EtcdPermission[], revoked: readonly EtcdPermission[]): string[] {
+/** Returns each revoked right that a held permission still gives, with that permission. */
+export function keptRights(
+  held: readonly EtcdPermission[],
+  revoked: readonly EtcdPermission[],
+): { right: EtcdPermission; through: EtcdPermission }[] {
   return revoked.flatMap((removed) =>
-    held.flatMap((wide) => {
-      const kept = removed.permType === 'READWRITE' ? { ...removed, permType: wide.permType } : removed;
-      if (!includes(wide, kept)) return [];
-      return `the role may still ${describePermission(kept)}, because it may ${describePermission(wide)}`;
+    held.flatMap((through) => {
+      const right = removed.permType === 'READWRITE' ? { ...removed, permType: through.permType } : removed;
+      return includes(through, right) ? [{ right, through }] : [];
     }),
   );
 }

@@ -4,31 +4,34 @@ import { Command } from 'commander';
 import type { EtcdCoordination } from '@synod/metadata';
 import { table } from '../format';
 import { type EndpointOptions, namespaceName, withEndpoints } from '../session';
-import { colorsOf, warn } from '../terminal';
-import { administer, AUTH, readRoles, ROOT } from './auth-api';
+import { colorsOf } from '../terminal';
+import { administer, AUTH, type ChangeOptions, changeUsers, readRoles, ROOT, withChangeOptions } from './auth-api';
 import { repeated } from './repeated';
 import {
   describePermission,
   describeRole,
   granting,
-  keptRights,
+  inNamespace,
   type PermissionChange,
   permissionsIn,
-  revoking,
+  revokingAll,
   type RightOptions,
 } from './role-rights';
 
-type RoleOptions = EndpointOptions & RightOptions;
+type RoleOptions = ChangeOptions & RightOptions;
 
 export function roleCommand(): Command {
   const role = new Command('role').description(
     'Define roles: which keys their users may use, and whether they may run jobs.',
   );
   const command = (usage: string, description: string): Command =>
-    withEndpoints(role.command(usage)).description(description);
+    withChangeOptions(role.command(usage)).description(description);
   withRights(command('add <role>', 'Add a role with the given rights.')).action(add);
   command('remove <role>', 'Remove a role, also from its users.').action(remove);
-  command('list', 'Show the roles and their rights.').option('--json', 'one JSON object for each role').action(list);
+  withEndpoints(role.command('list'))
+    .description('Show the roles and their rights.')
+    .option('--json', 'one JSON object for each role')
+    .action(list);
   withRights(command('grant <role>', 'Add rights to a role.')).action(grant);
   withRights(command('revoke <role>', 'Take rights from a role.')).action(revoke);
   return role;
@@ -48,8 +51,8 @@ function withRights(command: Command): Command {
     .option('--coordination', 'apply --read and --write to coordination keys and lock names instead')
     .option(
       '--namespace <name>',
-      'use all of a namespace, or with the options above only those parts of it',
-      oneNamespace,
+      'use all of a namespace, or with the options above only those parts of it (default for parts: SYNOD_NAMESPACE)',
+      namespaceName,
     )
     .option('--jobs', "run jobs, and so any code, on the workers; see and cancel one's own jobs")
     .option(
@@ -58,48 +61,40 @@ function withRights(command: Command): Command {
     );
 }
 
-/** The parser would keep only the last of two names, and apply all rights to that one. */
-function oneNamespace(name: string, earlier: string | undefined): string {
-  if (earlier !== undefined && earlier !== name)
-    throw new UsageError('--namespace is given twice; use one command for each namespace');
-  return namespaceName(name);
+function namedPermissions(options: RightOptions): EtcdPermission[] {
+  return permissionsIn(inNamespace(options, process.env['SYNOD_NAMESPACE']));
 }
 
 async function add(name: string, options: RoleOptions): Promise<void> {
-  const permissions = permissionsIn(options);
+  const permissions = namedPermissions(options);
   if (permissions.length > 0) checkNotRoot(name);
-  await administer(options, async (auth) => {
+  await changeUsers(options, async (auth) => {
     await auth.write(AUTH.RoleAdd, { name });
     await apply(auth, name, permissions);
   });
 }
 
-async function remove(role: string, options: EndpointOptions): Promise<void> {
-  await administer(options, (auth) => auth.write(AUTH.RoleDelete, { role }));
+async function remove(role: string, options: ChangeOptions): Promise<void> {
+  await changeUsers(options, (auth) => auth.write(AUTH.RoleDelete, { role }));
 }
 
-async function grant(role: string, options: RoleOptions): Promise<void> {
-  await change(role, options, granting);
+function grant(role: string, options: RoleOptions): Promise<void> {
+  return change(role, options, (held, named) => named.map((permission) => granting(held, permission)));
 }
 
-async function revoke(role: string, options: RoleOptions): Promise<void> {
-  const held = await change(role, options, revoking);
-  for (const text of keptRights(held, permissionsIn(options))) warn(text);
+function revoke(role: string, options: RoleOptions): Promise<void> {
+  return change(role, options, revokingAll);
 }
 
-/**
- * Grants or revokes rights. Validates all changes before applying any, so that a mistyped prefix causes no partial update.
- * @returns the permissions of the role afterwards
- */
-async function change(role: string, options: RoleOptions, changeOf: typeof granting): Promise<EtcdPermission[]> {
-  const named = permissionsIn(options);
+/** Grants or revokes rights. Validates all changes before applying any, so that a mistyped prefix causes no partial update. */
+async function change(role: string, options: RoleOptions, changesOf: typeof revokingAll): Promise<void> {
+  const named = namedPermissions(options);
   if (named.length === 0)
     throw new UsageError('name a right: --read, --write, --collection, --queue, --namespace, --jobs or --operate');
   checkNotRoot(role);
-  return administer(options, async (auth) => {
+  await changeUsers(options, async (auth) => {
     const { perm: held } = await auth.read(AUTH.RoleGet, { role });
-    const changes = named.map((permission) => changeOf(held, permission));
-    return apply(auth, role, changes);
+    await apply(auth, role, changesOf(held, named));
   });
 }
 
@@ -107,19 +102,14 @@ function checkNotRoot(role: string): void {
   if (role === ROOT) throw new UsageError('the role root always has all rights; use another role');
 }
 
-/** Changes a role. Prints and returns the permissions that the cluster then has for it. */
-async function apply(
-  auth: EtcdCoordination,
-  role: string,
-  changes: readonly PermissionChange[],
-): Promise<EtcdPermission[]> {
+/** Changes a role. Prints the permissions that the cluster then has for it. */
+async function apply(auth: EtcdCoordination, role: string, changes: readonly PermissionChange[]): Promise<void> {
   for (const each of changes) {
     if ('permType' in each) await auth.write(AUTH.RoleGrantPermission, { name: role, perm: each });
     else await auth.write(AUTH.RoleRevokePermission, { role, ...each });
   }
   const { perm: held } = await auth.read(AUTH.RoleGet, { role });
   process.stdout.write(role === ROOT ? 'The role root may do everything.\n' : describeRole(role, held));
-  return held;
 }
 
 async function list(options: EndpointOptions & { readonly json?: boolean }): Promise<void> {

@@ -1,15 +1,17 @@
 import { Command } from 'commander';
+import type { EtcdCoordination } from '@synod/metadata';
 import { statusOf } from '@synod/rpc';
 import { SynodError } from '@synod/runtime';
 import { table } from '../format';
 import { type EndpointOptions, withEndpoints } from '../session';
 import { colorsOf } from '../terminal';
-import { administer, AUTH, ROOT } from './auth-api';
+import { administer, AUTH, type ChangeOptions, changeUsers, ROOT, withChangeOptions } from './auth-api';
 import { checkUserName } from '../identity/identity';
 import { readNewPassword } from '../identity/password';
 import { repeated } from './repeated';
+import { describePermission, keptRights } from './role-rights';
 
-interface AddOptions extends EndpointOptions {
+interface AddOptions extends ChangeOptions {
   readonly password: boolean;
   readonly role?: readonly string[];
 }
@@ -17,23 +19,28 @@ interface AddOptions extends EndpointOptions {
 export function userCommand(): Command {
   const user = new Command('user').description('Add and remove users, and give them roles.');
   const command = (usage: string, description: string): Command =>
-    withEndpoints(user.command(usage)).description(description);
+    withChangeOptions(user.command(usage)).description(description);
   command('add <name>', 'Add a user. Reads the password from the terminal or from standard input.')
     .option('--role <role>', 'role of the user; may be repeated', repeated)
     .option('--no-password', 'allow only a certificate, from "synod certs add user"')
     .action(add);
   command('remove <name>', 'Remove a user. Open connections of the user stop working within seconds.').action(remove);
-  command('list', 'Show the users and their roles.').option('--json', 'one JSON object for each user').action(list);
+  withEndpoints(user.command('list'))
+    .description('Show the users and their roles.')
+    .option('--json', 'one JSON object for each user')
+    .action(list);
   command('passwd <name>', "Change a user's password, and end the user's tokens.").action(changePassword);
   command('grant <name> <role>', 'Give a role to a user.').action(grant);
-  command('revoke <name> <role>', 'Take a role from a user.').action(revoke);
+  command('revoke <name> <role>', 'Take a role from a user.')
+    .option('--keep-shared', "leave the user those of the role's rights that other roles give too")
+    .action(revoke);
   return user;
 }
 
 async function add(name: string, options: AddOptions): Promise<void> {
   checkUserName(name);
   const { role: roles = [] } = options;
-  await administer(options, async (auth) => {
+  await changeUsers(options, async (auth) => {
     // Look the roles up first, so that a mistyped role leaves no user behind.
     for (const role of roles) if (role !== ROOT) await auth.read(AUTH.RoleGet, { role });
     const password = options.password ? await readNewPassword(name) : '';
@@ -42,16 +49,40 @@ async function add(name: string, options: AddOptions): Promise<void> {
   });
 }
 
-async function remove(name: string, options: EndpointOptions): Promise<void> {
-  await administer(options, (auth) => auth.write(AUTH.UserDelete, { name }));
+async function remove(name: string, options: ChangeOptions): Promise<void> {
+  await changeUsers(options, (auth) => auth.write(AUTH.UserDelete, { name }));
 }
 
-async function grant(user: string, role: string, options: EndpointOptions): Promise<void> {
-  await administer(options, (auth) => auth.write(AUTH.UserGrantRole, { user, role }));
+async function grant(user: string, role: string, options: ChangeOptions): Promise<void> {
+  await changeUsers(options, (auth) => auth.write(AUTH.UserGrantRole, { user, role }));
 }
 
-async function revoke(name: string, role: string, options: EndpointOptions): Promise<void> {
-  await administer(options, (auth) => auth.write(AUTH.UserRevokeRole, { name, role }));
+async function revoke(
+  name: string,
+  role: string,
+  options: ChangeOptions & { readonly keepShared?: boolean },
+): Promise<void> {
+  await changeUsers(options, async (auth) => {
+    if (options.keepShared !== true) await checkRightsEnd(auth, name, role);
+    await auth.write(AUTH.UserRevokeRole, { name, role });
+  });
+}
+
+/** Throws `failed-precondition` if a user would keep a right of a role through another role. */
+async function checkRightsEnd(auth: EtcdCoordination, name: string, role: string): Promise<void> {
+  const { roles } = await auth.read(AUTH.UserGet, { name });
+  if (role === ROOT || !roles.includes(role)) return;
+  const { perm: revoked } = await auth.read(AUTH.RoleGet, { role });
+  for (const other of roles.filter((each) => each !== role)) {
+    const held = other === ROOT ? revoked : (await auth.read(AUTH.RoleGet, { role: other })).perm;
+    const [kept] = keptRights(held, revoked);
+    if (kept === undefined) continue;
+    throw new SynodError(
+      'failed-precondition',
+      `nothing was revoked: ${name} could still ${describePermission(kept.right)}, through the role ${other}; ` +
+        `to take away ${role} and leave what other roles give, add --keep-shared`,
+    );
+  }
 }
 
 async function list(options: EndpointOptions & { readonly json?: boolean }): Promise<void> {
@@ -69,8 +100,8 @@ async function list(options: EndpointOptions & { readonly json?: boolean }): Pro
   process.stdout.write(table([['user', 'roles'].map(colorsOf(process.stdout).bold), ...rows]));
 }
 
-async function changePassword(name: string, options: EndpointOptions): Promise<void> {
-  await administer(options, async (auth) => {
+async function changePassword(name: string, options: ChangeOptions): Promise<void> {
+  await changeUsers(options, async (auth) => {
     const password = await readNewPassword(name);
     await auth.write(AUTH.UserChangePassword, { name, password });
     // For a user without a password, etcd's API reports success and changes nothing. Only a login shows the difference.
