@@ -127,15 +127,15 @@ describe('the restore of one collection', () => {
     expect(await printed('collection list')).not.toMatch(/junk|restoring/);
   });
 
-  it('builds the indexes that were not ready, and warns of one with duplicates', async () => {
+  it('builds the indexes that were not ready, and fails for one with duplicates', async () => {
     const indexes = { late: ['code'], unfit: { fields: ['city'], unique: true } };
     const onProgress = (): never => {
       throw new Error('stopped');
     };
     await expect(synod.collection('again', { key: ['id'], indexes }, { onProgress })).rejects.toThrow('stopped');
-    const output = await printed(`backup restore vault --at ${await savedMoment()} --collection again --as built`);
+    const output = await printed(`backup restore vault --at ${await savedMoment()} --collection again --as built`, 1);
     expect(output).toContain('Built the index late');
-    expect(output).toMatch(/warning: the index unfit .*have the same city/);
+    expect(output).toMatch(/error: the records are restored, but the index unfit .*have the same city/);
     expect(await printed('collection check built')).toBe('1500 records and 4500 index rows agree\n');
   });
 

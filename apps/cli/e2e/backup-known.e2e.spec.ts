@@ -61,7 +61,7 @@ it('a secure cluster hints at a backup, shows its backups, and forgets a retired
   for (const command of ['status --check', 'doctor']) expect(await succeed(command)).toContain('knows of no backup');
 
   expect(await succeed('backup save unknown --user ann --store-only')).toContain('needs the right --operate');
-  const follower = follow('followed', '--user', 'ann');
+  const follower = follow('followed', '--user', 'ann', '--store-only');
   await follower.logged('is current');
   await follower.logged('needs the right --operate');
   expect((await known()).backups).toEqual([]);

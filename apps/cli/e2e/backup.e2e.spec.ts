@@ -74,6 +74,11 @@ it('a backup of format 2 is restored with its store, its coordination keys and i
     cwd: cluster.folder,
   });
   await expectRestored(cluster, 'backup');
+  // The cluster now has the backup's keys and users, so only its store stands in the way.
+  expect((await cluster.run('backup restore backup')).output).toContain('the store is not empty');
+  await using synod = await cluster.connect();
+  await synod.coordination.put(SETTINGS.at(-1)![0], 'changed');
+  expect((await cluster.run('backup restore backup')).output).toContain("would not get the backup's key");
 });
 
 it('collections come back with their indexes, and with the rights of their users', async () => {
@@ -109,7 +114,13 @@ it('collections come back with their indexes, and with the rights of their users
 it('a backup in a folder needs the role root for more than the store, and never mixes users', async () => {
   const [old, fresh] = await Promise.all([secureCluster(), secureCluster()]);
   await fill(old);
-  expect(await old.succeed('backup save hers', ALICE)).toContain('are NOT saved');
+  for (const command of ['save', 'follow'])
+    expect(await old.run(`backup ${command} by-${command}`, ALICE)).toMatchObject({
+      code: 1,
+      output: expect.stringContaining('or add --store-only') as string,
+    });
+  expect(existsSync(path.join(old.folder, 'by-save'))).toBe(false);
+  await old.succeed('backup save hers --store-only', ALICE);
   expect(readFileSync(path.join(old.folder, 'hers/manifest.json'), 'utf8')).not.toContain('coordination');
   expect(await old.run('backup save gs://bucket/x')).toMatchObject({ code: 1 });
   expect(existsSync(path.join(old.folder, 'gs:'))).toBe(false);
@@ -121,7 +132,11 @@ it('a backup in a folder needs the role root for more than the store, and never 
   await old.succeed('snapshot status backup/coordination.snapshot');
   await fresh.succeed('user add alice');
   expect((await fresh.run(`backup restore ${old.folder}/backup`, ALICE)).output).toContain('needs the role root');
-  expect(await fresh.succeed(`backup restore ${old.folder}/backup`)).toContain('Left out 2 users and 1 role');
+  expect((await fresh.run(`backup restore ${old.folder}/backup`)).output).toContain('add --keep-own');
+  expect(await fresh.succeed('kv scan shop/')).toBe('');
+  expect(await fresh.succeed(`backup restore ${old.folder}/backup --keep-own`)).toContain(
+    'Left out 2 users and 1 role',
+  );
   expect(await fresh.run('kv get shop/tea', ALICE)).toMatchObject({ code: 1 });
   // The holder of a saved lock may still be at work, so the lock lasts until its lease expires.
   const rival = await fresh.connect();

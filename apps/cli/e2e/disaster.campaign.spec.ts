@@ -98,5 +98,5 @@ it('one folder of five is saved only with permission to leave out shards', () =>
     for (const key of cluster.written.keys())
       if (missingShards.includes(shardOf(Buffer.from(key), 16))) cluster.written.delete(key);
     expect(cluster.written.size).toBeGreaterThan(100);
-    cluster.expectIntact(await cluster.restored('backup'), []);
+    cluster.expectIntact(await cluster.restored('backup', '--allow-missing-shards'), []);
   }));

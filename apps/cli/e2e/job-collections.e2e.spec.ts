@@ -1,7 +1,7 @@
 import { existsSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { type Collection, connect, lt, type Synod } from '@synod/sdk';
-import { Place, type ReadyLine, REPLICATED_STORE } from './test-cluster';
+import { Place, type ReadyLine, SMALL } from './test-cluster';
 
 const COUNT = 2_400;
 const ORDERS = Array.from({ length: COUNT }, (_, id) => ({
@@ -18,7 +18,7 @@ let sums: string;
 
 beforeAll(async () => {
   place = await Place.find();
-  ready = await place.start([...REPLICATED_STORE, '--masters', '2', '--workers', '2']);
+  ready = await place.start([...SMALL, '--masters', '2']);
   synod = await connect({ endpoints: ready.consensus });
   const orders = await synod.collection('orders', { key: ['id'], indexes: { byTime: ['at'] } });
   await Promise.all(ORDERS.map((order) => orders.insert(order)));

@@ -81,7 +81,7 @@ it('an operator replaces, adds and removes members without etcdctl', async () =>
 
   await Promise.all([secondN3.end('SIGKILL'), n5.end('SIGKILL')]);
   const list = await member('list');
-  expect(list.err).toContain('may be out of date');
+  expect([list.code, list.err]).toEqual([1, expect.stringContaining('may be out of date')]);
   expect(list.out.toString()).toMatch(/^n5 +voter +no answer/m);
 });
 

@@ -6,8 +6,6 @@ import { DEFAULT_SHAPE, fixedPorts, loadOrCreatePlan, planCluster } from '@synod
 import { startCluster } from '../src/start-cluster';
 import { Place } from './test-cluster';
 
-const NOTHING_REPLICATED = /^nothing is replicated: [^\n]*\n$/;
-
 let place: Place;
 beforeEach(async () => {
   place = await Place.find();
@@ -28,7 +26,7 @@ describe('synod up --single', () => {
     });
     expect(ready.processes.map(({ pid }) => pid)).toEqual(Array(5).fill(up.pid));
     expect(place.processes()).toEqual([up.pid]);
-    expect(up.stderr).toMatch(NOTHING_REPLICATED);
+    expect(up.stderr).toBe('');
 
     expect((await place.synod(['txn'], { input: 'put "doc/1" "b a"\nput "doc/2" "b"\n' })).code).toBe(0);
     const output = path.join(place.folder, 'counts');
@@ -84,9 +82,11 @@ describe('synod up --single', () => {
       expect(shown).toMatchObject({ autoSplits, shards: Array(count).fill({ ordered: false }) });
       return up.stderr;
     };
-    expect(await start(flags, env)).not.toContain('ignored');
+    expect(await start(flags, env)).toBe('');
+    const refused = place.up(['--single', '--shards', '16']);
+    expect([await refused.ended(), refused.stderr]).toEqual([2, expect.stringContaining('leave out --shards')]);
     // In the last case, the folder names no number, so the member starts with its default.
-    expect(await start(['--shards', '16'], {})).toContain('ignored: --shards');
+    await start([], {});
   });
 
   it('continues a cluster of five processes with one node each, and the other way round', async () => {
@@ -99,7 +99,6 @@ describe('synod up --single', () => {
     const five = place.up();
     const { processes } = await five.ready();
     expect(new Set(processes.map(({ pid }) => pid)).size).toBe(5);
-    expect(five.stderr).toMatch(NOTHING_REPLICATED);
     expect((await place.synod(['kv', 'get', 'kept'])).out.toString()).toBe('by both');
     five.kill('SIGTERM');
     expect(await five.ended()).toBe(0);

@@ -141,7 +141,10 @@ describe('splits in a secure cluster', () => {
       const fresh = await Place.find();
       try {
         await fresh.start(['--single', '--shards=16']);
-        expect(await fresh.synod(['backup', 'restore', at(backup)])).toMatchObject({ code: 0 });
+        const restore = ['backup', 'restore', at(backup)];
+        if (backup === 'online')
+          expect((await fresh.synod(restore)).err).toContain('the saved cluster checked its users');
+        expect(await fresh.synod([...restore, '--allow-open-cluster'])).toMatchObject({ code: 0 });
         await using restored = await connect({ endpoints: [fresh.endpoint] });
         expect([await keysOf(restored), await restored.kv.get(MOVED)]).toEqual([KEYS, 'new']);
         expect(await (await restored.collection('orders')).find({}, { index: 'byName' }).toArray()).toEqual(ORDERS);

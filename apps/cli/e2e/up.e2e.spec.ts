@@ -66,12 +66,14 @@ describe('synod up', () => {
 
   it('continues with the same ids, ports and data, and restarts a dead process', async () => {
     const before = readFileSync(path.join(place.data, 'cluster.json'), 'utf8');
-    const up = place.up(['--workers', '5']);
+    const refused = place.up(['--workers', '5']);
+    expect(await refused.ended()).toBe(2);
+    expect(refused.stderr).toMatch(/^error: .*cluster.json keeps the settings of the first start; leave out --workers/);
+    const up = place.up();
     const ready = await up.ready();
     const names = ({ processes }: ReadyLine): unknown => processes.map(({ pid: _, ...rest }) => rest);
     expect(names(ready)).toEqual(names(first));
     expect(readFileSync(path.join(place.data, 'cluster.json'), 'utf8')).toBe(before);
-    expect(up.stderr).toMatch(/^ignored: --workers: .*cluster.json keeps the settings of the first start.*\n$/);
     expect((await place.synod(['kv', 'get', 'kept'])).out.toString()).toBe('over restarts');
 
     const victim = ready.processes.find(({ id }) => id === 'storage-shard-2')?.pid ?? 0;

@@ -28,6 +28,7 @@ export async function launchCluster(
   options: TestClusterOptions,
   end: 'by-stop' | 'with-process',
 ): Promise<TestCluster> {
+  checkOptions(options);
   const { program = installedProgram() } = options;
   for (let attempt = 1; ; attempt++) {
     const folder = await mkdtemp(path.join(tmpdir(), 'synod-test-'));
@@ -41,6 +42,17 @@ export async function launchCluster(
       await rm(folder, { recursive: true, force: true });
       if (attempt === ATTEMPTS_MAX || !PORT_TAKEN.test(String(error))) throw error;
     }
+  }
+}
+
+/** Refuses unknown options. With `{ secured: true }`, a test of rights would run in a cluster that checks none. */
+function checkOptions(options: unknown): void {
+  const wanted = 'a test cluster has the options { secure, shards, program }';
+  if (typeof options !== 'object' || options === null) throw new TypeError(`${wanted}; pass an object, or nothing`);
+  for (const [name, value] of Object.entries(options)) {
+    if (value === undefined) continue;
+    if (!['secure', 'shards', 'program'].includes(name)) throw new TypeError(`${wanted}; leave out "${name}"`);
+    if (name === 'secure' && typeof value !== 'boolean') throw new TypeError('secure must be true or false');
   }
 }
 

@@ -12,6 +12,11 @@ export function lineOf(error: unknown): string {
   return `error: ${proseText(text.replaceAll(/\s*\n\s*/g, ' ').trim())}\n`;
 }
 
+/** Prints a failure that a running service outlasts, such as a damaged file that it replaces. */
+export function printError(text: string): void {
+  process.stderr.write(lineOf(text));
+}
+
 export function exitCodeOf(error: unknown): 1 | 2 | 3 {
   if (error instanceof ConditionError) return 3;
   return error instanceof UsageError ? 2 : 1;

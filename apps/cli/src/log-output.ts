@@ -28,7 +28,7 @@ export function outlastReader(stream: Writable): void {
   let droppedCount = 0;
   stream.on('error', () => undefined);
   stream.on('drain', () => {
-    if (droppedCount > 0) write(`warning: ${droppedCount} lines were dropped, because nobody read this output\n`);
+    if (droppedCount > 0) write(`error: ${droppedCount} lines were dropped, because nobody read this output\n`);
     droppedCount = 0;
   });
   stream.write = (...args: unknown[]): boolean => {

@@ -20,6 +20,8 @@ describe('synod', () => {
     ['an extra argument', ['kv', 'get', 'a', 'b'], /^error: too many arguments.*; see --help\n$/],
     ['two ids', ['queue', 'purge', 'q', '--id', 'a', '--id=b'], /--id is given twice/],
     ['two prefixes', ['kv', 'import', '--prefix', 'a', '--prefix', ''], /--prefix is given twice/],
+    ['two namespaces', ['kv', 'del', 'a', '--namespace', 'a', '--namespace', 'b'], /--namespace is given twice/],
+    ['two collections', ['backup', 'restore', 'x', '--collection=a', '--collection=b'], /--collection is given twice/],
     ['a rounded amount', ['kv', 'incr', 'a', '9007199254740990.5'], /expected a whole number/],
     ['a rounded message', ['queue', 'enqueue', 'q', '[9007199254740993]'], /more digits than a number holds/],
     ['a repeated field', ['queue', 'enqueue', 'q', '{"a":1,"a":2}'], /"a" occurs twice/],

@@ -2,7 +2,7 @@ import { RELEASE } from '@synod/runtime';
 import { UsageError } from '@synod/service-kit';
 import { Command, CommanderError, Help, type Option } from 'commander';
 import { exitCodeOf, lineOf } from './failure';
-import { refusingRepeats } from './repeated-options';
+import { refuseRepeats } from './repeated-options';
 import { CONNECTION_OPTIONS } from './session';
 import { colorsOf, SYNOD, type TextStream } from './terminal';
 import { collectionCommand } from './collections/collection';
@@ -53,8 +53,9 @@ export const COMMANDS = {
   'Look at a cluster': () => [
     statusCommand(),
     shardsCommand(),
-    refusingRepeats(locateCommand()),
-    ...[topCommand(), usageCommand()].map(refusingRepeats),
+    locateCommand(),
+    topCommand(),
+    usageCommand(),
     traceCommand(),
     consoleCommand(),
     doctorCommand(),
@@ -67,7 +68,11 @@ export const COMMANDS = {
     upgradeCommand(),
   ],
   'Use the sharded store': () => [
-    ...[kvCommand(), collectionCommand(), txnCommand(), queueCommand(), namespaceCommand()].map(refusingRepeats),
+    kvCommand(),
+    collectionCommand(),
+    txnCommand(),
+    queueCommand(),
+    namespaceCommand(),
     backupCommand(),
   ],
   'Run jobs': () => [mrCommand(), sqlCommand()],
@@ -107,6 +112,7 @@ export async function runProgram(args: readonly string[], { stdout, stderr }: Ou
       .exitOverride()
       .configureOutput({ writeOut: write, writeErr: write, outputError: silent })
       .configureHelp({ groupItems: connectionLast, styleTitle: colorsOf(stdout).bold });
+    refuseRepeats(command);
   }
   try {
     await program.parseAsync(args, { from: 'user' });

@@ -1,24 +1,19 @@
 import { UsageError } from '@synod/service-kit';
 import type { Command } from 'commander';
-import { CONNECTION_OPTIONS } from './session';
-import { warn } from './terminal';
+import { repeated } from './security/repeated';
 
 /**
- * Makes a command and its subcommands refuse two values for one option. The parser keeps only the last, so `purge --id a --id b` would
- * leave a message. A connection option gets a warning instead, because a caller may override the value in a shell alias.
+ * Makes a command refuse two values for one option, unless the option collects them with `repeated`. The parser keeps only the last, so
+ * `purge --id a --id b` would leave a message.
  */
-export function refusingRepeats(command: Command): Command {
+export function refuseRepeats(command: Command): void {
   for (const option of command.options) {
+    if (option.parseArg === repeated || option.parseArg?.name === 'collect') continue;
     let earlier: string | undefined;
     command.on(`option:${option.name()}`, (value: string | undefined) => {
-      if (earlier !== undefined && earlier !== value) {
-        if (option.helpGroupHeading !== CONNECTION_OPTIONS)
-          throw new UsageError(`${option.long} is given twice, but takes one value`);
-        warn(`${option.long} is given twice; the last value counts`);
-      }
+      if (earlier !== undefined && earlier !== value)
+        throw new UsageError(`${option.long} is given twice, but takes one value; leave one out`);
       earlier = value;
     });
   }
-  for (const subcommand of command.commands) refusingRepeats(subcommand);
-  return command;
 }

@@ -21,6 +21,7 @@ import { type Identity, identityOf, type IdentityOptions } from './identity/iden
 import { askPassword } from './identity/password';
 import { printingStory } from './story-text';
 import { SYNOD } from './terminal';
+import { warn } from './warning';
 
 /** Addresses of the consensus members in a local cluster with the default ports. */
 export const DEFAULT_ENDPOINTS = addressesOf(planCluster(DEFAULT_SHAPE, fixedPorts(DEFAULT_PORT_BASE)), 'consensus');
@@ -85,6 +86,17 @@ export function withNamespace(command: Command): Command {
   return withEndpoints(command).addOption(option.helpGroup(CONNECTION_OPTIONS));
 }
 
+/**
+ * Refuses to run a command for all namespaces in a shell that has chosen one.
+ * @param subject thing that holds all namespaces, such as `a backup`
+ */
+export function checkNoNamespace(subject: string): void {
+  if (process.env['SYNOD_NAMESPACE'] === undefined) return;
+  throw new UsageError(
+    `SYNOD_NAMESPACE is set, but ${subject} holds all namespaces; to use all, put "env -u SYNOD_NAMESPACE" before the command`,
+  );
+}
+
 /** Checks the name of a namespace on the command line. */
 export function namespaceName(text: string): string {
   try {
@@ -124,7 +136,7 @@ async function endpointsOf(options: EndpointOptions): Promise<string[]> {
   const stopWarning = hostNames.observe((event) => {
     if (event.kind !== 'slow') return;
     const seconds = (event.tookMs / 1_000).toFixed(1);
-    process.stderr.write(`warning: the lookup of ${event.host} took ${seconds} s; check the name servers\n`);
+    warn('slow-lookup', `the lookup of ${event.host} took ${seconds} s; check the name servers`);
   });
   const running = await listening(addresses).finally(stopWarning);
   if (running.length > 0) return running;

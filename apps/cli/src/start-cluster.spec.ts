@@ -1,10 +1,15 @@
-import path from 'node:path';
+import { shareCluster } from './shared-cluster';
 import { startCluster } from './start-cluster';
 
-it('startCluster warns about the arguments that it ignores', async () => {
-  const warn = jest.spyOn(process, 'emitWarning').mockReturnValue();
-  const args = [{ program: path.join(__dirname, 'missing.js'), nodes: 3 }, true] as unknown as [];
-  await expect(startCluster(...args)).rejects.toThrow('does not start');
-  expect(warn.mock.calls).toEqual([[expect.stringContaining('ignores the option "nodes" and further arguments')]]);
-  warn.mockRestore();
+it.each([
+  [[{ secured: true }], 'leave out "secured"'],
+  [[{ secure: 'false' }], 'true or false'],
+  [[true], 'pass an object'],
+  [[{}, { secure: true }], 'takes one argument'],
+])('startCluster refuses the arguments %j', async (args, message) => {
+  await expect(startCluster(...(args as []))).rejects.toThrow(message);
+});
+
+it('shareCluster refuses an unknown option', async () => {
+  await expect(shareCluster({ nodes: 3 } as object)).rejects.toThrow('leave out "nodes"');
 });

@@ -7,6 +7,7 @@ export type { TestCluster, TestClusterOptions } from './cluster-types';
 /**
  * Starts a cluster for a test, on free loopback ports and with its data in a new temporary folder. The cluster also stops when this
  * process ends.
+ * @throws {TypeError} for an unknown option
  * @throws {Error} if the cluster does not start; the message contains the reason
  *
  * @example
@@ -19,18 +20,7 @@ export type { TestCluster, TestClusterOptions } from './cluster-types';
  * ```
  */
 export async function startCluster(options: TestClusterOptions = {}): Promise<TestCluster> {
-  warnOfIgnored(options, arguments.length);
+  if (arguments.length > 1)
+    throw new TypeError('startCluster takes one argument; write startCluster({ secure, shards })');
   return launchCluster(options, 'by-stop');
-}
-
-function warnOfIgnored(options: unknown, argumentCount: number): void {
-  const ignored =
-    typeof options === 'object'
-      ? Object.entries(options ?? {})
-          .filter(([name, value]) => value !== undefined && !['program', 'secure', 'shards'].includes(name))
-          .map(([name]) => `the option "${name}"`)
-      : ['an argument that is no object'];
-  if (argumentCount > 1) ignored.push('further arguments');
-  if (ignored.length > 0)
-    process.emitWarning(`synod: startCluster({ secure, shards, program }) ignores ${ignored.join(' and ')}`);
 }

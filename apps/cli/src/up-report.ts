@@ -41,6 +41,8 @@ export function summaryOf(cluster: ReadyCluster, folder: string, stream: TextStr
     ['mapreduce-worker', cluster.workers],
   ] as const;
   const rows = services.map(([service, addresses]) => [service, addresses.join(' ')]);
+  const copies =
+    cluster.storage.length === 1 ? [['copies', 'one; for three, run "synod up" with a new --data folder']] : [];
   const commands = ['kv put greeting hello', 'kv get greeting', 'status'].map((command) => `${SYNOD} ${command}`);
   // Client commands find a cluster on the default ports by themselves.
   if (!DEFAULT_ENDPOINTS.includes(cluster.consensus[0] ?? '')) {
@@ -54,7 +56,7 @@ export function summaryOf(cluster: ReadyCluster, folder: string, stream: TextStr
   ];
   return [
     `${green('Synod is ready.')} Ctrl-C stops it. The next start continues with the same data.\n`,
-    indented(table([...rows, ['data', folder]])),
+    indented(table([...rows, ['data', folder], ...copies])),
     ...section('Watch it in your browser:', [cluster.console]),
     ...section('Try in another terminal:', commands),
     ...(certsDir === undefined

@@ -147,6 +147,10 @@ describe('after the loss of two members out of three, with authentication enable
     expect(await complaint(copy)).toBe('FOLDER has format 9, this release reads 2; start the release that wrote it');
     being({ settingAside: 'harmed-1' });
     expect(await complaint(copy)).toMatch(/^FOLDER is being quarantined: some of its files are in FOLDER.harmed-1/);
+    being({ harm: 'outvoted' });
+    const save = ['save', fileOf('harmed'), '--data-dir', copy];
+    expect((await snapshot(...save)).err).toContain('or this one with --allow-corrupt');
+    expect(await snapshot(...save, '--allow-corrupt')).toMatchObject({ code: 0 });
     being({});
     expect(await complaint(fileOf('nowhere'))).toBe('FOLDER has no VERSION: it is not a data folder');
 

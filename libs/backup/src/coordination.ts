@@ -10,16 +10,20 @@ export interface RestoredKind {
   readonly leftOut: boolean;
 }
 
+/** Thing in a backup that a cluster would not receive. */
+interface LeftOut {
+  readonly kind: 'key' | 'user' | 'role';
+  readonly name: string;
+}
+
 export interface RestoredCoordination {
   readonly keys: RestoredKind;
   /** Users other than `root`, which every secure cluster has. */
   readonly users: RestoredKind;
   readonly roles: RestoredKind;
-  /** Whether the saved cluster checked its users, and this one does not. */
-  unprotected: boolean;
 }
 
-const { AuthStatus, RoleAdd, RoleGrantPermission, RoleList, UserAdd, UserGrantRole, UserList } =
+const { AuthStatus, RoleAdd, RoleGrantPermission, RoleList, RoleGet, UserAdd, UserGet, UserGrantRole, UserList } =
   serviceDefinition('etcdserverpb.Auth');
 const { Put, DeleteRange, Txn } = serviceDefinition('etcdserverpb.KV');
 const { LeaseGrant } = serviceDefinition('etcdserverpb.Lease');
@@ -53,17 +57,39 @@ export class CoordinationRestore {
     ]);
   }
 
+  /** Reports whether the saved cluster checked its users, and this one does not. */
+  async wouldExpose(records: AsyncIterable<CoordinationRecord>): Promise<boolean> {
+    for await (const record of records)
+      if (record.kind === 'authentication') return record.enabled && !(await this.etcd.read(AuthStatus, {})).enabled;
+    return false;
+  }
+
+  /**
+   * Returns the first key, user or role that `run` would leave out, and that the cluster does not have alike. A cluster that was created
+   * from the backup's snapshot has all of them.
+   */
+  async firstLeftOut(records: AsyncIterable<CoordinationRecord>): Promise<LeftOut | undefined> {
+    let batch: CoordinationRecord[] = [];
+    for await (const record of records) {
+      if (this.empty.includes(record.kind === 'key' ? 'keys' : 'users')) continue;
+      if (batch.push(record) < BATCH.keys) continue;
+      const lacking = await this.firstLacking(batch);
+      if (lacking !== undefined) return lacking;
+      batch = [];
+    }
+    return this.firstLacking(batch);
+  }
+
   async run(records: AsyncIterable<CoordinationRecord>): Promise<RestoredCoordination> {
     const { etcd, empty } = this;
     const kind = (name: string): RestoredKind => ({ count: 0, leftOut: !empty.includes(name) });
-    const restored = { keys: kind('keys'), users: kind('users'), roles: kind('users'), unprotected: false };
+    const restored = { keys: kind('keys'), users: kind('users'), roles: kind('users') };
     const { keys, users, roles } = restored;
     await etcd.write(Put, { key: MARKER, value: Buffer.from(empty.join(' ')) });
     const batch = new KeyBatch(etcd);
     for await (const record of records) {
       switch (record.kind) {
         case 'authentication':
-          restored.unprotected = record.enabled && !(await etcd.read(AuthStatus, {})).enabled;
           break;
         case 'role':
           if (record.name !== ROOT) roles.count++;
@@ -85,6 +111,33 @@ export class CoordinationRestore {
     await batch.flush();
     await etcd.write(DeleteRange, { key: MARKER });
     return restored;
+  }
+
+  private async firstLacking(records: readonly CoordinationRecord[]): Promise<LeftOut | undefined> {
+    const lacking = await Promise.all(records.map((record) => this.lacking(record)));
+    return lacking.find((each) => each !== undefined);
+  }
+
+  /** Names a record unless the cluster has it. Passwords cannot be compared, and a key with a lease may have expired. */
+  private async lacking(record: CoordinationRecord): Promise<LeftOut | undefined> {
+    const { etcd } = this;
+    if (record.kind === 'key' && record.lease === '0') {
+      const key = Buffer.from(record.key, 'base64');
+      const [entry] = (await etcd.range(key)).entries;
+      if (entry?.value.toString('base64') !== record.value)
+        return { kind: 'key', name: JSON.stringify(key.toString()) };
+    } else if (record.kind === 'user' && record.name !== ROOT) {
+      const user = await etcd.read(UserGet, { name: record.name }).catch(unless('not found'));
+      if (!user || !haveSameItems(user.roles, record.roles)) return { kind: 'user', name: record.name };
+    } else if (record.kind === 'role' && record.name !== ROOT) {
+      const role = await etcd.read(RoleGet, { role: record.name }).catch(unless('not found'));
+      const held = role?.perm.map(({ permType, key, rangeEnd }) =>
+        [permType, key.toString('base64'), rangeEnd.toString('base64')].join(),
+      );
+      const saved = record.permissions.map(({ permType, key, rangeEnd }) => [permType, key, rangeEnd].join());
+      if (held === undefined || !haveSameItems(held, saved)) return { kind: 'role', name: record.name };
+    }
+    return undefined;
   }
 
   private async addRole({ name, permissions }: CoordinationRecord & { kind: 'role' }): Promise<void> {
@@ -135,8 +188,12 @@ class KeyBatch {
   }
 }
 
+function haveSameItems(some: readonly string[], others: readonly string[]): boolean {
+  return some.length === others.length && some.every((item) => others.includes(item));
+}
+
 /** Returns a handler that ignores one of etcd's refusals. */
-function unless(ending: string): (error: unknown) => void {
+function unless(ending: string): (error: unknown) => undefined {
   return (error) => {
     if (!(error instanceof SynodError) || statusOf(error)?.details.endsWith(ending) !== true) throw error;
   };

@@ -158,13 +158,15 @@ export class DoomedCluster {
   }
 
   /** Restores a backup into a new cluster, and returns all its keys. */
-  async restored(backup: string): Promise<Map<string, string>> {
+  async restored(backup: string, ...flags: string[]): Promise<Map<string, string>> {
     const place = await Place.find();
     const up = place.up(['--single', '--shards=16']);
     let client: Synod | undefined;
     try {
       client = await connect({ endpoints: (await up.ready()).consensus });
-      expect(await place.synod(['backup', 'restore', path.join(this.place.folder, backup)])).toMatchObject({ code: 0 });
+      expect(await place.synod(['backup', 'restore', path.join(this.place.folder, backup), ...flags])).toMatchObject({
+        code: 0,
+      });
       const rows = new Map<string, string>();
       for await (const { key, value, expiresAt } of client.kv.entries(undefined, { metadata: true })) {
         expect(expiresAt !== undefined).toBe(key === 'hour');

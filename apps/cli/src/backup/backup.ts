@@ -12,7 +12,7 @@ import { type CollectionOptions, restoreOneCollection } from './restore-collecti
 import { addForgetCommand, recordSaved } from './record/record';
 import type { FolderOptions } from './stopped-folders';
 import { repeated } from '../security/repeated';
-import { type EndpointOptions, withClient, withEndpoints, withNamespace } from '../session';
+import { checkNoNamespace, type EndpointOptions, withClient, withEndpoints, withNamespace } from '../session';
 
 type SaveOptions = EndpointOptions & Partial<FolderOptions> & { readonly storeOnly?: boolean; readonly json?: boolean };
 
@@ -32,6 +32,7 @@ export function backupCommand(): Command {
     )
     .option('--allow-missing-shards', 'leave out the shards that none of the folders has')
     .option('--allow-partial-transactions', 'keep all writes, even if an older copy lacks part of a transaction')
+    .option('--allow-disputed-rows', "take one node's rows where the replicas differed without a majority")
     .option('--shards <count>', 'number of shards of the lost cluster, if the keys do not show it', shardCount)
     .option('--json', 'print the report as one JSON object')
     .action(save);
@@ -49,6 +50,9 @@ export function backupCommand(): Command {
       parseMoment,
     )
     .option('--store-only', 'leave out the coordination keys and the users')
+    .option('--keep-own', "if the cluster has coordination keys or users of its own, leave out the backup's")
+    .option('--allow-open-cluster', 'restore the backup of a secure cluster into one that checks no users')
+    .option('--allow-missing-shards', 'restore a backup that was saved without some shards')
     .option('--collection <name>', 'restore only this collection, with its indexes; never overwrites one')
     .option('--as <name>', 'with --collection: name of the new collection; by default the same')
     .action(restoreChosen);
@@ -64,14 +68,18 @@ function restoreChosen(
   if (options.as !== undefined) throw new UsageError('--as needs --collection');
   if (command.getOptionValueSource('namespace') === 'cli')
     throw new UsageError('--namespace needs --collection; a whole backup restores all namespaces');
-  return restore(folder, { ...options, namespace: undefined });
+  checkNoNamespace('a backup');
+  return restore(folder, options);
 }
 
 async function save(folder: string, { dataDir, ...options }: SaveOptions): Promise<void> {
+  checkNoNamespace('a backup');
   if (dataDir !== undefined) return saveStopped(folder, { ...options, dataDir });
-  const { allowMissingShards, allowPartialTransactions, shards, json } = options;
-  if ((allowMissingShards ?? allowPartialTransactions ?? shards ?? json) !== undefined)
-    throw new UsageError('--allow-missing-shards, --allow-partial-transactions, --shards and --json need a --data-dir');
+  const { allowMissingShards, allowPartialTransactions, allowDisputedRows, shards, json } = options;
+  if ((allowMissingShards ?? allowPartialTransactions ?? allowDisputedRows ?? shards ?? json) !== undefined)
+    throw new UsageError(
+      '--allow-missing-shards, --allow-partial-transactions, --allow-disputed-rows, --shards and --json need a --data-dir',
+    );
   await checkEmpty(openFolder(folder));
   const manifest = await withClient(options, (client, target) =>
     inPrivateFolder(async (scratch) => {
@@ -87,19 +95,21 @@ async function save(folder: string, { dataDir, ...options }: SaveOptions): Promi
 async function saveStopped(folder: string, options: SaveOptions & FolderOptions): Promise<void> {
   // Only this command needs the code of the storage nodes.
   const { reportObject, reportText, saveFolders } = await import('./stopped-folders.js');
-  const warnings: string[] = [];
-  const warn = (warning: string): void => void warnings.push(warning);
+  const findings: string[] = [];
+  const found = (finding: string): void => void findings.push(finding.replaceAll(/\p{Cc}/gu, ' '));
   const saved = await withBar((onProgress) =>
     saveFolders(folder, options, {
       folder: openFolder(folder),
       create: () => createBackupFolder(folder),
-      warn,
+      found,
       onProgress,
     }),
   ).finally(() => {
-    for (const warning of warnings) process.stderr.write(`warning: ${warning.replaceAll(/\p{Cc}/gu, ' ')}\n`);
+    // The state of the folders begins the report, and also explains a refusal. JSON must be alone on its stream.
+    for (const finding of findings) (options.json === true ? process.stderr : process.stdout).write(`${finding}\n`);
   });
-  if (options.json === true) process.stdout.write(`${JSON.stringify({ ...reportObject(saved), warnings })}\n`);
+  if (options.json === true)
+    process.stdout.write(`${JSON.stringify({ ...reportObject(saved), warnings: findings })}\n`);
   else process.stdout.write(`${reportText(saved.rescued)}Saved ${summaryOf(saved.manifest)}.\n`);
 }
 

@@ -29,30 +29,37 @@ export async function inPrivateFolder<T>(use: (folder: string) => Promise<T>): P
   }
 }
 
-/** Downloads a snapshot, and returns a function that reads it. Returns undefined if the caller may not save it. */
-export async function takeSnapshot(
-  target: Target,
-  scratch: string,
-): Promise<(() => AsyncIterable<Buffer>) | undefined> {
+/**
+ * Downloads a snapshot, and returns a function that reads it.
+ * @throws {SynodError} `permission-denied` without the role `root`
+ */
+export async function takeSnapshot(target: Target, scratch: string): Promise<() => AsyncIterable<Buffer>> {
   const file = path.join(scratch, 'snapshot');
   try {
     await downloadCurrent(file, target);
     return () => createReadStream(file, { highWaterMark: 2 ** 20 });
   } catch (error) {
     if (!isDenied(error)) throw error;
-    process.stderr.write(
-      'warning: coordination keys and users are NOT saved, because that needs the role root; --store-only hides this warning\n',
+    throw new SynodError(
+      'permission-denied',
+      'saving coordination keys and users needs the role root; or add --store-only',
     );
-    return undefined;
   }
 }
 
-/** Reads a backup's snapshot and checks the caller's rights. Returns the function that writes to the cluster. */
+/** Flags by which the caller accepts a cluster that differs from the saved one. */
+export interface CoordinationOptions {
+  readonly allowOpenCluster?: boolean;
+  readonly keepOwn?: boolean;
+}
+
+/** Reads a backup's snapshot, and checks the caller's rights and the cluster. Returns the function that writes to the cluster. */
 export async function prepareCoordination(
   etcd: EtcdCoordination,
   folder: BackupFolder,
   saved: NonNullable<Manifest['coordination']>,
   scratch: string,
+  { allowOpenCluster = false, keepOwn = false }: CoordinationOptions,
 ): Promise<() => Promise<RestoredCoordination>> {
   const restore = await CoordinationRestore.plan(etcd).catch((error: unknown) => {
     if (!isDenied(error)) throw error;
@@ -66,10 +73,21 @@ export async function prepareCoordination(
   await rm(into, { force: true });
   await pipeline(readSnapshot(folder, saved), createWriteStream(file));
   await runTool({ kind: 'export', file, into });
+  if (!allowOpenCluster && (await restore.wouldExpose(recordsIn(into))))
+    throw new SynodError(
+      'failed-precondition',
+      `the saved cluster checked its users, and this one does not; restore into a secure cluster, such as that of "${SYNOD} up --secure", or add --allow-open-cluster`,
+    );
+  const lost = keepOwn ? undefined : await restore.firstLeftOut(recordsIn(into));
+  if (lost !== undefined)
+    throw new SynodError(
+      'failed-precondition',
+      `the cluster has ${lost.kind === 'key' ? 'coordination keys' : 'users or roles'} of its own, so it would not get the backup's ${lost.kind} ${lost.name}; restore into a new cluster, or add --keep-own to leave those of the backup out`,
+    );
   return () => restore.run(recordsIn(into));
 }
 
-export function reportCoordination({ keys, users, roles, unprotected }: RestoredCoordination): void {
+export function reportCoordination({ keys, users, roles }: RestoredCoordination): void {
   const kinds = [
     {
       ...keys,
@@ -87,15 +105,15 @@ export function reportCoordination({ keys, users, roles, unprotected }: Restored
     process.stdout.write(
       leftOut ? `Left out ${text}, because the cluster has its own.\n` : `Restored ${text}.${note}\n`,
     );
-  if (unprotected)
-    process.stderr.write(
-      `warning: the saved cluster checked its users, and this one does not; see --secure in "${SYNOD} up --help"\n`,
-    );
 }
 
 async function* recordsIn(file: string): AsyncGenerator<CoordinationRecord> {
-  for await (const line of createInterface({ input: createReadStream(file) }))
-    yield JSON.parse(line) as CoordinationRecord;
+  const input = createReadStream(file);
+  try {
+    for await (const line of createInterface({ input })) yield JSON.parse(line) as CoordinationRecord;
+  } finally {
+    input.destroy();
+  }
 }
 
 function isDenied(error: unknown): boolean {

@@ -60,7 +60,3 @@ export function lagText(ts: bigint): string {
 export function print(line: string): void {
   process.stdout.write(`${line}\n`);
 }
-
-export function warn(line: string): void {
-  process.stderr.write(`warning: ${line.replaceAll(/\p{Cc}/gu, ' ')}\n`);
-}

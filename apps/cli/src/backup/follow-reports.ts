@@ -1,7 +1,9 @@
 import type { FollowEvent } from '@synod/backup';
 import { unreachable } from '@synod/invariant';
 import { SynodError } from '@synod/runtime';
-import { lagText, print, summaryOf, timeText, warn } from './folder';
+import { printError } from '../failure';
+import { warn } from '../warning';
+import { lagText, print, summaryOf, timeText } from './folder';
 import { damageText } from './moments';
 
 /** Pause between two lines about the lag, and between two warnings of one kind. */
@@ -28,16 +30,16 @@ export class Reports implements Disposable {
         return print(`Saved ${summaryOf(event.manifest)}.`);
       case 'gap':
         this.isAnnounced = false;
-        return warn(
+        return printError(
           `GAP: the store has forgotten its changes after ${timeText(event.afterTs)}, so no moment from then until the next full backup ` +
             'can be restored; to bridge longer pauses, raise "synod settings --retention"',
         );
       case 'damage':
         this.isAnnounced = false;
-        return warn(damageText(event.error));
+        return printError(damageText(event.error));
       case 'rewound':
         this.isAnnounced = false;
-        return warn(`the folder lacks changes after ${timeText(event.afterTs)}; saving them again`);
+        return printError(`the folder lacks changes after ${timeText(event.afterTs)}; saving them again`);
       case 'interrupted':
         return this.warnOf(event.error);
       default:
@@ -54,7 +56,10 @@ export class Reports implements Disposable {
     if (performance.now() - (this.warnedAtMs.get(kind) ?? -Infinity) < REPORT_MS) return;
     this.warnedAtMs.set(kind, performance.now());
     this.isAnnounced = false;
-    warn(`${error.message}; ${kind === 'no-space' ? 'free some space, or shorten --keep; ' : ''}trying again`);
+    warn(
+      'backup-delayed',
+      `${error.message}; ${kind === 'no-space' ? 'free some space, or shorten --keep; ' : ''}trying again`,
+    );
   }
 
   private printLag(): void {

@@ -13,14 +13,16 @@ import { listening } from '@synod/rpc';
 import { callWithin, pause, SynodError, systemClock, systemTimers, UNLIMITED, waitFor } from '@synod/runtime';
 import { type Client, openClient } from '@synod/sdk';
 import { UsageError } from '@synod/service-kit';
-import { createBackupFolder, millisecondsOf, print, warn } from './folder';
+import { createBackupFolder, millisecondsOf, print } from './folder';
 import { Reports } from './follow-reports';
 import { inPrivateFolder, takeSnapshot } from './coordination';
 import { Heartbeat } from './record/heartbeat';
 import { type Report, sendReport } from './record/record';
+import { printError } from '../failure';
 import { stopSignalled } from '../foreground';
-import { type EndpointOptions, namedTarget, type Target, withEndpoints } from '../session';
+import { checkNoNamespace, type EndpointOptions, namedTarget, type Target, withEndpoints } from '../session';
 import { parseDuration } from '../units';
+import { warn } from '../warning';
 
 const DEFAULTS = { intervalMs: 5_000, fullEveryMs: 86_400_000 };
 const INTERVAL_MS = { min: 100, max: 60_000 };
@@ -55,6 +57,7 @@ async function follow(place: string, options: FollowOptions): Promise<void> {
   if (intervalMs < INTERVAL_MS.min || intervalMs > INTERVAL_MS.max)
     throw new UsageError('--interval must be between 100ms and 1m');
   if (fullEveryMs < intervalMs) throw new UsageError('--full-every must not be shorter than --interval');
+  checkNoNamespace('a backup');
   // A wrong place must not wait for the cluster.
   resolvePlace(place);
   // The target has all members, because those that run now may be the next to fail.
@@ -102,8 +105,8 @@ function stopSignal(): AbortSignal {
     // A second signal ends the process at once, which loses nothing that was saved.
     for (const signal of ['SIGINT', 'SIGTERM'] as const) process.removeAllListeners(signal);
     setTimeout(() => {
-      warn('the cluster or the folder does not answer, so the latest changes may not be saved');
-      process.exit();
+      printError('the cluster or the folder does not answer, so the latest changes may not be saved');
+      process.exit(1);
     }, STOP_MS).unref();
   });
   return stop.signal;
@@ -121,7 +124,7 @@ async function awaitCluster(target: Target, signal: AbortSignal): Promise<Client
       await client?.close();
       if (signal.aborted) break;
       if (!(error instanceof SynodError) || !['unavailable', 'overloaded'].includes(error.kind)) throw error;
-      if (attempt % CONNECT.warnEvery === 0) warn(`${error.message}; waiting for the cluster`);
+      if (attempt % CONNECT.warnEvery === 0) warn('backup-delayed', `${error.message}; waiting for the cluster`);
     }
     await pause(PORTS, { ...UNLIMITED, signal }, CONNECT.pauseUs);
   }
@@ -134,7 +137,8 @@ async function snapshotOf(target: Target, scratch: string): ReturnType<typeof ta
   return takeSnapshot(running.length === 0 ? target : { ...target, endpoints: running }, scratch);
 }
 
-/** Makes the follower try again after a failed download, instead of ending. */
+/** Makes the follower try again after a failed download, instead of ending. Only a missing right ends it. */
 function asOutage(cause: unknown): never {
+  if (cause instanceof SynodError && cause.kind === 'permission-denied') throw cause;
   throw new SynodError('unavailable', `no snapshot of the coordination keys: ${(cause as Error).message}`, { cause });
 }

@@ -4,6 +4,7 @@ import {
   type BadFile,
   Catalog,
   type Coverage,
+  type Manifest,
   type Moment,
   type MomentOptions,
   openMoment,
@@ -13,7 +14,8 @@ import {
 } from '@synod/backup';
 import { LOGICAL_BITS } from '@synod/metadata';
 import { SynodError } from '@synod/runtime';
-import { millisecondsOf, openFolder, timeText, warn } from './folder';
+import { millisecondsOf, openFolder, print, timeText } from './folder';
+import { countText } from '../units';
 
 /** Number of bad files that a message names. */
 const DAMAGE_COUNT_MAX = 10;
@@ -47,7 +49,7 @@ export async function readMoment(catalog: Catalog, options: MomentOptions): Prom
   const moment = await openMoment(catalog, options);
   const damage = [...catalog.damage.values()];
   if (moment !== undefined) {
-    for (const error of damage) warn(`${damageText(error)}; other files stand in for it`);
+    for (const error of damage) print(`${damageText(error)}; other files stand in for it.`);
     return moment;
   }
   if (!(await catalog.isFollowed())) {
@@ -63,6 +65,19 @@ export async function readMoment(catalog: Catalog, options: MomentOptions): Prom
   throw new SynodError(
     damage[0]?.kind ?? 'failed-precondition',
     `the folder cannot restore ${wanted}. ${text}${advice}`,
+  );
+}
+
+/** Refuses a backup that was saved without some shards, unless the caller accepts that. */
+export function checkShards(
+  { fromFolders }: Manifest,
+  { allowMissingShards = false }: { readonly allowMissingShards?: boolean },
+): void {
+  const missingCount = fromFolders?.missingShards.length ?? 0;
+  if (missingCount === 0 || allowMissingShards) return;
+  throw new SynodError(
+    'failed-precondition',
+    `the backup lacks ${countText(missingCount, 'shard')}, with all their data; to restore the rest, add --allow-missing-shards`,
   );
 }
 

@@ -3,8 +3,8 @@ import { Namespace } from '@synod/messages';
 import { asDeclared, type DeclaredIndex, Layout } from '@synod/records';
 import { type ErrorKind, SynodError } from '@synod/runtime';
 import type { Synod } from '@synod/sdk';
-import { print, timeText, warn, withBar } from './folder';
-import { openCatalog, readMoment } from './moments';
+import { print, timeText, withBar } from './folder';
+import { checkShards, openCatalog, readMoment } from './moments';
 import { withScratch } from './scratch';
 import { type EndpointOptions, withClient } from '../session';
 import { SYNOD, withProgress } from '../terminal';
@@ -14,6 +14,7 @@ export interface CollectionOptions extends EndpointOptions {
   readonly collection: string;
   readonly as?: string;
   readonly at?: bigint;
+  readonly allowMissingShards?: boolean;
 }
 
 const INTERRUPTIONS: readonly ErrorKind[] = ['unavailable', 'overloaded', 'outcome-unknown', 'no-space', 'conflict'];
@@ -28,7 +29,7 @@ export async function restoreOneCollection(place: string, options: CollectionOpt
         restoreCollection(synod.store, {
           from,
           to,
-          open: (only) => openRows(place, { atTs: options.at, only, scratch, onProgress }),
+          open: (only) => openRows(place, options, { atTs: options.at, only, scratch, onProgress }),
           onProgress,
         }),
       ),
@@ -38,42 +39,43 @@ export async function restoreOneCollection(place: string, options: CollectionOpt
       `Restored ${countText(records, 'record')} of ${from.name} as of ${timeText(timestamp)} into the collection ${to.name}.`,
     );
     if (expired > 0) print(`Left out ${countText(expired, 'expired record')}.`);
-    for (const index of definition.indexes)
-      if (index.state === 'building') await buildIndex(synod, to.name, definition.key, asDeclared(index));
+    const failures: string[] = [];
+    for (const index of definition.indexes.filter(({ state }) => state === 'building'))
+      await buildIndex(synod, to.name, definition.key, asDeclared(index)).catch((error: unknown) => {
+        if (!(error instanceof SynodError)) throw error;
+        failures.push(`the index ${index.name} was not ready at that moment, and its build failed (${error.message})`);
+      });
+    if (failures.length > 0)
+      throw new SynodError(
+        'failed-precondition',
+        `the records are restored, but ${failures.join('; ')}; declare it to try again`,
+      );
   });
 }
 
 /** Checks the files of a moment, or of a backup of `synod backup save`, and returns its rows. */
-async function openRows(place: string, options: MomentOptions): Promise<RowSource> {
+async function openRows(place: string, flags: CollectionOptions, options: MomentOptions): Promise<RowSource> {
   const catalog = openCatalog(place);
   const moment = (await readMoment(catalog, options)) ?? (await openSaved(catalog.folder, options));
-  const missingCount = moment.full.manifest.fromFolders?.missingShards.length ?? 0;
-  if (missingCount > 0) warn(`the backup lacks ${countText(missingCount, 'shard')}, so records may be missing`);
+  checkShards(moment.full.manifest, flags);
   return moment;
 }
 
-/** Builds an index that was not ready at the restored moment. The records are whole by now, so a failure is only a warning. */
+/** Builds an index that was not ready at the restored moment. */
 async function buildIndex(
   synod: Pick<Synod, 'collection'>,
   collection: string,
   key: readonly string[],
   { name, ...declared }: DeclaredIndex,
 ): Promise<void> {
-  try {
-    await withProgress(`building the index ${name}`, (update) =>
-      synod.collection(
-        collection,
-        { key, indexes: { [name]: declared } },
-        { onProgress: ({ visited }) => update(0, `building the index ${name}: ${countText(visited, 'record')}`) },
-      ),
-    );
-    print(`Built the index ${name}, which was not ready at that moment.`);
-  } catch (error) {
-    if (!(error instanceof SynodError)) throw error;
-    warn(
-      `the index ${name} was not ready at that moment, and its build failed (${error.message}); declare it to try again`,
-    );
-  }
+  await withProgress(`building the index ${name}`, (update) =>
+    synod.collection(
+      collection,
+      { key, indexes: { [name]: declared } },
+      { onProgress: ({ visited }) => update(0, `building the index ${name}: ${countText(visited, 'record')}`) },
+    ),
+  );
+  print(`Built the index ${name}, which was not ready at that moment.`);
 }
 
 function explainInterruption(error: unknown): never {

@@ -1,13 +1,18 @@
 import { restoreBackup, type RestoredCoordination, restoreMoment, type RestoreRest } from '@synod/backup';
 import { type ErrorKind, SynodError } from '@synod/runtime';
-import { prepareCoordination, reportCoordination } from './coordination';
+import { type CoordinationOptions, prepareCoordination, reportCoordination } from './coordination';
 import { print, timeText, withBar } from './folder';
-import { openCatalog, readMoment } from './moments';
+import { checkShards, openCatalog, readMoment } from './moments';
 import { withScratch } from './scratch';
 import { type EndpointOptions, withClient } from '../session';
 import { countText } from '../units';
 
-export type RestoreOptions = EndpointOptions & { readonly storeOnly?: boolean; readonly at?: bigint };
+export type RestoreOptions = EndpointOptions &
+  CoordinationOptions & {
+    readonly storeOnly?: boolean;
+    readonly allowMissingShards?: boolean;
+    readonly at?: bigint;
+  };
 
 /** Kinds of error that only interrupt a restore. Running the same command again resumes the restore. */
 const INTERRUPTIONS: readonly ErrorKind[] = ['unavailable', 'overloaded', 'outcome-unknown', 'no-space'];
@@ -17,9 +22,11 @@ export async function restore(place: string, options: RestoreOptions): Promise<v
   let others: RestoredCoordination | undefined;
   const { written, earlier, expired, conflicting } = await withClient(options, ({ store, etcd }) =>
     withScratch(async (scratch, temporary) => {
-      const rest: RestoreRest = async ({ coordination }, folder) => {
+      const rest: RestoreRest = async (manifest, folder) => {
+        checkShards(manifest, options);
+        const { coordination } = manifest;
         if (coordination === undefined || options.storeOnly === true) return undefined;
-        const write = await prepareCoordination(etcd, folder, coordination, temporary);
+        const write = await prepareCoordination(etcd, folder, coordination, temporary, options);
         return async () => void (others = await write());
       };
       const moment = await withBar((onProgress) =>

@@ -13,6 +13,7 @@ export interface FolderOptions {
   readonly shards?: number;
   readonly allowMissingShards?: boolean;
   readonly allowPartialTransactions?: boolean;
+  readonly allowDisputedRows?: boolean;
 }
 
 /** Backup that was saved from stopped folders, with the facts about its origin. */
@@ -26,7 +27,8 @@ interface Surroundings {
   readonly create: () => Promise<BackupFolder>;
   /** The backup's folder, which need not exist yet. */
   readonly folder: BackupFolder;
-  readonly warn: (warning: string) => void;
+  /** Receives each fact about the folders that belongs in the report, such as a damaged copy. */
+  readonly found: (finding: string) => void;
   readonly onProgress: OnProgress;
 }
 
@@ -34,14 +36,14 @@ interface Surroundings {
 export async function saveFolders(
   target: string,
   { dataDir, shards: shardCount, ...allowed }: FolderOptions,
-  { create, folder, warn, onProgress }: Surroundings,
+  { create, folder, found, onProgress }: Surroundings,
 ): Promise<SavedFolders> {
   if (!isS3(target)) await checkOutside(target, dataDir);
   await checkEmpty(folder);
-  const stopped = await StoppedFolders.open(dataDir, warn);
+  const stopped = await StoppedFolders.open(dataDir, found);
   try {
     const replaying = (fraction: number): void => onProgress({ phase: 'reading', fraction });
-    const rescued = await rescue(stopped.folders, { ...allowed, shardCount, warn, onProgress: replaying });
+    const rescued = await rescue(stopped.folders, { ...allowed, shardCount, found, onProgress: replaying });
     const pages = async function* () {
       for await (const { rows, fraction } of rescued.pages()) {
         onProgress({ phase: 'saving', fraction });

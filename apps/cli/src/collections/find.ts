@@ -83,7 +83,6 @@ async function find(
   if (!/^[1-9]\d*$/.test(options.limit ?? '1')) throw new UsageError('--limit takes a positive integer');
   const report = parseTotals(options);
   const queryIn = parseQuery(first, values, report === undefined ? options : { ...options, sort: undefined });
-  if (options.count === true && options.reverse === true) warn('--reverse has no effect on --count');
   await withClient(
     options,
     async (synod) => withAdviceIn(FLAGS, printResult(await queryIn(await synod.collection(name)), report, options)),

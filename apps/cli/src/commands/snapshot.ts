@@ -10,7 +10,15 @@ import { syncFile, SynodError } from '@synod/runtime';
 import { NODE_ID, UsageError } from '@synod/service-kit';
 import { PROGRAMS } from '../foreground';
 import { table } from '../format';
-import { targetOf, type Target, tokenFor, withChannels, withEndpoints, type EndpointOptions } from '../session';
+import {
+  checkNoNamespace,
+  targetOf,
+  type Target,
+  tokenFor,
+  withChannels,
+  withEndpoints,
+  type EndpointOptions,
+} from '../session';
 import { SYNOD } from '../terminal';
 
 const DIGEST_BYTES = 32;
@@ -18,6 +26,8 @@ const DIGEST_BYTES = 32;
 interface SaveOptions extends EndpointOptions {
   readonly dataDir?: string;
   readonly withoutLog?: boolean;
+  readonly allowStale?: boolean;
+  readonly allowCorrupt?: boolean;
 }
 
 /** Details of a snapshot that was built from a stopped member's data folder. */
@@ -59,6 +69,11 @@ export function snapshotCommand(): Command {
         ).conflicts(['endpoints', 'certsDir', 'user', 'credentials', 'cacert', 'cert', 'key']),
       )
       .option('--without-log', 'with --data-dir: save the store alone, if the log is corrupt')
+      .option(
+        '--allow-stale',
+        'save a member that may lack later writes: one without a majority, or one that was removed',
+      )
+      .option('--allow-corrupt', 'with --data-dir: save a member that has found corruption')
       .action((file: string, options: SaveOptions) => save(file, options)),
   );
   snapshot.addCommand(
@@ -91,10 +106,13 @@ export function snapshotCommand(): Command {
   return snapshot;
 }
 
-async function save(file: string, { dataDir, withoutLog = false, ...options }: SaveOptions): Promise<void> {
-  if (withoutLog && dataDir === undefined) throw new UsageError('--without-log needs a --data-dir');
+async function save(file: string, options: SaveOptions): Promise<void> {
+  const { dataDir, withoutLog, allowCorrupt } = options;
+  if (dataDir === undefined && (withoutLog ?? allowCorrupt) !== undefined)
+    throw new UsageError('--without-log and --allow-corrupt need a --data-dir');
+  checkNoNamespace('a snapshot');
   const told = await whole(file, (handle, part) =>
-    dataDir === undefined ? saveServed(handle, options) : saveFolder(part, dataDir, withoutLog),
+    dataDir === undefined ? saveServed(handle, options) : saveFolder(part, dataDir, options),
   );
   process.stdout.write(`saved ${file}, ${told}\n`);
   process.stdout.write(
@@ -123,22 +141,38 @@ async function whole<T>(file: string, fill: (handle: FileHandle, part: string) =
   }
 }
 
-async function saveServed(handle: FileHandle, options: EndpointOptions): Promise<string> {
+async function saveServed(handle: FileHandle, options: SaveOptions): Promise<string> {
   const target = await targetOf(options);
-  return withChannels(target, (channels) => download(handle, channels, target));
+  const [endpoint = ''] = target.endpoints;
+  return withChannels(target, async (channels) => {
+    if (options.allowStale !== true)
+      await catchUp(channels, endpoint, target).catch((cause: unknown) => {
+        if (cause instanceof SynodError && ['permission-denied', 'unauthenticated'].includes(cause.kind)) throw cause;
+        throw new SynodError(
+          'unavailable',
+          `no majority confirms that ${endpoint} has all writes (${(cause as Error).message}); name another member, or save this one as it is with --allow-stale`,
+          { cause },
+        );
+      });
+    return download(handle, channels, target);
+  });
+}
+
+/** Waits until a member has all acknowledged writes. It answers a linearizable read only then. */
+async function catchUp(channels: GrpcChannels, endpoint: string, target: Target): Promise<void> {
+  const { Range } = serviceDefinition('etcdserverpb.KV');
+  const metadata = await tokenFor(channels, endpoint, target);
+  await channels.callUnary(endpoint, Range, { key: Buffer.of(0) }, { metadata, deadlineMs: 10_000 });
 }
 
 /** Saves a snapshot that has all acknowledged writes. Tries one member after another. */
 export function downloadCurrent(file: string, target: Target): Promise<void> {
-  const { Range } = serviceDefinition('etcdserverpb.KV');
   return withChannels(target, async (channels) => {
     const failures: unknown[] = [];
     for (const endpoint of target.endpoints) {
       const handle = await open(file, 'w');
       try {
-        // A member answers a linearizable read only when it has caught up.
-        const metadata = await tokenFor(channels, endpoint, target);
-        await channels.callUnary(endpoint, Range, { key: Buffer.of(0) }, { metadata, deadlineMs: 10_000 });
+        await catchUp(channels, endpoint, target);
         await download(handle, channels, { ...target, endpoints: [endpoint] });
         return;
       } catch (error) {
@@ -178,13 +212,21 @@ async function download(handle: FileHandle, channels: GrpcChannels, target: Targ
   }
 }
 
-async function saveFolder(file: string, folder: string, withoutLog: boolean): Promise<string> {
+async function saveFolder(file: string, folder: string, options: SaveOptions): Promise<string> {
+  const { withoutLog = false, allowCorrupt = false, allowStale = false } = options;
   const saved = await runTool({ kind: 'save-folder', folder, file, withoutLog });
   const { member, revision, round, instance, fromLog, unconfirmed, removed, corruption, sizeBytes } =
     saved as unknown as SavedFolder;
-  if (corruption !== undefined)
-    process.stderr.write(`warning: ${member} found corruption before it stopped: ${corruption}\n`);
-  if (removed) process.stderr.write(`warning: the cluster removed ${member}; later writes are missing here\n`);
+  if (corruption !== undefined && !allowCorrupt)
+    throw new SynodError(
+      'corrupt',
+      `${member} found corruption before it stopped (${corruption}); save another member, or this one with --allow-corrupt`,
+    );
+  if (removed && !allowStale)
+    throw new SynodError(
+      'failed-precondition',
+      `the cluster removed ${member}, so it lacks all later writes; save another member, or this one with --allow-stale`,
+    );
   const log = fromLog === 0 ? '' : `; instances from its log: ${fromLog}, by its vote alone: ${unconfirmed}`;
   return `${sizeBytes} bytes from ${folder}: ${member} at revision ${revision}, round ${round}, instance ${instance}${log}`;
 }

@@ -115,10 +115,9 @@ async function up(options: UpOptions, command: Command): Promise<void> {
   try {
     let plan = await loadOrCreatePlan(folder, () => Promise.resolve(fresh));
     if (options.single === true) checkSingle(folder, plan);
-    warnOfIgnoredFlags(folder, plan, fresh, command);
+    checkKeptSettings(folder, plan, fresh, command);
     plan = { ...(await withSecurity(plan, folder, options)), bind: options.bind, scratch: scratch || undefined };
     const { single = false, json = false } = options;
-    if (isSingle(plan)) process.stderr.write(unreplicated(folder));
     if (!single) announceStart(plan, json);
     const cluster = await clusterOf(plan, folder, options);
     const supervisor = cluster instanceof Supervisor ? cluster : undefined;
@@ -158,10 +157,10 @@ async function checkBind(folder: string, { bind, secure, insecureListen = false 
   const isSecure = secure === true || (await loadPlan(folder))?.security !== undefined;
   if (isSecure && insecureListen)
     throw new UsageError('a secure cluster has TLS on every port; remove --insecure-listen');
-  if (isSecure || isLoopback({ host: bind, port: 0 })) return;
-  const danger = `--bind ${bind} is reachable from other machines and has no TLS`;
-  if (!insecureListen) throw new UsageError(`${danger}; add --secure, or --insecure-listen to allow it`);
-  process.stderr.write(`warning: ${danger}; anybody on the network can read and change all data\n`);
+  if (isSecure || insecureListen || isLoopback({ host: bind, port: 0 })) return;
+  throw new UsageError(
+    `--bind ${bind} is reachable from other machines and has no TLS; add --secure, or --insecure-listen to let anybody on the network read and change all data`,
+  );
 }
 
 /** Applies the `--secure` flag and saves it. Later starts stay secure even if the flag is omitted. */
@@ -204,10 +203,6 @@ async function clusterOf(plan: ClusterPlan, folder: string, options: UpOptions):
   return new SingleProcess({ plan, folder, failed: exitWith });
 }
 
-function unreplicated(folder: string): string {
-  return `nothing is replicated: ${folder} has one copy of all data; for three, run "synod up" with a new --data folder\n`;
-}
-
 function exitWith(error: Error): never {
   process.stderr.write(lineOf(error));
   process.exit(1);
@@ -227,8 +222,11 @@ async function lockCluster(folder: string, { single }: UpOptions): Promise<Folde
   }
 }
 
-/** Warns about flags that have no effect on an existing cluster, such as `--workers`. */
-function warnOfIgnoredFlags(folder: string, plan: ClusterPlan, asked: ClusterPlan, command: Command): void {
+/**
+ * Checks that the flags agree with the settings that an existing cluster keeps, such as `--workers`.
+ * @throws {UsageError} if a flag asks for another cluster
+ */
+function checkKeptSettings(folder: string, plan: ClusterPlan, asked: ClusterPlan, command: Command): void {
   const flags: readonly (readonly [option: string, flag: string, service: Service])[] = [
     ['consensus', '--consensus', 'consensus'],
     ['storage', '--storage', 'storage-shard'],
@@ -237,20 +235,19 @@ function warnOfIgnoredFlags(folder: string, plan: ClusterPlan, asked: ClusterPla
     ['workers', '--workers', 'mapreduce-worker'],
   ];
   const given = (option: string): boolean => command.getOptionValueSource(option) === 'cli';
-  const ignored = flags
+  const differing = flags
     .filter(([option, , service]) => given(option) && countOf(plan, service) !== countOf(asked, service))
     .map(([, flag]) => flag);
   if (given('portBase') && addressesOf(plan, 'consensus')[0] !== addressesOf(asked, 'consensus')[0]) {
-    ignored.push('--port-base');
+    differing.push('--port-base');
   }
   // A plan without a number has left the choice to the members' environment, so the flag may differ from it.
-  if (given('shards') && plan.shards !== asked.shards) ignored.push('--shards');
-  if (ignored.length === 0) return;
-  process.stderr.write(
-    `ignored: ${ignored.join(', ')}: ${path.join(folder, 'cluster.json')} keeps the settings of the first start; use another --data folder to change them\n`,
+  if (given('shards') && plan.shards !== asked.shards) differing.push('--shards');
+  if (differing.length === 0) return;
+  const nodes = differing.includes('--storage') ? `; to add or remove storage nodes, see "${SYNOD} node --help"` : '';
+  throw new UsageError(
+    `${path.join(folder, 'cluster.json')} keeps the settings of the first start; leave out ${differing.join(' and ')}, or use another --data folder${nodes}`,
   );
-  if (ignored.includes('--storage'))
-    process.stderr.write(`to add or remove storage nodes, see "${SYNOD} node --help"\n`);
 }
 
 function countOf(plan: ClusterPlan, wanted: Service): number {

@@ -25,7 +25,9 @@ export function memberCommand(): Command {
   const noWait = ['--no-wait', 'return before the new member has started; run the command again to finish'] as const;
   return new Command('member')
     .description('List, add, remove and replace consensus members.')
-    .addCommand(viewCommand('list', 'Show the members, and whether they answer. Needs no majority.').action(list))
+    .addCommand(
+      viewCommand('list', 'Show the members, and whether they answer. Exit with 1 without a majority.').action(list),
+    )
     .addCommand(
       changing('add', 'Add a member. It votes once you have started it and it has caught up.')
         .argument('<name>', 'node id of the new member', nodeId)
@@ -53,8 +55,6 @@ export function memberCommand(): Command {
 async function list(options: ViewOptions): Promise<void> {
   const target = await targetOf(options);
   const { members: listed, isConfirmed } = await askForMembers(target);
-  if (!isConfirmed)
-    process.stderr.write('warning: no majority of the members answers, so this list may be out of date\n');
   const members = await Promise.all(
     listed.map(async (member) => ({ ...member, answers: await answers(member, target) })),
   );
@@ -68,6 +68,11 @@ async function list(options: ViewOptions): Promise<void> {
     member.id,
   ]);
   show(options, { members }, table([['member', 'role', 'state', 'peer', 'clients', 'id'].map(bold), ...rows]));
+  if (isConfirmed) return;
+  throw new SynodError(
+    'unavailable',
+    'no majority of the members answers, so this list may be out of date; start them, or see "Lost quorum" in docs/operate/operations.md',
+  );
 }
 
 function add(name: string, peer: string, options: JoinOptions): Promise<void> {

@@ -9,6 +9,7 @@ import {
 import { table } from '../format';
 import { withClient } from '../session';
 import { durationText, parseCount, parseDuration, parseSize, sizeText } from '../units';
+import { warn } from '../warning';
 import { ADMIN, order, show, viewCommand, type ViewOptions } from './admin-api';
 
 interface SettingsOptions extends ViewOptions {
@@ -70,9 +71,7 @@ async function settings(options: SettingsOptions): Promise<void> {
 
 function warnIfNoMemberIn({ registrations }: Awaited<ReturnType<typeof readStoreState>>, wanted: string): void {
   if (!registrations.some(({ service, zone }) => service === 'consensus' && zone === wanted))
-    process.stderr.write(
-      `warning: no consensus member runs with --zone ${wanted}, so timestamps may come from another zone\n`,
-    );
+    warn('distant-oracle', `no consensus member runs with --zone ${wanted}, so timestamps may come from another zone`);
 }
 
 function settingsText(stored: StoreSettings, { splitBytes, splitLoad }: SplitLimits): string {

@@ -13,11 +13,11 @@ const AUDIT_MARK = '"message":"audit"';
  * of other lines cannot erase them. No file stays open, so an operator may delete or move any of them at any time.
  *
  * A line that cannot be written is lost, because a full disk must not end the cluster.
- * @param warn gets the reason for the first of the lines that are lost in a row
+ * @param onLoss gets the reason for the first of the lines that are lost in a row
  */
 export function openLogFile(
   file: string,
-  warn = (text: string): void => void process.stderr.write(`warning: ${text}\n`),
+  onLoss = (text: string): void => void process.stderr.write(`error: ${text}\n`),
 ): Writable {
   let isFailing = false;
   return new Writable({
@@ -28,7 +28,7 @@ export function openLogFile(
         if (line.includes(AUDIT_MARK)) appendFileSync(`${file}.audit`, line);
         isFailing = false;
       } catch (error) {
-        if (!isFailing) warn(`lines of ${file} are lost: ${(error as Error).message}`);
+        if (!isFailing) onLoss(`lines of ${file} are lost: ${(error as Error).message}`);
         isFailing = true;
       }
       done();

@@ -2,7 +2,7 @@ import type { Service } from '@synod/metadata';
 import { MEMORY_VARIABLE, memoryShareMb, readMemory } from '@synod/service-kit';
 import type { ClusterPlan } from './cluster-plan';
 
-/** Environment variables that contain a client's credentials, or its way to the cluster. */
+/** Environment variables that contain a client's credentials, its namespace, or its way to the cluster. */
 const CLIENT_VARIABLES = [
   'SYNOD_CERTS_DIR',
   'SYNOD_USER',
@@ -10,6 +10,7 @@ const CLIENT_VARIABLES = [
   'SYNOD_TOKEN',
   'SYNOD_CREDENTIALS',
   'SYNOD_TUNNEL',
+  'SYNOD_NAMESPACE',
 ];
 
 /**

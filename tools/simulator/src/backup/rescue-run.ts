@@ -159,10 +159,10 @@ export class RescueRun {
 
   private async rescue(folders: readonly StoppedFolder[]): Promise<void> {
     const { shards: shardCount, storage } = this.cluster.shape;
-    const warn = (warning: string): never => {
-      throw new Broken('invariant', 'crash-is-no-damage', warning);
+    const found = (finding: string): never => {
+      throw new Broken('invariant', 'crash-is-no-damage', finding);
     };
-    const rescued = await rescue(folders, { shardCount, allowMissingShards: true, warn }).catch((error: unknown) =>
+    const rescued = await rescue(folders, { shardCount, allowMissingShards: true, found }).catch((error: unknown) =>
       this.checkRefusal(error, folders),
     );
     if (rescued === undefined) return;

@@ -27,7 +27,7 @@ class Follower {
       if (this.failure !== undefined) throw this.failure;
       return recordBackup(coordination, { ...report, place: '/vault', host: 'm' });
     };
-    const warn = (line: string): void => void this.warnings.push(line);
+    const warn = (_name: string, line: string): void => void this.warnings.push(line);
     this.heartbeat = new Heartbeat({ clock: time, timers: time, send, warn, print: () => undefined }, id);
     this.ended = this.heartbeat.run(this.stop.signal, async (signal) => {
       this.follows = true;
@@ -72,6 +72,12 @@ it.each([
   follower.failure = undefined;
   await time.advance(10 * SECOND_US);
   expect(await readBackups(coordination)).toMatchObject([{ momentMs: 7 }]);
+});
+
+it('a follower that may not ask for its turn fails', async () => {
+  const [, second] = await aPair();
+  second.failure = new SynodError('permission-denied', 'no');
+  await Promise.all([expect(second.ended).rejects.toThrow('--operate'), time.advance(10 * SECOND_US)]);
 });
 
 it('a follower that stops hands over its turn within 10 s', async () => {

@@ -1,4 +1,4 @@
-import { onAbort, pause, UNLIMITED, type WaitPorts } from '@synod/runtime';
+import { onAbort, pause, SynodError, UNLIMITED, type WaitPorts, type Warn } from '@synod/runtime';
 import { reasonOf, type Report } from './record';
 
 /** Pause between two reports. Each is a write of the metadata, whose history is bounded. */
@@ -10,7 +10,7 @@ export interface HeartbeatPorts extends WaitPorts {
   /** Sends a report, and returns the result of `recordBackup`. */
   readonly send: (report: Report) => Promise<bigint>;
   readonly print: (line: string) => void;
-  readonly warn: (line: string) => void;
+  readonly warn: Warn;
 }
 
 /**
@@ -59,7 +59,7 @@ export class Heartbeat {
         cancel();
         turn.abort();
         await beating;
-        if (this.isAnnounced) await this.send({ leaves: true }, 'monitoring does not show the last moment');
+        if (this.isAnnounced) await this.report({ leaves: true }, 'monitoring does not show the last moment');
         this.momentMs = undefined;
       }
     }
@@ -72,7 +72,7 @@ export class Heartbeat {
     let missed = 0;
     while (!stop.aborted) {
       const silentRevision = missed + 1 >= MISSED_BEATS ? seen : undefined;
-      const revision = await this.send({ silentRevision }, 'this follower cannot ask for its turn, and saves NOTHING');
+      const revision = await this.askForTurn(silentRevision);
       if (revision === 0n) {
         this.announce();
         this.ports.print('This follower has the turn.');
@@ -94,15 +94,34 @@ export class Heartbeat {
       this.wake = new AbortController();
       if (turn.signal.aborted) return;
       if (!this.isAnnounced) continue;
-      const revision = await this.send({}, 'the backup goes on, but monitoring does not show it');
+      const revision = await this.report({}, 'the backup goes on, but monitoring does not show it');
       if (revision !== undefined && revision !== 0n) turn.abort();
     }
   }
 
+  /**
+   * Returns undefined during an outage.
+   * @throws {SynodError} `permission-denied`, because the follower would wait for ever, and save nothing
+   */
+  private askForTurn(silentRevision: bigint | undefined): Promise<bigint | undefined> {
+    return this.send({ silentRevision }, (cause) => {
+      const text = `this follower cannot ask for its turn: ${reasonOf(cause)}`;
+      if (cause instanceof SynodError && cause.kind === 'permission-denied')
+        throw new SynodError(cause.kind, text, { cause });
+      if (!this.isFailing) this.ports.warn('backup-delayed', text);
+    });
+  }
+
   /** Returns undefined if the report fails. Warns once for each run of failures. */
+  private report(turn: Pick<Report, 'leaves'>, consequence: string): Promise<bigint | undefined> {
+    return this.send(turn, (error) => {
+      if (!this.isFailing) this.ports.warn('backup-unrecorded', `${consequence}: ${reasonOf(error)}`);
+    });
+  }
+
   private async send(
     turn: Pick<Report, 'silentRevision' | 'leaves'>,
-    consequence: string,
+    onFailure: (error: unknown) => void,
   ): Promise<bigint | undefined> {
     const { momentMs, followerId } = this;
     try {
@@ -110,7 +129,7 @@ export class Heartbeat {
       this.isFailing = false;
       return revision;
     } catch (error) {
-      if (!this.isFailing) this.ports.warn(`${consequence}: ${reasonOf(error)}`);
+      onFailure(error);
       this.isFailing = true;
       return undefined;
     }

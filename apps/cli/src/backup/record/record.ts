@@ -7,7 +7,8 @@ import { BACKUP_PLACE_LENGTH_MAX, type BackupReport, type EtcdCoordination } fro
 import { callWithin, SynodError, systemClock } from '@synod/runtime';
 import { type EndpointOptions, withClient, withEndpoints } from '../../session';
 import { ADMIN, order } from '../../store/admin-api';
-import { millisecondsOf, print, warn } from '../folder';
+import { warn } from '../../warning';
+import { millisecondsOf, print } from '../folder';
 
 /** Time limit for a report. A follower that leaves gets less, because its whole cluster may be stopping. */
 const LIMIT_US = { usual: 8_000_000, leaving: 2_000_000 };
@@ -27,7 +28,8 @@ export async function sendReport(etcd: EtcdCoordination, place: string, report: 
 /** Records a saved backup, and returns its manifest. Only warns of a failure, because the backup is complete. */
 export async function recordSaved(etcd: EtcdCoordination, place: string, manifest: Manifest): Promise<Manifest> {
   await sendReport(etcd, place, { kind: 'save', momentMs: millisecondsOf(manifest.timestamp) }).catch(
-    (error: unknown) => warn(`the backup is saved, but monitoring does not show it: ${reasonOf(error)}`),
+    (error: unknown) =>
+      warn('backup-unrecorded', `the backup is saved, but monitoring does not show it: ${reasonOf(error)}`),
   );
   return manifest;
 }

@@ -41,11 +41,11 @@ export function isDamage(error: unknown): error is Error {
 export class BestCopies {
   private constructor(
     private readonly sources: readonly Source[],
-    private readonly warn: (warning: string) => void,
+    private readonly found: (finding: string) => void,
   ) {}
 
   /** Reads the logs of the folders. */
-  static async open(folders: readonly StoppedFolder[], warn: (warning: string) => void): Promise<BestCopies> {
+  static async open(folders: readonly StoppedFolder[], found: (finding: string) => void): Promise<BestCopies> {
     const sources: Source[] = [];
     for (const folder of folders) {
       const log = new StoppedLog(folder);
@@ -54,10 +54,10 @@ export class BestCopies {
         if (!isDamage(error)) throw error;
         damage = error.message;
       });
-      if (!log.isWhole) warn(`the log of ${folder.name} is damaged, so its last writes may be missing: ${damage}`);
+      if (!log.isWhole) found(`the log of ${folder.name} is damaged, so its last writes may be missing: ${damage}`);
       sources.push({ ...folder, log });
     }
-    return new BestCopies(sources, warn);
+    return new BestCopies(sources, found);
   }
 
   /** Highest shard that any log mentions; 0 if there is none. */
@@ -116,7 +116,7 @@ export class BestCopies {
       return await read();
     } catch (error) {
       if (!isDamage(error)) throw error;
-      this.warn(`the copy of shard ${shard} in ${name} is damaged and was not used: ${error.message}`);
+      this.found(`the copy of shard ${shard} in ${name} is damaged and was not used: ${error.message}`);
       return undefined;
     }
   }

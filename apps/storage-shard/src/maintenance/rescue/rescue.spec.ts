@@ -19,11 +19,11 @@ const SHARD_COUNT = 4;
 const KEYS = Array.from({ length: 40 }, (_, index) => Buffer.from(`key/${index}`));
 
 let root: string;
-let warnings: string[];
+let findings: string[];
 
 beforeEach(async () => {
   root = await mkdtemp(path.join(tmpdir(), 'synod-rescue-'));
-  warnings = [];
+  findings = [];
 });
 afterEach(() => rm(root, { recursive: true, force: true }));
 
@@ -68,10 +68,10 @@ async function aFolder(nodeId: string, sketch: FolderSketch = {}): Promise<strin
 }
 
 async function rescued(folders: readonly string[], options: Partial<RescueOptions> = {}) {
-  const warn = (warning: string): void => void warnings.push(warning);
-  const stopped = await StoppedFolders.open(folders, warn);
+  const found = (finding: string): void => void findings.push(finding);
+  const stopped = await StoppedFolders.open(folders, found);
   try {
-    const result = await rescue(stopped.folders, { ...options, warn });
+    const result = await rescue(stopped.folders, { ...options, found });
     const rows: string[] = [];
     for await (const page of result.pages()) rows.push(...page.rows.map(({ key }) => key.toString()));
     return { ...result, rows: rows.sort(), nodes: result.shards.map(({ nodeId }) => nodeId) };
@@ -98,16 +98,18 @@ describe('the choice of copies', () => {
     await expect(rescued([folder])).rejects.toThrow('no readable copy of shard 4 (of 5)');
   });
 
-  it('a copy with an open dispute comes with a warning', async () => {
+  it('a copy with an open dispute is taken only on request', async () => {
     const row = new Dispute(2, new Subjects(['kkey/1'])).encode();
-    await rescued([await aFolder('a', { write: (rows) => rows.put(Buffer.concat([prefixOf(2), DISPUTE_ROW]), row) })]);
-    expect(warnings).toEqual([expect.stringContaining('the replicas of shard 2 differed')]);
+    const folder = await aFolder('a', { write: (rows) => rows.put(Buffer.concat([prefixOf(2), DISPUTE_ROW]), row) });
+    await expect(rescued([folder])).rejects.toThrow('take the rows of a with --allow-disputed-rows');
+    await rescued([folder], { allowDisputedRows: true });
+    expect(findings).toEqual([expect.stringContaining('the replicas of shard 2 differed')]);
   });
 
   it('a node that has found corruption loses against an equally recent one', async () => {
     const harmed = await aFolder('a', { last: ({ data }) => data.recordCorruption('outvoted') });
     expect((await rescued([harmed, await aFolder('b')])).nodes).toEqual(['b', 'b', 'b', 'b']);
-    expect(warnings).toEqual([expect.stringContaining('a had found corruption')]);
+    expect(findings).toEqual([expect.stringContaining('a had found corruption')]);
   });
 
   it('the rows of jobs and of a half-installed snapshot are not saved', async () => {
@@ -121,12 +123,12 @@ describe('the choice of copies', () => {
     await expect(rescued([folder])).rejects.toThrow('no readable copy of shard 1 (of 4)');
   });
 
-  it('a store without its log is saved with a warning', async () => {
+  it('a store without its log is saved with a finding', async () => {
     const folder = await aFolder('a');
     await rm(path.join(folder, WAL_FOLDER), { recursive: true });
     const { rows, shards } = await rescued([folder]);
     expect([rows, shards.some(({ isComplete }) => isComplete)]).toEqual([ALL, false]);
-    expect(warnings).toEqual([expect.stringMatching(/the log of .* is damaged/)]);
+    expect(findings).toEqual([expect.stringMatching(/the log of .* is damaged/)]);
   });
 
   it('a partly erased replica is not used if its log is lost', async () => {
@@ -211,7 +213,7 @@ describe('wrong folders', () => {
     const folder = await aFolder('a', { last: ({ data }) => data.quarantine() });
     const quarantine = path.join(folder, 'harmed-1');
     await expect(rescued([folder])).rejects.toThrow('none of the folders has data');
-    expect(warnings).toContain(`${quarantine} has quarantined data; to read it too, add it with --data-dir`);
+    expect(findings).toContain(`${quarantine} has quarantined data; to read it too, add it with --data-dir`);
     expect((await rescued([folder, quarantine])).rows).toEqual(ALL);
   });
 });

@@ -22,7 +22,10 @@ export interface RescueOptions {
   readonly allowMissingShards?: boolean | undefined;
   /** True to keep every write, even if a transaction then appears in part. */
   readonly allowPartialTransactions?: boolean | undefined;
-  readonly warn: (warning: string) => void;
+  /** True to take the rows of the most recent copy of a shard whose replicas differed without a majority. */
+  readonly allowDisputedRows?: boolean | undefined;
+  /** Receives each fact about the folders that belongs in the report, such as a damaged copy. */
+  readonly found: (finding: string) => void;
   /** Called with the share of the shards that have been replayed, from 0 to 1. */
   readonly onProgress?: (fraction: number) => void;
 }
@@ -67,7 +70,7 @@ export interface Rescue {
 
 /**
  * Takes the most recent copy of each shard from the folders, and resolves all transactions. Writes to the folders' `store`.
- * @throws {SynodError} `failed-precondition` if a shard is missing or a transaction would appear in part, unless the options allow it
+ * @throws {SynodError} `failed-precondition` if a shard is missing or disputed, or a transaction would appear in part, unless the options allow it
  */
 export async function rescue(folders: readonly StoppedFolder[], options: RescueOptions): Promise<Rescue> {
   const orderedShard = folders.find((folder) => folder.orderedShard !== undefined)?.orderedShard;
@@ -83,9 +86,12 @@ export async function rescue(folders: readonly StoppedFolder[], options: RescueO
     );
   }
   for (const { copy, folder } of best.filter((each) => each.copy.machine.dispute !== undefined)) {
-    options.warn(
-      `the replicas of shard ${copy.shard} differed, and no operator had named the right copy; the backup has the rows of ${folder.nodeId}, which may be wrong; to use another node's rows, leave out ${folder.name}`,
-    );
+    const dispute = `the replicas of shard ${copy.shard} differed, and no operator had named the right copy`;
+    if (options.allowDisputedRows !== true)
+      throw refusal(
+        `${dispute}; take the rows of ${folder.nodeId} with --allow-disputed-rows, and to take another node's, also leave out ${folder.name}`,
+      );
+    options.found(`${dispute}; the backup has the rows of ${folder.nodeId}`);
   }
   const tears = await findTears(copies, orderedShard);
   const inDoubt = await resolveInDoubt(copies);
@@ -127,15 +133,15 @@ export function shardsText(shards: readonly ShardId[]): string {
 async function bestCopiesIn(
   folders: readonly StoppedFolder[],
   orderedShard: ShardId | undefined,
-  { shardCount, warn, onProgress }: RescueOptions,
+  { shardCount, found, onProgress }: RescueOptions,
 ): Promise<{ best: BestCopy[]; shardCount: number }> {
-  const copies = await BestCopies.open(folders, warn);
+  const copies = await BestCopies.open(folders, found);
   const { highestShard, areLogsWhole } = copies;
   const best: BestCopy[] = [];
   for (let shard = 0; shard < (areLogsWhole ? highestShard + 1 : SLOT_COUNT + 1); shard++) {
     if (shard <= highestShard) onProgress?.(shard / (highestShard + 1));
-    const found = await copies.replayed(shard);
-    if (found !== undefined) best.push(found);
+    const copy = await copies.replayed(shard);
+    if (copy !== undefined) best.push(copy);
   }
   const last = best.at(-1);
   if (last === undefined) throw refusal('the folders have no readable copy of any shard');
@@ -146,8 +152,8 @@ async function bestCopiesIn(
     if ((shardCount ?? orderedShard) === orderedShard) return { best, shardCount: highest + 1 };
     throw refusal(`--shards is ${shardCount}, but the number of hashed shards in these folders is ${orderedShard}`);
   }
-  const found = best.map(({ copy }) => copy);
-  return { best, shardCount: await shardCountOf(found, Math.max(highestShard, last.copy.shard), shardCount) };
+  const chosen = best.map(({ copy }) => copy);
+  return { best, shardCount: await shardCountOf(chosen, Math.max(highestShard, last.copy.shard), shardCount) };
 }
 
 async function rollbackFor(tears: Tears, copies: Copies): Promise<Rollback | undefined> {

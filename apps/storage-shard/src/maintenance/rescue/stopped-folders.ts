@@ -26,15 +26,15 @@ export class StoppedFolders {
    * Checks and opens the folders. Skips a folder without data, and a damaged store.
    * @throws {SynodError} `failed-precondition` if a folder is in use, is no storage folder, or does not fit the others
    */
-  static async open(names: readonly string[], warn: (warning: string) => void): Promise<StoppedFolders> {
-    const { clusterId, members } = oneCluster(await inspectAll(names, warn));
+  static async open(names: readonly string[], found: (finding: string) => void): Promise<StoppedFolders> {
+    const { clusterId, members } = oneCluster(await inspectAll(names, found));
     const folders: StoppedFolder[] = [];
     const opened = new StoppedFolders(clusterId, folders);
     try {
       for (const { folder, version } of members) {
         const { nodeId, incarnation, harm, orderedShard } = version;
-        if (harm !== undefined) warn(`${nodeId} had found corruption in ${folder}, so other copies go first: ${harm}`);
-        const store = await storeOf(folder, version.format, warn);
+        if (harm !== undefined) found(`${nodeId} had found corruption in ${folder}, so other copies go first: ${harm}`);
+        const store = await storeOf(folder, version.format, found);
         folders.push({ name: folder, nodeId, incarnation, harm, orderedShard, disk: openDisk(folder), store });
       }
       return opened;
@@ -54,25 +54,25 @@ export class StoppedFolders {
   }
 }
 
-async function inspectAll(names: readonly string[], warn: (warning: string) => void): Promise<Found[]> {
-  const found = new Map<string, Found>();
+async function inspectAll(names: readonly string[], found: (finding: string) => void): Promise<Found[]> {
+  const inspected = new Map<string, Found>();
   for (const name of names) {
     const folder = path.resolve(name);
     const real = await realpath(folder).catch((error: NodeJS.ErrnoException) => {
       throw refusal(error.code === 'ENOENT' ? `${folder} does not exist` : `cannot read ${folder}: ${error.message}`);
     });
-    if (found.has(real)) throw refusal(`${folder} is given twice; name each folder once`);
-    found.set(real, { folder, version: await inspect(folder) });
+    if (inspected.has(real)) throw refusal(`${folder} is given twice; name each folder once`);
+    inspected.set(real, { folder, version: await inspect(folder) });
   }
-  for (const [real, { folder, version }] of found) {
+  for (const [real, { folder, version }] of inspected) {
     if (version.clusterId === undefined)
-      warn(`${folder} has no data, because its node has not joined a cluster with it`);
+      found(`${folder} has no data, because its node has not joined a cluster with it`);
     for (const name of await storageFoldersIn(real)) {
-      if (!found.has(path.join(real, name)))
-        warn(`${path.join(folder, name)} has quarantined data; to read it too, add it with --data-dir`);
+      if (!inspected.has(path.join(real, name)))
+        found(`${path.join(folder, name)} has quarantined data; to read it too, add it with --data-dir`);
     }
   }
-  return [...found.values()];
+  return [...inspected.values()];
 }
 
 async function inspect(folder: string): Promise<Version> {
@@ -137,13 +137,13 @@ function oneCluster(found: readonly Found[]): { clusterId: string; members: Foun
 async function storeOf(
   folder: string,
   format: number,
-  warn: (warning: string) => void,
+  found: (finding: string) => void,
 ): Promise<PointStore | undefined> {
   try {
     return await openStoppedStore(folder, format);
   } catch (error) {
     if (!isDamage(error)) throw error;
-    warn(`the store in ${folder} is damaged, so only its log is used: ${error.message}`);
+    found(`the store in ${folder} is damaged, so only its log is used: ${error.message}`);
     return undefined;
   }
 }
