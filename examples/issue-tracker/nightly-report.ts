@@ -37,5 +37,5 @@ export default definePipeline(({ read, time }) => {
       (counted) => counted.key,
     )
     .map(([report, counted]): Report => ({ ...report, time, opened: counted?.opened ?? 0 }))
-    .write({ collection: 'tracker-reports' });
+    .write({ collection: 'tracker-reports', merge: true });
 });

@@ -67,6 +67,21 @@ it('the command line narrows the query of a job, and its results are found by an
   );
 });
 
+it('a second run needs --merge, and still fails with two results for one key', async () => {
+  const out = await declared('again');
+  await out.insert({ id: 'kept', n: 0 });
+  const run = (file: string, ...flags: string[]) =>
+    place.synod(['mr', 'run', file, '--output', 'collection:again', ...flags]);
+  expect((await run(sums)).output).toMatch(/collection:again already has records.*--merge/);
+  await run(sums, '--merge');
+  expect(await out.find({}).count()).toBe(4);
+  // The two records lie in different batches.
+  const twice = program('twice', `map: ({ data, emit }) => emit('', { id: data.id === 1500 ? 0 : data.id })`);
+  expect((await run(twice, '--input', 'collection:orders', '--merge')).output).toContain(
+    'two results have the key {"id":0}',
+  );
+});
+
 it('a schedule writes its report where the application reads', async () => {
   const out = await declared('nightly');
   const input = { collection: 'orders', where: { id: lt(11) } };
@@ -92,13 +107,14 @@ it('each mistake ends the job with its cause', async () => {
     (await synod.jobs.run(file, { input, output })).done();
   const emitting = (record: string): string => program('bad', `map: ({ data, emit }) => emit('', ${record})`);
   await expect(run(emitting('{ n: 1 }'))).rejects.toThrow(/"id" is missing.*bad\.ts:2/);
-  await expect(run(emitting('{ id: data.id, n: 1 }'))).rejects.toThrow(/record \{"id":\d+\}.*unique index byN/);
   await expect(run(sums, 'collection:orders', 'collection:typo')).rejects.toThrow(
     'typo: it does not exist; declare it',
   );
   await expect(run(sums, 'collection:typo')).rejects.toThrow('typo: it does not exist');
   await expect(run(sums, 'store:orders/')).rejects.toThrow('must be a collection');
   await expect(run('wordcount')).rejects.toThrow('cannot write a collection');
+  await expect(run(emitting('{ id: 7, n: data.id }'))).rejects.toThrow('two results have the key {"id":7}');
+  await expect(run(emitting('{ id: data.id, n: 1 }'))).rejects.toThrow(/record \{"id":\d+\}.*unique index byN/);
 });
 
 it("a job outlives its worker and its master, and keeps the application's edit of an early result", async () => {

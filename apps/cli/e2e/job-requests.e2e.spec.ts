@@ -56,7 +56,7 @@ it('a request id belongs to one request, whether the SDK or the command line sen
 });
 
 it('a scheduled job gets its due time, and is not started again after a deploy', async () => {
-  const job = { program: aJob('old'), params: { day: '{time}' }, output: 'store:due/' };
+  const job = { program: aJob('old'), params: { day: '{time}' }, output: 'store:due/', merge: true };
   // A connection that declares a schedule also runs it, so the start waits in a paused queue.
   await synod.queues.pause('job:nightly');
   await synod.queues.schedule('nightly', { cron: '0 3 1 1 *', job });

@@ -33,7 +33,7 @@ async function healthy(connection: readonly string[], nodeCount: number): Promis
 /** Counts the words of some rows with a job, and returns the count of one word. */
 async function countWords(connection: readonly string[]): Promise<string> {
   for (const key of ['poem/1', 'poem/2']) await outputOf(network.synod('kv', 'put', key, 'the sun', ...connection));
-  const job = ['wordcount', '--input', 'store:poem/', '--output', 'store:counts/'];
+  const job = ['wordcount', '--input', 'store:poem/', '--output', 'store:counts/', '--merge'];
   await outputOf(network.synod('mr', 'run', ...job, ...connection));
   return outputOf(network.synod('kv', 'get', 'counts/the', ...connection));
 }

@@ -94,7 +94,7 @@ it("a missing collection is refused, also before the cluster's first collection"
   const starts = [
     synod.jobs.run(input),
     synod.jobs.run(output),
-    synod.jobs.run('wordcount', { input: 'collection:typo', output: 'store:out/' }),
+    synod.jobs.run('wordcount', { input: 'collection:typo', output: 'store:words/' }),
   ];
   await Promise.all(
     starts.map((start) => expect(start.then((job) => job.done())).rejects.toThrow('typo: it does not exist')),

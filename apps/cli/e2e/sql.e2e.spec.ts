@@ -94,6 +94,12 @@ where(hasDuckDb, '@duckdb/node-api in NODE_PATH', 'SQL on a cluster', () => {
     const copies = await synod.collection('copies', { key: ['id'] });
     await printed('FROM orders WHERE id = 1', ...SHOP, '--output', 'collection:copies');
     expect(await copies.get({ id: 1 })).toEqual({ id: 1, city: 2, cents: 2n ** 60n + 1n, paid: new Date(86_400_000) });
+    const again = ['FROM orders WHERE id = 1', ...SHOP, '--output', 'collection:copies'] as const;
+    expect(await sql(...again)).toMatchObject({
+      code: 1,
+      err: expect.stringContaining('already has records') as unknown,
+    });
+    await printed(...again, '--merge');
     await printed('SELECT zip FROM c ORDER BY 1', ...SHOP, '--output', 'zips');
     expect(readFileSync(pathOf('zips/part-00000.jsonl'), 'utf8')).toBe('{"zip":"0150"}\n{"zip":"15001"}\n');
   });

@@ -1,6 +1,6 @@
 import { type JobSettings, settingsFor } from '@synod/engine';
 import type { JobId } from '@synod/mapreduce';
-import type { mapreduceV1 } from '@synod/messages';
+import { collectionOf, type mapreduceV1, Namespace } from '@synod/messages';
 
 /** Bytes encoded as base64, so that they can be stored in JSON. The protobuf encoder accepts the same form. */
 export type Base64 = string;
@@ -36,7 +36,7 @@ export type Place = Files | StorePrefix;
 export interface JobSpec {
   readonly program: Program;
   readonly input: Place | { readonly kind: 'named'; readonly places: Readonly<Record<string, Place>> };
-  readonly output: { readonly kind: 'folder'; readonly path: string } | StorePrefix;
+  readonly output: { readonly kind: 'folder'; readonly path: string } | (StorePrefix & { readonly merge?: true });
   readonly settings: JobSettings;
   /** Number of reduce tasks. By default, it is derived from the size of the map outputs. */
   readonly reducers?: number | undefined;
@@ -63,6 +63,8 @@ export interface Acceptance extends RequestIdentity {
   readonly readTs: string | undefined;
   /** Trace context of the submit call, if it was traced. A later leader continues the same trace. */
   readonly traceparent?: string | undefined;
+  /** Mark of a job whose outputs in the store must be empty. Old data: absent in the jobs of 0.5.0 and earlier, which all merge. */
+  readonly guardsOutputs?: true | undefined;
 }
 
 export interface AcceptedJob extends JobSpec, Acceptance {
@@ -134,4 +136,11 @@ export function overwrittenBy(output: JobSpec['output'], inputs: readonly Buffer
 
 export function bytesOf(text: Base64): Buffer {
   return Buffer.from(text, 'base64');
+}
+
+/** Returns a stored prefix as its submitter writes it. */
+export function placeText(prefix: Buffer): string {
+  const collection = collectionOf(prefix);
+  if (collection !== undefined) return `collection:${Namespace.split(collection).name}`;
+  return `store:${Namespace.ofKey(prefix).keys.remove(prefix).toString()}`;
 }

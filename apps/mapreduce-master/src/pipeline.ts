@@ -62,7 +62,7 @@ export function allInputPrefixes({ stages }: PipelineSpec): Buffer[] {
 
 /** Returns the job of a stage, still without its token. Every master derives the same job. */
 export function stageJobOf({ pipeline, spec, stages, scratch }: Graph, index: number): AcceptedJob {
-  const { program, owner, readTs, traceparent } = spec;
+  const { program, owner, readTs, traceparent, guardsOutputs } = spec;
   const { name, inputs, settings, reducers, splitBytes, output: final } = spec.stages[index]!;
   // Names that differ only in case would be one folder on some file systems.
   const scratchOf = (stage: string): string => `${scratch}/${stages.findIndex((each) => each.name === stage) + 1}`;
@@ -73,7 +73,7 @@ export function stageJobOf({ pipeline, spec, stages, scratch }: Graph, index: nu
   const output = final ?? { kind: 'folder', path: scratchOf(name) };
   const readsFiles = Object.values(inputs).some(({ kind }) => kind === 'files');
   return {
-    ...{ program, output, reducers, splitBytes, owner, readTs, traceparent },
+    ...{ program, output, reducers, splitBytes, owner, readTs, traceparent, guardsOutputs },
     input: { kind: 'named', places: Object.fromEntries(places) },
     settings: { ...settings, ...(output.kind === 'folder' && isS3(output.path) && { outputInS3: true }) },
     requestId: '',

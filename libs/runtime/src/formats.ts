@@ -76,6 +76,8 @@ export const FORMATS = {
   jobOutput: 1,
   /** Checkpoint in the fence row of a job's task. 2: lies inside a call of user code. Any other keeps format 1, and carries no number. */
   taskCheckpoint: 2,
+  /** Rows in which the tasks of a job list the keys of their results. The names of the rows carry the number. */
+  resultKeys: 1,
   /** Settings of the stages of a pipeline, and the rows that pass from one stage to the next. */
   pipelineStages: 1,
   /** Entries of a pipeline in the journal of the masters. */

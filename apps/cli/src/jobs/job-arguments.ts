@@ -13,6 +13,7 @@ export interface JobFlags {
   readonly encoding?: string;
   readonly invalidUtf8?: 'fail' | 'replace';
   readonly output?: string;
+  readonly merge?: boolean;
   readonly reducers?: number;
   readonly splitSize?: number;
   readonly pattern?: string;
@@ -33,6 +34,11 @@ const NOT_FOR_PIPELINES = [
 ] as const;
 /** A day, or a day with a time and its zone. */
 const TIME = /^(\d{4}-\d\d-\d\d)(T\d\d:\d\d(:\d\d(\.\d{1,3})?)?(Z|[+-]\d\d:\d\d))?$/;
+
+export const MERGE = [
+  '--merge',
+  'write into a prefix or a collection that holds data; results replace equal keys',
+] as const;
 
 /** Adds the arguments that `run` and `submit` share. */
 export function withJobArguments(command: Command): Command {
@@ -66,6 +72,7 @@ export function withJobArguments(command: Command): Command {
     .option('--param <name=value>', 'value of a parameter that the job declares; may be repeated', collect)
     .option('--side-file <name=path>', "file for a side file that the job declares (default: the job's own)", collect)
     .option('--output <place>', "a new folder, store:PREFIX or collection:NAME (default: the job's own)")
+    .option(...MERGE)
     .option('--reducers <count>', 'number of reduce tasks and output files (default: by size)', parseCount)
     .option('--split-size <size>', 'input for one map task, such as 16MiB (default: by size)', parseSize)
     .option(
@@ -82,7 +89,7 @@ export function withJobArguments(command: Command): Command {
 
 /** Checks the arguments, and loads the program. Needs no cluster. */
 export async function requestOf(name: string, flags: JobFlags): Promise<JobRequest> {
-  const { output, reducers, splitSize, pattern, words, encoding, invalidUtf8, time } = flags;
+  const { output, merge, reducers, splitSize, pattern, words, encoding, invalidUtf8, time } = flags;
   const params = byName('--param', flags.param);
   const program = await loadProgram(name, { params, time }).catch((error: Error) => {
     // A name without an extension is a mistyped built-in program.
@@ -94,7 +101,7 @@ export async function requestOf(name: string, flags: JobFlags): Promise<JobReque
     ...(encoding !== undefined && { encoding }),
     ...(invalidUtf8 && { invalidUtf8 }),
   };
-  const common = { program, params, time, reducers, splitBytes: splitSize };
+  const common = { program, params, time, merge, reducers, splitBytes: splitSize };
   if (isPipeline(program)) {
     const refused = NOT_FOR_PIPELINES.find((flag) => flags[flag] !== undefined);
     if (refused === undefined) return common;

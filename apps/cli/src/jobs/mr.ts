@@ -5,13 +5,14 @@ import { type EndpointOptions, type Target, withClient, withNamespace } from '..
 import { withTrace } from '../story-text';
 import { colorsOf, progressBar, proseText, SYNOD } from '../terminal';
 import { sizeText } from '../units';
-import { type JobFlags, requestOf, withJobArguments } from './job-arguments';
+import { type JobFlags, MERGE, requestOf, withJobArguments } from './job-arguments';
 import { printResults } from './job-results';
 import { jobDetails, jobTable, jsonLine, resultText, statusText } from './job-text';
 
 interface Options extends EndpointOptions {
   readonly json?: boolean;
   readonly stage?: string;
+  readonly merge?: boolean;
 }
 
 type JobAction = (client: Masters, jobId: string, options: Options, target: Target) => Promise<void>;
@@ -45,7 +46,7 @@ export function mrCommand(): Command {
       'one JSON object for each record',
     ),
     jobCommand('cancel', 'Stop a job. No output folder appears; results in the store stay.', cancel),
-    jobCommand('retry', 'Start a failed or cancelled job again, and print the new id.', retry),
+    jobCommand('retry', 'Start a failed or cancelled job again, and print the new id.', retry).option(...MERGE),
   ];
   const mr = new Command('mr').alias('jobs').description('Run MapReduce jobs.');
   for (const each of commands) mr.addCommand(each);
@@ -145,8 +146,8 @@ async function cancel(client: Masters, jobId: string): Promise<void> {
     throw new SynodError('failed-precondition', `it is too late to cancel job ${jobId}; its state is ${state}`);
 }
 
-async function retry(client: Masters, jobId: string): Promise<void> {
-  const next = await client.retry(jobId);
+async function retry(client: Masters, jobId: string, { merge }: Options): Promise<void> {
+  const next = await client.retry(jobId, UNLIMITED, { merge });
   process.stderr.write(`${next.repeats}\n`);
   process.stdout.write(`${next.jobId}\n`);
 }

@@ -19,6 +19,7 @@ interface Options extends EndpointOptions {
   readonly escapeFormulas: boolean;
   readonly detectNumbers: boolean;
   readonly output?: string;
+  readonly merge?: boolean;
   readonly via?: string;
   readonly memory?: number;
 }
@@ -45,6 +46,7 @@ export function sqlCommand(): Command {
     .option('--no-escape-formulas', 'with --csv, put no apostrophe before text that a spreadsheet would run')
     .option('--no-detect-numbers', 'read all cells of CSV and all values of folders as text')
     .option('--output <place>', 'a new folder of JSON Lines or collection:NAME, instead of printing the rows')
+    .option('--merge', 'write into a collection that has records; rows replace the records with their keys')
     .addOption(
       new Option(
         '--via <place>',
@@ -56,8 +58,9 @@ export function sqlCommand(): Command {
 }
 
 async function run(text: string, options: Options): Promise<void> {
-  const { table = [], param = [], memory, detectNumbers } = options;
+  const { table = [], param = [], memory, detectNumbers, merge } = options;
   const output = options.output === undefined ? newPassage(options.via) : outputOf(options.output);
+  if (merge === true && !('collection' in output)) throw new UsageError('--merge is only for --output collection:NAME');
   const memoryMb = memory === undefined ? undefined : Math.ceil(memory / 2 ** 20);
   const program = await queryProgram({
     text,
@@ -69,7 +72,7 @@ async function run(text: string, options: Options): Promise<void> {
   });
   if (options.output !== undefined) {
     const job = await withClient(options, (client) =>
-      untilSignal(async (signal) => endOf(client, await client.masters.submit({ program }), signal)),
+      untilSignal(async (signal) => endOf(client, await client.masters.submit({ program, merge }), signal)),
     );
     process.stdout.write(resultText(job));
     return;

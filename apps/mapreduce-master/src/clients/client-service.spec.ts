@@ -33,6 +33,7 @@ describe('a job as it was asked for', () => {
     reducers: 0,
     splitBytes: '0',
     storeOutput: null,
+    merge: false,
     settings: '',
     inputs: [] as never[],
     stages: [] as never[],

@@ -7,6 +7,7 @@ import { bytesOf, inputPrefixes, type Inputs, type JobSpec, type RequestIdentity
 import { deposed } from '../journal/fenced-writer';
 import type { Leader } from '../leader/leader';
 import { digestOf } from '../leader/request-ids';
+import { checkSharedOutputs, GUARDED, merging, storeOutputsOf } from '../outputs';
 import { isPipeline, type PipelineSpec, type StageSpec, withoutScratch } from '../pipeline';
 import type { WorkerSessions } from '../workers/worker-sessions';
 import { idOf, JobDirectory, jobsOf, parentOf, submittedViews, type View } from './job-directory';
@@ -60,7 +61,7 @@ export class JobRequests {
     return { jobId };
   }
 
-  async retry({ requestId, jobId }: mapreduceV1.RetryJobRequest__Output): Promise<mapreduceV1.RetryJobResponse> {
+  async retry({ requestId, jobId, merge }: mapreduceV1.RetryJobRequest__Output): Promise<mapreduceV1.RetryJobResponse> {
     const view = await this.find(jobId);
     const { spec, outcome, owner } = view;
     // The new job acts as the caller, so the code of another user would gain the caller's rights.
@@ -84,8 +85,8 @@ export class JobRequests {
     const writes = outputs.some((output) => output?.kind === 'store') ? ', and writes all results again' : '';
     const what = isPipeline(spec) ? 'pipeline runs all stages with' : 'job runs';
     const repeats = `The new ${what} the same code over the whole input as it is now${writes}.`;
-    const request = { requestId, digest: digestOf({ retry: jobId }) };
-    return { jobId: await this.start(() => this.accept(request, spec, bundle)), repeats };
+    const request = { requestId, digest: digestOf({ retry: jobId, ...(merge && { merge }) }) };
+    return { jobId: await this.start(() => this.accept(request, merge ? merging(spec) : spec, bundle)), repeats };
   }
 
   async get(request: mapreduceV1.GetJobRequest__Output): Promise<mapreduceV1.GetJobResponse> {
@@ -167,7 +168,7 @@ export class JobRequests {
   /** Accepts a job in its turn. The wait for the job's plan comes afterwards, so that a slow store delays no other submission. */
   private async start(accept: () => Promise<JobId>): Promise<JobId> {
     const id = await this.submissions.run(this.call, accept);
-    await this.leader.refuseMissingInput(id, this.call);
+    await this.leader.refuseMistake(id, this.call);
     return id;
   }
 
@@ -181,7 +182,11 @@ export class JobRequests {
       throw new SynodError('invalid-argument', `request_id is longer than ${REQUEST_ID_LENGTH_MAX} characters`);
     }
     const { permit, parts } = this;
+    checkSharedOutputs(spec);
     for (const part of partsOf(spec)) this.checkKeys(part);
+    // The job reads a new output, to see that it replaces nothing.
+    for (const { prefix, isNew } of storeOutputsOf(spec, GUARDED))
+      if (isNew) permit.checkScan(prefix, prefixEnd(prefix) ?? Buffer.alloc(0));
     const owner = permit.user?.name ?? '';
     const checkPath = await parts.folders.checkFor(owner, permit.user && permit);
     return this.leader.submit(

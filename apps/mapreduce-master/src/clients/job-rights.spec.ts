@@ -1,7 +1,7 @@
 import { type Right, Rights, SecureGuard, type User } from '@synod/access';
 import { collectionPrefix, Namespace } from '@synod/messages';
 import { jobKeys, jobTokenCodec, jobTokenKey, jobTokensPrefix, prefixRange } from '@synod/metadata';
-import type { CertifiedNode } from '@synod/runtime';
+import { type CertifiedNode, SynodError } from '@synod/runtime';
 import { type BenchMaster, callerNamed, MasterBench, SECOND_US } from '../testing/master-bench';
 import { aStage, submitPipeline } from '../testing/pipeline-specs';
 import { PROTOCOL_VERSION } from '../workers/session-protocol';
@@ -63,6 +63,23 @@ describe('the master of a secure cluster', () => {
     });
   });
 
+  it('lets a job write a prefix without the right to read it only if the job merges', async () => {
+    const storeOutput = { prefix: Buffer.from('drop/') };
+    users.set('ann', [...SUBMITTER, { kind: 'store', ...storeOutput, use: 'write' }]);
+    await expect(submit('ann', { output: '', storeOutput })).rejects.toThrow('may not read');
+    await submit('ann', { output: '', storeOutput, merge: true });
+  });
+
+  it('refuses a prefix that has keys once the job has its token', async () => {
+    const storeOutput = { prefix: Buffer.from('out/') };
+    users.set('ann', [...SUBMITTER, { kind: 'store', ...storeOutput, use: 'read-write' }]);
+    jest.spyOn(bench.store, 'openOutput').mockRejectedValue(new SynodError('already-exists', 'it has keys'));
+    await expect(submit('ann', { output: '', storeOutput })).rejects.toMatchObject({
+      kind: 'already-exists',
+      details: { reason: 'output-exists' },
+    });
+  });
+
   it('lists for each user their own jobs, even if request ids collide', async () => {
     await submit('ann');
     await submit('bob');
@@ -97,7 +114,9 @@ describe('the master of a secure cluster', () => {
   it('lets not even an operator retry the job of another user', async () => {
     const jobId = await submit('ann');
     await leader.cancel(jobId, 'ann');
-    await expect(leader.service.RetryJob({ jobId, requestId: '' }, callerNamed('olga'))).rejects.toMatchObject(DENIED);
+    await expect(
+      leader.service.RetryJob({ jobId, requestId: '', merge: false }, callerNamed('olga')),
+    ).rejects.toMatchObject(DENIED);
   });
 
   it('sends users from a standby to the leader', async () => {

@@ -29,6 +29,7 @@ import {
   type Source,
   sourcesOf,
 } from '../job';
+import { mergeWithoutStore } from '../outputs';
 import { PARTITIONS_MAX } from '../planning/sizes';
 
 const NAME_LENGTH_MAX = 255;
@@ -204,7 +205,14 @@ function globOf({ glob, globs }: mapreduceV1.FileInput__Output): string | string
   return globs.length === 0 ? glob : globs;
 }
 
-export function outputOf(
+export function outputOf(spec: mapreduceV1.JobSpec__Output, settings: JobSettings): JobSpec['output'] {
+  const output = outputPlaceOf(spec, settings);
+  if (!spec.merge) return output;
+  if (output.kind !== 'store') throw mergeWithoutStore();
+  return { ...output, merge: true };
+}
+
+function outputPlaceOf(
   { output, storeOutput, outputPrefix }: mapreduceV1.JobSpec__Output,
   { outputCollection, namespace }: JobSettings,
 ): JobSpec['output'] {

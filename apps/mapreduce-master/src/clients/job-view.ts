@@ -1,6 +1,6 @@
 import type { JobOutcome, JobView, TaskView } from '@synod/mapreduce';
 import { type mapreduceV1, Namespace } from '@synod/messages';
-import { type Base64, bytesOf, type JobPayloads, type JobSpec } from '../job';
+import { bytesOf, type JobPayloads, type JobSpec, placeText } from '../job';
 
 /** Causes of job failure that the scheduler itself detects. All other causes are `SynodError` kinds. */
 const TASK_CAUSES = ['user', 'input', 'nondeterministic', 'too-many-skips'];
@@ -88,10 +88,5 @@ function stateOf({ outcome, phase, maps, reduces }: JobView): mapreduceV1.JobSta
 
 export function outputText({ output, settings: { outputCollection } }: Pick<JobSpec, 'output' | 'settings'>): string {
   if (outputCollection !== undefined) return `collection:${Namespace.split(outputCollection.collection).name}`;
-  return output.kind === 'folder' ? output.path : prefixText(output.prefix);
-}
-
-export function prefixText(stored: Base64): string {
-  const prefix = bytesOf(stored);
-  return `store:${Namespace.ofKey(prefix).keys.remove(prefix).toString()}`;
+  return output.kind === 'folder' ? output.path : placeText(bytesOf(output.prefix));
 }

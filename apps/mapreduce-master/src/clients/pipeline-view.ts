@@ -1,8 +1,8 @@
 import type { PipelineView } from '@synod/mapreduce';
-import { collectionOf, type mapreduceV1, Namespace } from '@synod/messages';
-import { bytesOf } from '../job';
+import type { mapreduceV1 } from '@synod/messages';
+import { bytesOf, placeText } from '../job';
 import { earlierStagesOf, type PipelinePayloads, type StageSpec } from '../pipeline';
-import { FINAL_STATES, NO_COUNTS, outcomeFields, outputText, prefixText } from './job-view';
+import { FINAL_STATES, NO_COUNTS, outcomeFields, outputText } from './job-view';
 
 /** Counters that describe the output of a pipeline, and therefore leave out its scratch data. */
 const OUTPUT_COUNTERS = ['output-lines', 'output-bytes'];
@@ -70,8 +70,7 @@ function stageStatus(stage: StageSpec, job: Job | undefined) {
 function inputTexts(input: StageSpec['inputs'][string]): string[] {
   if (input.kind === 'stage') return [];
   if (input.kind === 'files') return [input.glob].flat();
-  const collection = collectionOf(bytesOf(input.prefix));
-  return [collection === undefined ? prefixText(input.prefix) : `collection:${Namespace.split(collection).name}`];
+  return [placeText(bytesOf(input.prefix))];
 }
 
 function countersOf({ output }: StageSpec, job: Job | undefined): object {

@@ -4,11 +4,16 @@ import { Admission, type Submission } from './admission';
 import type { Bundles } from './bundles';
 import type { ResourcePorts } from './job-resources';
 
-const JOB = { owner: '', output: { kind: 'store', prefix: '' }, settings: DEFAULT_SETTINGS } as AcceptedJob;
+const JOB = {
+  owner: '',
+  input: { kind: 'store', prefix: '' },
+  output: { kind: 'store', prefix: '' },
+  settings: DEFAULT_SETTINGS,
+} as AcceptedJob;
 
 function withJobs(count: number): Admission {
   const admission = new Admission({} as ResourcePorts, { bytes: 0 } as Bundles, new AbortController().signal);
-  for (let at = 0; at < count; at++) admission.inherit(`job-${at}`, '', []);
+  for (let at = 0; at < count; at++) admission.inherit(`job-${at}`, JOB);
   return admission;
 }
 

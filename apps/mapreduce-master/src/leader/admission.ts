@@ -4,8 +4,16 @@ import { S3Error } from '@synod/files';
 import type { JobId } from '@synod/mapreduce';
 import { createJobToken } from '@synod/metadata';
 import { SynodError, type Timers } from '@synod/runtime';
-import { type Acceptance, type AcceptedJob, inputPrefixes, type JobSpec, type RequestIdentity } from '../job';
-import type { PipelineSpec } from '../pipeline';
+import {
+  type Acceptance,
+  type AcceptedJob,
+  inputPrefixes,
+  type JobSpec,
+  placeText,
+  type RequestIdentity,
+} from '../job';
+import { GUARDED, overlap, type StoreOutput, storeOutputsOf } from '../outputs';
+import { isPipeline, outputFoldersOf, type PipelineSpec } from '../pipeline';
 import { fileCount, findInputs, isQuickToPlan, journalBytes, type Plan, planJob } from '../planning/job-plan';
 import type { Ports } from '../ports';
 import { either, pause } from '../waiting';
@@ -28,12 +36,17 @@ export interface Submission<Spec = JobSpec | PipelineSpec> extends RequestIdenti
   readonly checkPath: PathCheck;
 }
 
-/** Validates submitted jobs before they start. For each job, reserves the output folder and some journal space. */
+/** Outputs and journal space of an unfinished job or pipeline. */
+interface Reservation {
+  readonly owner: string;
+  readonly folders: readonly string[];
+  readonly prefixes: readonly StoreOutput[];
+  bytes: number;
+}
+
+/** Validates submitted jobs before they start. For each job, reserves the output and some journal space. */
 export class Admission {
-  private readonly reserved = new Map<
-    JobId,
-    { readonly owner: string; readonly folders: readonly string[]; bytes: number }
-  >();
+  private readonly reserved = new Map<JobId, Reservation>();
 
   constructor(
     private readonly ports: ResourcePorts,
@@ -51,10 +64,10 @@ export class Admission {
     submission: Submission<JobSpec>,
     slots: number,
   ): Promise<{ job: AcceptedJob; plan: Plan | undefined }> {
-    const { spec, owner, bundle, checkPath } = submission;
-    await this.claim(id, owner, foldersOf(spec), checkPath);
+    await this.claim(id, submission);
     try {
-      this.reserve(id, bundle?.length ?? 0);
+      this.reserve(id, submission.bundle?.length ?? 0);
+      await this.refuseTakenOutputs(submission);
       return await this.prepare(id, submission, slots);
     } catch (cause) {
       this.release(id);
@@ -65,26 +78,50 @@ export class Admission {
   /** Admits the job of a stage, unless too many jobs run. The stage's pipeline has checked and reserved the output. */
   admitStage(id: JobId, owner: string): boolean {
     if (this.reserved.size >= JOBS_MAX) return false;
-    this.reserved.set(id, { owner, folders: [], bytes: 0 });
+    this.reserved.set(id, { owner, folders: [], prefixes: [], bytes: 0 });
     return true;
   }
 
   /**
-   * Reserves output folders, and a place among the unfinished jobs.
+   * Reserves outputs, and a place among the unfinished jobs.
    * @throws {SynodError} `permission-denied`, `already-exists` or `overloaded`
    */
-  async claim(id: JobId, owner: string, folders: readonly string[], checkPath: PathCheck): Promise<void> {
+  async claim(id: JobId, { spec, owner, checkPath }: Submission): Promise<void> {
+    const folders = foldersOf(spec);
+    const prefixes = storeOutputsOf(spec, GUARDED);
     // The staging folder lies beside the output, so the parent folder must be allowed too.
     for (const folder of folders.flatMap((each) => [each, path.dirname(each)])) await checkPath(Buffer.from(folder));
     for (const folder of folders) this.refuseRival(folder, owner);
+    for (const output of prefixes) this.refuseRivalInStore(output, owner);
     if (this.reserved.size >= JOBS_MAX)
       throw new SynodError('overloaded', `${JOBS_MAX} jobs are running or waiting; try again later`);
-    this.reserved.set(id, { owner, folders, bytes: 0 });
+    this.reserved.set(id, { owner, folders, prefixes, bytes: 0 });
   }
 
-  /** Takes over a job or a pipeline from a previous leader: reserves its output folders and journal space again. */
-  inherit(id: JobId, owner: string, folders: readonly string[], plan?: Plan): void {
-    this.reserved.set(id, { owner, folders, bytes: plan === undefined ? 0 : journalBytes(plan) });
+  /**
+   * Refuses a new output in the store that holds data, before the request has a job. The accepted job checks again in any case. Only that
+   * check is left if the store is slow or fails, and in a secure cluster, where a read needs the token of an accepted job.
+   * @throws {SynodError} `already-exists`
+   */
+  async refuseTakenOutputs({ spec, owner }: Submission): Promise<void> {
+    const { store, timers } = this.ports;
+    const outputs = storeOutputsOf(spec, GUARDED).filter(({ isNew }) => isNew);
+    if (owner !== '' || outputs.length === 0) return;
+    try {
+      await briefly(timers, this.termEnded, async () => {
+        for (const { prefix } of outputs) await store.checkEmpty(prefix, undefined);
+      });
+    } catch (error) {
+      if (!(error instanceof SynodError) || error.kind === 'already-exists') throw error;
+    }
+  }
+
+  /** Takes over a job or a pipeline from a previous leader: reserves its outputs and journal space again. */
+  inherit(id: JobId, job: (JobSpec | PipelineSpec) & Acceptance & Pick<AcceptedJob, 'parent'>, plan?: Plan): void {
+    // The pipeline of a stage holds the reservation, because only the pipeline knows all inputs.
+    const prefixes = job.parent === undefined ? storeOutputsOf(job, job) : [];
+    const bytes = plan === undefined ? 0 : journalBytes(plan);
+    this.reserved.set(id, { owner: job.owner, folders: foldersOf(job), prefixes, bytes });
   }
 
   /**
@@ -139,6 +176,19 @@ export class Admission {
       });
     }
   }
+
+  /** Two jobs may write one place only if each merges into it or rewrites it. */
+  private refuseRivalInStore(output: StoreOutput, submitter: string): void {
+    for (const [id, { owner, prefixes }] of this.reserved) {
+      if (!prefixes.some((other) => (output.isNew || other.isNew) && overlap(output, other))) continue;
+      const writer = owner === submitter ? `job ${id}` : 'another job';
+      throw new SynodError(
+        'already-exists',
+        `${writer} is writing into ${placeText(output.prefix)}; wait for its end, or choose another output`,
+        { reason: 'output-exists' },
+      );
+    }
+  }
 }
 
 /** Reports whether one folder is, or lies in, the other. The staging folder of the inner one would create the outer one too early. */
@@ -146,14 +196,16 @@ export function areNested(a: string, b: string): boolean {
   return `${a}/`.startsWith(`${b}/`) || `${b}/`.startsWith(`${a}/`);
 }
 
-export function foldersOf({ output }: JobSpec): string[] {
-  return output.kind === 'folder' ? [output.path] : [];
+function foldersOf(spec: JobSpec | PipelineSpec): string[] {
+  if (isPipeline(spec)) return outputFoldersOf(spec);
+  return spec.output.kind === 'folder' ? [spec.output.path] : [];
 }
 
 export function acceptanceOf(ports: Ports, submission: Submission, readTs: string | undefined): Acceptance {
   const { owner, requestId, digest, fingerprint } = submission;
   const token = owner === '' ? undefined : createJobToken(ports.random);
-  return { owner, requestId, digest, fingerprint, token, readTs, traceparent: ports.tracer?.active()?.traceparent };
+  const traceparent = ports.tracer?.active()?.traceparent;
+  return { owner, requestId, digest, fingerprint, token, readTs, traceparent, ...GUARDED };
 }
 
 /** Converts an error of the admission into an error for the client. */

@@ -32,6 +32,8 @@ export class JobResources {
   filesListed = 0;
   /** Controller that is aborted when the job's planning finishes or is delayed. The abort ends the submit call's wait for the plan. */
   readonly underway = sharedController();
+  /** Controller that is aborted when the job's output is open, or the job is delayed. */
+  readonly opened = sharedController();
   private readonly hold: { release(): void } | undefined;
   private readonly planning = new AbortController();
   private opening: Promise<unknown> | undefined;
@@ -44,7 +46,10 @@ export class JobResources {
     private readonly turns: StoreTurns,
   ) {
     this.hold = job.readTs === undefined ? undefined : ports.store.hold(BigInt(job.readTs));
-    this.retries = new Retries(ports, id, () => this.underway.abort());
+    this.retries = new Retries(ports, id, () => {
+      this.underway.abort();
+      this.opened.abort();
+    });
   }
 
   /** Divides the input. @param reserve throws if the journal has no room for the plan */
@@ -68,6 +73,7 @@ export class JobResources {
         this.planning.signal,
         () => this.folder()?.prepare() ?? store.openOutput(id, job, () => term.confirm()),
       ));
+      this.opened.abort();
       return { kind: 'opened', job: id };
     } catch (error) {
       return { kind: 'open-failed', ...this.failure('create the output', error) };
@@ -77,14 +83,15 @@ export class JobResources {
   async commit(parts: readonly AttemptId[]): Answer {
     const { id, job, ports, term } = this;
     const folder = this.folder();
+    if (folder === undefined) return this.checkResults();
     const extension = partExtension(job.settings);
     try {
-      await this.retries.persist(term.ended, () => folder?.commit(parts, extension));
+      await this.retries.persist(term.ended, () => folder.commit(parts, extension));
     } catch (error) {
       const failure = this.failure('commit the output', error);
       // Invariant `only-success-has-files`.
       const published = await this.retries
-        .persist(term.ended, () => folder?.published(parts, extension))
+        .persist(term.ended, () => folder.published(parts, extension))
         .catch(() => false);
       if (published !== true) return { kind: 'commit-failed', ...failure };
       ports.log.warn('the output of a job is visible, but could not be synced', failure);
@@ -113,6 +120,17 @@ export class JobResources {
   abandon(): void {
     this.planning.abort(new SynodError('failed-precondition', 'the planning was stopped'));
     this.hold?.release();
+  }
+
+  private async checkResults(): Answer {
+    const { id, job, term } = this;
+    const store = this.turns.stepsOf(job.owner, term.ended);
+    try {
+      await this.retries.persist(term.ended, () => store.checkResults(id, job));
+      return { kind: 'committed', job: id };
+    } catch (error) {
+      return { kind: 'commit-failed', ...this.failure('check the results', error) };
+    }
   }
 
   private async closeOutput(): Promise<void> {

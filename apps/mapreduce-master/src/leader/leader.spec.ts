@@ -186,7 +186,8 @@ describe('a job', () => {
     await first.kill();
     const next = await bench.addMaster('master1');
     await next.runToEnd(jobId);
-    const retry = (id: string) => bench.answer(next.service.RetryJob({ jobId: id, requestId: '' }, callerNamed()));
+    const retry = (id: string) =>
+      bench.answer(next.service.RetryJob({ jobId: id, requestId: '', merge: false }, callerNamed()));
     const { jobId: again = '' } = await retry(jobId);
     await next.runToEnd(again, () => worker.finish());
     await expect(retry(again)).rejects.toThrow('has succeeded');
@@ -371,8 +372,8 @@ describe('a submission', () => {
     jest
       .spyOn(first.service, 'SubmitJob')
       .mockImplementation((request, context) => SubmitJob(request, Object.assign(context, { remainingMs: 2_000 })));
-    const spec = { store: {}, storeOutput: { prefix: Buffer.from('out/') } };
-    const submitted = Promise.all(Array.from({ length: 30 }, () => first.submit(spec)));
+    const specOf = (at: number) => ({ store: {}, storeOutput: { prefix: Buffer.from(`out/${at}/`) } });
+    const submitted = Promise.all(Array.from({ length: 30 }, (_, at) => first.submit(specOf(at))));
     await bench.until(() => first.master.leader?.state.views().length === 30);
     await bench.time.advance(SECOND_US);
     const ids = await submitted;

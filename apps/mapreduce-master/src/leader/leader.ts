@@ -15,6 +15,7 @@ import { type Call, SynodError, Ticker } from '@synod/runtime';
 import { type AcceptedJob, inputPrefixes, type JobPayloads, type JobSpec, type Program } from '../job';
 import { deposed } from '../journal/fenced-writer';
 import type { Term } from '../leadership/term';
+import { hasNewOutput } from '../outputs';
 import { isPipeline } from '../pipeline';
 import { type JobHost, PipelineHost } from './pipelines/pipeline-host';
 import { isPipelineMark } from './pipelines/pipeline-journal';
@@ -22,7 +23,7 @@ import { describeSplit, journalBytes, type Plan } from '../planning/job-plan';
 import { Deferred, pause, sharedController } from '../waiting';
 import { messageOf } from '../workers/task-messages';
 import type { WorkerSessions } from '../workers/worker-sessions';
-import { Admission, foldersOf, type Submission } from './admission';
+import { Admission, type Submission } from './admission';
 import { Bundles } from './bundles';
 import { JobResources, type ResourcePorts } from './job-resources';
 import { JobSpan } from './job-span';
@@ -131,25 +132,27 @@ export class Leader {
   }
 
   /**
-   * Waits briefly for a job's plan, and throws if the job's input in the store is missing. The check cannot run before the job is accepted:
-   * reading the store requires the job's token, and the token is valid only once the job is durable.
+   * Waits briefly, and throws if the job's input in the store is missing, or its output there is taken. The check cannot run before the
+   * job is accepted: reading the store requires the job's token, and the token is valid only once the job is durable.
    */
-  async refuseMissingInput(id: JobId, { deadlineUs, timeoutUs }: Call): Promise<void> {
+  async refuseMistake(id: JobId, { deadlineUs, timeoutUs }: Call): Promise<void> {
     // The job runs in any case, so its caller must learn the id. The second half of the time limit is left for the answer.
     const spareUs = timeoutUs === Infinity ? Infinity : deadlineUs - timeoutUs / 2 - this.parts.clock.monotonicUs();
     const job = this.scheduler.spec(id);
     if (job === undefined) return this.pipelines.refuseMistake(id, Math.min(SURVEY_US, spareUs));
-    if (inputPrefixes(job).length === 0) return;
+    const checksOutput = job.token !== undefined && hasNewOutput(job);
+    if (inputPrefixes(job).length === 0 && !checksOutput) return;
     const running = this.running.get(id);
-    if (running !== undefined && this.scheduler.plan(id) === undefined && spareUs > 0)
-      await pause(
-        this.parts.timers,
-        Math.min(SURVEY_US, spareUs),
-        running.resources.underway.signal,
-        running.over.signal,
-      );
+    if (running !== undefined && (checksOutput || this.scheduler.plan(id) === undefined) && spareUs > 0) {
+      const { opened, underway } = running.resources;
+      const { signal } = checksOutput ? opened : underway;
+      await pause(this.parts.timers, Math.min(SURVEY_US, spareUs), signal, running.over.signal);
+    }
     const outcome = this.scheduler.view(id)?.outcome;
-    if (outcome?.kind === 'failed' && outcome.cause === 'not-found') throw new SynodError('not-found', outcome.reason);
+    if (outcome?.kind !== 'failed') return;
+    if (outcome.cause === 'not-found') throw new SynodError('not-found', outcome.reason);
+    if (outcome.cause === 'already-exists' && checksOutput)
+      throw new SynodError('already-exists', outcome.reason, { reason: 'output-exists' });
   }
 
   /** Cancels a job or a pipeline. */
@@ -200,7 +203,7 @@ export class Leader {
     for (const { job: id, spec: job, outcome } of this.scheduler.views()) {
       if (outcome === undefined) {
         this.track(id, job);
-        this.admission.inherit(id, job.owner, foldersOf(job), this.scheduler.plan(id));
+        this.admission.inherit(id, job, this.scheduler.plan(id));
         this.tokens.watch(id, job);
       } else if (outcome.kind !== 'succeeded' && job.parent === undefined) this.retryable.set(id, job.program);
     }

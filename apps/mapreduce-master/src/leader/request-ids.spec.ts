@@ -67,7 +67,7 @@ it('the id of a retry belongs to the retry of one job', async () => {
   const cancelled = async (requestId: string) => (await master.cancel(await master.submit({}, requestId)))!.jobId!;
   const [one, two] = [await cancelled('one'), await cancelled('two')];
   const retry = async (jobId: string, requestId: string) =>
-    (await bench.answer(master.service.RetryJob({ jobId, requestId }, callerNamed()))).jobId!;
+    (await bench.answer(master.service.RetryJob({ jobId, requestId, merge: false }, callerNamed()))).jobId!;
   const id = await retry(one, 'r');
   expect(await retry(one, 'r')).toBe(id);
   await expect(retry(two, 'r')).rejects.toMatchObject(reusedBy(id));

@@ -20,13 +20,14 @@ export class StoreTurns {
   }
 
   /** Returns the steps of one job. Each waits for its turn, and throws the reason of `signal` if that aborts first. */
-  stepsOf(owner: string, signal: AbortSignal): Pick<JobStore, 'split' | 'sample' | 'openOutput'> {
+  stepsOf(owner: string, signal: AbortSignal): Pick<JobStore, 'split' | 'sample' | 'openOutput' | 'checkResults'> {
     const { store } = this.ports;
     const inTurn = <T>(step: string, work: () => Promise<T>): Promise<T> => this.run(`${step}/${owner}`, signal, work);
     return {
       split: (...request) => inTurn('split', () => store.split(...request)),
       sample: (...request) => inTurn('sample', () => store.sample(...request)),
       openOutput: (...request) => inTurn('open', () => store.openOutput(...request)),
+      checkResults: (...request) => inTurn('check', () => store.checkResults(...request)),
     };
   }
 

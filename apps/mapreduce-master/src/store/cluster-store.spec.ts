@@ -3,7 +3,12 @@ import { MemoryCluster } from '@synod/store-client/testing';
 import { type AcceptedJob, bytesOf, type SizedSplit } from '../job';
 import { clusterStore } from './cluster-store';
 
-const JOB = { token: undefined, settings: {} } as AcceptedJob;
+const JOB = {
+  token: undefined,
+  settings: {},
+  input: { kind: 'files', glob: '/in' },
+  output: { kind: 'store', prefix: '' },
+} as AcceptedJob;
 const KEYS = Array.from({ length: 100 }, (_, index) => `in/${100 + index}`);
 const leading = () => Promise.resolve();
 

@@ -1,8 +1,12 @@
 import { collectionOf } from '@synod/messages';
 import type { StoreClient } from '@synod/store-client';
+import { bytesOf } from '../job';
+import { hasNewOutput } from '../outputs';
 import { InputSurvey, missingCollection } from './input-survey';
 import type { InputRows, JobStore } from './job-store';
 import { checkCollection, closeOutput, openOutput } from './output-gate';
+import { refuseRepeatedKeys } from './repeated-keys';
+import { refuseTakenOutput } from './taken-output';
 
 /**
  * Returns a `JobStore` that uses a cluster's sharded store.
@@ -30,15 +34,29 @@ export function clusterStore(client: StoreClient, connect: (token: string) => St
       if (outputCollection !== undefined)
         await asJob(token, (job) => checkCollection(job, outputCollection.collection));
     },
+    checkEmpty: (prefix, token) =>
+      asJob(token, async (job) => refuseTakenOutput(job, prefix, await client.timestamps.next())),
     openSnapshot: () => client.timestamps.next(),
     hold: (ts) => client.holds.hold(ts),
     split: (rows, splitBytesFor) => survey(rows, (input) => input.splits(splitBytesFor)),
     sample: (rows) => survey(rows, (input) => input.sample()),
-    async openOutput(id, { token, settings: { outputCollection } }, confirm) {
+    async openOutput(id, accepted, confirm) {
+      const {
+        token,
+        output,
+        parent,
+        settings: { outputCollection },
+      } = accepted;
+      const isNew = output.kind === 'store' && hasNewOutput(accepted);
+      // A pipeline has checked all its outputs at its start, and several of its stages may write one of them.
+      const emptyPrefix = isNew && parent === undefined ? bytesOf(output.prefix) : undefined;
       await asJob(token, async (job) => {
         if (outputCollection !== undefined) await checkCollection(job, outputCollection.collection);
-        await openOutput(job, id, confirm);
+        await openOutput(job, id, confirm, { mode: isNew ? 'new' : 'merged', emptyPrefix });
       });
+    },
+    async checkResults(id, accepted) {
+      if (!hasNewOutput(accepted)) await asJob(accepted.token, (job) => refuseRepeatedKeys(job, id));
     },
     closeOutput: (id, { token }) => asJob(token, (job) => closeOutput(job, id)),
   };

@@ -34,8 +34,16 @@ export interface JobStore {
   checkInput(rows: InputRows): Promise<void>;
   /** Refuses an output in the store that cannot take results. */
   checkOutput(job: Pick<AcceptedJob, 'token' | 'settings'>): Promise<void>;
-  /** Allows the attempts of a job to write their results. @param confirm throws if another master has taken over */
+  /** @throws {SynodError} `already-exists` if a prefix has keys, or the prefix of a collection has records */
+  checkEmpty(prefix: Buffer, token: string | undefined): Promise<void>;
+  /**
+   * Allows the attempts of a job to write their results.
+   * @param confirm throws if another master has taken over
+   * @throws {SynodError} `already-exists` if an output that must be new holds data
+   */
   openOutput(id: JobId, job: AcceptedJob, confirm: () => Promise<void>): Promise<void>;
+  /** Checks a job whose tasks are done. @throws {SynodError} `invalid-argument` if two of its results have one key */
+  checkResults(id: JobId, job: AcceptedJob): Promise<void>;
   /** Closes a job's output in the store. All later writes by the job's task attempts fail. */
   closeOutput(id: JobId, job: AcceptedJob): Promise<void>;
 }
@@ -44,6 +52,8 @@ export interface JobStore {
 export const noStore: JobStore = {
   checkInput: refuse,
   checkOutput: refuse,
+  checkEmpty: refuse,
+  checkResults: refuse,
   openSnapshot: refuse,
   hold: refuse,
   split: refuse,

@@ -1,10 +1,19 @@
+import { OUTPUT_MODES } from '@synod/engine';
 import type { JobId } from '@synod/mapreduce';
 import { jobRowKey } from '@synod/messages';
 import { CollectionReader, Layout } from '@synod/records';
 import { SynodError } from '@synod/runtime';
 import type { StoreClient, Transaction } from '@synod/store-client';
+import { refuseTakenOutput } from './taken-output';
 
 // Invariant `no-write-after-the-end`: each transaction of an attempt reads the job's row, and writes only if the row exists.
+
+/** Choices for opening an output. By default, its results may replace what it holds. */
+export interface Opening {
+  readonly mode?: keyof typeof OUTPUT_MODES;
+  /** Prefix that must have no keys, unless the output is open already. */
+  readonly emptyPrefix?: Buffer | undefined;
+}
 
 /**
  * Opens a job's output in the store by creating the job's row. A deposed master cannot reopen an output after the new leader has closed it:
@@ -12,11 +21,18 @@ import type { StoreClient, Transaction } from '@synod/store-client';
  * - Otherwise, this transaction either commits before the output is closed, or aborts with a conflict.
  * @param confirm throws if another master has taken over
  */
-export function openOutput(client: StoreClient, job: JobId, confirm: () => Promise<void>): Promise<void> {
+export function openOutput(
+  client: StoreClient,
+  job: JobId,
+  confirm: () => Promise<void>,
+  { mode = 'merged', emptyPrefix }: Opening = {},
+): Promise<void> {
   return transact(client, async (transaction) => {
     if ((await transaction.get(jobRowKey(job))) !== undefined) return;
+    // The job's row is missing in this snapshot, so no key in it is a result of the job.
+    if (emptyPrefix !== undefined) await refuseTakenOutput(client, emptyPrefix, transaction.readTs);
     await confirm();
-    transaction.put(jobRowKey(job), 'open');
+    transaction.put(jobRowKey(job), OUTPUT_MODES[mode]);
   });
 }
 

@@ -54,6 +54,8 @@ export class MasterBench {
   readonly store: JobStore = {
     checkInput: () => Promise.resolve(),
     checkOutput: () => Promise.resolve(),
+    checkEmpty: () => Promise.resolve(),
+    checkResults: () => Promise.resolve(),
     openSnapshot: () => Promise.resolve(42n),
     hold: (ts) => {
       const hold = { ts, release: () => void this.holds.delete(hold) };

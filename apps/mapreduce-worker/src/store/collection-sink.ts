@@ -1,4 +1,5 @@
 import {
+  addKeyOnce,
   CALL_RESULTS_MAX,
   type Checkpoint,
   type Divide,
@@ -17,13 +18,14 @@ import {
   Layout,
   type OpenCollection,
   parseStored,
+  type Place,
   planWrite,
 } from '@synod/records';
 import { type Clock, SynodError } from '@synod/runtime';
 import { type BufferedTransaction, type StoreClient, TransactionRows } from '@synod/store-client';
 import { BATCH_US } from './fenced-sink';
 import { Rewrite } from './rewrite';
-import { TaskFence } from './task-fence';
+import { takenKey, TaskFence } from './task-fence';
 
 /** Thresholds at which a batch is written. It is small, because a change of any of its records makes it start again. */
 const BATCH = { records: 500, bytes: 1 << 20 } as const;
@@ -163,8 +165,15 @@ export class CollectionSink implements StoreSink {
     return { place: layout.recordPlace(declared.key, record), json, record };
   }
 
+  private nameOf(place: Place): string {
+    const { layout, declared } = this.collection;
+    return layout.keyText(declared.key, place);
+  }
+
   /** Commits steps in their order. Halves a refused batch, until it fits or the guilty record stands alone. */
   private async write(steps: Step[]): Promise<void> {
+    const names = new Set<string>();
+    for (const { place } of steps.flatMap((step) => step.drafts)) addKeyOnce(names, this.nameOf(place));
     for (let done = 0, count = steps.length; done < steps.length;) {
       const part = steps.slice(done, done + count);
       const drafts = part.flatMap((step) => step.drafts);
@@ -183,30 +192,43 @@ export class CollectionSink implements StoreSink {
 
   /** Puts records into a transaction, and returns the keys of those that a rewrite has left alone, as JSON. */
   private async put(transaction: BufferedTransaction, drafts: readonly Draft[]): Promise<Buffer[] | undefined> {
-    const { layout, reader, declared } = this.collection;
-    const latest = new Map(drafts.map((draft) => [draft.place, draft]));
-    const keys = (): Buffer[] => Array.from(latest.keys(), (place) => layout.keyAt(place));
-    const changed = (await this.rewrite?.changedAmong(keys(), transaction.readTs))?.map((key) => layout.placeOf(key));
-    for (const place of changed ?? []) latest.delete(place);
+    const { layout, reader } = this.collection;
     const rows = new TransactionRows(this.collection, transaction);
+    if (this.fence.isOutputNew) await this.refuseTakenKeys(rows, drafts);
+    else
+      this.fence.listKeys(
+        transaction,
+        drafts.map(({ place }) => this.nameOf(place)),
+      );
+    const byPlace = new Map(drafts.map((draft) => [draft.place, draft]));
+    const keys = (): Buffer[] => Array.from(byPlace.keys(), (place) => layout.keyAt(place));
+    const changed = (await this.rewrite?.changedAmong(keys(), transaction.readTs))?.map((key) => layout.placeOf(key));
+    for (const place of changed ?? []) byPlace.delete(place);
     // The edits find their records in this read, which is divided if they are too large for one answer.
     const [definitionRow] = await rows.read([layout.prefix, ...keys()]);
     definitionIn(reader, definitionRow);
-    const written = [...latest.values()];
+    const written = [...byPlace.values()];
     const ends = await Promise.allSettled(written.map((draft) => this.replace(rows, draft)));
     // A record may take the unique value that an earlier one gives up, so only a refusal in their order counts.
     for (const [at, draft] of written.entries()) if (ends[at]?.status === 'rejected') await this.replace(rows, draft);
-    return changed?.map((place) => Buffer.from(layout.keyText(declared.key, place)));
+    return changed?.map((place) => Buffer.from(this.nameOf(place)));
+  }
+
+  /** The transaction keeps what it has read, so the later reads of these rows cost no round trip. */
+  private async refuseTakenKeys(rows: TransactionRows, drafts: readonly Draft[]): Promise<void> {
+    const { layout } = this.collection;
+    const [, ...former] = await rows.read([layout.prefix, ...drafts.map(({ place }) => layout.keyAt(place))]);
+    const taken = former.find((row) => row !== undefined);
+    if (taken !== undefined) throw takenKey(this.nameOf(layout.placeOf(taken.key)));
   }
 
   private async replace(rows: TransactionRows, draft: Draft): Promise<void> {
-    const { layout, declared } = this.collection;
     const { place } = draft;
     try {
       await rows.edit({ place, decide: (row) => ({ draft, expiry: { deadline: this.rewrite && row?.deadline } }) });
     } catch (cause) {
       if (!isRefusal(cause)) throw cause;
-      throw permanent(`cannot write the record ${layout.keyText(declared.key, place)}`, cause);
+      throw permanent(`cannot write the record ${this.nameOf(place)}`, cause);
     }
   }
 }

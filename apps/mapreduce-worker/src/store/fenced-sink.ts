@@ -1,10 +1,18 @@
-import { CALL_RESULTS_MAX, type Checkpoint, type JobSettings, type LeftAlone, type StoreSink } from '@synod/engine';
+import {
+  addKeyOnce,
+  CALL_RESULTS_MAX,
+  type Checkpoint,
+  type JobSettings,
+  keyName,
+  type LeftAlone,
+  type StoreSink,
+} from '@synod/engine';
 import type { AttemptId } from '@synod/mapreduce';
 import { isJobRowKey, isNamespacedKey, KEY_BYTES_MAX, VALUE_BYTES_MAX } from '@synod/messages';
 import type { Clock, Entry } from '@synod/runtime';
-import type { StoreClient, Transaction } from '@synod/store-client';
+import { type BufferedTransaction, readInParts, type StoreClient } from '@synod/store-client';
 import { Rewrite } from './rewrite';
-import { TaskFence } from './task-fence';
+import { takenKey, TaskFence } from './task-fence';
 
 /**
  * Thresholds at which a batch of results is written to the store. One more record may overshoot them, so they are well below the limits of
@@ -84,7 +92,9 @@ export class FencedSink implements StoreSink {
   }
 
   async finish(checkpoint: Checkpoint): Promise<void> {
-    await this.fence.write((transaction) => this.put(transaction), checkpoint);
+    const names = new Set<string>();
+    for (const { key } of this.batch) addKeyOnce(names, this.nameOf(key));
+    await this.fence.write((transaction) => this.put(transaction, names), checkpoint);
     this.batch = [];
     this.batchBytes = 0;
     this.savedUs = this.clock.monotonicUs();
@@ -98,7 +108,21 @@ export class FencedSink implements StoreSink {
     return this.rewrite ? BATCH.rewrites : BATCH.pairs;
   }
 
-  private async put(transaction: Transaction): Promise<Buffer[] | undefined> {
+  /** Returns the name of a key as the job has emitted it. */
+  private nameOf(key: Buffer): string {
+    return keyName(key.subarray(this.prefix.length));
+  }
+
+  private async refuseTakenKeys(transaction: BufferedTransaction): Promise<void> {
+    const keys = this.batch.map(({ key }) => key);
+    const rows = await readInParts(keys, (some) => Promise.all(some.map((key) => transaction.getRow(key))));
+    const taken = rows.find((row) => row !== undefined);
+    if (taken !== undefined) throw takenKey(this.nameOf(taken.key));
+  }
+
+  private async put(transaction: BufferedTransaction, names: ReadonlySet<string>): Promise<Buffer[] | undefined> {
+    if (this.fence.isOutputNew) await this.refuseTakenKeys(transaction);
+    else this.fence.listKeys(transaction, names);
     if (this.rewrite !== undefined) return this.rewrite.put(transaction, this.batch);
     for (const { key, value } of this.batch) transaction.put(key, value);
     return undefined;

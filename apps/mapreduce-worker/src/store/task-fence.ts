@@ -1,5 +1,12 @@
 import { isUtf8 } from 'node:buffer';
-import type { BadRecord, Checkpoint, LeftAlone } from '@synod/engine';
+import {
+  type BadRecord,
+  type Checkpoint,
+  encodeKeyLists,
+  keyListPrefix,
+  type LeftAlone,
+  OUTPUT_MODES,
+} from '@synod/engine';
 import { invariant } from '@synod/invariant';
 import {
   advanceFence,
@@ -54,6 +61,8 @@ export class TaskFence {
   private readonly attempt: AttemptName;
   /** Last value that this attempt wrote to the task's fence row, which names the only attempt that may write. */
   private last: FenceRow<Saved> | undefined;
+  /** True if the job's output was empty at the start, so that a result may replace nothing. Known once the task is claimed. */
+  isOutputNew = false;
 
   constructor(
     private readonly client: Pick<StoreClient, 'transactions'>,
@@ -127,6 +136,14 @@ export class TaskFence {
     });
   }
 
+  /** Lists the keys of the batch that `write` is writing, for the master's check of `one-result-for-each-key`. */
+  listKeys(transaction: BufferedTransaction, names: Iterable<string>): void {
+    const { job, kind, index } = this.attempt;
+    const batch = `${taskName(kind, index)}/${this.last?.batches}`;
+    for (const [part, list] of encodeKeyLists(names))
+      transaction.put(jobRowKey(job, `${keyListPrefix(part)}/${batch}`), list);
+  }
+
   /**
    * Runs `work` in a transaction that first reads the job's row and the task's fence row. Because of these reads, the transaction cannot
    * commit after the job has ended, or after a newer attempt has claimed the task.
@@ -138,6 +155,7 @@ export class TaskFence {
       try {
         const { value } = await this.client.transactions.run(async (transaction) => {
           const [job, task] = await transaction.getMany([jobRowKey(this.attempt.job), this.key()]);
+          this.isOutputNew = job?.toString() === OUTPUT_MODES.new;
           return work(transaction, {
             open: job !== undefined,
             row: task && (JSON.parse(task.toString()) as FenceRow<Saved>),
@@ -156,6 +174,14 @@ export class TaskFence {
     const { job, kind, index } = this.attempt;
     return jobRowKey(job, taskName(kind, index) + suffix);
   }
+}
+
+/** Returns the error for a result whose key exists in an output that was empty at the start. */
+export function takenKey(name: string): SynodError {
+  return new SynodError(
+    'invalid-argument',
+    `two results have the key ${name}, or another writer has created it during the job; give each result its own key, or combine them in a reducer. To replace what others write, use --merge or merge: true`,
+  );
 }
 
 function progressIn(saved: Progress): Pick<Checkpoint, 'counters' | 'ahead'> {

@@ -40,6 +40,15 @@ export type { FetchedPiece, LocalFile, PartitionRange, ShuffleClient } from './s
 // Ports to the store.
 export type { RowPage, StorePort } from './attempt/store-port';
 export { CALL_RESULTS_MAX, type Checkpoint, type Divide, type LeftAlone, type StoreSink } from './attempt/result-sink';
+export {
+  addKeyOnce,
+  decodeKeyList,
+  encodeKeyLists,
+  KEY_LIST_PARTS,
+  keyListPrefix,
+  keyName,
+  OUTPUT_MODES,
+} from './output/result-keys';
 // Bundling of a user's program, for the client.
 export { type PackedFile, readSideFiles, withSideFiles } from './user/packed-files';
 export {

@@ -20,7 +20,7 @@ export interface JobQuery<T = Record<string, unknown>> {
   readonly where?: RecordCondition<T>;
 }
 
-/** Declared collection that takes a job's results. Each result replaces the record with its key, and no schema checks it. */
+/** Declared collection that takes a job's results. Each result is a record, which no schema checks. */
 export interface JobCollection {
   readonly collection: string;
   /** Fields in which a named reducer, such as `sum`, stores the key and its result. */
@@ -39,9 +39,14 @@ export interface JobOptions extends CallOptions {
   readonly sideFiles?: Readonly<Record<string, string>>;
   /**
    * Output: `store:PREFIX`, `collection:NAME`, or a folder, local or `s3://BUCKET/FOLDER`. The folder must not exist yet, and appears when
-   * the job succeeds.
+   * the job succeeds. A prefix or a collection must be empty, unless it is also an input, or `merge` is set.
    */
   readonly output?: string | JobCollection;
+  /**
+   * True to write into a prefix that has keys, or a collection that has records. A result then replaces what has its key, and the rest
+   * stays. Two results with one key still fail the job. In a pipeline, the option applies to all outputs in the store.
+   */
+  readonly merge?: boolean;
   /** Number of reduce tasks and output files. By default, the number depends on the size of the data. */
   readonly reducers?: number;
   /** Size of the input of one map task. By default, the size depends on the input and the cluster. */
@@ -161,8 +166,11 @@ export interface Job {
    * too late to cancel.
    */
   cancel(options?: CallOptions): Promise<boolean>;
-  /** Restarts a failed or cancelled job. The new job runs the same code over the whole input, and reads the input's current contents. */
-  retry(options?: CallOptions): Promise<Job>;
+  /**
+   * Restarts a failed or cancelled job. The new job runs the same code over the whole input, and reads the input's current contents.
+   * If the job has left results in a new prefix or collection, delete them first, or set `merge`.
+   */
+  retry(options?: CallOptions & Pick<JobOptions, 'merge'>): Promise<Job>;
   /** Yields the console output that the job has written so far. The logs of a lost worker are missing. */
   logs(options?: Pick<CallOptions, 'signal'>): AsyncIterable<JobLog>;
   /**

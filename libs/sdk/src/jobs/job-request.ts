@@ -37,6 +37,8 @@ export interface JobRequest {
   readonly sideFiles?: Readonly<Record<string, string>> | undefined;
   /** Output location: a folder that does not exist yet, `store:PREFIX` or `collection:NAME`. */
   readonly output?: string | CollectionOutput | undefined;
+  /** Whether results may go into a prefix or a collection that holds data. */
+  readonly merge?: boolean | undefined;
   /** Number of output partitions. By default, the number depends on the size of the map outputs. */
   readonly reducers?: number | undefined;
   /** Size of the input of one map task. By default, the size depends on the input and on the workers' number of task slots. */

@@ -26,6 +26,8 @@ interface Work {
   readonly inputs?: StageDescription['inputs'];
   /** Absent in a stage that writes scratch data. */
   readonly output?: Output | undefined;
+  /** Choice of the submitter, which wins over that of the output. */
+  readonly merge?: boolean | undefined;
   readonly reducers: number;
   readonly splitBytes: number;
   readonly settings: Partial<JobSettings>;
@@ -37,7 +39,7 @@ interface Work {
  */
 export function jobSpec(given: JobRequest, namespace: Namespace = Namespace.DEFAULT): mapreduceV1.JobSpec {
   const request = withTime(given);
-  const { program, reducers = 0, splitBytes = 0 } = request;
+  const { program, merge, reducers = 0, splitBytes = 0 } = request;
   const own = typeof program === 'string' ? undefined : program;
   if (own?.stages !== undefined) checkPipelineOptions(request, own.name);
   const places = own?.stages === undefined ? { ...inputsOf(request, own), output: outputOf(request, own) } : {};
@@ -58,18 +60,19 @@ export function jobSpec(given: JobRequest, namespace: Namespace = Namespace.DEFA
       ? { builtIn: BUILT_INS[program] }
       : { user: { name: program.name, bundle: program.bundle, sideFiles } };
   if (own?.stages === undefined)
-    return { ...code, ...specOf({ ...places, reducers, splitBytes, settings }, namespace) };
+    return { ...code, ...specOf({ ...places, merge, reducers, splitBytes, settings }, namespace) };
   const stages = own.stages.map((stage) => ({
     name: stage.name,
-    spec: specOf(workOf(stage, { reducers, splitBytes, settings: extras }), namespace),
+    spec: specOf(workOf(stage, { merge, reducers, splitBytes, settings: extras }), namespace),
   }));
-  return { ...code, settings: JSON.stringify(settings), stages };
+  return { ...code, settings: JSON.stringify(settings), stages, ...(merge === true && { merge }) };
 }
 
 function workOf({ inputs, output, settings, reducers }: StageDescription, submitted: Work): Work {
   return {
     inputs,
     output,
+    merge: output === undefined || 'folder' in output ? undefined : submitted.merge,
     reducers: reducers ?? (settings.mapOnly ? 0 : submitted.reducers),
     splitBytes: submitted.splitBytes,
     settings: { ...settings, ...submitted.settings },
@@ -83,10 +86,14 @@ function specOf(work: Work, namespace: Namespace): mapreduceV1.JobSpec {
     ...('stage' in place ? { stage: place.stage } : inputMessage(place, namespace)),
   }));
   const outputCollection =
-    output && 'collection' in output ? { ...output, collection: qualified(namespace, output.collection) } : undefined;
+    output && 'collection' in output
+      ? { collection: qualified(namespace, output.collection), fields: output.fields }
+      : undefined;
+  const merge = work.merge ?? (output && 'merge' in output && output.merge);
   return {
     ...(input === undefined ? { inputs: named } : inputMessage(input, namespace)),
     ...(output && outputMessage(output, namespace)),
+    ...(merge === true && { merge }),
     reducers,
     splitBytes,
     settings: JSON.stringify({ ...settings, ...(outputCollection && { outputCollection }) }),

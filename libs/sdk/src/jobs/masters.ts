@@ -96,8 +96,17 @@ export class Masters {
   }
 
   /** Restarts a failed or cancelled job. Returns the id of the new job, and a description of the work that will be repeated. */
-  retry(jobId: string, call = UNLIMITED): Promise<{ jobId: string; repeats: string }> {
-    return this.ask(this.methods.RetryJob, { requestId: this.requestId(), jobId }, CHANGE, call);
+  retry(
+    jobId: string,
+    call = UNLIMITED,
+    { merge }: Pick<JobRequest, 'merge'> = {},
+  ): Promise<{ jobId: string; repeats: string }> {
+    return this.ask(
+      this.methods.RetryJob,
+      { requestId: this.requestId(), jobId, ...(merge === true && { merge }) },
+      CHANGE,
+      call,
+    );
   }
 
   /** Cancels a job, unless the job has ended or is committing. Returns the state of the job. */

@@ -86,7 +86,7 @@ function wordsOf(text: string): string[] {
 
 const LIST = 'limit reverse after keysOnly metadata';
 const MESSAGE_NAMES = 'delayMs runAt attemptsMax backoffMs id idTtlMs replace group priority limitKey resultTtlMs';
-const JOB_NAMES = 'input inputs params sideFiles output reducers splitBytes pattern words';
+const JOB_NAMES = 'input inputs params sideFiles output merge reducers splitBytes pattern words';
 
 export const ENTRIES_OPTIONS = timed(LIST, refuse.NOT_FOR_ENTRIES);
 export const TRANSACTION_ENTRIES_OPTIONS = only(LIST, refuse.NOT_FOR_ENTRIES);
@@ -229,7 +229,7 @@ export const JOB = surface<Job>('job', {
   logs: sync(lenient('options')),
   done: lenient('options', timed()),
   cancel: lenient('options', timed()),
-  retry: strict('options', timed()),
+  retry: strict('options', timed('merge')),
   results: lenient('options', timed('stage')),
   skipped: lenient('options', timed()),
 });

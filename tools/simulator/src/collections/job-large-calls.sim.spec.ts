@@ -1,9 +1,9 @@
+import { DEFAULT_SETTINGS } from '@synod/engine';
 import { SynodError } from '@synod/runtime';
 import type { AnyRecord, Client, Collection } from '@synod/sdk';
 import { openOutput } from '../../../../apps/mapreduce-master/src/store/output-gate';
 import { CollectionSink } from '../../../../apps/mapreduce-worker/src/store/collection-sink';
 import { FencedSink } from '../../../../apps/mapreduce-worker/src/store/fenced-sink';
-import { Warnings } from '../../../../libs/jobs/engine/src/attempt/warnings';
 import { DividingSink } from '../../../../libs/jobs/engine/src/output/dividing-sink';
 import { onCluster } from './quiet-cluster';
 
@@ -24,7 +24,7 @@ async function open(synod: Client, counter: number, prefix?: string): Promise<Di
   const sink = await (prefix === undefined
     ? CollectionSink.open(synod.store, CLOCK, attempt, 'out')
     : FencedSink.open(synod.store, CLOCK, attempt, Buffer.from(prefix)));
-  return new DividingSink(sink, { scratchPrefix: '/nonexistent/', warnings: new Warnings({}) });
+  return new DividingSink(sink, { scratchPrefix: '/nonexistent/', settings: DEFAULT_SETTINGS });
 }
 
 /** Writes records as the engine does, all from one call. */

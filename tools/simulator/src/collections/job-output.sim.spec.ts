@@ -57,7 +57,7 @@ it(
       { id: 0, n: 50, at: new Date(7) },
       { id: 11, n: 51, mail: 'm0' },
     ];
-    await write(sink, [{ id: 0, n: 60 }, ...last]);
+    await write(sink, last);
     await (await synod.collection('out')).ready();
     expect(await out.find({ n: gte(11) }, { index: 'byN' }).toArray()).toEqual(last);
     expect(await out.check()).toEqual({ records: 12, entries: 36, problems: [] });
@@ -147,7 +147,7 @@ it(
     await out.drop();
     await failsTheJob(write(sink, [{ id: 1 }]), /out: it does not exist/);
     await synod.collection('out', { key: ['name'] });
-    await failsTheJob(write(sink, [{ id: 1 }]), /its key is \["name"\]/);
+    await failsTheJob(write(sink, [{ id: 2 }]), /its key is \["name"\]/);
   }),
 );
 

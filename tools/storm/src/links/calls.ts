@@ -77,6 +77,7 @@ export const CALLS: Readonly<Record<string, (synod: Synod) => Promise<void>>> = 
   },
 
   async job({ jobs, kv }) {
+    await kv.deleteRange('out/');
     const job = await jobs.run(PROGRAM, { input: 'store:in/', output: 'store:out/', splitBytes: 4_000, reducers: 3 });
     await job.done();
     const counts: string[] = [];

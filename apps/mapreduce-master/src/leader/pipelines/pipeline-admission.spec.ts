@@ -97,7 +97,7 @@ it.each([
 });
 
 it('the number of unfinished pipelines is bounded', async () => {
-  const submit = () => submitPipeline(master, [aStage('a', [keys], { outputPrefix: 'out/' })]);
+  const submit = () => submitPipeline(master, [aStage('a', [keys], { outputPrefix: 'out/', merge: true })]);
   const [oldest] = await Promise.all(Array.from({ length: PIPELINES_MAX }, submit));
   await expect(submit()).rejects.toMatchObject({ kind: 'overloaded' });
   await master.cancel(oldest!);

@@ -3,7 +3,7 @@ import { SynodError } from '@synod/runtime';
 import { acceptanceOf, type Admission, briefly, refusalOf, type Submission } from '../admission';
 import type { Bundles } from '../bundles';
 import type { ResourcePorts } from '../job-resources';
-import { allInputPrefixes, type Graph, graphOf, outputFoldersOf, type PipelineSpec } from '../../pipeline';
+import { allInputPrefixes, type Graph, graphOf, type PipelineSpec } from '../../pipeline';
 import { PipelineChecks } from './pipeline-checks';
 import type { Scratch } from './scratch';
 
@@ -16,7 +16,7 @@ const JOURNAL_BYTES_MAX = 128 * 2 ** 20;
 /** Estimated size of a finished stage's journal entry. */
 const STAGE_BYTES = 4_096;
 
-/** Validates submitted pipelines before they start. Reserves the output folders of all stages, and some journal space. */
+/** Validates submitted pipelines before they start. Reserves the outputs of all stages, and some journal space. */
 export class PipelineAdmission {
   private readonly bytes = new Map<JobId, number>();
 
@@ -34,10 +34,10 @@ export class PipelineAdmission {
    * @throws {SynodError} the errors of a job; `failed-precondition` without a place for scratch data
    */
   async admit(id: JobId, submission: Submission<PipelineSpec>): Promise<{ graph: Graph; searched: boolean }> {
-    const { spec, owner, checkPath } = submission;
-    await this.jobs.claim(id, owner, outputFoldersOf(spec), checkPath);
+    await this.jobs.claim(id, submission);
     try {
-      this.reserve(id, spec);
+      this.reserve(id, submission.spec);
+      await this.jobs.refuseTakenOutputs(submission);
       return await this.prepare(id, submission);
     } catch (cause) {
       this.release(id);
@@ -46,8 +46,8 @@ export class PipelineAdmission {
   }
 
   /** Takes over a pipeline from a previous leader. */
-  inherit({ pipeline, owner, spec }: Graph): void {
-    this.jobs.inherit(pipeline, owner, outputFoldersOf(spec));
+  inherit({ pipeline, spec }: Graph): void {
+    this.jobs.inherit(pipeline, spec);
     this.bytes.set(pipeline, this.bytesOf(spec));
   }
 

@@ -5,6 +5,7 @@ import { SynodError } from '@synod/runtime';
 import { bytesOf, sourcesOf } from '../../job';
 import { jobError } from '../job-error';
 import type { ResourcePorts } from '../job-resources';
+import { storeOutputsOf } from '../../outputs';
 import { findInputs } from '../../planning/job-plan';
 import { type AcceptedPipeline, type PipelineSpec, type StageSpec, withoutScratch } from '../../pipeline';
 
@@ -29,8 +30,10 @@ export class PipelineChecks {
     });
   }
 
-  /** Checks the collections that the stages read and write. Needs the token of an accepted pipeline. */
-  collections({ stages, readTs = '0', token }: AcceptedPipeline): Promise<void> {
+  /** Checks the places in the store that the stages read and write. Needs the token of an accepted pipeline. */
+  placesInStore(pipeline: AcceptedPipeline): Promise<void> {
+    const { stages, readTs = '0', token } = pipeline;
+    const outputs = storeOutputsOf(pipeline, pipeline);
     const { store } = this.ports;
     return this.each(stages, 'read the store', async (stage) => {
       for (const { input, settings } of sourcesOf(withoutScratch(stage))) {
@@ -39,6 +42,8 @@ export class PipelineChecks {
         await store.checkInput({ prefix: bytesOf(input.prefix), condition, readTs: BigInt(readTs), token });
       }
       if (stage.output?.kind === 'store') await store.checkOutput({ token, settings: stage.settings });
+      const output = outputs.find((each) => each.stage === stage.name);
+      if (output?.isNew === true) await store.checkEmpty(output.prefix, token);
     });
   }
 

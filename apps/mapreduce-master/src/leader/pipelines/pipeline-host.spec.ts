@@ -110,7 +110,8 @@ describe('a pipeline', () => {
     expect(await first.cancel(named === 'stage' ? stage : id)).toMatchObject({ state: 'JOB_STATE_CANCELLED' });
     expect(await first.job(id)).toMatchObject({ state: 'JOB_STATE_CANCELLED', reason: 'cancelled by a client' });
     expect(scratch()).toEqual([]);
-    const retry = (jobId: string) => bench.answer(first.service.RetryJob({ jobId, requestId: '' }, callerNamed()));
+    const retry = (jobId: string) =>
+      bench.answer(first.service.RetryJob({ jobId, requestId: '', merge: false }, callerNamed()));
     await expect(retry(stage)).rejects.toThrow(`is a stage of a pipeline; retry ${id} instead`);
     const { jobId = '' } = await retry(id);
     await first.runToEnd(jobId, () => worker.finish());
@@ -136,7 +137,8 @@ describe('a pipeline', () => {
     const id = await submitPipeline(first, stages);
     await running(1);
     const { admission } = first.master.leader as unknown as { admission: Admission };
-    for (let at = 0; at < JOBS_MAX; at++) admission.inherit(`other-${at}`, '', []);
+    const other = first.master.leader!.state.views()[0]!.spec;
+    for (let at = 0; at < JOBS_MAX; at++) admission.inherit(`other-${at}`, other);
     worker.finish();
     await bench.until(() => first.master.leader?.pipelines.state.view(id)?.jobs[0]?.outcome !== undefined);
     await wait(1_000);

@@ -99,7 +99,11 @@ export class PipelineHost {
       await pause(this.ports.timers, timeoutUs, running.resources.underway.signal, running.over.signal);
     const { outcome, jobs = [] } = this.machine.view(id) ?? {};
     if (outcome?.kind === 'failed' && jobs.every((job) => job === null))
-      throw new SynodError(outcome.cause as ErrorKind, outcome.reason);
+      throw new SynodError(
+        outcome.cause as ErrorKind,
+        outcome.reason,
+        outcome.cause === 'already-exists' ? { reason: 'output-exists' } : {},
+      );
   }
 
   cancel(pipeline: JobId, reason: string): void {

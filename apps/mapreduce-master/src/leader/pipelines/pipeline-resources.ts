@@ -39,7 +39,7 @@ export class PipelineResources {
     // The other stages start at once, and search for their own files.
     const later = this.searched ? [] : spec.stages.filter((stage) => earlierStagesOf(stage).length > 0);
     try {
-      await retries.persist(signal, () => checks.collections(spec));
+      await retries.persist(signal, () => checks.placesInStore(spec));
       if (later.length > 0)
         await retries.persist(signal, async () =>
           checks.inputFiles(later, await ports.folders.checkFor(owner), signal),

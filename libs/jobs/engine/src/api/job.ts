@@ -183,7 +183,7 @@ type OrOperator<V> =
   V | { readonly 'synod.operator': () => readonly [name: string, operands: readonly OrOperator<V>[], field?: unknown] };
 
 /**
- * Output into a collection that the application has declared. Each emitted value is a record, and replaces the record with its key fields.
+ * Output into a collection that the application has declared. Each emitted value is a record with its own key fields.
  * The emitted key is not stored. No schema checks the records.
  * @example
  * ```ts
@@ -201,13 +201,22 @@ export interface CollectionOutput {
   readonly fields?: readonly [key: string, result: string];
 }
 
+/** Choice for an output in the store. */
+export interface Merging {
+  /**
+   * True to write into a prefix that has keys, or a collection that has records. A result then replaces what has its key, and the rest
+   * stays. Otherwise the output must be empty, unless it is also an input. In either case, two results with one key fail the job.
+   */
+  readonly merge?: boolean;
+}
+
 /** Output of a job: a new folder, a prefix for the emitted keys in the store, or a collection. A string names a folder. */
 export type JobOutput =
   | string
   | { readonly folder: string; readonly format?: Format; readonly gzip?: boolean }
   | TableOutput
-  | { readonly store: string }
-  | CollectionOutput;
+  | ({ readonly store: string } & Merging)
+  | (CollectionOutput & Merging);
 
 /** Limits for each task of a job. A worker applies its own limits where the job sets none. */
 export interface JobLimits {

@@ -1,5 +1,5 @@
 import type { ParamDeclarations, Params, ParamValues } from './context';
-import type { CollectionInput, JobLimits, ReadingOptions } from './job';
+import type { CollectionInput, JobLimits, ReadingOptions, Merging } from './job';
 import type { ColumnType, TableOutput } from './table';
 
 /** Part of a key. A number equals the bigint of the same value. */
@@ -153,9 +153,9 @@ export type PipelineOutput<T = unknown> =
   | { readonly folder: string; readonly format?: 'jsonl'; readonly gzip?: boolean }
   | (T extends string ? { readonly folder: string; readonly format: 'text'; readonly gzip?: boolean } : never)
   | WithColumns<TableOutput, FieldOf<T>>
-  | { readonly collection: string }
+  | ({ readonly collection: string } & Merging)
   | ([T] extends [{ readonly key: string | number | bigint; readonly value: unknown }]
-      ? { readonly store: string }
+      ? { readonly store: string } & Merging
       : never);
 
 /** Argument of the function that describes a pipeline. */

@@ -18,6 +18,7 @@ import type { SplitOrder } from '../attempt/orders';
 import type { StorePort } from '../attempt/store-port';
 import { userProgram } from '../user/user-program';
 import { ALL_ROWS, INTO_STORE, lookupsIn, pagesOf, writeFiles } from '../input/local-input';
+import { LocalKeys, someKeys } from './local-keys';
 import { asDocuments, documentsOf, type LocalInput, someRecords } from './local-records';
 import { inTemporaryFolder, type LocalPlan, runTasks } from './local-tasks';
 import { intoNamedFolder, namedSplits } from './named-files';
@@ -30,7 +31,7 @@ export interface LocalResult {
    * object for JSON lines and Parquet. The pairs are sorted by key if the job has a reducer, and otherwise in input order.
    */
   readonly pairs: [key: string, value: string][];
-  /** Records of a job that writes a collection, in the order of `pairs`. A local run knows neither the key nor the indexes. */
+  /** Records of a job that writes a collection, in the order of `pairs`. A local run knows no indexes. */
   readonly records?: Record<string, unknown>[];
   readonly counters: Record<string, number>;
   /** Error message of each skipped record or key. */
@@ -43,6 +44,8 @@ export interface LocalOptions<P = Params> {
   readonly params?: { readonly [Name in keyof P]?: ParamValues<P>[Name] | string };
   /** Paths of side files, instead of those that the job names. */
   readonly sideFiles?: Readonly<Record<string, string>>;
+  /** Key fields of the collections that are written, as in `{ totals: ['customer'] }`. With them, two records with one key fail the run. */
+  readonly keys?: Readonly<Record<string, readonly string[]>>;
   /** Keys and values that lookups find. */
   readonly store?: Readonly<Record<string, Value>>;
 }
@@ -86,7 +89,10 @@ export function runLocal(
 }
 
 async function runJob(job: object, records: LocalInput | undefined, options: LocalOptions): Promise<LocalResult> {
-  fields({ params: byName(() => undefined), sideFiles: byName(aString), store: anObject })(options, 'options');
+  fields({ params: byName(() => undefined), sideFiles: byName(aString), keys: someKeys, store: anObject })(
+    options,
+    'options',
+  );
   const description = describeJob(job);
   const { output } = description;
   const outputCollection = output && 'collection' in output ? output : undefined;
@@ -126,11 +132,15 @@ async function runJob(job: object, records: LocalInput | undefined, options: Loc
     ? run(() => INTO_STORE)
     : intoNamedFolder(fileSystem, ownFolder, settings, run));
   if (!settings.mapOnly) pairs.sort((a, b) => a[0].compare(b[0]));
+  const written = outputCollection && pairs.map(([, json]) => parseStored(json.toString()));
+  const keys = new LocalKeys(options.keys);
+  if (output && 'store' in output) for (const [key] of pairs) keys.addKey(key);
+  if (outputCollection) for (const record of written ?? []) keys.addRecord(outputCollection.collection, record);
   const counters = {};
   for (const report of reports) addCounters(counters, report.counters);
   return {
     pairs: pairs.map(([key, value]) => [key.toString(), value.toString()]),
-    ...(outputCollection && { records: pairs.map(([, json]) => parseStored(json.toString())) }),
+    ...(written && { records: written }),
     counters,
     skipped: reports.flatMap(({ skipped }) => skipped.map(({ message }) => message)),
   };

@@ -17,6 +17,7 @@ import { paramTexts } from '../settings/params';
 import { byName, fields } from '../settings/rules';
 import type { JobSettings } from '../settings/settings';
 import { settingsFor } from '../settings/sources';
+import { LocalKeys, someKeys } from './local-keys';
 import { documentsOf, type LocalInput, someRecords } from './local-records';
 import { inTemporaryFolder, type LocalPlan, runTasks } from './local-tasks';
 import { intoNamedFolder, namedSplits } from './named-files';
@@ -35,6 +36,8 @@ export interface LocalPipelineResult {
 export interface LocalPipelineOptions<P = Params> {
   /** Values of parameters. A string is read as the parameter's type. */
   readonly params?: { readonly [Name in keyof P]?: ParamValues<P>[Name] | string };
+  /** Key fields of the collections that are written, as in `{ totals: ['customer'] }`. With them, two records with one key fail the run. */
+  readonly keys?: Readonly<Record<string, readonly string[]>>;
   /** Time of the pipeline. The default is now. */
   readonly time?: Date;
 }
@@ -57,7 +60,7 @@ export async function runPipeline(
   records: Readonly<Record<string, LocalInput>> | undefined,
   options: LocalPipelineOptions,
 ): Promise<LocalPipelineResult> {
-  fields({ params: byName(() => undefined), time: aTime })(options, 'options');
+  fields({ params: byName(() => undefined), keys: someKeys, time: aTime })(options, 'options');
   const pipeline = checkedPipeline(exported);
   const timeMs = options.time?.getTime() ?? Date.now();
   const steps = stepsOf(pipeline, paramTexts(pipeline.params ?? {}, options.params ?? {}), timeMs);
@@ -67,7 +70,7 @@ export async function runPipeline(
     fields(Object.fromEntries(names.map((name) => [name, someRecords])))(records, 'records');
   }
   return inTemporaryFolder(async (folder) => {
-    const run = new LocalRun(steps, records, folder);
+    const run = new LocalRun(steps, records, folder, new LocalKeys(options.keys));
     for (const stage of stages) await run.stage(stage);
     return run.result;
   });
@@ -83,6 +86,7 @@ class LocalRun {
     private readonly steps: readonly Step[],
     private readonly records: Readonly<Record<string, LocalInput>> | undefined,
     private readonly folder: string,
+    private readonly keys: LocalKeys,
   ) {}
 
   async stage(description: StageDescription): Promise<void> {
@@ -103,6 +107,10 @@ class LocalRun {
     const { outputs } = this.result;
     const { name: place } = this.steps[writeId] as WriteStep;
     const rows = parts.flatMap((part) => readFileSync(part, 'utf8').split('\n').slice(0, -1).map(decodeRow));
+    for (const row of rows as { key: string | number | bigint }[]) {
+      if (output && 'store' in output) this.keys.addKey(Buffer.from(`${output.store}${row.key}`));
+      if (output && 'collection' in output) this.keys.addRecord(output.collection, row);
+    }
     outputs[place] = [...(Object.hasOwn(outputs, place) ? outputs[place]! : []), ...rows];
   }
 

@@ -5,7 +5,6 @@ import type { Checkpoint, StoreSink } from '../attempt/result-sink';
 import { inTemporaryFolder } from '../local/local-tasks';
 import { runLocal } from '../local/run-local';
 import { runJob } from '../testing/local-engine';
-import { withWarnings } from '../testing/warnings';
 import { PairSpool } from './pair-spool';
 
 /** Test double of one task's output in a store whose transactions hold few pairs. Records every write. */
@@ -119,13 +118,13 @@ describe.each(Object.keys(plain))('a large call of %s', (name) => {
     expect(store.written).toHaveLength(4);
   });
 
-  it('goes on with a warning if its repeat emits other values under the same keys', async () => {
+  it('fails the job if its repeat emits other values, unless the job allows that', async () => {
     const store = new SmallStore();
     const stamped = (stamp: string) => jobsThat((emit, _line, at) => emit(at, stamp))[name]!;
     await expect(store.run(stamped('old'), 'a6', 1)).rejects.toThrow('crash');
-    const [, warnings] = await withWarnings(() => store.run(stamped('new'), 'a6'));
+    await expect(store.run(stamped('new'), 'a6')).rejects.toThrow('set deterministic: false');
+    await store.run({ ...stamped('new'), deterministic: false }, 'a6');
     expect(store.written).toEqual(['0=old', '1=old', '2=old', '3=old', '4=new', '5=new']);
-    expect(warnings).toEqual([expect.stringContaining('emitted other values')]);
   });
 
   it('works in runLocal', async () => {
@@ -138,8 +137,8 @@ it('a task goes on inside a call from the checksums that release 0.5.0 has saved
   const store = new SmallStore();
   const ahead = { count: 6, keysSum: 2_922_337_412, valuesSum: 2_405_488_551 };
   store.checkpoint = { cursor: '(start)', counters: {}, skipped: [], ahead };
-  const [, warnings] = await withWarnings(() => store.run(plain['map']!, 'a1\nb6'));
-  expect([store.written, warnings]).toEqual([['b6/5=5'], []]);
+  await store.run(plain['map']!, 'a1\nb6');
+  expect(store.written).toEqual(['b6/5=5']);
 });
 
 it('keys that are too long for a checkpoint have their results written once', async () => {

@@ -34,7 +34,7 @@ export class DividingSink implements ResultSink {
 
   constructor(
     private readonly sink: StoreSink,
-    private readonly attempt: Pick<Attempt, 'scratchPrefix' | 'warnings'>,
+    private readonly attempt: Pick<Attempt, 'scratchPrefix' | 'settings'>,
   ) {
     const { ahead, ...base } = sink.resumed ?? START;
     this.base = base;
@@ -97,10 +97,9 @@ export class DividingSink implements ResultSink {
     if (count < written.count) return;
     if (keysSum !== written.keysSum) throw otherKeys(written);
     this.replayed = undefined;
-    if (valuesSum === written.valuesSum) return;
-    this.attempt.warnings.once(
-      'other-values',
-      `a call was repeated after ${count} of its results were written, and emitted other values; those results stay, and the rest come from the repeat`,
+    if (valuesSum === written.valuesSum || !this.attempt.settings.deterministic) return;
+    throw badInput(
+      `a task was interrupted after it had written ${count} results of a large call, and the repeated call emitted other values; derive the values from its input, or set deterministic: false to accept results from both calls`,
     );
   }
 

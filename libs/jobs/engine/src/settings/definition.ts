@@ -7,6 +7,7 @@ import type {
   JobDefinition,
   JobInput,
   JobRecord,
+  Merging,
   NamedInputsDefinition,
   PlainJob,
 } from '../api/job';
@@ -23,7 +24,7 @@ export interface JobDescription {
   readonly inputs?: Readonly<Record<string, NonNullable<JobDescription['input']>>>;
   readonly params?: Declarations;
   readonly sideFiles?: Readonly<Record<string, string>>;
-  readonly output?: { readonly folder: string } | { readonly store: string } | CollectionOutput;
+  readonly output?: { readonly folder: string } | (({ readonly store: string } | CollectionOutput) & Merging);
 }
 
 export const SKIPPED_MAX_DEFAULT = 100;
@@ -63,10 +64,20 @@ export function inputCondition(input: unknown, path: string): string | undefined
 
 export const anOutput: Rule = (output, path) => {
   if (typeof output === 'string') return aPath(output, path);
-  if (isCollection(output)) return outputCollection(output, path);
+  if (isCollection(output)) {
+    const { merge = false, ...place } = output as CollectionOutput & Merging;
+    aBoolean(merge, `${path}.merge`);
+    return outputCollection(place, path);
+  }
   const table = { columns: someColumns, ...CSV_RULES };
-  fields({ folder: aPath, store: aString, format: outputFormat, gzip: aBoolean, ...table })(output, path);
-  if (exactlyOne(output, path, 'folder', 'store') === 'store') fields({ store: aString })(output, path);
+  fields({ folder: aPath, store: aString, merge: aBoolean, format: outputFormat, gzip: aBoolean, ...table })(
+    output,
+    path,
+  );
+  if (exactlyOne(output, path, 'folder', 'store') === 'store')
+    fields({ store: aString, merge: aBoolean })(output, path);
+  else if ((output as Merging).merge !== undefined)
+    refuse(`${path}.merge is for a prefix or a collection; a folder must be new`);
 };
 
 const aJob = fields({

@@ -2,10 +2,10 @@
 import { isS3, resolvePlace } from '@synod/files';
 import { isPlain } from '@synod/records';
 import { SynodError } from '@synod/runtime';
-import type { JobInput } from '../../api/job';
+import type { JobInput, Merging } from '../../api/job';
 import type { InputColumnType } from '../../api/pipeline';
 import { anInput, anOutput, placeOf, readingSettings } from '../../settings/definition';
-import { anObject, aString, fields, oneOf, rule } from '../../settings/rules';
+import { aBoolean, anObject, aString, fields, oneOf, rule } from '../../settings/rules';
 import { type JobSettings, parseSettings } from '../../settings/settings';
 import { tableOf } from '../../settings/table';
 import { COLUMN_TYPE_NAMES } from '../rows/typed-columns';
@@ -53,12 +53,14 @@ export function writeStep(argument: unknown, time: Date): Parts<WriteStep> {
   const given = output as { folder?: string; store?: string; collection?: string; format?: string; gzip?: boolean };
   const { folder, store, collection, format = 'jsonl', gzip = false } = given;
   const timed = (name: string): string => name.replaceAll('{time}', time.toISOString().replace(/[-:]|\.\d+/g, ''));
+  const merging = (output as Merging).merge === true && { merge: true };
   if (collection !== undefined) {
-    fields({ collection: aString })(output, 'output');
-    return { kind: 'write', name: collection, place: { collection }, writing: {} };
+    fields({ collection: aString, merge: aBoolean })(output, 'output');
+    return { kind: 'write', name: collection, place: { collection, ...merging }, writing: {} };
   }
   if (store === '') refuse('output.store is empty, so the pipeline could overwrite any key; name a prefix');
-  if (store !== undefined) return { kind: 'write', name: store, place: { store: timed(store) }, writing: {} };
+  if (store !== undefined)
+    return { kind: 'write', name: store, place: { store: timed(store), ...merging }, writing: {} };
   // Rows are no pairs, so every format but text is a table.
   const outputTable = tableOf({ ...(format !== 'text' && { columns: '*' }), ...given });
   const writing = { outputFormat: format, outputGzip: gzip, ...(outputTable && { outputTable }) };

@@ -1,0 +1,113 @@
+import { Namespace } from '@synod/messages';
+import { SynodError } from '@synod/runtime';
+import { hasNewOutput } from './outputs';
+import { type BenchMaster, callerNamed, MasterBench, SECOND_US } from './testing/master-bench';
+import { aStage, submitPipeline } from './testing/pipeline-specs';
+
+const TAKEN = { kind: 'already-exists', details: { reason: 'output-exists' } };
+const hasKeys = new SynodError('already-exists', 'the output has keys', { reason: 'output-exists' });
+const keys = { inputPrefix: 'in/' };
+
+let bench: MasterBench;
+let master: BenchMaster;
+
+beforeEach(async () => {
+  bench = new MasterBench();
+  master = await bench.addMaster('master1');
+});
+afterEach(() => bench.close());
+
+const submit = (prefix: string | Buffer, change = {}, requestId = '') =>
+  master.submit({ storeOutput: { prefix: Buffer.from(prefix) }, ...change }, requestId);
+const isNew = (id: string): boolean => hasNewOutput(master.master.leader!.state.spec(id)!);
+
+describe('a prefix that has keys', () => {
+  it('is refused without a job, so the request may be repeated once the keys are gone', async () => {
+    jest.spyOn(bench.store, 'checkEmpty').mockRejectedValueOnce(hasKeys);
+    await expect(submit('out/', {}, 'once')).rejects.toMatchObject(TAKEN);
+    expect(await bench.journalKeys()).toEqual([]);
+    expect(isNew(await submit('out/', {}, 'once'))).toBe(true);
+  });
+
+  it('is taken by a job that merges, that reads it, or that repeats an earlier request', async () => {
+    const id = await submit('first/', {}, 'once');
+    jest.spyOn(bench.store, 'checkEmpty').mockRejectedValue(hasKeys);
+    expect(await submit('first/', {}, 'once')).toBe(id);
+    expect(isNew(await submit('out/', { merge: true }))).toBe(false);
+    expect(isNew(await submit('in/', { store: { prefix: Buffer.from('in/') } }))).toBe(false);
+    await expect(submit('all/out/', { store: { prefix: Buffer.from('all/') } })).rejects.toMatchObject(TAKEN);
+  });
+
+  it('is refused to a retry, unless the retry merges', async () => {
+    const jobId = await submit('out/');
+    await master.cancel(jobId);
+    jest.spyOn(bench.store, 'checkEmpty').mockRejectedValue(hasKeys);
+    const retry = (merge: boolean) =>
+      bench.answer(master.service.RetryJob({ jobId, requestId: '', merge }, callerNamed()));
+    await expect(retry(false)).rejects.toMatchObject(TAKEN);
+    expect(isNew((await retry(true)).jobId!)).toBe(false);
+  });
+
+  it('stops a pipeline before any stage runs, also if the first look has failed', async () => {
+    jest
+      .spyOn(bench.store, 'checkEmpty')
+      .mockRejectedValueOnce(new SynodError('unavailable', 'no leader'))
+      .mockRejectedValue(hasKeys);
+    const stages = [aStage('a', [keys]), aStage('b', ['a'], { outputPrefix: 'out/' })];
+    await expect(submitPipeline(master, stages)).rejects.toMatchObject({
+      ...TAKEN,
+      message: 'stage b: the output has keys',
+    });
+    await submitPipeline(master, stages, { change: { merge: true } });
+    await submitPipeline(master, [aStage('a', [keys]), aStage('b', ['a'], { outputPrefix: 'in/' })]);
+  });
+});
+
+it('of two jobs that are submitted at once for one prefix, one is refused', async () => {
+  const ends = await Promise.allSettled([submit('out/'), submit('out/')]);
+  expect(ends.map(({ status }) => status).sort()).toEqual(['fulfilled', 'rejected']);
+});
+
+it('a new output stays reserved after a failover, until its job ends', async () => {
+  const id = await submit('out/');
+  await master.kill();
+  master = await bench.addMaster('master2');
+  while (master.epoch === undefined) await bench.time.advance(SECOND_US);
+  for (const prefix of ['out/', 'out/below/', 'ou'])
+    await expect(submit(prefix, { merge: true })).rejects.toThrow(`job ${id} is writing`);
+  await master.cancel(id);
+  await submit('out/');
+});
+
+it('jobs that merge share a prefix, and a short prefix holds no other namespace', async () => {
+  await submit('', { merge: true });
+  await submit('out/', { merge: true });
+  await submit(Namespace.of('shop').keys.add(Buffer.from('out/')));
+  await submit('', {
+    user: { bundle: Buffer.from('code') },
+    storeOutput: null,
+    output: '',
+    settings: '{"outputCollection":{"collection":"c"}}',
+  });
+  await expect(submit('other/')).rejects.toMatchObject(TAKEN);
+});
+
+it('two stages may write one prefix only if it is new', async () => {
+  const stages = ['a', 'b'].map((name) => aStage(name, [keys], { outputPrefix: 'out/' }));
+  await expect(submitPipeline(master, stages, { change: { merge: true } })).rejects.toThrow('union');
+  await submitPipeline(master, stages);
+});
+
+it('merge is refused without an output in the store', async () => {
+  await expect(master.submit({ merge: true })).rejects.toThrow('a folder must be new');
+  const stages = [aStage('a', [keys], { output: bench.at('out') })];
+  await expect(submitPipeline(master, stages, { change: { merge: true } })).rejects.toThrow('a folder must be new');
+});
+
+it('a job fails if its lists have a repeated key', async () => {
+  const worker = await bench.addWorker('w1');
+  jest.spyOn(bench.store, 'checkResults').mockRejectedValue(new SynodError('invalid-argument', 'two results'));
+  const id = await submit('out/', { merge: true });
+  await master.runToEnd(id, () => worker.finish());
+  expect(await master.job(id)).toMatchObject({ state: 'JOB_STATE_FAILED', reason: 'two results' });
+});
