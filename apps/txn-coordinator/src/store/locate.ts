@@ -6,7 +6,6 @@ import { SynodError } from '@synod/runtime';
 import { queueKeys, storedGroupKey, storedKey } from '@synod/sdk';
 import { readableText } from '@synod/service-kit';
 import { invalid, type Plan, type StoreCall } from './plan';
-import { openForKey } from './records';
 import type { CallRights } from './rights';
 
 /** Plans the call `Locate`, which also serves `synod locate` and the console. */
@@ -53,8 +52,15 @@ function subjectOf(
       const { collection = '', key: text = '' } = record ?? {};
       rights.checkCollection('read', collection);
       const [layout, fields] = [Layout.in(namespace, collection), parseRecord(text, 'key')];
-      return async (call) =>
-        layout.keyAt(layout.recordPlace((await openForKey(call, collection, fields)).keyFields, fields));
+      return async (call) => {
+        const { keyFields } = await call.collection(collection);
+        // No record is read here, so no condition could be tested.
+        const other = Object.keys(fields).find((field) => !keyFields.includes(field));
+        if (other === undefined) return layout.keyAt(layout.recordPlace(keyFields, fields));
+        throw invalid(
+          `collection ${collection}: the key has the field ${JSON.stringify(other)}; pass only ${keyFields.join(', ')}`,
+        );
+      };
     }
     case 'queue': {
       rights.checkQueue('read', queue);

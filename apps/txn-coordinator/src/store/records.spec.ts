@@ -56,11 +56,30 @@ it.each(['', 'id'])('each kind of write changes what it says, with the request i
   })(),
 );
 
+it(
+  'a field beside the key is a condition',
+  onBench(async (bench) => {
+    await declare(bench, { id: 1, owner: 'ada' });
+    const [own, foreign] = ['{"id":1,"owner":"ada"}', '{"id":1,"owner":"eve"}'];
+    const write = (fields: storeV1.RecordWrite): Promise<unknown> =>
+      bench.call('WriteRecord', { write: { collection, ...fields } });
+    const changes = [{ update: '{"n":1}' }, { upsert: '{"n":1}' }];
+    for (const fields of [{ delete: foreign }, ...changes.map((change) => ({ key: foreign, ...change }))])
+      expect(await refusal(write(fields))).toMatch(/^failed-precondition.*does not match the field "owner"/);
+    for (const other of [foreign, '{"id":1,"owner":{"$not":null}}'])
+      expect((await bench.call('GetRecord', { collection, key: other })).record).toBeUndefined();
+    expect((await bench.call('GetRecord', { collection, key: own })).record?.json).toBe(own);
+    expect(await write({ key: '{"id":2,"owner":"eve"}', upsert: '{"n":1}' })).toMatchObject({
+      json: '{"id":2,"owner":"eve","n":1}',
+    });
+    expect(await write({ delete: own })).toMatchObject({ deleted: true });
+  }),
+);
+
 it.each<[storeV1.RecordWrite, string]>([
   [{}, 'needs one of insert'],
   [{ delete: '' }, 'delete is not JSON'],
   [{ delete: '{}' }, '"id"'],
-  [{ delete: '{"id":1,"owner":"eve"}' }, 'the key has the field "owner"'],
   [{ delete: key, ifMatches: '' }, 'if_matches is not JSON'],
   [{ delete: key, ifMatches: '{"owner":{}}' }, 'neither a value nor an operator'],
   [{ delete: '{"id":2}', key }, 'delete takes no key'],

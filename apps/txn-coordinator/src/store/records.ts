@@ -13,7 +13,7 @@ import {
   withAdviceIn,
   withFields,
 } from '@synod/records';
-import type { CallOptions, RecordEntry, ScopedRecords, StoredCollection, StoredQuery } from '@synod/sdk';
+import type { CallOptions, RecordEntry, ScopedRecords, StoredQuery } from '@synod/sdk';
 import {
   expiryToWire,
   invalid,
@@ -50,7 +50,7 @@ export function getRecord(
 ): Plan<storeV1.GetRecordResponse> {
   rights.checkCollection('read', name);
   const key = parseRecord(text, 'key');
-  return async (call) => recordToWire(await (await openForKey(call, name, key)).getEntry(key, call.limits()));
+  return async (call) => recordToWire(await (await call.collection(name)).getEntry(key, call.limits()));
 }
 
 export function getRecordStep(record: storeV1.RecordKey__Output, rights: CallRights): Step {
@@ -91,8 +91,6 @@ export function writeRecordStep(write: storeV1.RecordWrite__Output, rights: Call
     ...(ifVersion !== undefined && { ifVersion: BigInt(ifVersion) }),
     ...(ttlMs !== undefined && { ttlMs: ttlOf(ttlMs) }),
   };
-  const collection = (call: StoreCall): Promise<StoredCollection> =>
-    kind === 'insert' || kind === 'put' ? call.collection(name) : openForKey(call, name, key);
   const apply = async (records: ScopedRecords, limits?: CallOptions): Promise<storeV1.Written> => {
     const all = { ...options, ...limits };
     switch (kind) {
@@ -105,7 +103,7 @@ export function writeRecordStep(write: storeV1.RecordWrite__Output, rights: Call
       case 'upsert': {
         const change = (old?: Fields): Fields => {
           refuseOperators(name, old, fields, 'use increment or put');
-          return naming(name, () => withFields(old, fields));
+          return naming(name, () => withFields(old ?? key, fields));
         };
         return { json: stringifyRecord(await records.upsert(key, change, all)) };
       }
@@ -116,12 +114,12 @@ export function writeRecordStep(write: storeV1.RecordWrite__Output, rights: Call
   return {
     writes: true,
     prefetch: async (tx, call) => {
-      const opened = await collection(call);
+      const opened = await call.collection(name);
       const keyFields = Object.fromEntries(opened.keyFields.map((field) => [field, key[field]]));
       return sizeOf(await opened.in(tx).getEntry(keyFields));
     },
-    run: async (tx, call) => apply((await collection(call)).in(tx)),
-    runAlone: async (call) => apply(await collection(call), call.limits()),
+    run: async (tx, call) => apply((await call.collection(name)).in(tx)),
+    runAlone: async (call) => apply(await call.collection(name), call.limits()),
   };
 }
 
@@ -190,22 +188,12 @@ function readStep<Result>(
   rights.checkCollection('read', name);
   const key = parseRecord(text, 'key');
   const read: Step<RecordEntry<Fields> | undefined>['run'] = async (tx, call) =>
-    (await openForKey(call, name, key)).in(tx).getEntry(key);
+    (await call.collection(name)).in(tx).getEntry(key);
   return {
     writes: false,
     prefetch: async (tx, call) => sizeOf(await read(tx, call)),
     run: async (tx, call) => resultOf(await read(tx, call)),
   };
-}
-
-/** Opens the collection of a key. Refuses other fields in the key: the SDK ignores them with a warning, which this caller would not see. */
-export async function openForKey(call: StoreCall, name: string, key: Fields): Promise<StoredCollection> {
-  const collection = await call.collection(name);
-  const { keyFields } = collection;
-  const other = Object.keys(key).find((field) => !keyFields.includes(field));
-  if (other === undefined) return collection;
-  const advice = `only ${keyFields.join(', ')} can select a record, so guard a write with if_matches`;
-  throw invalid(`collection ${name}: the key has the field ${JSON.stringify(other)}; ${advice}`);
 }
 
 function sizeOf(entry: RecordEntry<Fields> | undefined): number {

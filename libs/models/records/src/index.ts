@@ -55,7 +55,15 @@ export {
 } from './layout';
 
 // Conditions.
-export { type Condition, conditionText, EVERYTHING, isUnclear, matches, testsOf } from './conditions/condition';
+export {
+  type Condition,
+  conditionText,
+  conjunction,
+  EVERYTHING,
+  isUnclear,
+  matches,
+  testsOf,
+} from './conditions/condition';
 export {
   CONDITION_MAX,
   conditionOf,

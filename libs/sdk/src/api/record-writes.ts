@@ -1,17 +1,22 @@
 import type { RecordCondition, Sortable } from './conditions';
 import type { ExpiryOptions } from './transactions';
 
-/** Key fields of a record. A whole record serves too. */
+/** Key fields of a record. In a call, any other field is a condition: unless it matches, a read finds nothing, and a write fails. */
 export type RecordKey<T, K extends readonly string[]> = { readonly [F in K[number]]: T[F & keyof T] };
+
+/** Values that a record must have, besides its key. */
+type FieldsBesideKey<T> = { readonly [F in keyof T]?: T[F] };
 
 /** Key that a call takes. After `collection<User>(…)`, the compiler does not know the key's fields, and leaves that check to the call. */
 export type KeyArgument<T, K extends readonly string[]> =
-  RecordKey<T, K> | (number extends K['length'] ? Partial<RecordKey<T, K>> : never);
+  | RecordKey<T, K>
+  | (RecordKey<T, K> & FieldsBesideKey<T>)
+  | (number extends K['length'] ? Partial<RecordKey<T, K>> : never);
 
 /** Condition of a write. */
 export interface VersionOptions {
-  /** Version that the record must have, from `getEntry`. Otherwise the write fails with `failed-precondition`. */
-  readonly ifVersion?: bigint | undefined;
+  /** Version that the record must have, from `getEntry`. Otherwise the write fails with `failed-precondition`. `undefined` is refused. */
+  readonly ifVersion?: bigint;
 }
 
 /** Condition on the fields of the record that a write changes. */

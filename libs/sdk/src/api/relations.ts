@@ -27,7 +27,7 @@ export interface IncludeOptions<Included> {
 }
 
 // `infer` keeps the compiler from guessing the relations from the type that a caller expects.
-/** Record with the results of its relations. They replace stored fields of the same names. */
+/** Record with the results of its relations. They hide stored fields of the same names. A write refuses such a record. */
 export type IncludingRecord<T, Included> = [Included] extends [never]
   ? T
   : Included extends infer Given

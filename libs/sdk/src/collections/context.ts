@@ -7,6 +7,7 @@ import type { Calls } from '../calls';
 import type { ConversionCheck } from '../schema/conversions';
 import type { OutsideWrites } from '../store/outside-writes';
 import type { Shares } from './live/shares';
+import type { IncludedResults } from './relations/included';
 import type { RecordTurns } from './turns/record-turns';
 
 /** Parts of a client that its collections use. */
@@ -19,6 +20,7 @@ export interface ClientParts {
   readonly shares: Shares;
   /** Turns at the records that are being written, by the keys of their rows. */
   readonly turns: Map<string, RecordTurns>;
+  readonly included: IncludedResults;
   readonly conversions: ConversionCheck;
   /** Number of rows that an iteration fetches at a time. */
   readonly pageRows: number;

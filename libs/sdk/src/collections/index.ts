@@ -23,14 +23,18 @@ import { type ClientParts, type Context, inSnapshot } from './context';
 import { declarationOf } from './declaration';
 import { Shares } from './live/shares';
 import { begin, flagOf } from './options';
+import { IncludedResults } from './relations/included';
 import { declare } from './upkeep/definitions';
 import { newestRow } from './writes/single-write';
 
-export function openCollections(client: Omit<ClientParts, 'shares' | 'turns' | 'conversions'>): Collections {
+export function openCollections(
+  client: Omit<ClientParts, 'shares' | 'turns' | 'included' | 'conversions'>,
+): Collections {
   const parts: ClientParts = {
     ...client,
     shares: new Shares(),
     turns: new Map(),
+    included: new IncludedResults(),
     conversions: new ConversionCheck(client.waits),
   };
   const collection = async (name: string, declaration?: unknown, options?: CollectionOptions): Promise<Collection> => {

@@ -60,16 +60,6 @@ it(
   }),
 );
 
-it.each(['get', 'update', 'delete'] as const)('%s warns once about a field beside the key that differs', (call) =>
-  inMemory(async (client) => {
-    const things = await client.things({}, numbered(3));
-    await things[call]({ id: 0, n: 0 }, {});
-    expect(client.warnings).toEqual([]);
-    for (const id of [1, 2]) expect(await things[call]({ id, n: 0 }, {})).toBeTruthy();
-    expect(client.warnings).toEqual([expect.stringContaining('"n" differs')]);
-  })(),
-);
-
 it(
   'a live query yields its page, and again after a change',
   inMemory(async (client) => {

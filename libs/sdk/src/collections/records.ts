@@ -5,6 +5,7 @@ import {
   checkKeepsKey,
   type Condition,
   conditionOf,
+  conjunction,
   describe,
   type Draft,
   EVERYTHING,
@@ -22,11 +23,12 @@ import type { RecordWrites, VersionOptions } from '../api/record-writes';
 import type { ExpiryOptions } from '../api/transactions';
 import { checkBigint } from '../arguments';
 import { expiryOf } from '../store/values';
-import { type Context, warnOnce } from './context';
+import type { Context } from './context';
 import { findOne } from './find-one';
+import { KeySelector } from './key-selector';
 import { begin, flagOf } from './options';
 import { type Found, recordEntryOf, ScopedQuery } from './query';
-import { childOf, isSame } from '../schema/paths';
+import { refuseIncluded } from './relations/included';
 import type { Scope } from './scope';
 import { checkKeepsSums } from './writes/derive';
 import { draftOf, draftsOf, updatedDraft } from './writes/draft';
@@ -34,6 +36,7 @@ import { putRecord } from './writes/put';
 import type { Insert } from './writes/single-write';
 
 type WriteOptions = ExpiryOptions & VersionOptions;
+type Convert<T> = (row: Row, record: Fields) => T;
 
 const INSERT_OPTIONS = ['ttlMs', 'expiresAt'];
 const WRITE_OPTIONS = [...INSERT_OPTIONS, 'ifVersion'];
@@ -49,18 +52,18 @@ export class ScopedRecords<S extends Scope = Scope>
   ) {}
 
   get(key: unknown, options?: object): Promise<Fields | undefined> {
-    return this.read(key, options, recordOf);
+    return this.read(key, options, (_row, record) => record);
   }
 
   getMany(keys: unknown, options?: object): Promise<(Fields | undefined)[]> {
     const { context, scope } = this;
     return scope.run(async () => {
       const call = begin(context, options, ['lock']);
-      const [given, lock] = [this.listOf(keys, 'keys'), flagOf(options, 'lock')];
-      const rowKeys = given.map((key) => context.layout.keyAt(this.placeOf(key)));
-      const rows = given.length === 0 ? [] : await scope.getMany(rowKeys, call, { lock });
-      for (const [at, row] of rows.entries()) this.checkBesideKey(given[at], row);
-      return rows.map((row) => row && recordOf(row));
+      const selectors = this.listOf(keys, 'keys').map((key) => new KeySelector(context, key));
+      const lock = flagOf(options, 'lock');
+      const rowKeys = selectors.map(({ place }) => context.layout.keyAt(place));
+      const rows = rowKeys.length === 0 ? [] : await scope.getMany(rowKeys, call, { lock });
+      return selectors.map((selector, at) => selected(selector, rows[at], (_row, record) => record));
     });
   }
 
@@ -81,7 +84,9 @@ export class ScopedRecords<S extends Scope = Scope>
     return scope.run(async () => {
       const call = begin(context, options, INSERT_OPTIONS);
       const expiry = expiryIn(options) ?? {};
+      refuseIncluded(context, record);
       const draft = await draftOf(context, record);
+      context.included.refuseCopy(context, record, draft.place, undefined);
       await scope.insertMany([this.insertOf(draft, expiry)], call);
       return draft.record;
     });
@@ -92,9 +97,12 @@ export class ScopedRecords<S extends Scope = Scope>
     return scope.run(async () => {
       const call = begin(context, options, INSERT_OPTIONS);
       const expiry = expiryIn(options) ?? {};
-      const drafts = await draftsOf(context, this.listOf(records, 'records'));
+      const given = this.listOf(records, 'records');
+      for (const record of given) refuseIncluded(context, record);
+      const drafts = await draftsOf(context, given);
       const edits = new Map<Place, Insert>();
-      for (const draft of drafts) {
+      for (const [at, draft] of drafts.entries()) {
+        context.included.refuseCopy(context, given[at], draft.place, undefined);
         if (edits.has(draft.place))
           throw context.layout.error('already-exists', `${this.nameOf(draft.place)} occurs twice`, {
             reason: 'record-exists',
@@ -112,7 +120,12 @@ export class ScopedRecords<S extends Scope = Scope>
     return scope.run(async () => {
       const call = begin(context, options, WRITE_OPTIONS);
       const expiry = expiryIn(options) ?? {};
-      const check = (place: Place, row: Row | undefined): void => this.checkVersion(place, row, options);
+      const version = this.versionIn(options);
+      refuseIncluded(context, record);
+      const check = (place: Place, row: Row | undefined): void => {
+        this.checkVersion(place, row, version);
+        context.included.refuseCopy(context, record, place, row);
+      };
       return putRecord(context, { record, expiry, check }, (edit) => scope.edit(edit, call));
     });
   }
@@ -121,18 +134,21 @@ export class ScopedRecords<S extends Scope = Scope>
     const { context, scope } = this;
     return scope.run(async () => {
       const call = begin(context, options, UPDATE_OPTIONS);
-      const [place, change, expiry] = [this.placeOf(key), changeOf(context, given), expiryIn(options)];
-      const condition = this.conditionIn(options);
+      const [selector, change, expiry] = [new KeySelector(context, key), changeOf(context, given), expiryIn(options)];
+      const [{ place }, condition, version] = [selector, this.conditionIn(options), this.versionIn(options)];
+      refuseIncluded(context, given);
+      // Only a whole record can be the copy of a result.
+      const isWhole = !isPlain(given) || context.declared.key.every((field) => given[field] !== undefined);
       const decide = async (row: Row | undefined): Promise<Replacement> => {
         this.checkExists(place, row);
-        this.checkVersion(place, row, options);
+        this.checkBesideKey(selector, row);
+        this.checkVersion(place, row, version);
         this.checkCondition(place, row, condition);
-        this.checkBesideKey(key, row);
         const changed = this.returned(change.apply(recordOf(row)), 'an update');
-        return {
-          draft: await updatedDraft(context, row, changed),
-          expiry: expiry ?? { deadline: row.deadline },
-        };
+        refuseIncluded(context, changed);
+        if (isWhole) context.included.refuseCopy(context, changed, place, row);
+        const draft = await updatedDraft(context, row, changed);
+        return { draft, expiry: expiry ?? { deadline: row.deadline } };
       };
       return (await scope.edit({ place, decide }, call))?.draft?.record as Fields;
     });
@@ -143,16 +159,20 @@ export class ScopedRecords<S extends Scope = Scope>
     const { layout, declared } = context;
     return scope.run(async () => {
       const call = begin(context, options, INSERT_OPTIONS);
-      const [place, expiry] = [this.placeOf(key), expiryIn(options)];
+      const [selector, expiry] = [new KeySelector(context, key), expiryIn(options)];
+      const { place } = selector;
       if (typeof change !== 'function')
         throw layout.error('invalid-argument', 'upsert takes a key, and a function that gets the record or undefined');
       const apply = change as (record: Fields | undefined) => unknown;
       const keyFields = Object.fromEntries(declared.key.map((field) => [field, (key as Fields)[field]]));
       const decide = async (row: Row | undefined): Promise<Replacement> => {
-        this.checkBesideKey(key, row);
+        if (row !== undefined) this.checkBesideKey(selector, row);
         const changed = this.returned(apply(row && recordOf(row)), 'an upsert');
+        refuseIncluded(context, changed);
+        context.included.refuseCopy(context, changed, place, row);
         const given = isPlain(changed) ? { ...keyFields, ...changed } : changed;
         const draft = await (row ? updatedDraft(context, row, given) : draftOf(context, given));
+        if (row === undefined) this.checkAdded(selector, draft);
         if (draft.place === place) return { draft, expiry: expiry ?? { deadline: row?.deadline } };
         throw layout.error(
           'invalid-argument',
@@ -168,11 +188,13 @@ export class ScopedRecords<S extends Scope = Scope>
     const { layout, declared } = context;
     return scope.run(async () => {
       const call = begin(context, options, ['if']);
-      const [place, condition] = [this.placeOf(key), this.conditionIn(options)];
+      const selector = new KeySelector(context, key);
+      const [{ place }, condition] = [selector, this.conditionIn(options)];
       const amounts = naming(layout.name, () => amountsOf(given));
       checkKeepsKey(layout, declared.key, amounts);
       const decide = (row: Row | undefined): { draft: Draft; expiry: Expiry } => {
         this.checkExists(place, row);
+        this.checkBesideKey(selector, row);
         this.checkCondition(place, row, condition);
         return { draft: incremented(layout, row, recordOf(row), amounts), expiry: { deadline: row.deadline } };
       };
@@ -182,39 +204,40 @@ export class ScopedRecords<S extends Scope = Scope>
         checkKeepsSums(context, amounts, draft.record, checked.record);
         return { draft: checked, expiry };
       };
-      // A leader can compute the sum, but it cannot run `derive`.
-      const record =
-        context.derive === undefined
-          ? await scope.increment({ place, decide, amounts, condition }, call)
-          : ((await scope.edit({ place, decide: decideAsUpdate }, call))?.draft?.record as Fields);
-      const changed = Object.keys(amounts).flatMap((path) => [path, ...path.split('.', 1)]);
-      this.warnBesideKey(key, () => record, changed);
-      return record;
+      // A leader can compute the sum, but it can neither run `derive` nor compare whole objects.
+      const beside = selector.asCondition();
+      if (context.derive === undefined && beside !== undefined) {
+        const both = selector.isBare ? condition : conjunction([beside, condition]);
+        return scope.increment({ place, decide, amounts, condition: both }, call);
+      }
+      const edit = { place, decide: context.derive === undefined ? decide : decideAsUpdate };
+      return (await scope.edit(edit, call))?.draft?.record as Fields;
     });
   }
 
   delete(key: unknown, options?: VersionOptions): Promise<boolean> {
     return this.scope.run(async () => {
       const call = begin(this.context, options, ['ifVersion', 'if']);
-      const [place, condition] = [this.placeOf(key), this.conditionIn(options)];
+      const selector = new KeySelector(this.context, key);
+      const [{ place }, condition, version] = [selector, this.conditionIn(options), this.versionIn(options)];
       const decide = (row: Row | undefined): Replacement | undefined => {
-        this.checkVersion(place, row, options);
+        this.checkVersion(place, row, version);
         if (row === undefined) return undefined;
+        this.checkBesideKey(selector, row);
         this.checkCondition(place, row, condition);
-        this.checkBesideKey(key, row);
         return { draft: undefined };
       };
       return (await this.scope.edit({ place, decide }, call)) !== undefined;
     });
   }
 
-  private read<T>(key: unknown, options: object | undefined, convert: (row: Row) => T): Promise<T | undefined> {
+  private read<T>(key: unknown, options: object | undefined, convert: Convert<T>): Promise<T | undefined> {
     const { context, scope } = this;
     return scope.run(async () => {
       const call = begin(context, options, ['lock']);
-      const row = await scope.get(context.layout.keyAt(this.placeOf(key)), call, { lock: flagOf(options, 'lock') });
-      this.checkBesideKey(key, row);
-      return row && convert(row);
+      const selector = new KeySelector(context, key);
+      const row = await scope.get(context.layout.keyAt(selector.place), call, { lock: flagOf(options, 'lock') });
+      return selected(selector, row, convert);
     });
   }
 
@@ -254,6 +277,18 @@ export class ScopedRecords<S extends Scope = Scope>
     throw layout.error('invalid-argument', 'the option if is undefined: leave it out to write without a condition');
   }
 
+  private versionIn(options: VersionOptions | undefined): bigint | undefined {
+    if (options === undefined || !('ifVersion' in options)) return undefined;
+    const version: unknown = options.ifVersion;
+    if (version === undefined)
+      throw this.context.layout.error(
+        'invalid-argument',
+        'the option ifVersion is undefined: leave it out to write without a condition, or use insert for a new record',
+      );
+    checkBigint(version, 'ifVersion');
+    return version;
+  }
+
   private checkExists(place: Place, row: Row | undefined): asserts row is Row {
     if (row === undefined)
       throw this.context.layout.error('not-found', `${this.nameOf(place)} does not exist`, {
@@ -268,10 +303,8 @@ export class ScopedRecords<S extends Scope = Scope>
       });
   }
 
-  private checkVersion(place: Place, row: Row | undefined, { ifVersion }: VersionOptions = {}): void {
-    if (ifVersion === undefined) return;
-    checkBigint(ifVersion, 'ifVersion');
-    if (row?.version !== ifVersion)
+  private checkVersion(place: Place, row: Row | undefined, ifVersion: bigint | undefined): void {
+    if (ifVersion !== undefined && row?.version !== ifVersion)
       throw this.context.layout.error(
         'failed-precondition',
         `${this.nameOf(place)} has changed since version ${ifVersion}`,
@@ -279,32 +312,39 @@ export class ScopedRecords<S extends Scope = Scope>
       );
   }
 
-  private checkBesideKey(given: unknown, row: Row | undefined): void {
-    if (row !== undefined) this.warnBesideKey(given, () => recordOf(row));
-  }
-
-  /** Warns if a key looks like a condition that the record does not meet, as in `delete({ id, owner })`. */
-  private warnBesideKey(given: unknown, stored: () => Fields, changed: readonly string[] = []): void {
-    const { key } = this.context.declared;
-    const others = Object.keys(given as Fields).filter((field) => !key.includes(field) && !changed.includes(field));
-    if (others.length === 0) return;
-    const record = stored();
-    const field = others.find((name) => !isSame((given as Fields)[name], childOf(record, name)));
+  private checkBesideKey(selector: KeySelector, row: Row): void {
+    const field = selector.isBare ? undefined : selector.mismatchIn(recordOf(row));
     if (field === undefined) return;
-    const rule = `only the key (${key.join(', ')}) selects a record, so guard a write with the option if`;
-    warnOnce(
-      this.context,
-      `the field ${JSON.stringify(field)} differs from the stored record, and is ignored; ${rule}`,
+    const { layout, declared } = this.context;
+    const rule = `a field beside the key is a condition, so pass only ${declared.key.join(', ')} to write without one`;
+    throw layout.error(
+      'failed-precondition',
+      `${this.nameOf(selector.place)} does not match the field ${JSON.stringify(field)}; ${rule}`,
+      { reason: 'condition-failed', field },
     );
   }
 
-  private placeOf(key: unknown): Place {
-    return this.context.layout.recordPlace(this.context.declared.key, key);
+  /** Refuses an upsert that would add a record without the owner that its key names. */
+  private checkAdded(selector: KeySelector, { record }: Draft): void {
+    const field = selector.lackIn(record);
+    if (field === undefined) return;
+    throw this.context.layout.error(
+      'invalid-argument',
+      `the new record lacks the field ${JSON.stringify(field)} that stands beside the key: return it from the function of upsert`,
+      { field },
+    );
   }
 
   private nameOf(place: Place): string {
     return `the record ${this.context.layout.keyText(this.context.declared.key, place)}`;
   }
+}
+
+/** Converts a row, unless it is missing or does not match the fields beside the key. */
+function selected<T>(selector: KeySelector, row: Row | undefined, convert: Convert<T>): T | undefined {
+  if (row === undefined) return undefined;
+  const record = recordOf(row);
+  return selector.isBare || selector.mismatchIn(record) === undefined ? convert(row, record) : undefined;
 }
 
 /** Returns undefined if the options say nothing about the deadline. */

@@ -56,7 +56,7 @@ describe('records', () => {
     onCluster(async ({ synod }) => {
       const issues = await openIssues(synod);
       expect(await issues.insert(issue(1))).toEqual({ ...issue(1), status: 'open', labels: [] });
-      const ifVersion = (await issues.getEntry(issue(1)))?.version;
+      const ifVersion = (await issues.getEntry(issue(1)))!.version;
       await issues.update(issue(1), { author: { name: 'Ada' } }, { ifVersion });
       await fails(() => issues.put(issue(1), { ifVersion }), 'failed-precondition', /has changed/);
       expect((await issues.find({ 'author.name': 'Ada' }, { index: 'byAuthor' }).first())?.number).toBe(1);

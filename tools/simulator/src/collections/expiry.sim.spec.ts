@@ -141,7 +141,7 @@ describe.each(['its own shard', 'another shard'])('an expired record with entrie
     'is missing for every write, and frees its unique value',
     onCluster(async (process) => {
       const logins = await filled(process, 8);
-      const ifVersion = (await logins.getEntry({ id: 3 }))?.version;
+      const ifVersion = (await logins.getEntry({ id: 3 }))!.version;
       await expireUnswept(process);
       await expect(logins.update({ id: 0 }, {}, { ttlMs: HOUR_MS })).rejects.toMatchObject({ kind: 'not-found' });
       await logins.insert({ id: 1, token: 101 });

@@ -205,13 +205,16 @@ it(
 );
 
 it(
-  'an increment warns about a field beside its key, unless it has changed that field',
+  'the leader tests a field beside the key of an increment',
   onCluster(async (process) => {
     const stock = await open(process);
     await stock.increment(await stock.insert({ ...KEY, owner: 'ada', stats: { n: 0 } }), { 'stats.n': 1 });
-    expect(process.warnings).toEqual([]);
-    await stock.increment({ ...KEY, owner: 'bob' }, { n: 1 });
-    expect(process.warnings).toEqual([expect.stringContaining('"owner" differs')]);
+    process.requests.length = 0;
+    await expect(stock.increment({ ...KEY, owner: 'bob' }, { n: 1 })).rejects.toMatchObject(
+      failure('failed-precondition', 'does not match the field "owner"'),
+    );
+    expect(await stock.increment({ ...KEY, owner: 'ada' }, { n: 1 })).toMatchObject({ n: 1, stats: { n: 1 } });
+    expect([process.requests.includes('increment'), process.requests.includes('get')]).toEqual([true, false]);
   }),
 );
 

@@ -37,12 +37,13 @@ const JOINS: readonly Record<string, string>[] = [
 interface Table {
   readonly collection: Collection;
   readonly random: RandomQueries;
+  readonly hasUniqueCode: boolean;
   records: AnyRecord[];
 }
 
 /** Options for the SDK, and their effect on a record. */
 interface Shape {
-  readonly options: { select?: string[] | undefined; include: Record<string, Relation> };
+  readonly options: { select?: string[]; include: Record<string, Relation> };
   readonly apply: (record: AnyRecord) => AnyRecord;
   readonly text: string;
 }
@@ -115,7 +116,10 @@ class RandomRelations {
     );
     const select = this.draws.chance(1, 2) ? ['id', 'name'] : undefined;
     return {
-      options: { select, include: Object.fromEntries(relations.map(({ relation }, at) => [`r${at}`, relation])) },
+      options: {
+        ...(select && { select }),
+        include: Object.fromEntries(relations.map(({ relation }, at) => [`r${at}`, relation])),
+      },
       apply: (record) => ({
         ...(select ? { id: record['id'], name: record['name'] } : record),
         ...Object.fromEntries(relations.map(({ valueFor }, at) => [`r${at}`, valueFor(record)])),
@@ -132,7 +136,8 @@ class RandomRelations {
     ];
     const { condition: where, holds, sort, text } = this.question(table);
     const [shape, limit] = [this.shape(levels - 1), this.pick([1, 2, 5, undefined])];
-    const isUnique = 'code' in on || on['id'] === 'code';
+    // No two records share a code, but `one` believes that only of a unique index.
+    const isUnique = on['id'] === 'code' || ('code' in on && (kind !== 'one' || table.hasUniqueCode));
     const options = { where, ...(!isUnique && { sort: sortOption(sort) }), ...shape.options };
     const relation = {
       one: one(table.collection, on, options),
@@ -187,7 +192,7 @@ async function prepare({ synod }: TestProcess, draws: Draws): Promise<RandomRela
     const collection: Collection = await synod.collection(name, { key: KEY, indexes });
     const records = Array.from({ length: 40 }, (_, at) => random.record(at));
     await collection.insertMany(records);
-    tables.push({ collection, random, records });
+    tables.push({ collection, random, hasUniqueCode: joined.some(([, { unique }]) => unique), records });
   }
   return new RandomRelations(draws, tables);
 }

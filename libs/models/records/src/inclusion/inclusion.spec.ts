@@ -101,7 +101,7 @@ it('without an index, all parents share one pass, with the usual advice', async 
 });
 
 it('without an index, the children beyond a limit count as wasted work', async () => {
-  await expect(include(new ArrayCollection({}, childrenOf(1, 13_000)), 2, 'one')).rejects.toThrow(
+  await expect(include(new ArrayCollection({}, childrenOf(1, 13_000)), 2, 'many', { limit: 1 })).rejects.toThrow(
     'examines over 10000',
   );
 });

@@ -10,7 +10,8 @@ import type { Fields } from '../record-json';
 import type { RowView } from '../row-view';
 import { type Link, linkCondition, linkOf, linkText, withValues } from '../relations/links';
 import { type LinkReader, readLinks } from './read-links';
-import { INCLUDE_MAX, type Relation, type Selection } from '../relations/relation';
+import { allRelations, INCLUDE_MAX, type Relation, type Selection } from '../relations/relation';
+import { checkSingleLink, checkSingleMatch, hasSingleMatch, needsSingleMatch } from '../relations/single-match';
 
 /** Runs `read` on a related collection. The view has the snapshot of the parents (invariant `relations-share-the-snapshot`). */
 export type Visit<Target> = <T>(
@@ -55,8 +56,17 @@ export class Inclusion<Target> {
   /** @throws {SynodError} `invalid-argument` if the related records of all calls exceed `INCLUDE_MAX` */
   async join(selection: Selection<Target>, rows: readonly Row[]): Promise<JoinedRow[]> {
     const parents = rows.map((row) => ({ row, copies: 1, parsed: undefined, related: [] }));
+    for (const relation of allRelations(selection)) if (needsSingleMatch(relation)) await this.checkOne(relation);
     await this.joinLevel(this.layout, selection, parents);
     return parents;
+  }
+
+  /** Refuses a wrong `one` even if no parent has a link, so that the mistake shows before there is data. */
+  private checkOne(relation: Relation<Target>): Promise<void> {
+    return this.visit(relation.target, async (reader, view) => {
+      if (reader.known !== undefined && hasSingleMatch(relation, reader.known.definition)) return;
+      checkSingleMatch(reader.layout, relation, await reader.definition(view));
+    });
   }
 
   private async joinLevel(layout: Layout, { include }: Selection<Target>, parents: JoinedRow[]): Promise<void> {
@@ -82,6 +92,7 @@ export class Inclusion<Target> {
     const query = { ...relation.query, condition: linkCondition(relation, (families[0] as Family).link) };
     let found: Related[] = [];
     return reader.run(view, query, async (scope, plan) => {
+      if (needsSingleMatch(relation)) checkSingleMatch(reader.layout, relation, plan.definition);
       // The reader starts again if it has guessed a wrong definition.
       for (const { rows } of found) for (const { row, copies } of rows) this.charge(row, -copies);
       found = families.map((family) => this.receiverOf(relation, family));
@@ -129,6 +140,7 @@ function familiesOf(relation: Relation, parents: readonly JoinedRow[]): Family[]
   for (const parent of parents) {
     const link = linkOf(relation, (parent.parsed ??= recordOf(parent.row)));
     if (link === undefined) continue;
+    if (needsSingleMatch(relation)) checkSingleLink(relation, link);
     const text = linkText(link);
     const family = families.get(text);
     if (family === undefined) families.set(text, { link, parents: [parent] });
@@ -137,17 +149,28 @@ function familiesOf(relation: Relation, parents: readonly JoinedRow[]): Family[]
   return [...families.values()];
 }
 
-/** Returns a record for the application. It shares no object with any other. */
-export function joinedRecord({ select, include }: Selection, joined: JoinedRow): Fields {
+/**
+ * Returns a record for the application. It shares no object with any other.
+ * @param onJoined gets each record that has relations, on all levels, and the stored value under the name of each relation
+ */
+export function joinedRecord(
+  { select, include }: Selection,
+  joined: JoinedRow,
+  onJoined?: (row: Row, record: Fields, hidden: Fields) => void,
+): Fields {
   const whole = joined.parsed ?? recordOf(joined.row);
   joined.parsed = undefined;
   const selected = select?.filter((field) => Object.hasOwn(whole, field));
   const record = selected ? Object.fromEntries(selected.map((field) => [field, whole[field]])) : whole;
+  if (include.length === 0) return record;
+  const hidden: Fields = {};
   for (const [at, relation] of include.entries()) {
     const { count = 0, rows = [] } = joined.related[at] ?? {};
-    const records = rows.map((row) => joinedRecord(relation, row));
+    const records = rows.map((row) => joinedRecord(relation, row, onJoined));
+    hidden[relation.name] = whole[relation.name];
     record[relation.name] = { one: records[0] ?? null, many: records, countOf: count }[relation.kind];
   }
+  onJoined?.(joined.row, record, hidden);
   return record;
 }
 

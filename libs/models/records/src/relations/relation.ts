@@ -1,6 +1,7 @@
 // A relation is an ordinary query of another collection, to whose condition each parent adds its own values. The files of `include`:
 //   relations/relation     checks the arguments
 //   relations/links        groups the parents by their values
+//   relations/single-match checks that `one` has at most one match
 //   inclusion/inclusion    goes through the relations level by level, and enforces the limits of a result
 //   inclusion/read-links   reads one relation for all parents
 //   queries/link-steps     runs the first steps of many parents in one request

@@ -9,7 +9,6 @@ import {
   type Condition,
   conditionText,
   type Fields,
-  joinedRecord,
   packed,
   type Query,
   reachOf,
@@ -57,7 +56,7 @@ export function livePages(
       copy: (page) =>
         recordPageOf(
           page,
-          page.joined.map((row) => joinedRecord(selection, row)),
+          page.joined.map((row) => context.included.recordOf(selection, row)),
         ),
     }),
   );

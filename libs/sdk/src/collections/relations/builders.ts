@@ -12,7 +12,8 @@ import { invalid } from '../../arguments';
 import { isTarget } from './target';
 
 /**
- * Includes the first related record, or null if there is none. A parent's field that is null or missing matches nothing.
+ * Includes the related record, or null if there is none. A parent's field that is null or missing matches nothing. The joining fields and
+ * the values in `where` must cover the key or a unique index. With `sort`, any fields will do, and the first match counts.
  * @example
  * ```ts
  * const writers = await synod.collection('writers', { key: ['id'] });

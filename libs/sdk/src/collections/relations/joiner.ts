@@ -3,7 +3,6 @@ import {
   explainRelations,
   type Fields,
   Inclusion,
-  joinedRecord,
   recordOf,
   type RowView,
   type Selection,
@@ -58,7 +57,9 @@ export class Joiner {
   }
 
   private async join(inclusion: Inclusion<Target>, rows: readonly Row[]): Promise<Fields[]> {
-    return (await inclusion.join(this.selection, rows)).map((row) => joinedRecord(this.selection, row));
+    return (await inclusion.join(this.selection, rows)).map((row) =>
+      this.context.included.recordOf(this.selection, row),
+    );
   }
 
   private inclusion(view: RowView): Inclusion<Target> {

@@ -108,7 +108,11 @@ it(
       {},
       refs.map((ref, id) => ({ id, ...ref, ...(id === 0 && { n: 1 }) })),
     );
-    const include = { a: one(things, { n: 'ref' }), b: many(things, { n: 'ref' }), c: countOf(things, { n: 'ref' }) };
+    const include = {
+      a: one(things, { n: 'ref' }, { sort: { id: 'asc' } }),
+      b: many(things, { n: 'ref' }),
+      c: countOf(things, { n: 'ref' }),
+    };
     expect(await things.find({}, { select: [], include }).toArray()).toEqual(
       refs.map(() => ({ a: null, b: [], c: 0 })),
     );

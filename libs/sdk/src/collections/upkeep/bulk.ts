@@ -16,6 +16,7 @@ import { bytesOf, checkInteger, checkText } from '../../arguments';
 import type { Context } from '../context';
 import { beginSteps } from '../options';
 import { isSame } from '../../schema/paths';
+import { refuseIncluded } from '../relations/included';
 import { updatedDraft } from '../writes/draft';
 import { type Decide, Decisions } from './decisions';
 import { Sweep, type SweepTask } from './sweep';
@@ -47,6 +48,7 @@ export function bulkDecision(context: Context, { apply, isAllUndefined }: Change
         'the function has changed its argument, but did not return it: return the new record',
       );
     }
+    refuseIncluded(context, record);
     const draft = await updatedDraft(context, row, record);
     // A schema may change only the order of the fields.
     const isUnchanged = context.schema ? isSame(draft.record, recordOf(row)) : draft.json === jsonOf(row);

@@ -133,7 +133,7 @@ describe.each([
     inMemory(async (client) => {
       const carts = await open(client, postageOf, declaration);
       const stored = await carts.insert({ ...KEY, total: 20 });
-      const ifVersion = (await carts.getEntry(KEY))?.version;
+      const ifVersion = (await carts.getEntry(KEY))!.version;
       await carts.update(KEY, { total: 60 });
       await expect(carts.put(stored, { ifVersion })).rejects.toMatchObject({ details: { reason: 'version-mismatch' } });
     }),
@@ -352,7 +352,7 @@ describe('a key field', () => {
     inMemory(async (client) => {
       const things = await open(client, counted, { schema: z.object({ id: z.string().trim(), writes: z.number() }) });
       await things.insert({ id: 'ada' });
-      const ifVersion = (await things.getEntry({ id: 'ada' }))?.version;
+      const ifVersion = (await things.getEntry({ id: 'ada' }))!.version;
       expect(await things.put({ id: ' ada' }, { ifVersion })).toEqual({ id: 'ada', writes: 2 });
       await expect(things.put({ id: ' ada' }, { ifVersion })).rejects.toMatchObject({ kind: 'failed-precondition' });
     }),

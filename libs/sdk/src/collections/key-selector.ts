@@ -1,0 +1,90 @@
+import {
+  type Condition,
+  conditionOf,
+  EVERYTHING,
+  FieldError,
+  type Fields,
+  isOperator,
+  isPlain,
+  matches,
+  naming,
+  parseStored,
+  type Place,
+  stringifyRecord,
+} from '@synod/records';
+import { childOf, isSame } from '../schema/paths';
+import type { Context } from './context';
+import { isIncluded } from './relations/included';
+
+/** Largest values beside a key that an increment sends to a leader. A whole record may exceed the limits of a condition. */
+const SENT_MAX = { fields: 16, characters: 4 << 10 } as const;
+
+/**
+ * Argument `key` of a call. Its key fields name a record, and each other field is a condition on that record. A single value or an operator
+ * means what it means in a query. An object or an array must equal the stored one, so a whole record serves as a key, and no request's
+ * body can become an operator.
+ */
+export class KeySelector {
+  readonly place: Place;
+  /** Copies of the values beside the key; undefined if there are none. */
+  private readonly values: Fields | undefined;
+  private readonly operators: Fields | undefined;
+
+  /** @throws {SynodError} `invalid-argument` */
+  constructor(
+    private readonly context: Context,
+    given: unknown,
+  ) {
+    const { layout, declared } = context;
+    this.place = layout.recordPlace(declared.key, given);
+    const fields = given as Fields;
+    const names = Object.keys(fields).filter((name) => !declared.key.includes(name) && !isIncluded(fields, name));
+    if (names.length === 0) return;
+    const entries = names.map((name) => [name, fields[name]] as const);
+    const values = Object.fromEntries(entries.filter(([, value]) => !isOperator(value)));
+    const operators = Object.fromEntries(entries.filter(([, value]) => isOperator(value)));
+    this.operators = operators;
+    this.values = naming(layout.name, () => {
+      const missing = names.find((name) => fields[name] === undefined);
+      if (missing !== undefined)
+        throw new FieldError(missing, 'is undefined beside the key: leave it out, or pass null for a missing value');
+      conditionOf(operators);
+      return parseStored(stringifyRecord(values));
+    });
+  }
+
+  /** Whether the argument has only the key. */
+  get isBare(): boolean {
+    return this.values === undefined;
+  }
+
+  /** Returns the first field beside the key that a record does not match. */
+  mismatchIn(record: Fields): string | undefined {
+    const holds = ([name, value]: [string, unknown]): boolean =>
+      isSame(value, childOf(record, name)) || (!isCompound(value) && matches(conditionOf({ [name]: value }), record));
+    const fields = Object.entries({ ...this.values, ...this.operators });
+    return naming(this.context.layout.name, () => fields.find((field) => !holds(field))?.[0]);
+  }
+
+  /** Returns the first field that has a value beside the key, but none in a record that does not match it. */
+  lackIn(record: Fields): string | undefined {
+    const lacks = (name: string): boolean =>
+      childOf(record, name) === undefined &&
+      (isCompound(this.values?.[name]) || !matches(conditionOf({ [name]: this.values?.[name] }), record));
+    return naming(this.context.layout.name, () => Object.keys(this.values ?? {}).find(lacks));
+  }
+
+  /** Returns the fields beside the key as a condition that a leader can test; undefined if none can express them. */
+  asCondition(): Condition | undefined {
+    const { values, operators, context } = this;
+    if (values === undefined) return EVERYTHING;
+    const all = Object.values(values);
+    if (all.some(isCompound) || all.length > SENT_MAX.fields || stringifyRecord(values).length > SENT_MAX.characters)
+      return undefined;
+    return naming(context.layout.name, () => conditionOf({ ...values, ...operators }));
+  }
+}
+
+function isCompound(value: unknown): boolean {
+  return Array.isArray(value) || isPlain(value);
+}
