@@ -65,7 +65,8 @@ describe('records', () => {
         details: { index: 'key' },
       });
       await fails(() => issues.insert({ ...issue(1), number: 2 }), 'already-exists', /issues.*byTitle/);
-      expect([await issues.delete(issue(1)), await issues.delete(issue(1))]).toEqual([true, false]);
+      const key = { project: issue(1).project, number: 1 };
+      expect([await issues.delete(key), await issues.delete(key)]).toEqual([true, false]);
       await fails(() => issues.update(issue(1), {}), 'not-found', /"number":1/);
       expect(await issues.check()).toEqual({ records: 0, entries: 0, problems: [], invalid: [], invalidCount: 0 });
     }),
@@ -105,8 +106,8 @@ describe('records', () => {
       const writing = things.put(record);
       record.n = 2;
       await writing;
-      await things.update(record, (thing) => Object.assign(thing, { n: [thing['n'], 3] }));
-      expect(await things.get(record)).toEqual({ id: 1, n: [1, 3] });
+      await things.update({ id: 1 }, (thing) => Object.assign(thing, { n: [thing['n'], 3] }));
+      expect(await things.get({ id: 1 })).toEqual({ id: 1, n: [1, 3] });
       expect(await things.check()).toEqual({ records: 1, entries: 2, problems: [] });
     }),
   );

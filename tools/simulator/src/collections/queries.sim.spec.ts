@@ -104,7 +104,8 @@ it.each([1, 2, 3])(
         for (let write = 0; write < 2; write++) {
           const record = drawRecord(draws);
           const name = KEY.map((field) => rankOf(record[field])).join();
-          if (model.size > 5 && draws.chance(1, 4)) expect(await scope.delete(record)).toBe(model.delete(name));
+          const key = Object.fromEntries(KEY.map((field) => [field, record[field]]));
+          if (model.size > 5 && draws.chance(1, 4)) expect(await scope.delete(key)).toBe(model.delete(name));
           else await scope.put(model.set(name, record).get(name) as AnyRecord);
         }
         const records = [...model.values()];
