@@ -59,7 +59,7 @@ export async function openModel(synod: Synod) {
       byWords: { fields: ['tenant', 'status'], words: ['title'] },
       byTitle: { fields: ['tenant', 'title'], unique: true },
     },
-    derive: (_issue, before) => ({ createdAt: before?.createdAt ?? new Date() }),
+    derive: (issue, before) => ({ createdAt: issue.createdAt ?? before?.createdAt ?? new Date() }),
   });
   const votes = await synod.collection('tracker-votes', { schema: Vote, key: ['tenant', 'issue', 'voter'] });
   const reports = await synod.collection<Report>('tracker-reports', { key: ['tenant', 'time'] });

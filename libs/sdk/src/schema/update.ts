@@ -85,6 +85,12 @@ export async function checkUpdate(
   return { kind: 'valid', value: withValues(result.value, values) };
 }
 
+/** Returns the fields of a stored record that a schema does not know; none if it refuses the record. */
+export async function unknownFieldsIn(schema: RecordSchema, stored: Fields): Promise<Path[]> {
+  const { value } = await lenient(schema, stored, await trial(schema, stored), () => true);
+  return omissionsOf(stored, value);
+}
+
 /** @throws {FieldError} if a record contains itself, so that it cannot be copied */
 export function checkNoCycle(record: unknown): void {
   if (hasCycle(record)) throw new FieldError('', 'contains itself');

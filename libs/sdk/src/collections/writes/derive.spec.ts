@@ -192,6 +192,22 @@ describe('the result of derive', () => {
     }),
   );
 
+  it(
+    'keeps the field of a newer release in a derived object, and refuses to erase one in a derived array',
+    inMemory(async (client) => {
+      const Sum = z.object({ n: z.number(), old: z.number().optional() });
+      const schema = z.object({ id: z.number(), n: z.number(), sum: Sum, sums: z.array(Sum) });
+      await client.things({}, [
+        { id: 1, n: 1, sum: { n: 1, old: 1, newer: 1 }, sums: [] },
+        { id: 2, n: 1, sum: { n: 1 }, sums: [{ n: 1, newer: 1 }] },
+      ]);
+      const things = await open(client, ({ n }) => ({ sum: { n }, sums: [{ n }] }), { schema });
+      expect((await things.update(KEY, { n: 2 }))['sum']).toEqual({ n: 2, newer: 1 });
+      expect((await things.put({ ...KEY, n: 3 }))['sum']).toEqual({ n: 3, newer: 1 });
+      await expect(things.update({ id: 2 }, { n: 2 })).rejects.toMatchObject(refusal(/erase the field "sums.newer"/));
+    }),
+  );
+
   const failure = new RangeError('no postage');
   const fail = (): never => {
     throw failure;

@@ -2,9 +2,9 @@ import { isPromise } from 'node:util/types';
 import type { Row } from '@synod/messages';
 import { type Amounts, describe, type Draft, type Fields, isPlain, naming, recordOf } from '@synod/records';
 import type { SynodError } from '@synod/runtime';
-import { keepsValue } from '../../schema/omissions';
+import { keepsValue, omissionsOf } from '../../schema/omissions';
 import { type Assignment, childOf, fieldText, isSame, type Path, valueAt, withValues } from '../../schema/paths';
-import { checkNoCycle } from '../../schema/update';
+import { checkNoCycle, unknownFieldsIn } from '../../schema/update';
 import type { Context, Derive } from '../context';
 
 /** Record with its derived fields, before the schema has run. */
@@ -27,14 +27,44 @@ export async function derivedDraft(
   check: (record: Fields) => Promise<Draft>,
 ): Promise<Draft> {
   let derivation = derivationOf(context, derive, given, row);
-  let draft = await check(derivation.record);
+  let draft = await check(await withNewerFields(context, derivation, row));
   const tidied = withoutDerived(draft.record, derivation, given as Fields);
   if (context.schema !== undefined && !isSame(tidied, given)) {
     derivation = derivationOf(context, derive, tidied, row);
-    draft = await check(derivation.record);
+    draft = await check(await withNewerFields(context, derivation, row));
   }
   checkKeepsGiven(context, derivation, given as Fields, row);
   return draft;
+}
+
+/**
+ * Returns the derived record with the fields that a newer release has stored inside its derived objects.
+ * @throws {SynodError} `invalid-argument` if such a field lies in an array, where its new place is unknown
+ */
+async function withNewerFields(
+  context: Context,
+  { record, fields }: Derivation,
+  row: Row | undefined,
+): Promise<Fields> {
+  const { schema, layout } = context;
+  const names = Object.keys(fields).filter((name) => isPlain(fields[name]) || Array.isArray(fields[name]));
+  if (schema === undefined || row === undefined || names.length === 0) return record;
+  const stored = recordOf(row);
+  const reduced = names.filter((name) => omissionsOf(childOf(stored, name), fields[name]).length > 0);
+  if (reduced.length === 0) return record;
+  const newer = (await unknownFieldsIn(schema, stored)).filter(
+    (path) => path.length > 1 && reduced.includes(path[0] as string) && valueAt(record, path) === undefined,
+  );
+  const inArray = newer.find((path) => path.some((step) => typeof step === 'number'));
+  if (inArray !== undefined)
+    throw layout.error(
+      'invalid-argument',
+      `derive would erase ${fieldText(inArray)}, which is stored, but not in the schema: add it to the schema`,
+    );
+  return withValues(
+    record,
+    newer.map((path): Assignment => [path, valueAt(stored, path)]),
+  ) as Fields;
 }
 
 /** Returns a record whose derived fields are again as the caller has given them. */
