@@ -174,6 +174,13 @@ it('an export imports whole, and a file with one bad line writes nothing', async
   expect(await printed('import', 'copy', file, '--key-fields', 'id')).toBe('1200 records written\n');
   await (await synod.collection('copy')).delete({ id: 5 });
   expect(await printed('import', 'copy', file, '--keep-existing')).toBe('1 record written, 1199 kept as they were\n');
+  expect(await printed('import', 'copy', file)).toBe('0 records written, 1200 stored already\n');
+  await (await synod.collection('copy')).update({ id: 1100 }, { isNewer: true });
+  await (await synod.collection('copy')).delete({ id: 5 });
+  for (const flags of [[], ['--dry-run']])
+    expect(await printed('import', 'copy', file, ...flags)).toMatch(/the record \{"id":1100\}.* exists.*--replace/);
+  expect(await (await synod.collection('copy')).get({ id: 5 })).toBeUndefined();
+  expect(await printed('import', 'copy', file, '--replace')).toBe('1200 records written\n');
   expect(await printed('export', 'copy')).toBe(exported);
 });
 

@@ -404,6 +404,8 @@ it('synod kv exports, deletes and imports a prefix with any bytes and deadlines'
   expect(await stored()).toEqual(before);
 
   const more = ['saved/text', 'saved/new', 'other'].map((key) => `{"key":"${key}","value":"x"}\n`).join('');
+  expect((await kv(['import'], lines)).stdout).toBe('0 keys written, 5 stored already\n');
+  expect(await kv(['import'], more)).toMatchObject({ code: 1, err: expect.stringContaining('--replace') as string });
   expect((await kv(['import', '--keep-existing', '--prefix', 'saved/'], more)).stdout).toBe(
     '1 key written, 1 kept as they were\n',
   );

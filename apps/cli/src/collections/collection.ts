@@ -2,8 +2,9 @@ import { type DeclaredIndex, fieldTextsOf } from '@synod/records';
 import type { Collection, CollectionInfo } from '@synod/sdk';
 import { Command } from 'commander';
 import { table } from '../format';
+import { withExistingOptions } from '../imports/existing';
 import { type EndpointOptions, withClient, withNamespace } from '../session';
-import { print, SYNOD, warn } from '../terminal';
+import { print, SYNOD } from '../terminal';
 import { countText } from '../units';
 import { dropCollection, dropIndex } from './drop';
 import { formatDeclaration, formatRecordLine } from './export-lines';
@@ -21,13 +22,15 @@ export function collectionCommand(): Command {
     .argument('<name>')
     .option('--declaration', 'begin with the key and the indexes, which an import then declares')
     .action(exportRecords);
-  const importing = subcommand('import', 'Write the records of a file. Checks the whole file first.')
+  const importing = subcommand(
+    'import',
+    'Write the records of a file. Checks the whole file first, and refuses to change a record that exists.',
+  )
     .argument('<name>')
     .argument('[file]', "an export, JSON, mongoexport's JSON, CSV or Parquet; - for standard input", '-')
     .option('--key-fields <fields>', 'create the collection with these key fields, separated by commas', parseNames)
-    .option('--keep-existing', 'do not overwrite records that exist')
     .option('--dry-run', 'check the file and report its conversions, but write nothing');
-  withFileOptions(importing).action(importRecords);
+  withFileOptions(withExistingOptions(importing, 'record')).action(importRecords);
   subcommand('check', 'Compare the indexes with the records, and fail if they differ.')
     .argument('<name>')
     .action(check);
@@ -62,9 +65,12 @@ function exportRecords(name: string, options: EndpointOptions & { readonly decla
     if (options.declaration === true) {
       const { key, indexes } = await collection.describe();
       // Until a unique index is ready, the records may have duplicates, which would stop the import.
-      for (const index of indexes)
-        if (index.state !== 'ready') warn(`the index ${index.name} is still being built, and is left out`);
-      await print(formatDeclaration({ key, indexes: indexes.filter(({ state }) => state === 'ready') }));
+      const unready = indexes.find(({ state }) => state !== 'ready');
+      if (unready !== undefined)
+        throw new Error(
+          `the index ${unready.name} is still being built; wait until "${SYNOD} collection list" shows it as ready, or leave out --declaration`,
+        );
+      await print(formatDeclaration({ key, indexes }));
     }
     for await (const entry of collection.find({}, { index: 'key' }).entries()) await print(formatRecordLine(entry));
   });

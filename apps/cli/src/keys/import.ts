@@ -1,17 +1,16 @@
-import { LOGICAL_BITS } from '@synod/metadata';
-import type { Synod } from '@synod/sdk';
+import { SynodError } from '@synod/runtime';
+import { type Snapshot, type Synod, timeOf } from '@synod/sdk';
+import {
+  changeRefusal,
+  type ExistingOptions,
+  type Imported,
+  nothingImported,
+  refusesChanges,
+} from '../imports/existing';
+import { SeenKeys } from '../imports/seen-keys';
 import type { KeyLine } from './key-line';
 
-/** Numbers of lines by outcome. */
-export interface Imported {
-  written: number;
-  expired: number;
-  /** Lines whose key existed, and was kept. */
-  kept: number;
-}
-
-export interface ImportOptions {
-  readonly keepExisting?: boolean | undefined;
+export interface ImportOptions extends ExistingOptions {
   /** Receives the counts so far, after each transaction. */
   readonly onProgress: (counts: Imported) => void;
 }
@@ -20,28 +19,88 @@ export interface ImportOptions {
 const BATCH_KEYS = 2_000;
 const BATCH_BYTES = 2 << 20;
 
+/**
+ * Reads all lines, and returns their number. Writes nothing.
+ * @throws {SynodError} unless the options say which value wins: `already-exists` if a line differs from its stored key, and
+ * `invalid-argument` if it differs from an earlier line with its key
+ */
+export async function checkKeys(
+  synod: Pick<Synod, 'snapshot'>,
+  lines: AsyncIterable<KeyLine>,
+  options: ExistingOptions,
+): Promise<number> {
+  let [count, differing] = [0, 0];
+  let first: KeyLine | undefined;
+  for await (const batch of batchesOf(refusesChanges(options) ? withOneValueEach(lines) : lines)) {
+    count += batch.length;
+    if (!refusesChanges(options)) continue;
+    const outcomes = await synod.snapshot((snapshot) => outcomesOf(snapshot, batch, options));
+    const changes = batch.filter((_, at) => outcomes[at] === 'differs');
+    first ??= changes[0];
+    differing += changes.length;
+  }
+  if (first !== undefined) throw changeRefusal('key', nameOf(first), differing);
+  return count;
+}
+
 /** Writes keys in the order of their lines, in several transactions. Skips the keys whose deadline has passed by the cluster's clock. */
 export async function importKeys(
   synod: Pick<Synod, 'transaction'>,
   lines: AsyncIterable<KeyLine>,
-  { keepExisting = false, onProgress }: ImportOptions,
+  options: ImportOptions,
 ): Promise<void> {
-  const counts: Imported = { written: 0, expired: 0, kept: 0 };
+  const counts = nothingImported();
   for await (const batch of batchesOf(lines)) {
-    const outcomes = await synod.transaction((tx) => {
-      const nowMs = Number(tx.timestamp >> LOGICAL_BITS);
-      return Promise.all(
-        batch.map(async ({ key, value, expiresAt }): Promise<keyof Imported> => {
-          if (expiresAt !== undefined && expiresAt.getTime() <= nowMs) return 'expired';
-          if (keepExisting && (await tx.getBytes(key)) !== undefined) return 'kept';
-          tx.put(key, value, { expiresAt });
-          return 'written';
-        }),
-      );
+    const committed = await synod.transaction(async (tx) => {
+      const outcomes = await outcomesOf(tx, batch, options);
+      const differing = batch[outcomes.indexOf('differs')];
+      if (differing !== undefined) throw changeRefusal('key', nameOf(differing));
+      for (const [at, { key, value, expiresAt }] of batch.entries())
+        if (outcomes[at] === 'written') tx.put(key, value, { expiresAt });
+      return outcomes as (keyof Imported)[];
     });
-    for (const outcome of outcomes) counts[outcome]++;
-    onProgress({ ...counts });
+    for (const outcome of committed) counts[outcome]++;
+    options.onProgress({ ...counts });
   }
+}
+
+/** Returns the outcome that each line would have in a snapshot. */
+function outcomesOf(
+  snapshot: Snapshot,
+  batch: readonly KeyLine[],
+  { replace, keepExisting }: ExistingOptions,
+): Promise<(keyof Imported | 'differs')[]> {
+  const nowMs = timeOf(snapshot.timestamp);
+  const isExpired = (expiresAt: Date | undefined): boolean => expiresAt !== undefined && expiresAt.getTime() <= nowMs;
+  return Promise.all(
+    batch.map(async ({ key, value, expiresAt }) => {
+      if (isExpired(expiresAt)) return 'expired';
+      const stored = replace === true ? undefined : await snapshot.getEntry(key);
+      if (stored === undefined || isExpired(stored.expiresAt)) return 'written';
+      if (keepExisting === true) return 'kept';
+      return value.equals(stored.bytes) && expiresAt?.getTime() === stored.expiresAt?.getTime() ? 'equal' : 'differs';
+    }),
+  );
+}
+
+/** Passes the lines on, and throws at one that would change the key of an earlier line. */
+async function* withOneValueEach(lines: AsyncIterable<KeyLine>): AsyncGenerator<KeyLine> {
+  const seen = new SeenKeys();
+  for await (const line of lines) {
+    const key = line.key.toString('base64');
+    const isNewKey = seen.add(key);
+    const isNewLine = seen.add(`${key} ${line.expiresAt?.getTime()} ${line.value.toString('base64')}`);
+    if (isNewLine && !isNewKey)
+      throw new SynodError(
+        'invalid-argument',
+        `the file has the key ${nameOf(line)} twice, with different values or deadlines; remove one line, or pass --keep-existing for the first or --replace for the last`,
+      );
+    yield line;
+  }
+}
+
+function nameOf({ key }: KeyLine): string {
+  return JSON.stringify(key.toString());
 }
 
 /** Groups lines. A repeated key starts a new batch, so that its lines take effect in their order. */

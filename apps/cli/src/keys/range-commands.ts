@@ -6,16 +6,23 @@ import { join } from 'node:path';
 import { SynodError } from '@synod/runtime';
 import { UsageError } from '@synod/service-kit';
 import { type Command, Option } from 'commander';
+import {
+  type ExistingOptions,
+  type Imported,
+  lineCount,
+  nothingImported,
+  summaryOf,
+  withExistingOptions,
+} from '../imports/existing';
 import { type EndpointOptions, withClient, withNamespace } from '../session';
-import { progressBar, warn } from '../terminal';
+import { progressBar } from '../terminal';
 import { countText } from '../units';
-import { type Imported, importKeys } from './import';
+import { checkKeys, importKeys } from './import';
 import { readKeyFile } from './key-file';
 import { type Encoding, ENCODINGS, formatKeyLine, type KeyLine } from './key-line';
 
-interface ImportOptions extends EndpointOptions {
+interface ImportOptions extends EndpointOptions, ExistingOptions {
   readonly prefix?: string;
-  readonly keepExisting?: boolean;
   readonly encoding?: Encoding;
 }
 
@@ -32,11 +39,10 @@ export function addRangeCommands(kv: Command): void {
     .description('Print all keys with a prefix as JSON lines, with values and deadlines, from one snapshot.')
     .argument('<prefix>', '"" for all keys')
     .action(exportKeys);
-  withNamespace(kv.command('import'))
-    .description('Write the keys of an export. Checks the whole file first.')
+  withExistingOptions(withNamespace(kv.command('import')), 'key')
+    .description('Write the keys of an export. Checks the whole file first, and refuses to change a key that exists.')
     .argument('[file]', 'JSON lines such as {"key":"a","value":"1"}, or - for standard input', '-')
     .option('--prefix <prefix>', 'import only the keys with this prefix')
-    .option('--keep-existing', 'do not overwrite keys that exist')
     .addOption(new Option('--encoding <encoding>', 'of the lines that name none (default: utf8)').choices(ENCODINGS))
     .action(importFile);
 }
@@ -64,7 +70,7 @@ function exportKeys(prefix: string, options: EndpointOptions): Promise<void> {
 }
 
 async function importFile(file: string, options: ImportOptions): Promise<void> {
-  if (options.prefix === '') warn('--prefix is empty, so all keys of the file are imported');
+  if (options.prefix === '') throw new UsageError('--prefix is empty; leave it out to import all keys of the file');
   const prefix = Buffer.from(options.prefix ?? '');
   const handle = await openForTwoReads(file);
   async function* lines(): AsyncGenerator<KeyLine> {
@@ -72,14 +78,13 @@ async function importFile(file: string, options: ImportOptions): Promise<void> {
       if (line.key.subarray(0, prefix.length).equals(prefix)) yield line;
   }
   try {
-    let total = 0;
-    for (const all = lines(); (await all.next()).done !== true;) total++;
     await withClient(options, async (client) => {
+      const total = await checkKeys(client, lines(), options);
       const bar = progressBar(process.stderr, 'importing');
-      let counts: Imported = { written: 0, expired: 0, kept: 0 };
+      let counts = nothingImported();
       const onProgress = (now: Imported): void => {
         counts = now;
-        bar.update((now.written + now.expired + now.kept) / total, summaryOf(now));
+        bar.update(lineCount(now) / total, summaryOf(now, 'key'));
       };
       try {
         await importKeys(client, lines(), { ...options, onProgress });
@@ -87,21 +92,16 @@ async function importFile(file: string, options: ImportOptions): Promise<void> {
         if (!(error instanceof SynodError) || counts.written === 0) throw error;
         throw new SynodError(
           'outcome-unknown',
-          `${error.message}; ${summaryOf(counts)} before that, and it is safe to import again`,
+          `${error.message}; ${summaryOf(counts, 'key')} before that, and it is safe to import again`,
         );
       } finally {
         bar.stop();
       }
-      process.stdout.write(`${summaryOf(counts)}\n`);
+      process.stdout.write(`${summaryOf(counts, 'key')}\n`);
     });
   } finally {
     await handle.close();
   }
-}
-
-export function summaryOf({ written, expired, kept }: Imported, unit = 'key'): string {
-  const skipped = [expired > 0 && `${expired} skipped as expired`, kept > 0 && `${kept} kept as they were`];
-  return [`${countText(written, unit)} written`, ...skipped.filter(Boolean)].join(', ');
 }
 
 /** Opens a file. Copies standard input or a pipe into a temporary file, which has no name and so disappears with the process. */

@@ -47,13 +47,13 @@ describe('Extended JSON', () => {
     ]);
   });
 
-  it('a file that may be an export keeps its wrappers with a warning, until a flag or a later line decides', async () => {
+  it('a file that may be an export is refused for its wrappers, until a flag or a later line decides', async () => {
     const file = '{"id":1,"x":{"$numberInt":"3"}}\n';
     const records = [{ x: { $numberInt: '3' } }];
-    expect(await readFile(file)).toMatchObject({ records, warnings: [expect.stringContaining('--extended-json')] });
-    expect(await readFile(file, '--no-extended-json')).toMatchObject({ records, warnings: [] });
+    await expect(readFile(file)).rejects.toThrow(/line 1 .*--extended-json.*--no-extended-json/);
+    expect(await readFile(file, '--no-extended-json')).toMatchObject({ records });
     expect((await readFile(file, '--extended-json')).records).toMatchObject([{ x: 3 }]);
-    expect((await readFile(file + document('4'))).records).toMatchObject([{ x: 3 }, { x: 4 }]);
+    expect((await readFile(file + document('4'), '--allow-mixed-types')).records).toMatchObject([{ x: 3 }, { x: 4 }]);
   });
 });
 

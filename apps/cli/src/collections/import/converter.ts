@@ -21,6 +21,8 @@ const NAMED_LINES_MAX = 200;
 export class Converter {
   /** Fields of `--types` that no record has had so far. */
   readonly unseen: Set<string>;
+  /** Whether a value has become a bigint. No value of an export does, because its bigints have a tag. */
+  hasMadeBigint = false;
   private readonly counts = new Map<string, number>();
 
   constructor(private readonly rules: ConversionRules) {
@@ -86,6 +88,7 @@ export class Converter {
     // Only text that a person has typed can have a decimal comma.
     const rules = origin === 'string' ? this.rules : { ...this.rules, decimal: '.' as const };
     const { value, remark } = readScalar(text, type, field, rules);
+    if (typeof value === 'bigint') this.hasMadeBigint = true;
     this.count(field, `${origin} to ${typeOf(value)}${remark === undefined ? '' : `, ${remark}`}`);
     return value;
   }

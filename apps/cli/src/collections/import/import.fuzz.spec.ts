@@ -5,8 +5,7 @@ import { formatDeclaration } from '../export-lines';
 import type * as ReadFile from './testing/read-file';
 
 // The real set allocates 64 MiB for each file, which takes ten times as long as the rest of a case.
-jest.doMock('./seen-keys', () => ({
-  KEYS_MAX: Infinity,
+jest.doMock('../../imports/seen-keys', () => ({
   SeenKeys: class {
     private readonly keys = new Set<string>();
     add(key: string): boolean {

@@ -1,24 +1,25 @@
 // An import passes three stages, and holds only a batch of records in each:
 //   1. open   detects the format, and reads the declaration (input-file.ts)
-//   2. check  converts every record, and compares it with the collection (record-file.ts)
+//   2. check  converts every record, and compares it with the collection (record-file.ts, existing-records.ts)
 //   3. write  declares the collection, and reads the file again (writes.ts)
 // Only stage 3 changes the cluster.
 import { type Declaration, Layout, withDeclaration } from '@synod/records';
 import { type Synod, SynodError, timeOf } from '@synod/sdk';
 import { UsageError } from '@synod/service-kit';
-import { openForTwoReads, summaryOf } from '../../keys/range-commands';
+import { type ExistingOptions, lineCount, refusesChanges, summaryOf } from '../../imports/existing';
+import { openForTwoReads } from '../../keys/range-commands';
 import { type EndpointOptions, withClient } from '../../session';
-import { warn, withProgress } from '../../terminal';
+import { withProgress } from '../../terminal';
 import { countText } from '../../units';
+import { checkChangesNothing } from './existing-records';
 import { IndexedTypes, sampleOf } from './indexed-types';
 import { openInput } from './input-file';
 import type { FileOptions } from './options';
 import { type CheckedFile, checkRecordFile, type Destination } from './record-file';
 import { writeRecords } from './writes';
 
-interface ImportOptions extends EndpointOptions, FileOptions {
+interface ImportOptions extends EndpointOptions, FileOptions, ExistingOptions {
   readonly keyFields?: readonly string[];
-  readonly keepExisting?: boolean;
   readonly dryRun?: boolean;
 }
 
@@ -35,7 +36,7 @@ export async function importRecords(name: string, path: string, options: ImportO
       const destination = await destinationOf(synod, layout, options.keyFields ?? file.declaration?.key, indexes);
       const checked = await withProgress('checking', (update) => checkRecordFile(file, destination, options, update));
       for (const note of checked.notes) process.stderr.write(`note: ${note}\n`);
-      for (const warning of checked.warnings) warn(warning);
+      if (refusesChanges(options) && !destination.storedTypes.isEmpty) await compare(synod, layout, checked);
       if (options.dryRun === true) return `${countText(checked.count, 'record')} checked, none written`;
       return store(synod, layout, { key: destination.definition.key, indexes }, checked, options);
     });
@@ -66,13 +67,23 @@ async function destinationOf(
   return { layout, definition, storedTypes };
 }
 
+/** Refuses a file that differs from a stored record. */
+function compare(synod: Pick<Synod, 'collection' | 'snapshot'>, layout: Layout, checked: CheckedFile): Promise<void> {
+  return withProgress('comparing', async (update) =>
+    checkChangesNothing(await synod.collection(layout.name), checked.lines(), {
+      nowMs: await clusterTime(synod),
+      onProgress: (count) => update(count / checked.count, `${countText(count, 'record')} compared`),
+    }),
+  );
+}
+
 /** Declares the collection, writes the records, and returns the summary. */
 function store(
   synod: Pick<Synod, 'collection' | 'snapshot'>,
   layout: Layout,
   { key, indexes }: Declaration,
   checked: CheckedFile,
-  { keepExisting }: ImportOptions,
+  { keepExisting, replace }: ImportOptions,
 ): Promise<string> {
   return withProgress('importing', async (update) => {
     const collection = await synod.collection(
@@ -82,10 +93,14 @@ function store(
     );
     const counts = await writeRecords(collection, checked.lines(), {
       keepExisting,
-      nowMs: await synod.snapshot(({ timestamp }) => Promise.resolve(timeOf(timestamp))),
-      keyText: ({ record }) => layout.keyText(key, layout.recordPlace(key, record)),
-      onProgress: (now) => update((now.written + now.expired + now.kept) / checked.count, summaryOf(now, 'record')),
+      replace,
+      nowMs: await clusterTime(synod),
+      onProgress: (now) => update(lineCount(now) / checked.count, summaryOf(now, 'record')),
     });
     return summaryOf(counts, 'record');
   });
+}
+
+function clusterTime(synod: Pick<Synod, 'snapshot'>): Promise<number> {
+  return synod.snapshot(({ timestamp }) => Promise.resolve(timeOf(timestamp)));
 }

@@ -27,7 +27,7 @@ export function withFileOptions(command: Command): Command {
     .option('--utc', 'read a time without a zone as UTC')
     .addOption(choice('--decimal <sign>', 'decimal sign of numbers in text', ['.', ',']))
     .option('--allow-rounding', 'accept numbers and times that lose digits')
-    .option('--allow-mixed-types', 'accept other types than the stored keys and index fields have')
+    .option('--allow-mixed-types', 'accept several types in a key field or an index field')
     .optionsGroup('File (detected by default):')
     .addOption(choice('--format <format>', 'format of the file', ['jsonl', 'json', 'csv', 'tsv', 'parquet']))
     .option('--extended-json', "convert MongoDB's wrappers, such as $oid")

@@ -47,16 +47,17 @@ it('any export reads back unchanged, also with fields that look like wrappers', 
   });
   const records = fc.sample(objects, { numRuns: 500 }).map((fields, id) => ({ ...fields, id }));
   const file = records.map((record) => formatRecordLine({ record, expiresAt: undefined })).join('');
-  expect((await readFile(file)).lines.map(formatRecordLine).join('')).toBe(file);
+  const declared = formatDeclaration({ key: ['id'], indexes: [] }) + file;
+  for (const { lines } of [await readFile(declared), await readFile(file, '--no-extended-json')])
+    expect(lines.map(formatRecordLine).join('')).toBe(file);
 });
 
 it('the sample of format 1 is read, and written again as it is', async () => {
-  const { declaration, lines, warnings } = await readFile(SAMPLE);
+  const { declaration, lines } = await readFile(SAMPLE);
   expect(declaration?.indexes[0]).toEqual({ name: 'byMail', fields: ['mail'], unique: true });
   expect(formatDeclaration(declaration as Declaration) + lines.map(formatRecordLine).join('')).toBe(
     SAMPLE.replace('"format":1', '"format":3'),
   );
-  expect(warnings).toEqual([]);
 });
 
 it('the sample of format 3 keeps the words and the directions of its indexes', async () => {
@@ -85,15 +86,25 @@ it.each(['id', 'n'])('another type than the stored one in the field %s needs a f
   const [csv, situation] = ['id,n\n1,2\n', { stored: { [field]: 7 } }];
   const problem = `line 2: the field "${field}" has the type string, but stored records have number`;
   await expect(readFile(csv, '', situation)).rejects.toThrow(problem);
-  expect((await readFile(csv, '--allow-mixed-types', situation)).warnings.join()).toContain(problem);
-  expect((await readFile(csv, `--types ${field}:number`, situation)).warnings).toEqual([]);
+  expect((await readFile(csv, '--allow-mixed-types', situation)).records).toEqual([{ id: '1', n: '2' }]);
+  expect((await readFile(csv, `--types ${field}:number`, situation)).records).toMatchObject([
+    { [field]: expect.any(Number) as number },
+  ]);
 });
 
-it('an export with keys of several types imports with warnings', async () => {
-  expect((await readFile('{"id":1}\n{"id":"1"}', '', { stored: { id: 1 } })).warnings).toEqual([
-    expect.stringContaining('stored records have number'),
-    expect.stringContaining('number (line 1) and string (line 2)'),
-  ]);
+it('an export with keys of several types imports, but not beside stored keys of one type', async () => {
+  const file = '{"id":1}\n{"id":"1"}\n{"id":1152921504606847000}';
+  expect((await readFile(file)).records).toEqual([{ id: 1 }, { id: '1' }, { id: 2 ** 60 }]);
+  await expect(readFile(file, '', { stored: { id: 1 } })).rejects.toThrow('stored records have number');
+});
+
+it.each([
+  ['long integers', '{"id":1}\n{"id":9007199254740993}'],
+  ['Extended JSON', '{"id":{"$numberLong":"1"}}\n{"id":{"$numberLong":"9007199254740993"}}'],
+])('keys that get several types from %s need a flag', async (_, file) => {
+  await expect(readFile(file)).rejects.toThrow(/number \(line 1\) and bigint \(line 2\).*--allow-mixed-types/);
+  expect((await readFile(file, '--allow-mixed-types')).records).toEqual([{ id: 1 }, { id: 9007199254740993n }]);
+  expect((await readFile(file, '--types id:bigint')).records).toEqual([{ id: 1n }, { id: 9007199254740993n }]);
 });
 
 it('keys that a conversion makes equal are refused', async () => {

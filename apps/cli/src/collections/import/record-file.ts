@@ -10,6 +10,7 @@ import {
   stringifyRecord,
 } from '@synod/records';
 import { SynodError } from '@synod/runtime';
+import { SeenKeys } from '../../imports/seen-keys';
 import { formatRecordLine, type RecordLine, recordLineOf } from '../export-lines';
 import { type ConversionRules, Converter } from './converter';
 import { WRAPPER } from './extended-json';
@@ -18,7 +19,6 @@ import { atPlace, type InputFile } from './input-file';
 import { type Dialect, parseFields } from './json-fields';
 import { fieldError } from './literal';
 import type { FileOptions } from './options';
-import { KEYS_MAX, SeenKeys } from './seen-keys';
 
 /** Collection that receives the records. */
 export interface Destination {
@@ -28,6 +28,8 @@ export interface Destination {
 }
 
 export interface ImportLine extends RecordLine, Omit<FileRecord, 'content'> {
+  /** Key fields of the record. */
+  readonly key: Fields;
   /** Size of the stored record. */
   readonly bytes: number;
 }
@@ -36,7 +38,6 @@ export interface CheckedFile {
   readonly count: number;
   /** Decisions of detection, and conversions. */
   readonly notes: readonly string[];
-  readonly warnings: readonly string[];
   /** Reads the file again. */
   lines(): AsyncGenerator<ImportLine>;
 }
@@ -54,13 +55,13 @@ export async function checkRecordFile(
   onProgress: OnProgress,
 ): Promise<CheckedFile> {
   const { layout, definition, storedTypes } = destination;
-  const { dialect, doubt } = await dialectOf(file, destination, options, onProgress);
+  const dialect = await dialectOf(file, destination, options, onProgress);
   // Spreadsheets write semicolons where the comma is the decimal sign.
   const decimal = options.decimal ?? (file.delimiter === ';' ? 'unknown' : '.');
   const rules: ConversionRules = { ...options, dialect, decimal };
   const [converter, seen, types] = [new Converter(rules), new SeenKeys(), new IndexedTypes(definition)];
   let count = 0;
-  for await (const { record, place, share } of linesOf(file, layout, dialect, converter)) {
+  for await (const { record, place, share } of linesOf(file, destination, dialect, converter)) {
     atPlace(place, () => {
       if (file.format === 'csv') checkKeyCells(record, definition);
       const key = checkedKey(record, destination);
@@ -73,26 +74,24 @@ export async function checkRecordFile(
   const [unseen] = converter.unseen;
   if (count > 0 && unseen !== undefined) throw fieldError(unseen, 'is in --types, but in no record');
 
-  // An export must always import, so plain JSON lines get a warning instead.
-  const mayBeExport = file.format === 'jsonl' && dialect === 'plain' && options.types === undefined;
-  const differences = types.differencesFrom(storedTypes);
-  if (differences.length > 0 && !mayBeExport && options.allowMixedTypes !== true)
-    throw invalid(`${differences.join('; ')}; to store different types, pass --allow-mixed-types`);
+  // A collection may hold several types in a field, and its export must come back.
+  const mayBeExport =
+    file.format === 'jsonl' && dialect === 'plain' && options.types === undefined && !converter.hasMadeBigint;
+  const problems = [...types.differencesFrom(storedTypes), ...(mayBeExport ? [] : types.mixtures())];
+  if (problems.length > 0 && options.allowMixedTypes !== true)
+    throw invalid(`${problems.join('; ')}; to store different types, pass --allow-mixed-types`);
 
-  const warnings = [...differences, ...types.mixtures()];
-  if (doubt !== undefined) warnings.push(doubt);
-  if (count > KEYS_MAX) warnings.push(`only repeats of the first ${KEYS_MAX} keys were looked for`);
   const notes = [...file.remarks];
   if (dialect === 'extended' && file.format.startsWith('json')) notes.push("read the file as MongoDB's Extended JSON");
   if (file.format === 'csv' && options.types === undefined)
     notes.push('all fields of the CSV are strings; --types names other types');
   notes.push(...converter.report());
-  return { count, notes, warnings, lines: () => linesOf(file, layout, dialect, new Converter(rules)) };
+  return { count, notes, lines: () => linesOf(file, destination, dialect, new Converter(rules)) };
 }
 
 async function* linesOf(
   file: InputFile,
-  layout: Layout,
+  { layout, definition }: Destination,
   dialect: Dialect,
   converter: Converter,
 ): AsyncGenerator<ImportLine> {
@@ -100,7 +99,8 @@ async function* linesOf(
     yield atPlace(place, () => {
       const fields = typeof content === 'string' ? parseFields(content, dialect) : content;
       const { record, expiresAt } = recordLineOf(converter.convert(fields));
-      return { record, expiresAt, place, share, bytes: layout.recordValue(stringifyRecord(record), []).length };
+      const key = Object.fromEntries(definition.key.map((field) => [field, record[field]]));
+      return { record, key, expiresAt, place, share, bytes: layout.recordValue(stringifyRecord(record), []).length };
     });
   }
 }
@@ -108,27 +108,30 @@ async function* linesOf(
 /**
  * Decides whether JSON comes from MongoDB. A record may hold an object such as `{"$oid":"…"}`, and its export must come back unchanged. So
  * only a wrapper in a line that no export can have proves Extended JSON.
+ * @throws {SynodError} `invalid-argument` if the file has wrappers, but may be an export
  */
 async function dialectOf(
   file: InputFile,
   destination: Destination,
   { extendedJson, types }: FileOptions,
   onProgress: OnProgress,
-): Promise<{ dialect: Dialect; doubt?: string | undefined }> {
-  if (extendedJson !== undefined) return { dialect: extendedJson ? 'extended' : 'plain' };
-  if (file.declaration !== undefined) return { dialect: 'plain' };
-  let doubt: string | undefined;
+): Promise<Dialect> {
+  if (extendedJson !== undefined) return extendedJson ? 'extended' : 'plain';
+  if (file.declaration !== undefined) return 'plain';
+  let unclearPlace: string | undefined;
   let count = 0;
   for await (const { place, content, share } of file.read()) {
-    if (typeof content !== 'string') return { dialect: 'extended' };
+    if (typeof content !== 'string') return 'extended';
     count++;
     if (count % PROGRESS_RECORDS === 0) onProgress(share, 'detecting the format');
     if (!WRAPPER.test(content)) continue;
-    if (file.format === 'json' || types !== undefined || !isExportLine(content, destination))
-      return { dialect: 'extended' };
-    doubt ??= `${place} has wrappers of MongoDB's Extended JSON. They stay objects, because the file may be an export of Synod; if mongoexport wrote it, import it again with --extended-json`;
+    if (file.format === 'json' || types !== undefined || !isExportLine(content, destination)) return 'extended';
+    unclearPlace ??= place;
   }
-  return { dialect: 'plain', doubt };
+  if (unclearPlace === undefined) return 'plain';
+  throw invalid(
+    `${unclearPlace} has wrappers of MongoDB's Extended JSON, but the file may be an export of Synod; pass --extended-json to convert them, or --no-extended-json to store them as objects`,
+  );
 }
 
 function isExportLine(text: string, destination: Destination): boolean {

@@ -1,36 +1,43 @@
+import { stringifyRecord } from '@synod/records';
 import { type Collection, SynodError } from '@synod/sdk';
-import type { Imported } from '../../keys/import';
-import { summaryOf } from '../../keys/range-commands';
-import type { RecordLine } from '../export-lines';
+import { type ExistingOptions, type Imported, nothingImported, summaryOf } from '../../imports/existing';
+import {
+  batchesOf,
+  compareBatch,
+  compareLine,
+  type Comparison,
+  isExpired,
+  type Records,
+  refusalOf,
+} from './existing-records';
 import type { ImportLine } from './record-file';
 
-interface WriteOptions {
-  readonly keepExisting: boolean | undefined;
+type Target = Records & Pick<Collection, 'insert' | 'put'>;
+
+interface WriteOptions extends ExistingOptions {
   /** Time of the cluster. Records that have expired by then are skipped. */
   readonly nowMs: number;
-  readonly keyText: (line: RecordLine) => string;
   readonly onProgress: (counts: Imported) => void;
 }
 
-/** Limits of the writes in flight. */
-const BATCH_RECORDS = 500;
-const BATCH_BYTES = 2 << 20;
-
 /** Writes records in batches. An error says how many were written. */
 export async function writeRecords(
-  collection: Pick<Collection, 'get' | 'insert' | 'put'>,
+  collection: Target,
   lines: AsyncIterable<ImportLine>,
   options: WriteOptions,
 ): Promise<Imported> {
-  const counts: Imported = { written: 0, expired: 0, kept: 0 };
+  const counts = nothingImported();
   try {
     for await (const batch of batchesOf(lines)) {
-      const ends = await Promise.allSettled(batch.map((line) => write(collection, line, options)));
-      for (const end of ends) if (end.status === 'fulfilled') counts[end.value]++;
-      for (const [at, line] of batch.entries()) {
-        const end = ends[at];
-        if (end?.status !== 'rejected') continue;
-        throw new Error(`${line.place}: ${(end.reason as Error).message} (at the record ${options.keyText(line)})`);
+      const ends = await writeBatch(collection, batch, options);
+      for (const end of ends) if (end.status === 'fulfilled' && end.value !== 'differs') counts[end.value]++;
+      for (const [at, end] of ends.entries()) {
+        const line = batch[at] as ImportLine;
+        if (end.status === 'rejected')
+          throw new Error(
+            `${line.place}: ${(end.reason as Error).message} (at the record ${stringifyRecord(line.key)})`,
+          );
+        if (end.value === 'differs') throw refusalOf(line);
       }
       options.onProgress(counts);
     }
@@ -41,31 +48,38 @@ export async function writeRecords(
   return counts;
 }
 
-async function write(
-  collection: Pick<Collection, 'get' | 'insert' | 'put'>,
-  { record, expiresAt }: RecordLine,
-  { keepExisting = false, nowMs }: WriteOptions,
-): Promise<keyof Imported> {
-  if (expiresAt !== undefined && expiresAt.getTime() <= nowMs) return 'expired';
-  if (keepExisting && (await collection.get(record)) !== undefined) return 'kept';
-  try {
-    await (keepExisting ? collection.insert(record, { expiresAt }) : collection.put(record, { expiresAt }));
-    return 'written';
-  } catch (error) {
-    if (error instanceof SynodError && error.details.reason === 'record-exists') return 'kept';
-    throw error;
-  }
+async function writeBatch(
+  collection: Target,
+  batch: readonly ImportLine[],
+  options: WriteOptions,
+): Promise<PromiseSettledResult<keyof Imported | 'differs'>[]> {
+  if (options.replace === true) return Promise.allSettled(batch.map((line) => replace(collection, line, options)));
+  const comparisons = await compareBatch(collection, batch, options.nowMs);
+  return Promise.allSettled(batch.map((line, at) => add(collection, line, comparisons[at] as Comparison, options)));
 }
 
-async function* batchesOf<T extends { readonly bytes: number }>(lines: AsyncIterable<T>): AsyncGenerator<T[]> {
-  const batch: T[] = [];
-  let bytes = 0;
-  for await (const line of lines) {
-    batch.push(line);
-    bytes += line.bytes;
-    if (batch.length < BATCH_RECORDS && bytes < BATCH_BYTES) continue;
-    yield batch.splice(0);
-    bytes = 0;
+async function replace(collection: Target, line: ImportLine, { nowMs }: WriteOptions): Promise<keyof Imported> {
+  if (isExpired(line, nowMs)) return 'expired';
+  await collection.put(line.record, { expiresAt: line.expiresAt });
+  return 'written';
+}
+
+/** Inserts a record that was missing. If another writer was faster, compares the line with that writer's record. */
+async function add(
+  collection: Target,
+  line: ImportLine,
+  first: Comparison,
+  { keepExisting }: WriteOptions,
+): Promise<keyof Imported | 'differs'> {
+  let comparison = first;
+  while (comparison === 'missing') {
+    try {
+      await collection.insert(line.record, { expiresAt: line.expiresAt });
+      return 'written';
+    } catch (error) {
+      if (!(error instanceof SynodError) || error.details.reason !== 'record-exists') throw error;
+    }
+    comparison = await compareLine(collection, line);
   }
-  if (batch.length > 0) yield batch;
+  return keepExisting === true && comparison !== 'expired' ? 'kept' : comparison;
 }

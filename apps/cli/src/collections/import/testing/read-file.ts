@@ -14,7 +14,7 @@ interface Situation {
   readonly stored?: Fields;
 }
 
-interface Result extends Pick<CheckedFile, 'notes' | 'warnings'> {
+interface Result extends Pick<CheckedFile, 'notes'> {
   readonly declaration: Declaration | undefined;
   readonly lines: ImportLine[];
   readonly records: Fields[];
