@@ -101,7 +101,8 @@ async function connectToStore(options) {
     put: (key, value, ttlMs) => direct.mutate({ kind: 'put', key, value, ttlMs }),
     delete: (key) => direct.mutate({ kind: 'put', key, value: undefined }),
     async *rows({ readTs, prefix }) {
-      for await (const { rows } of store.pages(rangeOf({ prefix }), { limit: 1_000, readTs })) yield* rows;
+      const hidden = prefix === undefined ? [rangeOf({ prefix: '\0synod/n/' })] : [];
+      for await (const { rows } of store.pages(rangeOf({ prefix }), { limit: 1_000, readTs, hidden })) yield* rows;
     },
   };
   const transaction = (work) => transactions.run(work);

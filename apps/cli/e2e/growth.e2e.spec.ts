@@ -2,7 +2,7 @@ import { mkdirSync, readFileSync, rmSync, statSync, truncateSync } from 'node:fs
 import path from 'node:path';
 import { eventually } from '@synod/harness';
 import { QueueKeys } from '@synod/queues';
-import { connect, PermanentError } from '@synod/sdk';
+import { connect, openClient, PermanentError } from '@synod/sdk';
 import type { Diagnosis } from '../src/doctor/diagnosis';
 import { parseSamples, totalOf } from '../src/doctor/samples';
 import { Place, type Up } from './test-cluster';
@@ -103,7 +103,7 @@ it('synod up --single rotates a large log, keeps audit lines apart, and runs wit
 
 it('finished messages leave only keys that expire', async () => {
   await restart(['--single', '--shards=16']);
-  const synod = await connect({ endpoints: [place.endpoint] });
+  const synod = await openClient({ endpoints: [place.endpoint] });
   try {
     const kinds = [
       {},
@@ -120,7 +120,7 @@ it('finished messages leave only keys that expire', async () => {
     });
     await eventually('an empty queue', async () => (await synod.queues.peek('mail')).length === 0);
     await worker.close();
-    const left = await synod.kv.entries('', { metadata: true }).toArray();
+    const left = await synod.stored.kv.entries('', { metadata: true }).toArray();
     expect(left.filter(({ expiresAt }) => expiresAt === undefined).map(({ key }) => key)).toEqual([
       'synod/queues/mail/about',
     ]);
@@ -131,8 +131,10 @@ it('finished messages leave only keys that expire', async () => {
 
 it('the queues of the past are in the metrics, and need no dispatchers', async () => {
   await restart(['--single', '--shards=16']);
-  const synod = await connect({ endpoints: [place.endpoint] });
-  await Promise.all([...Array(200).keys()].map((index) => synod.kv.put(new QueueKeys(`old-${index}`).about, '{}')));
+  const synod = await openClient({ endpoints: [place.endpoint] });
+  await Promise.all(
+    [...Array(200).keys()].map((index) => synod.stored.kv.put(new QueueKeys(`old-${index}`).about, '{}')),
+  );
   await synod.queues.enqueue('unworked', 1);
   await synod.close();
   const storage = `127.0.0.1:${place.portBase + 1_121}`;

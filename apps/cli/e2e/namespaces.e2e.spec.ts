@@ -68,7 +68,7 @@ async function fill(synod: Synod, owner: string): Promise<void> {
 
 async function expectOwn(synod: Synod, owner: string): Promise<void> {
   const entries = await synod.kv.entries().toArray();
-  expect(entries.filter(({ key }) => key.endsWith('owner'))).toMatchObject([{ key: 'owner', value: owner }]);
+  expect(entries.filter(({ key }) => /owner$|synod/.test(key))).toMatchObject([{ key: 'owner', value: owner }]);
   expect(await synod.coordination.list('config/')).toMatchObject([{ key: 'config/owner', value: owner }]);
   expect(await synod.queues.peek('mail')).toMatchObject([{ data: owner }]);
   expect(await synod.queues.counts('mail')).toMatchObject({ waiting: 1 });

@@ -63,7 +63,7 @@ describe('a cluster with two coordinators', () => {
     });
   });
 
-  it('records, watches and jobs follow the header of a namespace, and the services on stored keys refuse it', async () => {
+  it('keys, records, watches and jobs follow the header of a namespace', async () => {
     const { Watch, Scan } = serviceDefinition('synod.storage.v1.Storage');
     const { SubmitJob, ListJobs } = serviceDefinition('synod.mapreduce.v1.MapReduce');
     const [storage = ''] = ready.storage;
@@ -104,7 +104,9 @@ describe('a cluster with two coordinators', () => {
         });
         for (const keys of [{}, { key: Buffer.from('colour') }])
           expect(await watched(keys, options)).toEqual([`colour=${namespace}`]);
-        await expect(channels.callUnary(storage, Scan, {}, options)).rejects.toThrow('synod-namespace');
+        expect((await channels.callUnary(storage, Scan, {}, options)).rows).toMatchObject([
+          { key: Buffer.from('colour') },
+        ]);
 
         const spec = { builtIn: 'BUILT_IN_PROGRAM_WORDCOUNT', inputPrefix: 'colour', outputPrefix: 'words/' } as const;
         const { jobId } = await channels.callUnary(master, SubmitJob, { requestId: 'the same', spec }, options);

@@ -119,8 +119,8 @@ it('gRPC refuses the full namespace, and serves another one in the same batches'
   expect(results).toMatchObject(times(100, (at) => (at % 2 === 0 ? { reason: REFUSAL } : { status: 'fulfilled' })));
   const { Execute } = serviceDefinition('synod.txn.v1.TransactionCoordinator');
   const { Mutate } = serviceDefinition('synod.storage.v1.Storage');
-  const key = Buffer.from('\0synod/n/photos/raw');
-  const limits = { deadlineMs: 30_000 };
+  const key = Buffer.from('raw');
+  const limits = { deadlineMs: 30_000, metadata: { 'synod-namespace': 'photos' } };
   await expect(
     channels.callUnary(coordinator, Execute, { then: [{ put: { key, value: key } }] }, limits),
   ).rejects.toMatchObject(REFUSAL);
@@ -139,7 +139,7 @@ it('the command line and a job are refused, and nothing of any refused write is 
   ])
     expect(await printed(`${line} --namespace photos`, 1)).toContain(REFUSAL_TEXT);
   const keys = [];
-  for await (const { key } of photos.kv.entries('')) if (!/^(files\/|synod\/|probe)/.test(key)) keys.push(key);
+  for await (const { key } of photos.kv.entries('')) if (!/^(files\/|probe)/.test(key)) keys.push(key);
   expect(keys).toEqual([]);
   expect(await albums.find({}).toArray()).toEqual(times(20, (id) => ({ id, owner: `owner ${id % 2}`, views: 0 })));
 });

@@ -349,7 +349,11 @@ describe('a secure cluster', () => {
     expect(await endOf(jobId)).toMatchObject({ state: 'JOB_STATE_SUCCEEDED' });
     const scan = (prefix: Buffer) => cluster.ask('root', 'storage-shard', STORAGE.Scan, { prefix });
     expect(await scan(storeOutput.prefix)).toMatchObject({ rows: [{ key: Buffer.from('ann/counts/word') }] });
-    expect(await scan(jobRowKey(jobId))).toMatchObject({ rows: [] });
+    await using root = await openClient({
+      endpoints: [place.endpoint],
+      tls: clientTlsFiles(cluster.certs.path, 'root'),
+    });
+    expect(await root.stored.kv.entries(jobRowKey(jobId)).toArray()).toEqual([]);
   });
 
   it('gives the lookups and the named inputs of a job the rights of its owner', async () => {

@@ -207,12 +207,12 @@ it('calls by plain gRPC are charged to their users, and not to the nodes that fo
     const channels = new GrpcChannels({}, channelTls(material));
     const named = { deadlineMs: 30_000, metadata: { 'synod-application': 'python' } };
     const inShop = { ...named, metadata: { ...named.metadata, 'synod-namespace': 'shop' } };
-    const key = Buffer.from(`\0synod/n/shop/${user}/1`);
+    const key = Buffer.from(`${user}/1`);
     await Promise.all([
-      ...times(20, () => channels.callUnary(storage, Get, { key }, named)),
+      ...times(20, () => channels.callUnary(storage, Get, { key }, inShop)),
       channels.callUnary(coordinator, GetRecord, { collection: 'stock', key: '{"id":"x"}' }, inShop),
       channels.callUnary(coordinator, CountRecords, { query: { collection: 'stock' } }, inShop),
-      channels.callUnary(coordinator, Execute, { then: [{ put: { key, value: key } }] }, named),
+      channels.callUnary(coordinator, Execute, { then: [{ put: { key, value: key } }] }, inShop),
     ]).finally(() => [channels.close(), material.close()]);
   });
   await Promise.all(calling);

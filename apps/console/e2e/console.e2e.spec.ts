@@ -416,8 +416,8 @@ whereInstalled('chromium', 'the console of a secure cluster', () => {
     await visitor.open('store?prefix=s');
     await visitor.sees('.rows', 'slow/1');
     for (const panel of ['.rows', '.prefixes']) expect(await visitor.text(panel)).not.toContain('synod/');
-    await visitor.page.locator('.own-rows').getByRole('link', { name: 'Messages' }).click();
-    await visitor.sees('.rows', 'synod/queues/mail');
+    await visitor.open('store?prefix=synod/queues/');
+    await visitor.sees('.rows', 'the prefix is reserved for queues');
   });
 
   it('pauses and limits a queue, adds, finds and deletes messages, and runs and removes a schedule', async () => {

@@ -27,7 +27,6 @@ import { Sessions } from './sessions';
 import { countRecords, explainRecords, listRecords, readRecord, saveRecord } from './views/collections';
 import { keyHistory, listKeys, listLeases, listLocks, listWatches } from './views/coordination';
 import { listJobs, readJob, readJobLogs } from './views/jobs';
-import { withoutOwnRows } from './views/own-rows';
 import { listPrefixes } from './views/prefixes';
 import {
   actOnSchedule,
@@ -248,8 +247,7 @@ export class Calls {
       locate: async (request, visitor) =>
         locateSought(await client(visitor), this.observer(visitor.token).connection.nodes, request),
       rows: async (request, visitor) => listRows(await client(visitor), request),
-      prefixes: async (request, visitor) =>
-        listPrefixes(withoutOwnRows(keysOf(await client(visitor)), request.prefix), request),
+      prefixes: async (request, visitor) => listPrefixes(keysOf(await client(visitor)), request),
       addRow: async (request, visitor) => addRow(await client(visitor), request),
       row: async ({ key }, visitor) => readRow(await client(visitor), key),
       saveRow: async (request, visitor) => saveRow(await client(visitor), request),

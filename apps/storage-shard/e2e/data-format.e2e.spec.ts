@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { builtProgram, eventually, freePorts, IN_CAMPAIGN, LoggedProcess, synod } from '@synod/harness';
 import { addressesOf, type ClusterPlan, flagsOf, listedPorts } from '@synod/launcher';
-import { collectionPrefix, Namespace, ORDERED_PREFIX } from '@synod/messages';
+import { collectionPrefix, Namespace, NAMESPACE_MARKS, ORDERED_PREFIX } from '@synod/messages';
 import { LOGICAL_BITS, readStoreState } from '@synod/metadata';
 import { OLDEST_STORE_VERSION, STORE_VERSION } from '@synod/runtime';
 import { rangeOf } from '@synod/routing';
@@ -63,7 +63,8 @@ async function rowsOf({ store }: Client, readTs?: string): Promise<string[]> {
   // The public client rounds a deadline to milliseconds.
   const options = { limit: 1_000, ...(readTs !== undefined && { readTs: BigInt(readTs) }) };
   for (const prefix of (await store.spans.exists()) ? ['', SHOP.keys.text, ORDERED_PREFIX] : ['']) {
-    for await (const { rows } of store.pages(rangeOf({ prefix }), options)) {
+    const hidden = prefix === '' ? [rangeOf({ prefix: NAMESPACE_MARKS.keys.first })] : [];
+    for await (const { rows } of store.pages(rangeOf({ prefix }), { ...options, hidden })) {
       for (const { key, value, version, deadline } of rows) {
         const name = key.toString('latin1');
         if (!name.startsWith('~'))
@@ -117,8 +118,7 @@ async function expectPosts(opened: Client, all: NonNullable<NonNullable<KeptSamp
 async function expectShop({ shop }: KeptSample): Promise<void> {
   if (shop === undefined) return;
   await using opened = await openClient({ endpoints, namespace: SHOP.name });
-  const entries = await opened.kv.entries('', { metadata: true }).toArray();
-  const keys = entries.filter(({ key }) => !key.startsWith('synod/queues/'));
+  const keys = await opened.kv.entries('', { metadata: true }).toArray();
   expect(Object.fromEntries(keys.map(({ key, value }) => [key, value]))).toEqual(shop.keys);
   for (const { key, expiresAt } of keys) expect(expiresAt !== undefined).toBe(!key.startsWith('till/'));
 

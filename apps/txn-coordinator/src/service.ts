@@ -1,5 +1,5 @@
 import { type Guard, guardedService } from '@synod/access';
-import { expiryFromWire, recordToWire, type txnV1 } from '@synod/messages';
+import { expiryFromWire, type KeyPrefix, Namespace, recordToWire, type txnV1 } from '@synod/messages';
 import type { ServiceHandlers } from '@synod/rpc';
 import { originOfCall, SynodError, UNLIMITED } from '@synod/runtime';
 import {
@@ -24,10 +24,11 @@ export function coordinatorService(
   return guardedService(guard, 'synod.txn.v1.TransactionCoordinator', {
     Execute: async (request, context, permit) => {
       const { remainingMs, signal, memory } = context;
+      const { keys } = Namespace.ofCall(context);
       const transaction = {
-        conditions: request.conditions.map(conditionFromWire),
-        then: operationsFromWire(request.then, 'then'),
-        else: operationsFromWire(request.else, 'else'),
+        conditions: request.conditions.map((condition, index) => conditionFromWire(keys, condition, index)),
+        then: operationsFromWire(keys, request.then, 'then'),
+        else: operationsFromWire(keys, request.else, 'else'),
       };
       authorizeOneShot(transaction, permit);
       const run = oneShot(transaction);
@@ -49,22 +50,28 @@ export function coordinatorService(
       return { succeeded: result.succeeded, values: result.gets.map(rowToWire), ts: ts.toString() };
     },
     Begin: async (_request, context, permit) => {
-      const { name, readTs } = await thin.begin(permit, originOfCall(context));
+      const { name, readTs } = await thin.begin(permit, originOfCall(context), Namespace.ofCall(context));
       return { transaction: name, readTs: readTs.toString() };
     },
-    Get: async ({ transaction, key, lock }, _context, permit) => {
-      return rowToWire(await thin.get(permit, transaction, key, { lock }));
+    Get: async ({ transaction, key, lock }, context, permit) => {
+      return rowToWire(await thin.get(permit, transaction, storedKey(Namespace.ofCall(context).keys, key), { lock }));
     },
-    Put: ({ transaction, key, value, ...expiry }, _context, permit) => {
-      thin.put(permit, transaction, key, value, expiryFromWire(expiry));
+    Put: ({ transaction, key, value, ...expiry }, context, permit) => {
+      thin.put(permit, transaction, storedKey(Namespace.ofCall(context).keys, key), value, expiryFromWire(expiry));
       return {};
     },
-    Delete: ({ transaction, key }, _context, permit) => {
-      thin.delete(permit, transaction, key);
+    Delete: ({ transaction, key }, context, permit) => {
+      thin.delete(permit, transaction, storedKey(Namespace.ofCall(context).keys, key));
       return {};
     },
-    Increment: ({ transaction, key, by, ttlMs }, _context, permit) => {
-      thin.increment(permit, transaction, key, Number(by), expiryFromWire({ ttlMs }).ttlMs);
+    Increment: ({ transaction, key, by, ttlMs }, context, permit) => {
+      thin.increment(
+        permit,
+        transaction,
+        storedKey(Namespace.ofCall(context).keys, key),
+        Number(by),
+        expiryFromWire({ ttlMs }).ttlMs,
+      );
       return {};
     },
     Commit: async ({ transaction }, _context, permit) => {
@@ -82,25 +89,40 @@ export function coordinatorService(
   });
 }
 
+/** Returns the stored form of a key. @throws {SynodError} `invalid-argument` if the key is empty, too long or reserved */
+function storedKey(keys: KeyPrefix, key: Buffer, name = 'the key'): Buffer {
+  const stored = keys.add(key);
+  keys.checkAdded(stored, name);
+  return stored;
+}
+
 function rowToWire({ value, version = 0n, deadline }: Partial<Omit<TransactionRow, 'key'>> = {}): txnV1.GetResponse {
   if (value === undefined) return {};
   return { value, version: version.toString(), ...(deadline !== undefined && { deadline: deadline.toString() }) };
 }
 
-function conditionFromWire({ key, equals, exists, version }: txnV1.Condition__Output, index: number): Condition {
+function conditionFromWire(keys: KeyPrefix, condition: txnV1.Condition__Output, index: number): Condition {
+  const { equals, exists, version } = condition;
+  const key = storedKey(keys, condition.key, `conditions[${index}].key`);
   if (equals !== undefined) return { key, equals };
   if (exists !== undefined) return { key, exists };
   if (version !== undefined) return { key, version: BigInt(version) };
   throw new SynodError('invalid-argument', `conditions[${index}] needs one of equals, exists and version`);
 }
 
-function operationsFromWire(operations: readonly txnV1.Operation__Output[], field: string): Operation[] {
+function operationsFromWire(
+  keys: KeyPrefix,
+  operations: readonly txnV1.Operation__Output[],
+  field: string,
+): Operation[] {
   return operations.map((operation, index) => {
-    if (operation.get !== undefined) return { get: operation.get, lock: operation.lock };
+    const stored = (key: Buffer, kind: string): Buffer => storedKey(keys, key, `${field}[${index}].${kind}`);
+    if (operation.get !== undefined) return { get: stored(operation.get, 'get'), lock: operation.lock };
     const { increment, put } = operation;
-    if (increment) return { increment: increment.key, by: Number(increment.by), ...expiryFromWire(increment) };
-    if (operation.delete !== undefined) return { delete: operation.delete };
-    if (put) return { put: put.key, value: put.value, ...expiryFromWire(put) };
+    if (increment)
+      return { increment: stored(increment.key, 'increment'), by: Number(increment.by), ...expiryFromWire(increment) };
+    if (operation.delete !== undefined) return { delete: stored(operation.delete, 'delete') };
+    if (put) return { put: stored(put.key, 'put'), value: put.value, ...expiryFromWire(put) };
     throw new SynodError('invalid-argument', `${field}[${index}] needs one of get, put, delete and increment`);
   });
 }

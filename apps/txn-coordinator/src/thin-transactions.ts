@@ -1,5 +1,5 @@
 import { ownedTxnId, type Permit } from '@synod/access';
-import type { Expiry, Footprint } from '@synod/messages';
+import { type Expiry, type Footprint, Namespace, NAMESPACE_HEADER, namespaceNameOf } from '@synod/messages';
 import type { Routing, ShardRouter, SnapshotHold, SnapshotHolds, TimestampClient } from '@synod/routing';
 import {
   type Call,
@@ -41,6 +41,8 @@ interface Session {
   /** User who began the transaction; undefined in a cluster without users. */
   readonly owner: string | undefined;
   readonly origin: string | undefined;
+  /** Name of the namespace in which the transaction began. */
+  readonly namespace: string;
   /** Buffered reads and writes; undefined from the first commit request on. */
   transaction: BufferedTransaction | undefined;
   /** Timestamp of the snapshot, as of the first commit request. */
@@ -97,7 +99,11 @@ export class ThinTransactions {
    * Begins a transaction.
    * @returns the transaction's read timestamp and its name (`coordinator/txn_id`). All later calls need this name.
    */
-  async begin(permit: Permit, origin?: string): Promise<{ name: string; readTs: Timestamp }> {
+  async begin(
+    permit: Permit,
+    origin?: string,
+    namespace = Namespace.DEFAULT,
+  ): Promise<{ name: string; readTs: Timestamp }> {
     const owner = permit.user?.name;
     const readTs = await this.parts.timestamps.next();
     // Check after the wait, or concurrent calls would all find room.
@@ -115,6 +121,7 @@ export class ThinTransactions {
       id,
       owner,
       origin,
+      namespace: namespace.name,
       transaction,
       readTs,
       readBytes: 0,
@@ -136,22 +143,22 @@ export class ThinTransactions {
 
   get(permit: Permit, name: string, key: Buffer, { lock = false } = {}): Promise<TransactionRow | undefined> {
     permit.checkKey('read', key);
-    return this.open(permit, name).getRow(key, { lock: lock && permit.mayClaim({ key, shared: false }) });
+    return this.open(permit, name, key).getRow(key, { lock: lock && permit.mayClaim({ key, shared: false }) });
   }
 
   put(permit: Permit, name: string, key: Buffer, value: Buffer, expiry?: Expiry): void {
     permit.checkKey('write', key);
-    this.open(permit, name, key.length + value.length).put(key, value, expiry);
+    this.open(permit, name, key, key.length + value.length).put(key, value, expiry);
   }
 
   delete(permit: Permit, name: string, key: Buffer): void {
     permit.checkKey('write', key);
-    this.open(permit, name).delete(key);
+    this.open(permit, name, key).delete(key);
   }
 
   increment(permit: Permit, name: string, key: Buffer, by: number, ttlMs?: number): void {
     authorizeIncrement(key, permit);
-    this.open(permit, name).increment(key, by, ttlMs);
+    this.open(permit, name, key).increment(key, by, ttlMs);
   }
 
   /**
@@ -257,8 +264,12 @@ export class ThinTransactions {
     this.sessions.delete(id);
   }
 
-  private open(permit: Permit, name: string, moreBytes = 0): BufferedTransaction {
+  private open(permit: Permit, name: string, key: Buffer, moreBytes = 0): BufferedTransaction {
     const session = this.find(permit, name);
+    if (namespaceNameOf(key) !== session.namespace) {
+      const advice = `send the same header ${NAMESPACE_HEADER} as with Begin`;
+      throw new SynodError('invalid-argument', `${name} began in another namespace; ${advice}`);
+    }
     this.makeRoom(session, moreBytes);
     if (session.transaction !== undefined) return session.transaction;
     throw new SynodError('failed-precondition', `${name} has been committed, or is being; begin another`);

@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto';
-import { serviceDefinition } from '@synod/messages';
+import { RESTORE_MARKERS, serviceDefinition } from '@synod/messages';
 import { type CoordinationRecord, type EtcdCoordination, RESERVED_PREFIX } from '@synod/metadata';
 import { statusOf } from '@synod/rpc';
 import { prefixEnd, SynodError } from '@synod/runtime';
@@ -30,7 +30,7 @@ const { LeaseGrant } = serviceDefinition('etcdserverpb.Lease');
 
 const ROOT = 'root';
 /** Key that exists while a restore is unfinished. Its value lists the kinds that were empty at the start. */
-const MARKER = Buffer.from('\0synod-restore');
+const MARKER = Buffer.from(RESTORE_MARKERS.coordination);
 const ZERO = Buffer.of(0);
 /** Limits on one transaction, below the defaults of the members. */
 const BATCH = { keys: 100, bytes: 512 * 1024 } as const;

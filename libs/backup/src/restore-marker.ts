@@ -1,4 +1,4 @@
-import { NAMESPACE_MARKS, ORDERED_PREFIX } from '@synod/messages';
+import { ORDERED_PREFIX, RESTORE_MARKERS } from '@synod/messages';
 import { rangeOf } from '@synod/routing';
 import { SynodError } from '@synod/runtime';
 import type { StoreClient } from '@synod/store-client';
@@ -6,7 +6,7 @@ import { sha256 } from './files';
 import type { Manifest } from './manifest';
 
 /** Marker key that exists in the store only while a restore is unfinished. */
-export const MARKER_KEY = '\0synod/restore';
+export const MARKER_KEY = RESTORE_MARKERS.keys;
 
 /**
  * Progress marker of a restore, kept in the target store. Updates use compare-and-set: if two restores run at once, the slower one fails
@@ -62,7 +62,7 @@ export class RestoreMarker {
   }
 
   private async isEmpty(): Promise<boolean> {
-    if ((await this.hasKeys('')) || (await this.hasKeys(NAMESPACE_MARKS.keys.first))) return false;
+    if (await this.hasKeys('')) return false;
     return !(await this.store.spans.exists()) || !(await this.hasKeys(ORDERED_PREFIX));
   }
 

@@ -1,5 +1,5 @@
 import { DispatchClient } from '@synod/dispatch';
-import { Namespace } from '@synod/messages';
+import { KeyPrefix, Namespace } from '@synod/messages';
 import { EtcdCoordination, underReplicated } from '@synod/metadata';
 import { type ClientPorts, dialCluster, type DialOptions } from '@synod/routing';
 import type { Call, Channels } from '@synod/runtime';
@@ -51,8 +51,10 @@ export interface ClientOptions {
 
 /** The public client, and the parts behind it. Synod's own tools use the parts for what only an operator needs. */
 export interface Client extends Synod {
-  /** Namespace of the public calls. `store` and `etcd` take stored keys. */
+  /** Namespace of the public calls. `stored`, `store` and `etcd` take stored keys. */
   readonly namespace: Namespace;
+  /** Calls on keys that also reach the reserved ones. */
+  readonly stored: Pick<Shared['store'], 'kv' | 'snapshot' | 'transaction'>;
   readonly store: StoreClient;
   readonly masters: Masters;
   readonly etcd: EtcdCoordination;
@@ -92,25 +94,28 @@ export function createClient(ports: Ports, options: ClientOptions): Client {
     () => store.routing.candidates('mapreduce-master'),
     namespace,
   );
-  const keysIn = ({ keys }: Namespace): { kv: StoredKeyValues; transactions: Transactions } => ({
+  const keysIn = (keys: KeyPrefix): { kv: StoredKeyValues; transactions: Transactions } => ({
     kv: new StoredKeyValues(store, calls, pageRows, keys),
     transactions: new Transactions(store, calls, pageRows, keys),
   });
   // Queues share their code with the dispatchers of the nodes, and so use stored keys.
-  const stored = keysIn(Namespace.DEFAULT);
-  const { kv, transactions } = namespace.isDefault ? stored : keysIn(namespace);
+  const stored = keysIn(KeyPrefix.STORED);
+  const { kv, transactions } = keysIn(namespace.keys);
   const coordinating = openCoordination(ports, etcd, calls, namespace.coordination);
   const jobs = new ClusterJobs(ports, masters, calls);
   const dispatch = new DispatchClient(ports, store);
+  const storedKeys: Client['stored'] = {
+    kv: stored.kv,
+    snapshot: (work, options) => stored.transactions.snapshot(work, options),
+    transaction: (...args) => stored.transactions.run(...args),
+  };
   const queuing = openQueues(
     {
+      ...storedKeys,
       namespace,
-      kv: stored.kv,
       executor: new Executor(store),
       require: (feature, name, options) => store.router.require(feature, name, { call: calls.begin(options) }),
       open: (buffered) => stored.transactions.open(buffered),
-      snapshot: (work, options) => stored.transactions.snapshot(work, options),
-      transaction: (...args) => stored.transactions.run(...args),
     },
     dispatch,
     {
@@ -179,6 +184,7 @@ export function createClient(ports: Ports, options: ClientOptions): Client {
     close,
     [Symbol.asyncDispose]: close,
     namespace,
+    stored: storedKeys,
     store,
     masters,
     etcd,

@@ -61,7 +61,7 @@ export async function connect(options: ConnectOptions = {}, ...surplus: unknown[
   );
   // The parts are no public interface.
   // oxlint-disable-next-line no-unused-vars
-  const { namespace: _, store, masters, etcd, queueParts, ...synod } = client;
+  const { namespace: _, stored, store, masters, etcd, queueParts, ...synod } = client;
   return tracer.collector === undefined ? synod : traced(synod, tracer, namespace);
 }
 

@@ -78,11 +78,11 @@ async function isWithoutJobs({ etcd }: Client): Promise<boolean> {
  */
 export async function dropNamespaceKeys({
   namespace,
-  kv,
+  stored,
   etcd,
 }: Client): Promise<{ store: number; coordination: number }> {
   if (namespace.isDefault) throw new SynodError('invalid-argument', 'the default namespace cannot be dropped');
-  const store = await kv.deleteRange('', { all: true });
+  const store = await stored.kv.deleteRange(namespace.keys.bytes);
   const { bytes: key } = namespace.coordination;
   const end = prefixEnd(key) as Buffer;
   let coordination = 0;

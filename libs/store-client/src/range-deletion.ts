@@ -8,6 +8,8 @@ import type { StoreClient } from './store-client';
 export interface RangeDeletion {
   /** Number of keys to list and delete at a time. */
   readonly limit: number;
+  /** Ranges whose keys stay; see `KeyPrefix.hidden`. */
+  readonly hidden?: readonly ScanRange[];
   /** Returns the call for the next list or the next deletions. */
   readonly nextCall?: () => Call;
   /** Receives the number of all deleted keys, after each page. */
@@ -28,13 +30,13 @@ export function coversAllKeys({ start, end }: ScanRange): boolean {
 export async function deleteRange(
   store: Pick<StoreClient, 'pages' | 'direct' | 'routing'>,
   range: ScanRange,
-  { limit, nextCall = () => UNLIMITED, onProgress }: RangeDeletion,
+  { limit, hidden, nextCall = () => UNLIMITED, onProgress }: RangeDeletion,
 ): Promise<number> {
   let deleted = 0;
   let startTs: Timestamp | undefined;
   /** Deletes from one snapshot, and returns the part of the range that is left. */
   const deleteSome = async (rest: ScanRange): Promise<ScanRange | undefined> => {
-    for await (const { rows, more, readTs } of store.pages(rest, { limit, keysOnly: true, nextCall })) {
+    for await (const { rows, more, readTs } of store.pages(rest, { limit, keysOnly: true, hidden, nextCall })) {
       const throughTs = (startTs ??= readTs);
       const old = rows.filter(({ version }) => version <= throughTs);
       const nowTs = await deleteKeys(store.direct, old, nextCall());

@@ -67,6 +67,8 @@ export interface PageOptions {
   readonly pageBytes?: number;
   /** Whether to leave out expired keys whose deletion is late. A page may then be empty, or exceed the limit. */
   readonly hidesOverdue?: boolean;
+  /** Ranges whose rows to leave out; see `KeyPrefix.hidden`. */
+  readonly hidden?: readonly ScanRange[] | undefined;
   /** Returns the call that fetches the next page. */
   readonly nextCall?: () => Call;
 }
@@ -131,7 +133,16 @@ export class StoreClient<C extends Coordination = Coordination> {
   /** Yields the pages of a key range from one snapshot. Protects the snapshot from garbage collection until the iteration ends or aborts. */
   async *pages(
     range: ScanRange,
-    { limit, pageBytes, reverse, keysOnly, hidesOverdue, readTs: asked, nextCall = () => UNLIMITED }: PageOptions,
+    {
+      limit,
+      pageBytes,
+      reverse,
+      keysOnly,
+      hidden,
+      hidesOverdue,
+      readTs: asked,
+      nextCall = () => UNLIMITED,
+    }: PageOptions,
   ): AsyncGenerator<ScanPage> {
     let call = nextCall();
     await this.router.ready({ call, timeoutUs: SCAN_TIMEOUT_US });
@@ -146,6 +157,7 @@ export class StoreClient<C extends Coordination = Coordination> {
       pageBytes,
       reverse,
       keysOnly,
+      hidden,
       // A snapshot of the past needs its protection during the wait too.
       readTs: asked === undefined ? takeSnapshot : await takeSnapshot(),
       timeoutUs: SCAN_TIMEOUT_US,

@@ -24,6 +24,7 @@ export function watchCommand(): Command {
 
 async function watch(prefix: string, { json = false, ...options }: WatchOptions): Promise<void> {
   await withClient(options, async ({ etcd, namespace: { coordination: keys } }) => {
+    keys.checkPrefix(Buffer.from(prefix), 'the prefix');
     const range = rangeOf(keys.text + prefix);
     const { clusterId, revision } = await readFirst(etcd, { key: range.key }, UNLIMITED);
     if (process.stderr.isTTY) process.stderr.write(`Waiting for changes after revision ${revision}. Ctrl-C ends.\n`);
@@ -39,7 +40,7 @@ async function watch(prefix: string, { json = false, ...options }: WatchOptions)
             if (isBehind)
               return reject(new Error(`the reader is too slow, so the output ends before revision ${changed}`));
             for (const { type, entry } of events) {
-              if (keys.hides(entry.key, range.key)) continue;
+              if (keys.hides(entry.key)) continue;
               const event = { type, entry: { ...entry, key: keys.remove(entry.key) } };
               process.stdout.write(json ? jsonOf(event, changed) : textOf(event));
             }

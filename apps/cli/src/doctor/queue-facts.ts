@@ -27,7 +27,7 @@ export async function queueFactsOf(
   return { count: found.length, filled: filled ?? [] };
 }
 
-async function queuesOf({ kv }: Client): Promise<FoundQueue[]> {
+async function queuesOf({ stored: { kv } }: Client): Promise<FoundQueue[]> {
   const signal = AbortSignal.timeout(DEADLINE_MS);
   const found = await findQueues(async (start, end, limit) => {
     const page = await kv.entries({ start, end }, { limit, keysOnly: true, signal }).toArray();

@@ -1,5 +1,5 @@
 import { useState } from 'preact/hooks';
-import { type Level, OWN_PREFIXES } from '../../src/api';
+import type { Level } from '../../src/api';
 import { useWords } from '../context';
 import { Loaded, Panel } from '../parts/panel';
 import { linkTo } from '../place';
@@ -53,19 +53,6 @@ export function Prefixes({ prefix, writes }: { prefix: string; writes: number })
           </>
         )}
       </Loaded>
-      <p class="choice own-rows">
-        <span>{words.ownRows}</span>
-        <span class="choices">
-          {(['queues', 'schedules', 'other'] as const).map((kind) => (
-            <a
-              href={linkTo('store', { prefix: OWN_PREFIXES[kind] })}
-              aria-current={prefix.startsWith(OWN_PREFIXES[kind])}
-            >
-              {words.ownKinds[kind]}
-            </a>
-          ))}
-        </span>
-      </p>
     </Panel>
   );
 }

@@ -424,8 +424,6 @@ export const EN = {
     newKey: 'Key; \\xff is one byte',
     exists: 'This key exists already, so nothing was written.',
     prefixes: 'Prefixes',
-    ownRows: 'Synod’s own rows',
-    ownKinds: { queues: 'Messages', schedules: 'Schedules', other: 'Others' },
     allKeys: 'all keys',
     morePrefixes: 'More prefixes',
     tooLarge: 'This value is too large for the editor. Replace it with: synod kv put',

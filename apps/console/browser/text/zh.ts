@@ -403,8 +403,6 @@ export const ZH: Words = {
     newKey: '键；\\xff 表示一个字节',
     exists: '此键已存在，未写入任何内容。',
     prefixes: '前缀',
-    ownRows: 'Synod 内部数据',
-    ownKinds: { queues: '消息', schedules: '定时任务', other: '其他' },
     allKeys: '全部键',
     morePrefixes: '更多前缀',
     tooLarge: '此值过大，无法在此编辑。替换它：synod kv put',

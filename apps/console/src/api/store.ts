@@ -7,9 +7,6 @@ export interface Level {
   name: string;
 }
 
-/** Prefixes of the rows that the store keeps for itself. A list shows them only if its prefix begins with one of these. */
-export const OWN_PREFIXES = { queues: 'synod/queues/', schedules: 'synod/schedules/', other: '\\x00synod/' } as const;
-
 export interface StoreRow {
   key: Shown;
   value: Shown;

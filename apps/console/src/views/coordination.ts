@@ -1,4 +1,4 @@
-import { type etcdserverpb, Namespace, NAMESPACE_MARKS, serviceDefinition } from '@synod/messages';
+import { type etcdserverpb, Namespace, rangeWith, serviceDefinition } from '@synod/messages';
 import { decodeHolder, type EtcdCoordination, lockNameOf, queueRange } from '@synod/metadata';
 import { statusOf } from '@synod/rpc';
 import { prefixEnd, successor } from '@synod/runtime';
@@ -16,7 +16,6 @@ const WATCHERS = serviceDefinition('synod.consensus.v1.Watchers');
 
 /** Single zero byte. In etcd's API, it is the lowest possible key; as a range end, it means that the range has no upper bound. */
 const ZERO = Buffer.from([0]);
-const AFTER_NAMESPACES = prefixEnd(Buffer.from(NAMESPACE_MARKS.coordination.first)) as Buffer;
 /** Limits on a key's history: the number of versions, the total bytes read, and the bytes shown per version. */
 const HISTORY = { versionsMax: 20, readBytesMax: 2 << 20, shownBytes: 4_096 };
 const LEASES_MAX = 50;
@@ -41,6 +40,7 @@ export async function listKeys(client: Keys, listing: Listing): Promise<ResultOf
 
 /** Returns a key's versions, newest first. Finds each older version by reading the key at the revision just before the newer one. */
 export async function keyHistory({ etcd, namespace }: Keys, text: string): Promise<KeyHistory> {
+  namespace.coordination.checkKey(bytesOf(text), 'the key');
   const key = namespace.coordination.add(bytesOf(text));
   const versions: KeyHistory['versions'] = [];
   let [revision, readBytes] = [0n, 0];
@@ -144,21 +144,28 @@ async function readLock({ etcd, namespace }: Keys, ownName: Buffer): Promise<Loc
   };
 }
 
-/** Reads the first keys of a listing, as the namespace names them. The default namespace steps over the keys of the others. */
+/** Reads the first keys of a listing, as the namespace names them. Steps over the reserved keys. */
 async function readKeys(
   { etcd, namespace: { coordination: own } }: Keys,
   { prefix, from }: Listing,
   limit: number,
 ): Promise<Pick<etcdserverpb.RangeResponse__Output, 'kvs' | 'more'>> {
+  own.checkPrefix(bytesOf(prefix), 'the prefix');
   const [start, resumed] = [own.add(bytesOf(prefix)), own.add(bytesOf(from))];
   const rangeEnd = prefixEnd(start) ?? ZERO;
   const read = (key: Buffer, count: number): Promise<etcdserverpb.RangeResponse__Output> =>
     etcd.read(KV.Range, { key: key.length === 0 ? ZERO : key, rangeEnd, keysOnly: true, limit: count });
-  const first = await read(Buffer.compare(resumed, start) > 0 ? resumed : start, limit);
-  const hiddenAt = first.kvs.findIndex(({ key }) => own.hides(key, start));
-  const rest = hiddenAt < 0 ? undefined : await read(AFTER_NAMESPACES, limit - hiddenAt);
-  const kvs = rest === undefined ? first.kvs : [...first.kvs.slice(0, hiddenAt), ...rest.kvs];
-  return { kvs: kvs.map((entry) => ({ ...entry, key: own.remove(entry.key) })), more: (rest ?? first).more };
+  const kvs: etcdserverpb.RangeResponse__Output['kvs'] = [];
+  for (let key = Buffer.compare(resumed, start) > 0 ? resumed : start; ;) {
+    const page = await read(key, limit - kvs.length);
+    const hiddenAt = page.kvs.findIndex((entry) => own.hides(entry.key));
+    const shown = hiddenAt < 0 ? page.kvs : page.kvs.slice(0, hiddenAt);
+    kvs.push(...shown.map((entry) => ({ ...entry, key: own.remove(entry.key) })));
+    const hidden = page.kvs[hiddenAt];
+    const gap = hidden && rangeWith(own.hidden, hidden.key);
+    if (gap === undefined) return { kvs, more: page.more };
+    key = gap.end;
+  }
 }
 
 /** Formats a lease id as etcdctl does. */

@@ -51,8 +51,8 @@ export async function listMessages(
 }
 
 export function groupDeadLetters(synod: Client, { queue }: RequestOf<'deadGroups'>): Promise<ResultOf<'deadGroups'>> {
-  const keys = queueKeys(nameOf(queue));
-  return synod.snapshot(async (now) => {
+  const keys = queueKeys(nameOf(queue), synod.namespace);
+  return synod.stored.snapshot(async (now) => {
     const letters: FoundMessage[] = [];
     for await (const letter of scanMessages(now, keys, ['dead'])) {
       letters.push(letter);
@@ -74,12 +74,14 @@ export function groupDeadLetters(synod: Client, { queue }: RequestOf<'deadGroups
   });
 }
 
-export async function readMessage({ queues, kv }: Client, request: RequestOf<'message'>): Promise<ResultOf<'message'>> {
+export async function readMessage(
+  { queues, stored, namespace }: Client,
+  request: RequestOf<'message'>,
+): Promise<ResultOf<'message'>> {
   const [queue, id] = [nameOf(request.queue), nameOf(request.id)];
   const message = await queues.get(queue, id);
   if (message !== undefined) return { message: shownMessage(message) };
-  // `kv` adds the prefix of the namespace.
-  const result = await kv.get(queueKeys(queue).result(id));
+  const result = await stored.kv.get(queueKeys(queue, namespace).result(id));
   return { result: result === undefined ? undefined : shownJson(jsonOfPayload(result)) };
 }
 

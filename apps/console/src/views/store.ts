@@ -10,7 +10,6 @@ import { bytesOf, draftOf, shownKey, shownValue, valueOfDraft } from '../byte-te
 import type { Observer } from '../cluster/observer';
 import { indentedJson } from '../json-text';
 import { askEachNode } from './each-node';
-import { withoutOwnRows } from './own-rows';
 
 const STORAGE = serviceDefinition('synod.storage.v1.Storage');
 
@@ -22,15 +21,16 @@ const HOT_KEYS_MAX = 10;
 export function keysOf({ store, namespace: { keys } }: Client): Pick<StoreClient, 'firstPage'> {
   return {
     async firstPage(range, options) {
-      const page = await store.firstPage(keys.range(range), options);
+      const page = await store.firstPage(keys.range(range), { ...options, hidden: keys.hidden });
       return { ...page, rows: page.rows.map((row) => ({ ...row, key: keys.remove(row.key) })) };
     },
   };
 }
 
 export async function listRows(synod: Client, { prefix, from }: Listing): Promise<ResultOf<'rows'>> {
+  synod.namespace.keys.checkPrefix(bytesOf(prefix), 'the prefix');
   const range = { prefix: bytesOf(prefix), ...(from !== '' && { after: bytesOf(from) }) };
-  const { rows, more, readTs } = await withoutOwnRows(keysOf(synod), prefix).firstPage(rangeOf(range), {
+  const { rows, more, readTs } = await keysOf(synod).firstPage(rangeOf(range), {
     limit: PAGE_ROWS,
   });
   const last = rows.at(-1);
@@ -43,6 +43,7 @@ export async function listRows(synod: Client, { prefix, from }: Listing): Promis
 /** Reads one value. Uses a scan instead of a get, so that the console's page refreshes do not make the key show up as a hot key. */
 export async function readRow(synod: Client, text: string): Promise<ResultOf<'row'>> {
   const key = bytesOf(text);
+  synod.namespace.keys.checkKey(key, 'the key');
   const { rows, readTs } = await keysOf(synod).firstPage(rangeOf({ start: key, end: successor(key) }), { limit: 1 });
   const [row] = rows;
   if (row === undefined) return {};

@@ -118,6 +118,10 @@ describe('prefixes as text', () => {
     ['output_prefix and another output are both set', { ...texts, output: '/out' }],
     ['output_prefix is empty', { ...texts, outputPrefix: '' }],
     [`input_prefix is longer than ${KEY_BYTES_MAX} bytes`, { ...texts, inputPrefix: '城'.repeat(KEY_BYTES_MAX / 2) }],
+    ['input_prefix is reserved for queues', { ...texts, inputPrefix: 'synod/queues/' }],
+    ['output_prefix is reserved for schedules', { ...texts, outputPrefix: 'synod/schedules/', settings: staging }],
+    ['store.prefix is reserved for the collections', { builtIn, store: bytes('\0synod/c/a/'), output: '/out' }],
+    ['store.prefix lies outside the namespace', { builtIn, store: bytes('\0synod/c/@staging:a/r'), output: '/out' }],
     ['input is missing: input_prefix', { builtIn, outputPrefix: 'counts/' }],
     ['output is missing: output_prefix', { builtIn, inputPrefix: 'texts/' }],
   ])('the master refuses a job with "%s"', (message, spec) => {

@@ -239,7 +239,7 @@ function partsOf(spec: JobSpec | PipelineSpec): Part[] {
   return isPipeline(spec) ? spec.stages.map(withoutScratch) : [spec];
 }
 
-/** Reports whether a job runs in a namespace, or reaches it from the default namespace through the stored prefix of its output. */
+/** Reports whether a job runs in a namespace. A job from the journal of 0.5.0 may also reach it through the stored prefix of its output. */
 function uses({ settings, output }: Part, { name }: Namespace): boolean {
   if (settings.namespace === name) return true;
   const parts = ['keys', 'collections'] as const;

@@ -196,7 +196,7 @@ it('the next leader revokes a token whose job never reached the journal', async 
 
 describe('the count of running jobs', () => {
   const SHOP = Namespace.of('shop').keys.bytes;
-  const IN_SHOP = { settings: '{"namespace":"shop"}' };
+  const IN_SHOP = { settings: '{"namespace":"shop"}', store: { prefix: SHOP } };
   const OWNER: Right = { kind: 'store', prefix: SHOP, use: 'read-write' };
   const countFor = async (user: string, namespace = 'shop') =>
     leader.service.CountRunningJobs({ namespace }, callerNamed(user));
@@ -204,7 +204,9 @@ describe('the count of running jobs', () => {
   beforeEach(() => void users.set('tess', [OWNER]).set('ann', [...SUBMITTER, OWNER]));
 
   it('includes a job that the caller may not see, without its id, until the job ends', async () => {
-    await submit('bob', { settings: '{"namespace":"shop2"}' });
+    const { bytes } = Namespace.of('shop2').keys;
+    users.set('bob', [...SUBMITTER, { ...OWNER, prefix: bytes }]);
+    await submit('bob', { settings: '{"namespace":"shop2"}', store: { prefix: bytes } });
     const jobId = await submit('ann', IN_SHOP);
     expect(await countFor('ann')).toEqual({ count: 1, jobId });
     expect(await countFor('tess')).toEqual({ count: 1, jobId: '' });
@@ -212,9 +214,9 @@ describe('the count of running jobs', () => {
     expect(await countFor('tess')).toEqual({ count: 0, jobId: '' });
   });
 
-  it('includes a job of the default namespace that writes to the stored prefix', async () => {
-    await submit('ann', { output: '', storeOutput: { prefix: Buffer.concat([SHOP, prefix]) } });
-    expect(await countFor('tess')).toMatchObject({ count: 1 });
+  it('misses no job of the default namespace, because none may name the stored prefix', async () => {
+    for (const spec of [{ output: '', storeOutput: { prefix: SHOP } }, { store: { prefix: SHOP } }])
+      await expect(submit('ann', spec)).rejects.toThrow('is reserved for namespaces');
   });
 
   it('needs a namespace, and the right to write it', async () => {

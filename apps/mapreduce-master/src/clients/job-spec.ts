@@ -187,11 +187,14 @@ export function inputOf(spec: Omit<mapreduceV1.NamedInput__Output, 'name'>, sett
   const namespace = Namespace.of(settings.namespace);
   if (spec.inputPrefix !== undefined) {
     if (spec.input !== undefined) throw invalid(`input_prefix and ${spec.input} are both set; choose one`);
-    return { kind: 'store', prefix: prefixOf('input_prefix', namespace.keys.add(Buffer.from(spec.inputPrefix))) };
+    return {
+      kind: 'store',
+      prefix: prefixOf('input_prefix', namespace.keys.add(Buffer.from(spec.inputPrefix)), namespace),
+    };
   }
   if (spec.input === 'stage') throw invalid('only a stage of a pipeline can read a stage');
   if (spec.input === 'store' && spec.store)
-    return { kind: 'store', prefix: prefixOf('store.prefix', spec.store.prefix) };
+    return { kind: 'store', prefix: inputPrefixOf(spec.store.prefix, namespace) };
   if (spec.input !== 'files' || !spec.files) throw invalid('input is missing: input_prefix, files or store');
   return { kind: 'files', glob: globOf(spec.files) };
 }
@@ -214,32 +217,63 @@ export function outputOf(spec: mapreduceV1.JobSpec__Output, settings: JobSetting
 
 function outputPlaceOf(
   { output, storeOutput, outputPrefix }: mapreduceV1.JobSpec__Output,
-  { outputCollection, namespace }: JobSettings,
+  { outputCollection, namespace: name }: JobSettings,
 ): JobSpec['output'] {
+  const namespace = Namespace.of(name);
   if (outputPrefix !== undefined) {
     if (output !== '' || storeOutput || outputCollection !== undefined)
       throw invalid('output_prefix and another output are both set; choose one');
     // An empty text is usually an unset variable.
     if (outputPrefix === '') throw invalid('output_prefix is empty, so the job could overwrite any key; name a prefix');
-    const prefix = Namespace.of(namespace).keys.add(Buffer.from(outputPrefix));
-    return { kind: 'store', prefix: prefixOf('output_prefix', prefix) };
+    const prefix = namespace.keys.add(Buffer.from(outputPrefix));
+    return { kind: 'store', prefix: prefixOf('output_prefix', prefix, namespace) };
   }
   if (outputCollection !== undefined) {
     const prefix = Buffer.from(recordsPrefix(outputCollection.collection));
     if (output !== '' || storeOutput?.prefix.equals(prefix) === false)
       throw invalid('settings.outputCollection and another output are both set; choose one');
+    checkInside('settings.outputCollection', prefix, namespace);
     return { kind: 'store', prefix: prefix.toString('base64') };
   }
   if (storeOutput && output !== '') throw invalid('output and store_output are both set; choose one');
-  if (storeOutput) return { kind: 'store', prefix: prefixOf('store_output.prefix', storeOutput.prefix) };
+  if (storeOutput) return { kind: 'store', prefix: prefixOf('store_output.prefix', storeOutput.prefix, namespace) };
   if (output === '') throw invalid('output is missing: output_prefix, output or store_output');
   checkPath('output', output);
   return { kind: 'folder', path: resolveOutput(output) };
 }
 
-function prefixOf(field: string, prefix: Buffer): Base64 {
-  if (prefix.length > KEY_BYTES_MAX) throw invalid(`${field} is longer than ${KEY_BYTES_MAX} bytes`);
+/** Checks the stored prefix of an input, which may also be that of a collection. */
+function inputPrefixOf(prefix: Buffer, namespace: Namespace): Base64 {
+  const collection = collectionOf(prefix);
+  if (collection === undefined || prefix.indexOf(recordsPrefix(collection)) !== 0)
+    return prefixOf('store.prefix', prefix, namespace);
+  checkInside('store.prefix', prefix, namespace);
   return prefix.toString('base64');
+}
+
+/** Checks a stored prefix of keys. */
+function prefixOf(field: string, prefix: Buffer, namespace: Namespace): Base64 {
+  const { keys } = namespace;
+  if (!namespace.isDefault) checkInside(field, prefix, namespace, 'keys');
+  keys.checkPrefix(keys.remove(prefix), field);
+  checkLength(field, prefix);
+  return prefix.toString('base64');
+}
+
+/** Refuses a stored prefix of another namespace than the job's. A drop of that namespace would not know of the job. */
+function checkInside(
+  field: string,
+  prefix: Buffer,
+  { name }: Namespace,
+  part: 'keys' | 'collections' = 'collections',
+): void {
+  checkLength(field, prefix);
+  if (Namespace.ofKey(prefix, part).name === name) return;
+  throw invalid(`${field} lies outside the namespace of the job; submit the job in the namespace of its data`);
+}
+
+function checkLength(field: string, prefix: Buffer): void {
+  if (prefix.length > KEY_BYTES_MAX) throw invalid(`${field} is longer than ${KEY_BYTES_MAX} bytes`);
 }
 
 function checkPath(field: string, text: string): void {

@@ -2,11 +2,11 @@ import { rangeOf, type Routing, scanRoot, type ShardRouter, surveyRoot } from '@
 import {
   collectionOf,
   collectionPrefix,
+  KeyPrefix,
   Namespace,
   type Row,
   SCAN_ROWS_MAX,
   type ScanRange,
-  visibleParts,
 } from '@synod/messages';
 import {
   checkNotRestoring,
@@ -123,14 +123,16 @@ export class InputSurvey {
     });
   }
 
-  /** Returns the key ranges of the input in each shard, with their estimated sizes. Leaves out the keys of other namespaces. */
+  /** Returns the key ranges of the input in each shard, with their estimated sizes. Leaves out the reserved keys. */
   private async wholeShards(limit: number, range: ScanRange = rangeOf({ prefix: this.rows.prefix })): Promise<Piece[]> {
     const { map } = this.routing;
+    const { prefix } = this.rows;
+    const keys = collectionOf(prefix) === undefined ? Namespace.ofKey(prefix).keys : KeyPrefix.STORED;
     const waiting = map.rootsOf(range).flatMap((shard) => {
       const later = shard < map.hashedCount ? [] : map.heirsOf(shard, range).slice(1);
       const edges = later.map((heir) => Buffer.from(map.spanOf(heir)?.start ?? '', 'latin1'));
       return [range.start, ...edges]
-        .flatMap((start, at) => visibleParts({ start, end: edges[at] ?? range.end }))
+        .flatMap((start, at) => keys.visibleParts({ start, end: edges[at] ?? range.end }))
         .map((part) => ({ ...part, shard }));
     });
     const pieces: Piece[] = [];

@@ -1,4 +1,5 @@
 import type { StorePort } from '@synod/engine';
+import { Namespace } from '@synod/messages';
 import { rangeOf } from '@synod/routing';
 import { systemClock, SynodError, systemTimers } from '@synod/runtime';
 import { readInParts, type StoreClient } from '@synod/store-client';
@@ -31,7 +32,8 @@ export function clusterStore(connect: () => Promise<StoreClient>): StorePort {
     },
     async scan(prefix, after, readTs) {
       const range = rangeOf({ prefix, ...(after && { after }) });
-      return (await connected()).reader.scan(range, LOOKUP_PAGE_ROWS, readTs, READ_LIMIT);
+      const { hidden } = Namespace.ofKey(prefix).keys;
+      return (await connected()).reader.scan(range, LOOKUP_PAGE_ROWS, readTs, { ...READ_LIMIT, hidden });
     },
     openSink: async ({ attempt, settings: { outputCollection, rewrite } }, { prefix }) =>
       outputCollection === undefined

@@ -8,7 +8,7 @@ import {
   type StoreSink,
 } from '@synod/engine';
 import type { AttemptId } from '@synod/mapreduce';
-import { isJobRowKey, isNamespacedKey, KEY_BYTES_MAX, VALUE_BYTES_MAX } from '@synod/messages';
+import { KEY_BYTES_MAX, type KeyPrefix, Namespace, VALUE_BYTES_MAX } from '@synod/messages';
 import type { Clock, Entry } from '@synod/runtime';
 import { type BufferedTransaction, readInParts, type StoreClient } from '@synod/store-client';
 import { Rewrite } from './rewrite';
@@ -31,6 +31,8 @@ export class FencedSink implements StoreSink {
   private batch: Entry[] = [];
   private batchBytes = 0;
   private savedUs: number;
+  /** Keys of the namespace in which the prefix lies. */
+  private readonly keys: KeyPrefix;
 
   private constructor(
     private readonly fence: TaskFence,
@@ -40,6 +42,7 @@ export class FencedSink implements StoreSink {
     readonly resumed: Checkpoint | undefined,
   ) {
     this.savedUs = clock.monotonicUs();
+    this.keys = Namespace.ofKey(Buffer.from(prefix)).keys;
   }
 
   /** Makes an attempt the only writer of its task's output in the store. */
@@ -78,8 +81,7 @@ export class FencedSink implements StoreSink {
       return `the key has ${whole.length} bytes with its prefix, but keys of the store have 1 to ${KEY_BYTES_MAX}`;
     if (value.length > VALUE_BYTES_MAX)
       return `the value has ${value.length} bytes, but values of the store have at most ${VALUE_BYTES_MAX}`;
-    if (isNamespacedKey(whole) && !isNamespacedKey(this.prefix)) return 'the key is reserved for namespaces';
-    return isJobRowKey(whole) ? 'the key is reserved for the progress of jobs' : undefined;
+    return this.keys.refusal(this.keys.remove(whole), 'the key');
   }
 
   add(key: Buffer, value: Buffer): void {

@@ -3,11 +3,11 @@ import {
   ALL_KEYS,
   type Change,
   checkedKeysOf,
-  checkKey,
   checkMutations,
   checkWatchedKeys,
   cursorAfter,
   keyOfCursor,
+  type KeyPrefix,
   mutationFromWire,
   Namespace,
   rangeAfter,
@@ -65,9 +65,11 @@ export function storageService(
   const callFor = (context: CallContext, signal?: AbortSignal): Call =>
     callWithin(clock, Math.min(context.remainingMs * 1_000, TIMEOUT_US_MAX), signal, originOfCall(context));
   return guardedService(guard, 'synod.storage.v1.Storage', {
-    Get: async ({ key, maxAgeMs }, context, permit) => {
+    Get: async ({ key: given, maxAgeMs }, context, permit) => {
+      const own = Namespace.ofCall(context).keys;
+      const key = own.add(given);
       permit.checkKey('read', key);
-      checkKey(key, 'key');
+      own.checkAdded(key, 'key');
       const call = callFor(context);
       const { value, version, deadline } = await (maxAgeMs === 0
         ? node.direct.get(key, call)
@@ -75,10 +77,13 @@ export function storageService(
       return { ...(value && { value }), ...timesToWire(version, deadline) };
     },
     Mutate: async (request, context, permit) => {
-      const mutations = request.mutations.map(mutationFromWire);
+      const own = Namespace.ofCall(context).keys;
+      const mutations = request.mutations.map((mutation, index) => mutationFromWire(withPrefix(own, mutation), index));
       for (const key of checkedKeysOf(mutations)) permit.checkKey('read', key);
       authorizeWrites(writesOf(mutations), permit);
       checkMutations(mutations);
+      for (const key of checkedKeysOf(mutations)) own.checkAdded(key, 'a key');
+      for (const { key } of writesOf(mutations)) own.checkAdded(key, 'a key');
       if (mutations.some(isSuccessor)) throw invalid('conditional.follows is set, but these mutations have no order');
       const call = callFor(context, context.signal);
       const running = mutations.map((mutation) => node.direct.mutate(mutation, call));
@@ -88,7 +93,10 @@ export function storageService(
       const { limit, reverse, keysOnly, readTs: asked } = request;
       const bounds = boundsOf(request);
       const order = { ...rangeOf(bounds), reverse, scope: bounds.prefix === undefined ? ALL_KEYS : undefined };
-      permit.checkScan(order.start, order.end);
+      const own = Namespace.ofCall(context).keys;
+      const whole = own.range(order);
+      permit.checkScan(whole.start, whole.end);
+      own.checkRange(order, 'the range');
       if (request.cursor !== '' && request.after.length > 0) throw invalid('a scan takes a cursor or after, not both');
       const after = request.cursor === '' ? request.after : keyOfCursor(order, request.cursor, 'cursor');
       // The page never leaves the range, wherever `after` lies.
@@ -97,19 +105,31 @@ export function storageService(
       await node.routing.ready();
       const snapshot = (): Promise<bigint> =>
         readTimestamp(node.timestamps, asked === '0' ? undefined : BigInt(asked), 'read_ts');
-      const options = { limit: rowsMax, readTs: snapshot, reverse, keysOnly, call: callFor(context) };
-      const { rows, more, readTs } = await scanShards(node.router, range, options);
+      const options = {
+        limit: rowsMax,
+        readTs: snapshot,
+        reverse,
+        keysOnly,
+        hidden: own.hidden,
+        call: callFor(context),
+      };
+      const { rows, more, readTs } = await scanShards(node.router, own.range(range), options);
       const last = more ? rows.at(-1) : undefined;
       return {
-        rows: rows.map((row) => rowToWire(keysOnly ? { ...row, value: Buffer.alloc(0) } : row)),
+        rows: rows.map((row) =>
+          rowToWire({ ...row, key: own.remove(row.key), ...(keysOnly && { value: Buffer.alloc(0) }) }),
+        ),
         more,
         readTs: readTs.toString(),
-        cursor: last === undefined ? '' : cursorAfter(order, last.key),
+        cursor: last === undefined ? '' : cursorAfter(order, own.remove(last.key)),
       };
     },
     DeleteRange: async (request, context, permit) => {
       const order = { ...rangeOf(boundsOf(request)), reverse: false };
-      permit.checkScan(order.start, order.end);
+      const own = Namespace.ofCall(context).keys;
+      const whole = own.range(order);
+      permit.checkScan(whole.start, whole.end);
+      own.checkRange(order, 'the range');
       if (coversAllKeys(order) && !request.all) throw invalid('the range covers all keys; set all to delete them');
       const range =
         request.cursor === '' ? order : rangeAfter(order, keyOfCursor(order, request.cursor, 'cursor'), order);
@@ -117,16 +137,17 @@ export function storageService(
       const call = callFor(context, context.signal);
       await node.routing.ready();
       const readTs = (): Promise<bigint> => node.timestamps.nextFor(call);
-      const { rows, more } = await scanShards(node.router, range, {
+      const { rows, more } = await scanShards(node.router, own.range(range), {
         limit,
         readTs,
         keysOnly: true,
+        hidden: own.hidden,
         call,
       });
       for (const { key } of rows) permit.checkKey('write', key);
       await deleteKeys(node.direct, rows, call);
       const last = more ? rows.at(-1) : undefined;
-      return { deleted: rows.length, cursor: last === undefined ? '' : cursorAfter(order, last.key) };
+      return { deleted: rows.length, cursor: last === undefined ? '' : cursorAfter(order, own.remove(last.key)) };
     },
     // The node watches the shards as any client does.
     Watch: async function* ({ prefix, key, cursor, afterTs, snapshot, keysOnly }, context, permit) {
@@ -135,19 +156,21 @@ export function storageService(
       const own = Namespace.ofCall(context).keys;
       const keys = { key: own.add(key ?? prefix), isPrefix: key === undefined };
       authorizeWatch(keys, permit);
-      if (key !== undefined) checkKey(key, 'key');
+      if (key === undefined) own.checkPrefix(prefix, 'prefix');
+      else own.checkAdded(keys.key, 'key');
       checkWatchedKeys(keys);
       const after = cursor || BigInt(afterTs) || undefined;
       const { batches } = node.clientWatches.open(keys, {
         after,
         snapshot,
         keysOnly,
+        hidden: own.hidden,
         progress: true,
         signal: context.signal,
       });
       for await (const { changes, cursor: next, ts, partial } of batches) {
         const shown = changes
-          .filter((change) => !own.hides(change.key, keys.key))
+          .filter((change) => !own.hides(change.key))
           .map((change) => changeToWire({ ...change, key: own.remove(change.key) }));
         yield { changes: shown, cursor: next, completeTs: ts.toString(), partial };
       }
@@ -158,6 +181,15 @@ export function storageService(
       replicas: node.statuses().map(({ shard, status }) => replicaStatus(shard, status)),
     }),
   });
+}
+
+/** Gives all keys of a mutation the prefix of a namespace. */
+function withPrefix(own: KeyPrefix, mutation: storageV1.Mutation__Output): storageV1.Mutation__Output {
+  const stored = <Item extends { readonly key: Buffer }>(item: Item): Item => ({ ...item, key: own.add(item.key) });
+  const { conditional } = mutation;
+  if (!conditional) return stored(mutation);
+  const [checks, writes] = [conditional.checks.map(stored), conditional.writes.map(stored)];
+  return { ...stored(mutation), conditional: { ...conditional, checks, writes } };
 }
 
 function boundsOf({ prefix, start, end }: Record<'prefix' | 'start' | 'end', Buffer>): RangeOptions {

@@ -71,7 +71,11 @@ const CASES: readonly Case[] = [
   [run({ put: { key: 'k', text: 'x'.repeat(2 << 20) } }), 'bytes', { reason: 'value-too-large' }],
   [write({ put: `{"id":3,"a":"${'x'.repeat(2 << 20)}"}` }), 'bytes', { reason: 'value-too-large' }],
   [write({ put: `{"id":3,"isbn":"${'x'.repeat(2_000)}"}` }), 'bytes', { reason: 'value-too-large', index: 'byIsbn' }],
-  [run({ put: { key: `${ORDERED_PREFIX.toString()}books/x`, text: '' } }), 'write_record', { reason: 'reserved-key' }],
+  [
+    run({ put: { key: `${ORDERED_PREFIX.toString()}books/x`, text: '' } }),
+    'use the calls on records',
+    { reason: 'reserved-key' },
+  ],
   [run({ increment: { key: 'k', by: '9007199254740993' } }), 'by is 9007199254740993'],
   [run({ put: { key: 'k', text: 'a' } }, { increment: { key: 'k' } }), 'integer', { reason: 'increment-failed' }],
   [run(...names(1_001).map((get) => ({ get }))), 'then has', { reason: 'too-large' }],

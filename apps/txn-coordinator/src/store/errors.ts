@@ -13,7 +13,6 @@ const TEXTS: { readonly [Reason in ErrorReason]?: (details: Details, message: st
     'replace whole fields; use increment to add to a number, or put to store the record as it is',
   'version-mismatch': (_, message) => `${message}, so if_version does not hold`,
   'condition-failed': ({ field }, message) => (field === undefined ? `${message} of if_matches` : message),
-  'reserved-key': () => 'key is reserved for the collections: use write_record, which keeps the indexes exact',
   'result-not-found': () =>
     'the message has no result: it was deleted or not enqueued with result_ttl_ms, or that time is over',
   'time-limit': () =>

@@ -113,8 +113,8 @@ it(
   withQueue(async ({ call, synod }, { takeOne, enqueue }) => {
     await enqueue('1');
     const first = await takeOne();
-    const [row] = await synod.kv.entries(`synod/queues/${queue}/due/`).toArray();
-    await synod.kv.put(row?.key ?? '', row?.value.replace(/"token":"/, '"token":"other') ?? '');
+    const [row] = await synod.stored.kv.entries(`synod/queues/${queue}/due/`).toArray();
+    await synod.stored.kv.put(row?.key ?? '', row?.value.replace(/"token":"/, '"token":"other') ?? '');
     expect(await refusal(call('Acknowledge', first))).toMatch(/^failed-precondition/);
   }),
 );
@@ -123,7 +123,7 @@ it(
   'a receipt of format 1 stays valid',
   withQueue(async ({ call, synod }) => {
     const row = '{"format":1,"id":"a","name":"a{x}","enqueuedAtMs":1,"attempts":1,"lease":{"token":"t","ms":30000}}\n1';
-    await synod.kv.put(`synod/queues/${queue}/due/000000000000001/a{x}`, row);
+    await synod.stored.kv.put(`synod/queues/${queue}/due/000000000000001/a{x}`, row);
     const receipt = 'WzEsIjAwMDAwMDAwMDAwMDAwMS9he3h9IiwidCIsMSwxMDAwXQ';
     expect(await call('Fail', { queue, receipt })).toEqual({ dead: true });
   }),
@@ -238,7 +238,7 @@ it(
   'a message whose data is gone fails its attempts, and does not block the queue',
   withQueue(async ({ synod }, { takeData, enqueue }) => {
     await enqueue(`"${'x'.repeat(5_000)}"`, { attemptsMax: 1 });
-    await synod.kv.deleteRange(`synod/queues/${queue}/data/`);
+    await synod.stored.kv.deleteRange(`synod/queues/${queue}/data/`);
     expect(await takeData({ waitMs: 2_000 })).toEqual([]);
     expect((await synod.queues.peek(queue))[0]?.error).toContain('the data of the message is missing');
   }),

@@ -1,4 +1,5 @@
-import { NAMESPACED_KEYS, type StorageRequest } from '@synod/messages';
+import { NAMESPACE_MARKS, type StorageRequest } from '@synod/messages';
+import { rangeOf } from '@synod/routing';
 import type { Numbered } from '@synod/runtime';
 import { onBench, refusal, type StoreBench } from './testing/store-bench';
 
@@ -16,7 +17,7 @@ const FROZEN = {
 };
 
 async function rowsOf({ synod }: StoreBench): Promise<{ key: string; value: string }[]> {
-  const { rows } = await synod.store.firstPage(NAMESPACED_KEYS, { limit: 100 });
+  const { rows } = await synod.store.firstPage(rangeOf({ prefix: NAMESPACE_MARKS.keys.first }), { limit: 100 });
   return rows.map(({ key, value }) => ({ key: key.toString(), value: value.toString('hex') }));
 }
 
@@ -135,9 +136,9 @@ describe('the frozen row of format 1', () => {
   it(
     'answers a repeat, and a newer format makes the outcome unknown',
     onBench(async ({ call, synod }) => {
-      await synod.kv.put(FROZEN.key, Buffer.from(FROZEN.value, 'hex'));
+      await synod.stored.kv.put(FROZEN.key, Buffer.from(FROZEN.value, 'hex'));
       expect(await call('Execute', claim)).toEqual(FIRST);
-      await synod.kv.put(FROZEN.key, Buffer.from(`02${FROZEN.value.slice(2)}`, 'hex'));
+      await synod.stored.kv.put(FROZEN.key, Buffer.from(`02${FROZEN.value.slice(2)}`, 'hex'));
       expect(await refusal(call('Execute', claim))).toMatch(/^outcome-unknown/);
       expect(await synod.kv.get('n')).toBeUndefined();
     }),

@@ -9,7 +9,6 @@ export {
   QUEUE_BYTES_MAX,
   QueueKeys,
   type Row,
-  SCHEDULES_PREFIX,
   timeIn,
 } from './layout';
 export {

@@ -1,9 +1,6 @@
 import { escapeName, Namespace, queuePrefix } from '@synod/messages';
 import { FORMATS } from '@synod/runtime';
 
-/** Prefix of the rows that name the queue of each schedule, within a namespace. */
-export const SCHEDULES_PREFIX = 'synod/schedules/';
-
 /** With every byte escaped, a queue's name and one id or group still fit into a key. */
 export const QUEUE_BYTES_MAX = 100;
 /** Size up to which data lies in the row of its message. Every lease rewrites that row, and the dispatcher keeps a copy. */

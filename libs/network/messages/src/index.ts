@@ -107,18 +107,16 @@ export { isJobRowKey, jobRowKey } from './rows/job-rows';
 export {
   findNamespaces,
   isNamespacedKey,
-  type KeyPrefix,
   Namespace,
   NAMESPACE_HEADER,
   NAMESPACE_MARKS,
-  NAMESPACED_KEYS,
   namespaceNameOf,
-  passesNamespaces,
-  visibleParts,
+  RESTORE_MARKERS,
 } from './namespaces/namespace';
+export { KeyPrefix, rangeWith } from './namespaces/key-prefix';
 export { growsNamespace, grownNamespace, rangesOfNamespace } from './namespaces/namespace-growth';
 export { jobRequestIdIn } from './namespaces/job-request-id';
-export { escapeName, queueNameOf, queuePrefix, QUEUES_PREFIX, unescapeName } from './rows/queue-keys';
+export { escapeName, queueNameOf, queuePrefix, QUEUES_PREFIX, SCHEDULES_PREFIX, unescapeName } from './rows/queue-keys';
 export {
   collectionOf,
   collectionPrefix,

@@ -51,6 +51,8 @@ export class Bidder {
   /** Begins a call of the application. */
   bid(name: Buffer, value: Buffer | undefined, options: LeaseOptions): Bid {
     const call = this.ports.calls.begin(options);
+    // The keys of the holder and the waiters lie below the name.
+    this.ports.prefix.checkPrefix(Buffer.concat([name, Buffer.from('/')]), 'the name');
     const names = { name: this.ports.prefix.add(name), givenName: name.toString() };
     const bid = { ...names, value, ttlSeconds: ttlSecondsOf(options), waits: true, call };
     // A time limit of 0 applies to the wait in the queue. Asking the cluster takes time even for a free lock.

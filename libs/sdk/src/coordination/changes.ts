@@ -105,7 +105,7 @@ export class Changes implements AsyncIterable<CoordinationChange> {
 
   private add(events: readonly CoordinationEvent[], revision: bigint): void {
     for (const { type, entry } of events) {
-      if (this.prefix.hides(entry.key, this.range.key)) continue;
+      if (this.prefix.hides(entry.key)) continue;
       this.unread.add({ type, entry: keyOf(this.prefix, entry), revision });
       this.unreadBytes += entry.key.length + entry.value.length + ENTRY_BYTES;
     }

@@ -40,7 +40,7 @@ export class CoordinationKeys implements Coordination {
     const call = this.ports.calls.begin(options);
     const { prefix: namespace } = this.ports;
     const range = rangeOf(namespace, prefix);
-    const { entries } = await readAll(this.ports, range, call, ({ key }) => !namespace.hides(key, range.key));
+    const { entries } = await readAll(this.ports, range, call, ({ key }) => !namespace.hides(key));
     return entries.map((entry) => keyOf(namespace, entry));
   }
 
@@ -104,6 +104,7 @@ export class CoordinationKeys implements Coordination {
   /** An empty key stays empty, so that the member refuses it in every namespace. */
   private storedKey(given: Bytes): Buffer {
     const key = bytesOf(given, 'key');
+    this.ports.prefix.checkKey(key, 'key');
     return key.length === 0 ? key : this.ports.prefix.add(key);
   }
 }
@@ -113,6 +114,7 @@ function rangeOf(namespace: KeyPrefix, prefix: Bytes): Range {
   const rangeEnd = prefixEnd(key);
   if (rangeEnd === undefined)
     throw new SynodError('invalid-argument', 'the prefix is empty, or contains only 0xff bytes');
+  namespace.checkPrefix(key, 'prefix');
   return { key: namespace.add(key), rangeEnd: namespace.add(rangeEnd) };
 }
 

@@ -16,9 +16,9 @@ it('the transaction of a handler writes nothing after another attempt has taken 
     });
   });
   const message = await settle(started);
-  for (const { key, value } of await settle(synod.kv.entries(new QueueKeys('mail').due).toArray())) {
+  for (const { key, value } of await settle(synod.stored.kv.entries(new QueueKeys('mail').due).toArray())) {
     const taken = { ...(decodeRow({ value }) as Row), attempts: 2, lease: { token: 'other', ms: LEASE_MS } };
-    await settle(synod.kv.put(key, encodeRow(taken)));
+    await settle(synod.stored.kv.put(key, encodeRow(taken)));
   }
 
   await expect(settle(message.transaction((tx) => tx.put('sent', 'yes')))).rejects.toThrow(

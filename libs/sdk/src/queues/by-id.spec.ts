@@ -20,7 +20,7 @@ it('an id finds its message through all its states, and no place is left at the 
   expect(await settle(queues.retry('mail', { id: 'b' }))).toBe(1);
   await pass();
   expect([...states, await state()]).toEqual(['waiting', 'running', 'delayed', 'dead', undefined]);
-  expect(await settle(synod.kv.entries(keys.places).toArray())).toEqual([]);
+  expect(await settle(synod.stored.kv.entries(keys.places).toArray())).toEqual([]);
 });
 
 it('a cancel frees the id of a waiting message, and leaves a running one alone', async () => {
@@ -86,14 +86,14 @@ it('a purge by id deletes every message that has the id', async () => {
   const { synod, queues, settle, pass } = aQueue();
   const send = async () => {
     await settle(queues.enqueue('mail', 1, { id: 'a' }));
-    await settle(synod.kv.delete(keys.id('a')));
+    await settle(synod.stored.kv.delete(keys.id('a')));
     await pass(10);
   };
   for (let count = 0; count < 3; count++) await send();
   await settle(queues.cancel('mail', 'a'));
   await send();
   expect(await settle(queues.purge('mail', { id: 'a' }))).toBe(3);
-  expect(await settle(synod.kv.entries(keys.prefix).toArray())).toEqual([]);
+  expect(await settle(synod.stored.kv.entries(keys.prefix).toArray())).toEqual([]);
 });
 
 describe('a message that the index does not track', () => {
@@ -105,9 +105,12 @@ describe('a message that the index does not track', () => {
 
   it('is replaced if an earlier release has enqueued it', async () => {
     const { synod, queues, settle, peek } = aQueue();
-    await settle(synod.kv.put(keys.id('a'), ''));
+    await settle(synod.stored.kv.put(keys.id('a'), ''));
     await settle(
-      synod.kv.put(keys.dueAt(5, 'n'), encodeRow({ id: 'a', name: 'n', enqueuedAtMs: 5, attempts: 0, data: '1' })),
+      synod.stored.kv.put(
+        keys.dueAt(5, 'n'),
+        encodeRow({ id: 'a', name: 'n', enqueuedAtMs: 5, attempts: 0, data: '1' }),
+      ),
     );
     await settle(queues.enqueue('mail', 2, { id: 'a', replace: true }));
     expect(await peek()).toMatchObject([{ data: 2 }]);
@@ -116,14 +119,14 @@ describe('a message that the index does not track', () => {
   it('is found if an earlier worker has moved it, and a purge sweeps the place of one that it has finished', async () => {
     const { synod, queues, settle } = aQueue();
     for (const id of ['a', 'b']) await settle(queues.enqueue('mail', id, { id }));
-    for (const { key, value } of await settle(synod.kv.entries(keys.due).toArray())) {
-      await settle(synod.kv.delete(key));
-      if (value.endsWith('"a"')) await settle(synod.kv.put(keys.deadAt(7, 'n'), value));
+    for (const { key, value } of await settle(synod.stored.kv.entries(keys.due).toArray())) {
+      await settle(synod.stored.kv.delete(key));
+      if (value.endsWith('"a"')) await settle(synod.stored.kv.put(keys.deadAt(7, 'n'), value));
     }
     expect(await settle(queues.get('mail', 'a'))).toMatchObject({ state: 'dead', data: 'a' });
     expect(await settle(queues.get('mail', 'b'))).toBeUndefined();
     await settle(queues.purge('mail'));
-    expect(await settle(synod.kv.entries(keys.places).toArray())).toEqual([]);
+    expect(await settle(synod.stored.kv.entries(keys.places).toArray())).toEqual([]);
   });
 });
 
@@ -133,7 +136,7 @@ it('a message with a new id needs no transaction, and its acknowledgement spares
   await pass(100);
   await settle(queues.enqueue('mail', 'x'.repeat(2_000), { id: 'a' }));
   await pass();
-  expect(await settle(synod.kv.get('synod/queues/mail/places/{ia}'))).toBeUndefined();
+  expect(await settle(synod.stored.kv.get('synod/queues/mail/places/{ia}'))).toBeUndefined();
   expect(client.requests.filter((request) => request?.kind === 'commit-one-phase')).toEqual([]);
   await settle(queues.enqueue('mail', 1, { id: 'b' }));
   await pass(100);

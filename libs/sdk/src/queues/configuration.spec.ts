@@ -116,7 +116,7 @@ it('a dead letter expires with its data and its place', async () => {
   await pass(2_500);
   expect(await peek()).toMatchObject([{ state: 'dead' }]);
   await pass();
-  expect((await settle(synod.kv.entries('').toArray())).map(({ key }) => key.split('/')[3])).toEqual([
+  expect((await settle(synod.stored.kv.entries('').toArray())).map(({ key }) => key.split('/')[3])).toEqual([
     'about',
     'ids',
     'settings',

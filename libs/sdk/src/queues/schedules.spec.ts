@@ -12,8 +12,8 @@ it.each([
   await pass(250 * HOUR_MS);
   const hourMs = Math.floor((await nowMs()) / HOUR_MS) * HOUR_MS;
   const row = { name: 's', cron: '@hourly', timeZone: 'UTC', missed, data: '1', nextAtMs: hourMs - 249 * HOUR_MS };
-  await settle(synod.kv.put('synod/schedules/s', 'mail'));
-  await settle(synod.kv.put(new QueueKeys('mail').schedule('s'), encodeSchedule(row)));
+  await settle(synod.stored.kv.put('synod/schedules/s', 'mail'));
+  await settle(synod.stored.kv.put(new QueueKeys('mail').schedule('s'), encodeSchedule(row)));
   expect(await settle(queues.schedule('s', { cron: '@yearly', queue: 'mail' }))).toMatchObject({ cron: '@yearly' });
   const times = (await peek()).map(({ enqueuedAtMs }) => enqueuedAtMs);
   expect(times).toEqual(Array.from({ length: count }, (_, index) => hourMs - (count - 1 - index) * HOUR_MS));
@@ -45,7 +45,10 @@ it('a worker runs the schedules that it finds and those that come later, beside 
   const row = { timeZone: 'UTC', missed: 'all', nextAtMs: await nowMs() } as const;
   const save = (name: string, cron = '@yearly'): Promise<void> =>
     settle(
-      synod.kv.put(new QueueKeys('mail').schedule(name), encodeSchedule({ ...row, name, cron, data: `"${name}"` })),
+      synod.stored.kv.put(
+        new QueueKeys('mail').schedule(name),
+        encodeSchedule({ ...row, name, cron, data: `"${name}"` }),
+      ),
     );
   // They are more than a scheduler fires at a time.
   const names = Array.from({ length: 40 }, (_, index) => `s${index}`);

@@ -1,5 +1,5 @@
-import { escapeName, type Namespace, unescapeName } from '@synod/messages';
-import { QueueKeys, SCHEDULES_PREFIX } from '@synod/queues';
+import { escapeName, type Namespace, unescapeName, SCHEDULES_PREFIX } from '@synod/messages';
+import { QueueKeys } from '@synod/queues';
 import { SynodError } from '@synod/runtime';
 import type { CallOptions } from '../api/options';
 import type { Schedule, ScheduleOptions } from '../api/queues';

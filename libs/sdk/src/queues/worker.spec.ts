@@ -83,7 +83,8 @@ it.each([2, 9])(
     const { synod, queues, settle, pass, sleep } = aQueue();
     const events: string[] = [];
     const row = { id: 'i', name: 'n', enqueuedAtMs: 0, attempts: 1, lapsed: true, data: '1' } as const;
-    for (const queue of ['a', 'b']) await settle(synod.kv.put(new QueueKeys(queue).dueAt(0, 'n'), encodeRow(row)));
+    for (const queue of ['a', 'b'])
+      await settle(synod.stored.kv.put(new QueueKeys(queue).dueAt(0, 'n'), encodeRow(row)));
     const handler = async () => {
       events.push('start');
       await sleep(500);

@@ -8,6 +8,7 @@ import {
   type Row,
   type ScanRange,
 } from '@synod/messages';
+import type { RangeOptions } from '@synod/routing';
 import { coversAllKeys } from '@synod/store-client';
 import type { Entries, Entry, Key, KeyRange, ListOptions } from '../api/key-values';
 import { checkInteger, checkObject, isOrdinary, wrong } from '../arguments';
@@ -31,7 +32,7 @@ export interface RowSource {
   /** Yields the rows of a stored range, with their stored keys. */
   pages(
     range: ScanRange,
-    paging: { readonly limit: number; readonly reverse: boolean; readonly keysOnly: boolean },
+    paging: Required<Pick<RangeOptions, 'limit' | 'reverse' | 'keysOnly' | 'hidden'>>,
     ending: Ending,
     options: unknown,
   ): AsyncIterable<{
@@ -54,6 +55,7 @@ export function entriesOf(source: RowSource, range: unknown, given: unknown): En
 
   async function* iterate(ending: Ending): AsyncGenerator<Key, void> {
     const whole = captured();
+    source.prefix.checkRange(whole, 'the range');
     const { calls, name, rules } = source;
     const checked = options === undefined ? {} : options;
     checkObject(checked, 'options');
@@ -67,7 +69,7 @@ export function entriesOf(source: RowSource, range: unknown, given: unknown): En
     let left = limit;
     for await (const { rows, more } of source.pages(
       source.prefix.range(rest),
-      { limit: Math.min(limit, source.pageRows), reverse, keysOnly },
+      { limit: Math.min(limit, source.pageRows), reverse, keysOnly, hidden: source.prefix.hidden },
       ending,
       options,
     )) {

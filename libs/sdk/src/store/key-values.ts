@@ -89,7 +89,9 @@ export class StoredKeyValues implements KeyValues {
     warnOfLimits(this.calls, 'kv.deleteRange', given, options);
     const { onProgress } = options;
     if (onProgress !== undefined) checkFunction(onProgress, 'onProgress');
+    this.prefix.checkRange(range, 'the range');
     return deleteRange(this.store, this.prefix.range(range), {
+      hidden: this.prefix.hidden,
       limit: this.pageRows,
       nextCall,
       onProgress: (deleted) => onProgress?.({ deleted }),

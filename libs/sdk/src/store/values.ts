@@ -23,6 +23,7 @@ const YEAR_MAX = new Date(Number(TIMESTAMP_MAX >> LOGICAL_BITS)).getUTCFullYear(
 export function keyOf(prefix: KeyPrefix, key: unknown, name = 'the key'): Buffer {
   const bytes = bytesOf(key, name, KEY_BYTES_MAX - prefix.bytes.length);
   checkKey(bytes, name);
+  prefix.checkKey(bytes, name);
   return prefix.add(bytes);
 }
 

@@ -10,7 +10,6 @@ import { WATCH_OPTIONS } from '../signatures/signatures';
 import { asBytes, entryOf, expiresAtOf, keyOf } from './values';
 
 interface Opened {
-  readonly watched: WatchedKeys;
   readonly options: WatchOptions;
   readonly watch: OpenWatch;
 }
@@ -31,7 +30,7 @@ export function watchOf(
   const opened = new Promise<Opened>((resolve) => {
     const watched = watchedKeysOf(prefix, keys);
     const options = optionsOf(calls, given);
-    resolve({ watched, options, watch: watches.open(watched, { ...ending.join(options), pageRows }) });
+    resolve({ options, watch: watches.open(watched, { ...ending.join(options), pageRows, hidden: prefix.hidden }) });
   });
   const ready = opened
     .then(({ watch }) => watch.ready)
@@ -45,11 +44,11 @@ export function watchOf(
   async function* iterate(): AsyncGenerator<ChangeBatch, void> {
     if (signal?.aborted === true) return;
     hasBegun = true;
-    const { watched, options, watch } = await opened;
+    const { options, watch } = await opened;
     ending.join({ signal: signal ?? undefined });
     for await (const { changes, cursor, ts, partial } of watch.batches) {
-      const own = changes.filter(({ key }) => !prefix.hides(key, watched.key));
-      // The scan of a snapshot has left other namespaces out already, so no page of it is dropped here.
+      const own = changes.filter(({ key }) => !prefix.hides(key));
+      // The scan of a snapshot has left the hidden keys out already, so no page of it is dropped here.
       if (own.length === 0 && changes.length > 0 && options.progress !== true) continue;
       yield { changes: own.map((change) => changeOf(prefix, change)), cursor, timestamp: ts, partial };
     }
@@ -59,10 +58,11 @@ export function watchOf(
 
 function watchedKeysOf(namespace: KeyPrefix, given: unknown): WatchedKeys {
   const bytesMax = KEY_BYTES_MAX - namespace.bytes.length;
-  const prefixOf = (prefix: unknown): WatchedKeys => ({
-    key: namespace.add(bytesOf(prefix, 'the prefix', bytesMax)),
-    isPrefix: true,
-  });
+  const prefixOf = (prefix: unknown): WatchedKeys => {
+    const bytes = bytesOf(prefix, 'the prefix', bytesMax);
+    namespace.checkPrefix(bytes, 'the prefix');
+    return { key: namespace.add(bytes), isPrefix: true };
+  };
   if (typeof given !== 'object' || isUint8Array(given)) return prefixOf(given);
   checkFields(given, 'the first argument', ['prefix', 'key']);
   const { prefix, key } = given as { prefix?: unknown; key?: unknown };

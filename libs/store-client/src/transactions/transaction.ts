@@ -162,10 +162,15 @@ export class BufferedTransaction implements Transaction {
     this.checkOpen();
     const { readTs } = this;
     const range = rangeOf(options);
-    const { reverse = false, keysOnly = false } = options;
+    const { reverse = false, keysOnly = false, hidden } = options;
     this.scanned.push(bounded(range));
     const limit = limitOf(options);
-    const { rows: stored, more } = await this.reader.scan(range, limit, readTs, { ...this.limits, reverse, keysOnly });
+    const { rows: stored, more } = await this.reader.scan(range, limit, readTs, {
+      ...this.limits,
+      reverse,
+      keysOnly,
+      hidden,
+    });
     for (const { key, deadline } of stored) this.noteDeadline(key, deadline);
     const after = more ? stored.at(-1)?.key : undefined;
     // Changes beyond this page are no conflict.

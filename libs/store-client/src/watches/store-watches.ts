@@ -1,4 +1,4 @@
-import { type Change, rangeAfter, type WatchedKeys, watchedRange } from '@synod/messages';
+import { type Change, rangeAfter, type ScanRange, type WatchedKeys, watchedRange } from '@synod/messages';
 import {
   type ClientPorts,
   MergedScan,
@@ -29,6 +29,8 @@ export interface WatchOptions {
   readonly timeoutUs?: number | undefined;
   /** Maximum number of rows in a batch of the snapshot. */
   readonly pageRows?: number | undefined;
+  /** Ranges that the snapshot leaves out; see `KeyPrefix.hidden`. The caller filters the later changes, which equal watches share. */
+  readonly hidden?: readonly ScanRange[] | undefined;
   /** Roots whose changes to report; by default those that a list of the keys reads. */
   readonly roots?: readonly ShardId[] | undefined;
 }
@@ -172,14 +174,15 @@ class Watch {
 
   private async *snapshot({ ts, lastKey: first, cursors }: Start): AsyncGenerator<WatchBatch, void> {
     const { router } = this.parts;
-    const { keysOnly, pageRows: limit = PAGE_ROWS } = this.options;
+    const { keysOnly, hidden, pageRows: limit = PAGE_ROWS } = this.options;
     const whole = watchedRange(this.keys);
     let scan: MergedScan | undefined;
     for (let lastKey = first, partial = true; partial && !this.hasEnded();) {
       const rest = lastKey === undefined ? whole : rangeAfter(whole, lastKey, { reverse: false });
       const { rows, more } = await this.persist(async (call) => {
         // A scan that has failed may have lost rows.
-        const used = scan ?? new MergedScan(router, rest, { limit, pageBytes: PAGE_BYTES, keysOnly, readTs: ts });
+        const used =
+          scan ?? new MergedScan(router, rest, { limit, pageBytes: PAGE_BYTES, keysOnly, hidden, readTs: ts });
         scan = undefined;
         const page = await used.nextPage(call);
         scan = used;

@@ -162,7 +162,7 @@ export class JobCluster {
   /** Checks that a finished job has left no temporary files or rows, and that no node has crashed. */
   async expectClean(jobId: string): Promise<void> {
     await eventually('the workers to remove their files', () => this.jobFolders(jobId).length === 0);
-    expect(await this.client.kv.entries({ prefix: jobRowKey(jobId) }).toArray()).toEqual([]);
+    expect(await this.client.stored.kv.entries({ prefix: jobRowKey(jobId) }).toArray()).toEqual([]);
     expect(readdirSync(this.outputs).filter((name) => name !== 'out')).toEqual([]);
     expect(this.processes.crashes.splice(0)).toEqual([]);
   }

@@ -1,5 +1,5 @@
 import { Layout } from '@synod/records';
-import { type AnyRecord, type Collection, gte, lt, type Synod } from '@synod/sdk';
+import { type AnyRecord, type Client, type Collection, gte, lt, type Synod } from '@synod/sdk';
 import { z } from 'zod';
 import { onCluster } from './quiet-cluster';
 
@@ -48,7 +48,7 @@ function interrupted(): { signal: AbortSignal; onProgress: () => void } {
   return { signal: aborter.signal, onProgress: () => aborter.abort(new Error('stopped')) };
 }
 
-const rowsOf = (synod: Synod) => synod.kv.entries(new Layout('things').prefix).toArray();
+const rowsOf = (synod: Client) => synod.stored.kv.entries(new Layout('things').prefix).toArray();
 
 describe('records', () => {
   it(

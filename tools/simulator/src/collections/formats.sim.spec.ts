@@ -57,7 +57,7 @@ it(
     for (const record of RECORDS) await sample.insert(record, record.id === 2 ? { ttlMs: 1e9 } : {});
     await synod.collection('sample', DECLARATION);
     await expect(migrate(sample, 6)).rejects.toThrow('stopped');
-    const rows = (await synod.kv.entries(prefix).toArray()).map(({ keyBytes, bytes }) =>
+    const rows = (await synod.stored.kv.entries(prefix).toArray()).map(({ keyBytes, bytes }) =>
       [keyBytes, bytes].map((each) => Buffer.from(each).toString('hex')),
     );
     const timeless = (row: string[]): string[] =>

@@ -158,7 +158,7 @@ describe('the rows of format 3', () => {
     onCluster(async ({ synod }) => {
       const users = await synod.collection('users', declaration);
       for (const record of records) await users.insert(record);
-      const rows = (await synod.kv.entries(prefix).toArray()).map(({ keyBytes, bytes }) =>
+      const rows = (await synod.stored.kv.entries(prefix).toArray()).map(({ keyBytes, bytes }) =>
         [keyBytes, bytes].map((each) => Buffer.from(each).toString('hex')),
       );
       const [three, four] = [3, 4].map((format) => Buffer.from(`{"format":${format},`).toString('hex')) as [

@@ -54,7 +54,7 @@ it.each(['whole', 'split'])('the splits of a query hold each match of the snapsh
     for (const { key } of state === 'split' ? rows.filter((_, at) => at % 150 === 60) : []) {
       const { shard } = await orderSplit(asOperator(), routing.shardOf(key), placeOfKey(key));
       await sleep(3_000);
-      await synod.kv.getBytes(key);
+      await synod.stored.kv.getBytes(key);
       expect(routing.shardOf(key)).toBe(shard);
     }
     await (await synod.collection('things')).delete({ id: 7 });

@@ -65,7 +65,7 @@ async function compare(
 /** Cuts the collection at some of its rows, in the indexes and among the records. */
 async function split({ synod, asOperator, sleep }: TestProcess, draws: Draws) {
   const { routing } = synod.store;
-  const rows = (await synod.kv.entries({ prefix: new Layout('things').prefix }).toArray()).slice(1);
+  const rows = (await synod.stored.kv.entries({ prefix: new Layout('things').prefix }).toArray()).slice(1);
   for (const at of new Set([1, 2, 3, 4].map(() => draws.below(rows.length)))) {
     const cut = Buffer.from(rows[at]?.keyBytes ?? []);
     const child = await orderSplit(asOperator(), routing.shardOf(cut), placeOfKey(cut));

@@ -61,7 +61,7 @@ export class FilterUsers implements Workload<Application> {
     return [];
   }
 
-  private async compare({ random }: Application, items: Collection, snapshot: Snapshot): Promise<void> {
+  private async compare({ random, synod }: Application, items: Collection, snapshot: Snapshot): Promise<void> {
     const [condition, holds] = QUESTIONS[random.below(QUESTIONS.length)] as (typeof QUESTIONS)[number];
     const query = items.in(snapshot).find(condition as never, { sort: { id: 'desc' } });
     const [found, count, [totals]] = await Promise.all([
@@ -69,7 +69,9 @@ export class FilterUsers implements Workload<Application> {
       query.count(),
       query.aggregate({ sum: ['code'] }),
     ]);
-    const rows = await snapshot.entries({ prefix: new Layout(ITEMS).keyAt(RECORDS) }).toArray();
+    const rows = await synod.stored.snapshot((stored) => stored.entries(new Layout(ITEMS).keyAt(RECORDS)).toArray(), {
+      at: snapshot.timestamp,
+    });
     const all = rows.map(
       ({ keyBytes, bytes }) => recordOf({ key: Buffer.from(keyBytes), value: Buffer.from(bytes) }) as unknown as Item,
     );

@@ -226,7 +226,7 @@ describe('the rows of format 4', () => {
     'are those that the SDK writes',
     onCluster(async ({ synod }) => {
       await (await declare(synod, indexes)).insertMany(POSTS);
-      const rows = (await synod.kv.entries(layout.prefix).toArray()).map(({ keyBytes, bytes }) =>
+      const rows = (await synod.stored.kv.entries(layout.prefix).toArray()).map(({ keyBytes, bytes }) =>
         [keyBytes, bytes].map((each) => Buffer.from(each).toString('hex')),
       );
       expect(rows).toEqual(frozenRows());

@@ -199,7 +199,7 @@ async function prepare({ synod }: TestProcess, draws: Draws): Promise<RandomRela
 
 async function split({ synod, asOperator, sleep }: TestProcess, draws: Draws, name: string): Promise<void> {
   const { routing } = synod.store;
-  const rows = (await synod.kv.entries({ prefix: new Layout(name).prefix }).toArray()).slice(1);
+  const rows = (await synod.stored.kv.entries({ prefix: new Layout(name).prefix }).toArray()).slice(1);
   for (const at of new Set([1, 2].map(() => draws.below(rows.length)))) {
     const cut = Buffer.from(rows[at]?.keyBytes ?? []);
     const child = await orderSplit(asOperator(), routing.shardOf(cut), placeOfKey(cut));

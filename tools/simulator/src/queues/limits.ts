@@ -65,7 +65,10 @@ export class Limits implements Workload<Application> {
   async finish({ synod }: Application): Promise<void> {
     const audit = new Audit((name, detail) => this.note(name, detail));
     const endTs = await synod.snapshot(timestampOf);
-    for await (const { changes, timestamp } of synod.kv.watch(KEYS.prefix, { after: this.startTs, progress: true })) {
+    for await (const { changes, timestamp } of synod.stored.kv.watch(KEYS.prefix, {
+      after: this.startTs,
+      progress: true,
+    })) {
       audit.replay(changes);
       if (timestamp >= endTs) break;
     }
@@ -75,7 +78,7 @@ export class Limits implements Workload<Application> {
         this.note('counts-are-exact', `${JSON.stringify(counts)} after ${fromTs}`);
     }
     const last = await Promise.all(
-      this.enqueued.map(async (id) => [id, await synod.kv.getJson(KEYS.result(id))] as const),
+      this.enqueued.map(async (id) => [id, await synod.stored.kv.getJson(KEYS.result(id))] as const),
     );
     const done = new Map((await synod.kv.entries(DONE).toArray()).map(({ key, value }) => [key, value]));
     for (const [id, result] of [...this.results, ...last])

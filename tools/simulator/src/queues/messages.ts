@@ -110,7 +110,7 @@ export class Messages implements Workload<Application> {
       this.excused.add(data.id);
     }
     await synod.queues.purge(QUEUE);
-    const left = await synod.kv.entries(`synod/queues/${QUEUE}/`).toArray();
+    const left = await synod.stored.kv.entries(`synod/queues/${QUEUE}/`).toArray();
     const litter = left.filter(({ key }) => !key.includes('/ids/')).map(({ key }) => key);
     if (litter.length > 0) throw new Broken('invariant', 'no-key-is-left', litter.join());
   }

@@ -89,7 +89,7 @@ describe('enqueue', () => {
       throw new Error('taken');
     });
     await expect(bench.settle(work)).rejects.toThrow('taken');
-    expect(await bench.settle(other.kv.entries('').toArray())).toEqual([]);
+    expect(await bench.settle(other.stored.kv.entries('').toArray())).toEqual([]);
   });
 
   it('drops an id until its time is over, although the message is done', async () => {
@@ -126,7 +126,7 @@ describe('enqueue', () => {
     await bench.until(() => seen !== undefined);
     await bench.settle(worker.close());
     expect(seen === data).toBe(true);
-    expect((await bench.settle(other.kv.entries('').toArray())).map(({ key }) => key)).toEqual([
+    expect((await bench.settle(other.stored.kv.entries('').toArray())).map(({ key }) => key)).toEqual([
       'synod/queues/q/about',
     ]);
   });
@@ -174,7 +174,7 @@ it('wrong arguments are refused by name, and write nothing', async () => {
     const call = bench.settle((async () => queues[method]!(...args))());
     await expect(call).rejects.toMatchObject({ kind: 'invalid-argument', message: containing(text) });
   }
-  expect(await bench.settle(other.kv.entries('').toArray())).toEqual([]);
+  expect(await bench.settle(other.stored.kv.entries('').toArray())).toEqual([]);
 });
 
 describe('a handler', () => {
@@ -412,7 +412,7 @@ describe('a worker', () => {
   });
 
   it('keeps a foreign row as a dead letter', async () => {
-    await bench.settle(other.kv.put('synod/queues/q/due/note', 'hello'));
+    await bench.settle(other.stored.kv.put('synod/queues/q/due/note', 'hello'));
     app.queues.work('q', () => undefined);
     await bench.pass(200);
     expect(await dead()).toMatchObject([{ data: 'hello', error: containing('no message') }]);

@@ -11,7 +11,7 @@ export async function splitAtRandom(
   draws: Draws,
 ): Promise<void> {
   const { routing } = synod.store;
-  const rows = (await synod.kv.entries({ prefix: new Layout(collection).prefix }).toArray()).slice(1);
+  const rows = (await synod.stored.kv.entries({ prefix: new Layout(collection).prefix }).toArray()).slice(1);
   for (const at of new Set([1, 2, 3, 4].map(() => draws.below(rows.length)))) {
     const cut = Buffer.from(rows[at]?.keyBytes ?? []);
     const child = await orderSplit(asOperator(), routing.shardOf(cut), placeOfKey(cut));

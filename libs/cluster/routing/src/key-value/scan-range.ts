@@ -16,6 +16,8 @@ export interface RangeOptions {
   readonly reverse?: boolean;
   /** Whether the values may be left out. */
   readonly keysOnly?: boolean;
+  /** Ranges whose stored rows to leave out; see `KeyPrefix.hidden`. */
+  readonly hidden?: readonly ScanRange[];
   /** Maximum number of rows in this page; 1,000 by default, at most 10,000. A page also ends at 8 MiB. */
   readonly limit?: number;
 }

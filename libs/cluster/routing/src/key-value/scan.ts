@@ -1,13 +1,11 @@
 import {
   type AnswerTo,
-  isNamespacedKey,
   type ListResult,
-  passesNamespaces,
+  rangeWith,
   type RequestOf,
   type Row,
   type ScanRange,
   STORAGE_REQUESTS,
-  visibleParts,
 } from '@synod/messages';
 import { compareBytes, type Delivery, successor, UNLIMITED } from '@synod/runtime';
 import type { ShardId, Timestamp } from '@synod/two-phase-commit';
@@ -54,7 +52,9 @@ export interface ScanLimits extends ShardRequestOptions {
   readonly reverse?: boolean | undefined;
   /** Whether the values may be left out. */
   readonly keysOnly?: boolean | undefined;
-  /** Roots whose keys to read, with those of all namespaces. By default, all roots that have keys in the range. */
+  /** Ranges whose rows to leave out; see `KeyPrefix.hidden`. */
+  readonly hidden?: readonly ScanRange[] | undefined;
+  /** Roots whose keys to read. By default, all roots that have keys in the range. */
   readonly roots?: readonly ShardId[];
   /** Receives the rows that a shard sends along with the entries of an index; see `ListRequest.withLinked`. */
   readonly onLinked?: ((row: Row) => void) | undefined;
@@ -96,22 +96,23 @@ export class MergedScan {
   private readonly reverse: boolean;
   private readonly shardCount: number;
   private sources: Source[];
-  /** Whether the range belongs to the default namespace, and spans the keys of the others. */
-  private readonly passesNamespaces: boolean;
+  private readonly range: ScanRange;
   private readTs: ScanLimits['readTs'];
 
   constructor(
     private readonly router: ShardRouter,
-    private readonly range: ScanRange,
+    asked: ScanRange,
     private readonly options: ScanLimits,
   ) {
     const { map } = router.routing;
+    // The start decides which shards a range reads, so it must not lie among hidden keys.
+    const range = { start: rangeWith(options.hidden ?? [], asked.start)?.end ?? asked.start, end: asked.end };
     const { roots = map.rootsOf(range), reverse = false } = options;
     const part =
       roots[0] === map.hashedCount ? undefined : router.divider.whole(STORAGE_REQUESTS.list.keys, range, roots);
     this.reverse = reverse;
     this.readTs = options.readTs;
-    this.passesNamespaces = options.roots === undefined && passesNamespaces(range);
+    this.range = range;
     this.shardCount = part?.shards.length ?? 1;
     this.sources = [{ part, rest: range, rows: [], taken: 0, resume: undefined, hasMore: false }];
   }
@@ -193,7 +194,7 @@ export class MergedScan {
       source.part === undefined
         ? [await router.divider.inOrder({ start, end, reverse }, options, ask)]
         : await router.divider.byNodes([source.part], options, ask);
-    const next = answers.map((answered) => this.withoutNamespaces(this.sourceOf(answered))) as [Source, ...Source[]];
+    const next = answers.map((answered) => this.withoutHidden(this.sourceOf(answered))) as [Source, ...Source[]];
     // The buffered rows precede all new ones, so any source can take them.
     if (source.taken < source.rows.length) next[0].rows = source.rows.slice(source.taken).concat(next[0].rows);
     sources.splice(sources.indexOf(source), 1, ...next);
@@ -217,16 +218,19 @@ export class MergedScan {
   }
 
   /**
-   * Keeps `lists-stay-in-their-namespace`. A source that has reached the keys of namespaces resumes on their far side, so they cost a list
-   * one request, however many they are.
+   * Keeps `kv-holds-only-own-keys`. A source that has reached a hidden range resumes on its far side, so the range costs a list one request,
+   * however many keys it has.
    */
-  private withoutNamespaces(source: Source): Source {
-    if (!this.passesNamespaces) return source;
-    const rows = source.rows.filter(({ key }) => !isNamespacedKey(key));
-    if (source.resume === undefined || !isNamespacedKey(source.resume)) return { ...source, rows };
-    const [before, after] = visibleParts(this.range);
-    const rest = this.reverse ? before : after;
-    return { ...source, rows, rest, resume: this.reverse ? rest?.end : rest?.start, hasMore: false };
+  private withoutHidden(source: Source): Source {
+    const { reverse, range } = this;
+    const { hidden } = this.options;
+    if (hidden === undefined) return source;
+    const rows = source.rows.filter(({ key }) => rangeWith(hidden, key) === undefined);
+    const gap = source.resume && rangeWith(hidden, source.resume);
+    if (gap === undefined) return { ...source, rows };
+    const far = reverse ? { start: range.start, end: gap.start } : { start: gap.end, end: range.end };
+    const rest = far.end.length === 0 || far.start.compare(far.end) < 0 ? far : undefined;
+    return { ...source, rows, rest, resume: reverse ? rest?.end : rest?.start, hasMore: false };
   }
 
   private async list(to: Addressees, { start, end }: ScanRange, options: PageLimits): Promise<ListResult> {

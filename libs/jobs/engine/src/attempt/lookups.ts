@@ -63,6 +63,7 @@ export class Lookups implements JobStore {
 
   private async *scan(prefix: string | Uint8Array): AsyncGenerator<{ key: string; value: string }> {
     const bytes = this.storedKey(prefix, 0);
+    this.prefix.checkPrefix(this.prefix.remove(bytes), 'the prefix of a lookup');
     for (let after: Buffer | undefined, more = true; more;) {
       const page = await this.ask((readTs) => this.store.scan(bytes, after, readTs));
       for (const { key: stored, value } of page.rows) {
@@ -77,6 +78,7 @@ export class Lookups implements JobStore {
 
   private read(key: string | Uint8Array): Promise<Found> {
     const bytes = this.storedKey(key, 1);
+    this.prefix.checkKey(this.prefix.remove(bytes), 'the key of a lookup');
     const name = bytes.toString('latin1');
     const cached = this.cache.get(name);
     if (cached !== undefined) return cached;

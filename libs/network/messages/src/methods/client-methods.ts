@@ -174,10 +174,10 @@ export const CLIENT_METHODS: {
   // Storage nodes.
   'synod.storage.v1.Storage': {
     Exchange: row(['user', 'job', ...TRUSTED_NODES], 'refused', BATCHES),
-    Get: row(STORE_USERS, 'refused', read(LARGE)),
-    Mutate: row(STORE_USERS, 'refused', BATCHES),
-    Scan: row(STORE_USERS, 'refused', page(LARGE, 8 * MIB)),
-    DeleteRange: row(STORE_USERS, 'refused', LARGE),
+    Get: row(STORE_USERS, 'chosen', read(LARGE)),
+    Mutate: row(STORE_USERS, 'chosen', BATCHES),
+    Scan: row(STORE_USERS, 'chosen', page(LARGE, 8 * MIB)),
+    DeleteRange: row(STORE_USERS, 'chosen', LARGE),
     Watch: row(STORE_USERS, 'chosen', page(LARGE, 4 * MIB)),
     Notify: row([...STORE_USERS, ...STORE_NODES], 'refused', BATCHES),
     Status: row(OPERATORS, 'shared', SMALL),
@@ -194,15 +194,15 @@ export const CLIENT_METHODS: {
   // Coordinators.
   'synod.txn.v1.TransactionCoordinator': {
     Exchange: row([...STORE_USERS, ...OPERATORS, ...STORE_NODES], 'refused', BATCHES),
-    Execute: row(STORE_USERS, 'refused', { ...LARGE, entriesMax: 2 ** 15 }),
-    Begin: row(STORE_USERS, 'refused', SMALL),
-    Get: row(STORE_USERS, 'refused', read(LARGE)),
-    Put: row(STORE_USERS, 'refused', LARGE),
-    Delete: row(STORE_USERS, 'refused', LARGE),
-    Increment: row(STORE_USERS, 'refused', LARGE),
+    Execute: row(STORE_USERS, 'chosen', { ...LARGE, entriesMax: 2 ** 15 }),
+    Begin: row(STORE_USERS, 'chosen', SMALL),
+    Get: row(STORE_USERS, 'chosen', read(LARGE)),
+    Put: row(STORE_USERS, 'chosen', LARGE),
+    Delete: row(STORE_USERS, 'chosen', LARGE),
+    Increment: row(STORE_USERS, 'chosen', LARGE),
     // A user who has lost all rights must still learn the result of an earlier commit. A first commit checks its keys.
-    Commit: row(['user', 'job'], 'refused', SMALL),
-    Rollback: row(STORE_USERS, 'refused', SMALL),
+    Commit: row(['user', 'job'], 'shared', SMALL),
+    Rollback: row(STORE_USERS, 'shared', SMALL),
     Outcome: row([...STORE_USERS, ...OPERATORS, ...STORE_NODES], 'shared', SMALL),
   },
   'synod.store.v1.Store': {

@@ -1,9 +1,7 @@
-import { findNamespaces, Namespace, visibleParts } from './namespace';
+import { findNamespaces, Namespace } from './namespace';
 import { collectionPrefix } from '../rows/ordered-keys';
 
 const bytes = (text: string) => Buffer.from(text);
-const partsOf = (start: string, end: string) =>
-  visibleParts({ start: bytes(start), end: bytes(end) }).map((part) => [part.start.toString(), part.end.toString()]);
 
 it('the keys of a namespace keep their frozen form', () => {
   const staging = Namespace.of('staging');
@@ -20,23 +18,6 @@ it('a qualified name splits into its parts, and any other name stays whole', () 
   expect(Namespace.split('@a:b')).toEqual({ namespace: Namespace.of('a'), name: 'b' });
   for (const name of ['b', '@:b', '@a/x:b', 'a:b'])
     expect(Namespace.split(name)).toEqual({ namespace: Namespace.DEFAULT, name });
-});
-
-it('a range of the default namespace leaves out the keys of the others', () => {
-  expect(partsOf('', '')).toEqual([
-    ['', '\0synod/n/'],
-    ['\0synod/n0', ''],
-  ]);
-  expect(partsOf('\0', '\0synod/n/a')).toEqual([['\0', '\0synod/n/']]);
-});
-
-it.each([
-  ['a', ''],
-  ['', '\0synod/n/'],
-  ['\0synod/n/a/', '\0synod/n/a0'],
-  ['\0synod/c/a/', ''],
-])('the range from %j to %j stays whole', (start, end) => {
-  expect(partsOf(start, end)).toEqual([[start, end]]);
 });
 
 it('the search for namespaces reads one key of each, and passes keys that belong to none', async () => {

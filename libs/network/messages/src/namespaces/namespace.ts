@@ -4,10 +4,12 @@
 //   \0synod/c/@NAME:COLLECTION/   rows of a collection, in the ordered span
 //   \0synod-n/NAME/KEY            coordination keys, and so locks and elections
 //
-// The default namespace has no prefixes. Invariant `lists-stay-in-their-namespace`: a range shows the keys of namespaces only if it
-// starts among them.
+// The default namespace has no prefixes, so the keys of the others are reserved in it.
 import { prefixEnd, SynodError } from '@synod/runtime';
 import { isOrderedKey, ORDERED_PREFIX } from '../rows/ordered-keys';
+import { JOB_ROWS_PREFIX } from '../rows/job-rows';
+import { QUEUES_PREFIX, SCHEDULES_PREFIX } from '../rows/queue-keys';
+import { KeyPrefix, type Reservation, reservedKey, reservedPrefix } from './key-prefix';
 import type { ScanRange } from '../ranges/scan-range';
 
 /** Beginnings that all namespaces share, and the character that ends a name after each. */
@@ -26,43 +28,37 @@ export type NamespacePart = keyof typeof NAMESPACE_MARKS;
 /** The longest name leaves room in a key for a queue's name and an id. */
 const NAME = /^\w[\w.-]{0,31}$/;
 const STORED_COLLECTION = /^@([^:]*):(.*)$/s;
-const KEYS_START = Buffer.from(NAMESPACE_MARKS.keys.first);
 
-/** Store keys of all namespaces. */
-export const NAMESPACED_KEYS: ScanRange = { start: KEYS_START, end: prefixEnd(KEYS_START) as Buffer };
+/** Keys that exist only while a restore is unfinished. */
+export const RESTORE_MARKERS = { keys: '\0synod/restore', coordination: '\0synod-restore' } as const;
 
-/** Converts between the keys that an application uses, and the keys that the cluster stores. */
-export class KeyPrefix {
-  readonly bytes: Buffer;
-
-  /** @param hidden beginning of the stored keys that belong to others; only the default namespace has one */
-  constructor(
-    readonly text: string,
-    private readonly hidden?: string,
-  ) {
-    this.bytes = Buffer.from(text);
-  }
-
-  add(key: Buffer): Buffer {
-    return this.text === '' ? key : Buffer.concat([this.bytes, key]);
-  }
-
-  remove(stored: Buffer): Buffer {
-    return this.text === '' ? stored : stored.subarray(this.bytes.length);
-  }
-
-  /** Returns the stored form of a range. An open end becomes the end of the prefix. */
-  range(range: ScanRange): ScanRange {
-    if (this.text === '') return range;
-    const { start, end } = range;
-    return { start: this.add(start), end: end.length === 0 ? (prefixEnd(this.bytes) as Buffer) : this.add(end) };
-  }
-
-  /** Reports whether a list or a watch of a stored prefix must leave out a stored key. */
-  hides(key: Uint8Array, listed: Uint8Array): boolean {
-    return this.hidden !== undefined && startsWith(key, this.hidden) && !startsWith(listed, this.hidden);
-  }
-}
+const OTHER_KEY = 'choose another key';
+const OTHER_NAMESPACE = `choose a namespace with the option namespace, --namespace or the header ${NAMESPACE_HEADER}`;
+const QUEUE_ROWS = [
+  reservedPrefix(QUEUES_PREFIX, 'queues', `use the calls of queues, or ${OTHER_KEY}`),
+  reservedPrefix(SCHEDULES_PREFIX, 'schedules', `use the calls of schedules, or ${OTHER_KEY}`),
+];
+/** Keys that Synod uses in the default namespace, and in a named one. All others belong to the application. */
+const RESERVATIONS: Record<'keys' | 'coordination', Record<'default' | 'named', readonly Reservation[]>> = {
+  keys: {
+    default: [
+      reservedPrefix(ORDERED_PREFIX, 'the collections', 'use the calls on records, which keep the indexes exact'),
+      reservedPrefix(JOB_ROWS_PREFIX, 'the progress of jobs', OTHER_KEY),
+      reservedPrefix(NAMESPACE_MARKS.keys.first, 'namespaces', OTHER_NAMESPACE),
+      reservedKey(RESTORE_MARKERS.keys, 'restores'),
+      ...QUEUE_ROWS,
+    ],
+    named: QUEUE_ROWS,
+  },
+  coordination: {
+    default: [
+      reservedPrefix(NAMESPACE_MARKS.coordination.first, 'namespaces', OTHER_NAMESPACE),
+      reservedKey(RESTORE_MARKERS.coordination, 'restores'),
+      reservedPrefix('\0synod/', "the cluster's metadata", OTHER_KEY),
+    ],
+    named: [],
+  },
+};
 
 /** Separate part of a cluster's keys, collections, queues and locks. */
 export class Namespace {
@@ -76,10 +72,13 @@ export class Namespace {
 
   /** @param name empty for the default namespace */
   private constructor(readonly name: string) {
-    const prefixOf = ({ first, last }: (typeof NAMESPACE_MARKS)[NamespacePart]): KeyPrefix =>
-      name === '' ? new KeyPrefix('', first) : new KeyPrefix(first + name + last);
-    this.keys = prefixOf(NAMESPACE_MARKS.keys);
-    this.coordination = prefixOf(NAMESPACE_MARKS.coordination);
+    const prefixOf = (part: keyof typeof RESERVATIONS): KeyPrefix => {
+      const { first, last } = NAMESPACE_MARKS[part];
+      if (name === '') return new KeyPrefix('', RESERVATIONS[part].default);
+      return new KeyPrefix(first + name + last, RESERVATIONS[part].named);
+    };
+    this.keys = prefixOf('keys');
+    this.coordination = prefixOf('coordination');
     this.collections = Buffer.from(ORDERED_PREFIX + this.qualify(''));
   }
 
@@ -138,19 +137,6 @@ function nameIn(key: Buffer, part: NamespacePart): string {
 
 export function isNamespacedKey(key: Uint8Array): boolean {
   return startsWith(key, NAMESPACE_MARKS.keys.first);
-}
-
-/** Reports whether a range of the default namespace spans keys of other namespaces, which it must leave out. */
-export function passesNamespaces({ start, end }: ScanRange): boolean {
-  return start.compare(KEYS_START) < 0 && (end.length === 0 || end.compare(KEYS_START) > 0) && !isOrderedKey(start);
-}
-
-/** Returns the parts of a range that a list shows, in their order. */
-export function visibleParts(range: ScanRange): ScanRange[] {
-  if (!passesNamespaces(range)) return [range];
-  const before = { start: range.start, end: NAMESPACED_KEYS.start };
-  const goesOn = range.end.length === 0 || range.end.compare(NAMESPACED_KEYS.end) > 0;
-  return goesOn ? [before, { start: NAMESPACED_KEYS.end, end: range.end }] : [before];
 }
 
 /**

@@ -1,7 +1,7 @@
 // A subject is the name under which `synod top` and `synod usage` count a stored key.
 import { isNamespacedKey, Namespace, NAMESPACE_MARKS } from './namespace';
 import { collectionOf, definitionKeyOf, isOrderedKey, ORDERED_PREFIX } from '../rows/ordered-keys';
-import { queueNameOf, queuePrefix, QUEUES_PREFIX } from '../rows/queue-keys';
+import { queueNameOf, queuePrefix, QUEUES_PREFIX, SCHEDULES_PREFIX } from '../rows/queue-keys';
 
 /** `keys` are those of `kv`. `internal` rows are Synod's own, such as schedules and the progress of jobs. */
 export type SubjectKind = 'collection' | 'queue' | 'keys' | 'internal';
@@ -21,7 +21,7 @@ export const FIRST_PART_BYTES_MAX = 64;
 const [SLASH, COLON, DOT] = [0x2f, 0x3a, 0x2e];
 const OWN_PART = Buffer.from('synod/');
 const INTERNAL = [
-  { name: 'schedules', prefix: 'synod/schedules/' },
+  { name: 'schedules', prefix: SCHEDULES_PREFIX },
   { name: 'jobs', prefix: '\0synod/jobs/' },
   { name: 'request ids', prefix: '\0synod/n/.requests/' },
 ] as const;

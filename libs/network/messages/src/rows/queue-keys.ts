@@ -1,6 +1,8 @@
 // The keys of a queue lie below `synod/queues/NAME/` of its namespace. `@synod/queues` knows what follows that prefix.
 
 export const QUEUES_PREFIX = 'synod/queues/';
+/** Prefix of the rows that name the queue of each schedule, within a namespace. */
+export const SCHEDULES_PREFIX = 'synod/schedules/';
 
 /** Percent-encodes the characters that would end a name or make a hash tag, and those that a person cannot see. */
 export function escapeName(name: string): string {

@@ -111,7 +111,7 @@ describe.each([
     const { prefix } = new Layout('things');
     const update = (things: Collection, options = {}) =>
       things.find(where, { index }).updateMany(raise, { ...options, id: 'raise' });
-    const rowsOf = ({ synod }: MemoryCollections) => synod.kv.entries(prefix).toArray();
+    const rowsOf = ({ synod }: MemoryCollections) => synod.stored.kv.entries(prefix).toArray();
     let rows: Awaited<ReturnType<typeof rowsOf>> = [];
     let end: unknown;
     await inMemory(async (client) => {
@@ -124,7 +124,7 @@ describe.each([
     await inMemory(async (client) => {
       client.cluster.nextTs(ticks);
       const things = await client.things(DECLARATION);
-      await client.synod.transaction(async (tx) => {
+      await client.synod.stored.transaction(async (tx) => {
         await tx.getBytes(prefix);
         for (const { keyBytes, bytes } of rows) tx.put(keyBytes, bytes);
       });

@@ -1,4 +1,4 @@
-import { Namespace } from '@synod/messages';
+import { KeyPrefix } from '@synod/messages';
 import { type Failure, jsonOfPayload, type QueueKeys, type Settings, transitions } from '@synod/queues';
 import { callWithin, onAbort, SynodError } from '@synod/runtime';
 import { perform } from '@synod/store-client';
@@ -166,5 +166,5 @@ export class RemoteQueues {
 }
 
 function withStoredKeys(tx: StoreTransaction): StoreTransaction {
-  return tx.within(Namespace.DEFAULT.keys);
+  return tx.within(KeyPrefix.STORED);
 }
