@@ -102,7 +102,9 @@ describe('after the loss of two members out of three, with authentication enable
     const { ca, client } = secured;
     served = fileOf('served');
     const identity = ['--cacert', ca, '--cert', client.cert, '--key', client.key];
-    const { output, code } = await snapshot('save', served, '--endpoints', survivor.address, ...identity);
+    const save = ['save', served, '--endpoints', survivor.address, ...identity];
+    expect((await snapshot(...save)).err).toMatch(/^error: no majority confirms .* --allow-stale/);
+    const { output, code } = await snapshot(...save, '--allow-stale');
     expect({ output, code }).toEqual({ output: expect.stringMatching(/^saved .* bytes from 127/) as string, code: 0 });
     expect(BigInt((await snapshotStatus(served)).revision)).toBeGreaterThanOrEqual(BigInt(contents.revision));
   });
@@ -144,7 +146,7 @@ describe('after the loss of two members out of three, with authentication enable
     being({ service: 'storage-shard' });
     expect(await complaint(copy)).toMatch(/^FOLDER is a data folder of storage-shard, not of consensus/);
     being({ format: 9 });
-    expect(await complaint(copy)).toBe('FOLDER has format 9, this release reads 2; start the release that wrote it');
+    expect(await complaint(copy)).toBe('FOLDER has format 9, this release reads 3; start the release that wrote it');
     being({ settingAside: 'harmed-1' });
     expect(await complaint(copy)).toMatch(/^FOLDER is being quarantined: some of its files are in FOLDER.harmed-1/);
     being({ harm: 'outvoted' });
