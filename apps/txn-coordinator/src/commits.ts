@@ -1,4 +1,4 @@
-import { addsData, type Footprint, type RequestOf, valueBytesOf, type Write } from '@synod/messages';
+import { addsData, type Footprint, type RequestOf, commitBytesOf, type Write } from '@synod/messages';
 import { divide, noSpace, type Routing } from '@synod/routing';
 import { SynodError, type Call } from '@synod/runtime';
 import type { AttemptOutcome } from '@synod/store-client';
@@ -16,9 +16,9 @@ import { CommitDriver, type DriverPorts } from './commit-driver';
 import type { CoordinatorOptions } from './options';
 import { Shares } from './shares';
 
-/** Most that the values of one commit count for the scheduler. A few commits must not fill its lane, because they may wait for locks. */
+/** Most that the writes of one commit count for the scheduler. A few commits must not fill its lane, because they may wait for locks. */
 export const SMALL_COMMIT_BYTES = 64 << 10;
-/** Size of the values of all larger commits in progress. */
+/** Size of the writes of all larger commits in progress. */
 const LARGE_COMMITS_BYTES_MAX = 16 << 20;
 
 /** Time without a route to a shard's leader after which commits are refused. A leader that is down has been replaced by then. */
@@ -111,7 +111,7 @@ export class Commits {
     const work = divide(this.ports.routing.map, footprint);
     for (const [shard, { writes }] of work) this.checkSpace(shard, writes);
     if (this.ports.routing.routes.hasBrokenLinks) for (const shard of work.keys()) this.checkRoute(shard);
-    const bytes = valueBytesOf(footprint);
+    const bytes = commitBytesOf(footprint);
     const leave = this.large.enter(undefined, bytes > SMALL_COMMIT_BYTES ? bytes : 0);
     const driver = new CommitDriver(this.ports, attempt, work, this.options, () => {
       leave();

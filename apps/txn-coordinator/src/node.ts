@@ -1,6 +1,6 @@
 import { identifyWith, type Guard, Permit } from '@synod/access';
 import { type Coordination, LinkReport, Registration } from '@synod/metadata';
-import { coordinatorProtocol, type CoordinatorRequest, type CoordinatorResponse, valueBytesOf } from '@synod/messages';
+import { coordinatorProtocol, type CoordinatorRequest, type CoordinatorResponse, commitBytesOf } from '@synod/messages';
 import { DirectClient, Routing, ShardRouter, SnapshotHolds, TimestampClient } from '@synod/routing';
 import {
   type Caller,
@@ -211,9 +211,9 @@ export class CoordinatorNode {
 /** Returns the needs of a request for the scheduler. A commit that has started is never dropped, because its locks would stay. */
 function demandOf(request: CoordinatorRequest): Demand | undefined {
   if (request.kind !== 'commit') return undefined;
-  const valueBytes = Math.min(valueBytesOf(request), SMALL_COMMIT_BYTES);
+  const writtenBytes = Math.min(commitBytesOf(request), SMALL_COMMIT_BYTES);
   return {
     lane: 'write',
-    bytes: (request.reads.length + request.writes.length) * KEY_COST_BYTES + valueBytes,
+    bytes: (request.reads.length + request.writes.length) * KEY_COST_BYTES + writtenBytes,
   };
 }

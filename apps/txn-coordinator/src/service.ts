@@ -33,7 +33,7 @@ export function coordinatorService(
       authorizeOneShot(transaction, permit);
       const run = oneShot(transaction);
       const work = (tx: BufferedTransaction): ReturnType<typeof run> => {
-        tx.admitReads = (bytes) => memory?.reserveNow(bytes);
+        tx.admitBytes = (bytes) => memory?.reserveNow(bytes);
         return run(tx);
       };
       const timeoutUs = Math.min(remainingMs * 1_000, EXECUTE_US_MAX);

@@ -132,7 +132,7 @@ export class ThinTransactions {
       sealed: NO_FOOTPRINT,
       commit: undefined,
     };
-    transaction.admitReads = (bytes) => {
+    transaction.admitBytes = (bytes) => {
       this.makeRoom(session, bytes - session.readBytes);
       session.readBytes = bytes;
     };
@@ -241,8 +241,8 @@ export class ThinTransactions {
   /** @throws {SynodError} `overloaded`; the session stays open and unchanged */
   private makeRoom(session: Session, moreBytes: number): void {
     if (session.transaction === undefined) return;
-    const { writtenBytes, keyCount } = session.transaction.size;
-    const missing = session.readBytes + writtenBytes + keyCount * KEY_BYTES + moreBytes - session.heldBytes;
+    const { writtenBytes, rowCount } = session.transaction.size;
+    const missing = session.readBytes + writtenBytes + rowCount * KEY_BYTES + moreBytes - session.heldBytes;
     if (missing <= 0) return;
     this.budget.enter(session.owner, missing);
     session.heldBytes += missing;

@@ -102,7 +102,11 @@ export const OLDEST_FORMATS = {
  */
 export const STORE_VERSIONS = [
   { version: 7, peerProtocols: { storage: 9, consensus: 3 }, features: [] },
-  { version: 8, peerProtocols: { storage: 10, consensus: 4 }, features: ['named-clients', 'tagged-messages'] },
+  {
+    version: 8,
+    peerProtocols: { storage: 10, consensus: 4 },
+    features: ['named-clients', 'uncounted-entries', 'tagged-messages'],
+  },
 ] as const;
 
 export type StoreFeature = (typeof STORE_VERSIONS)[number]['features'][number];

@@ -9,6 +9,7 @@ export { readInParts, SnapshotReader } from './transactions/snapshot-reader';
 export { BufferedTransaction, type Transaction, type TransactionRow } from './transactions/transaction';
 export { type Condition, oneShot, type OneShot, type Operation } from './transactions/one-shot';
 export { TransactionClaims } from './transactions/transaction-claims';
+export { checkRowsSupported } from './transactions/large-commit';
 export { anchorKeyOf } from './transactions/handle';
 export type { Committed, TransactionOptions } from './transactions/parts';
 export { TransactionClient } from './transactions/transaction-client';

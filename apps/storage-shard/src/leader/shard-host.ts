@@ -49,6 +49,8 @@ export interface ShardHostParts {
   readonly flow: WriteFlow;
   readonly groupCommit: GroupCommit;
   readonly router: ShardRouter;
+  /** Checks that the store version allows a transaction with surplus rows. */
+  readonly checkRowsSupported: () => Promise<void>;
   /** Returns the measured round trip to the other nodes. */
   readonly roundTripUs: () => number;
   /** Age at which a lock counts as abandoned. All shards of a node share it, because they share the coordinators. */

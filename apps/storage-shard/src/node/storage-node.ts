@@ -4,7 +4,7 @@ import { type Caller, Patience, serveRequests, SynodError, URGENT, type Work } f
 import { type AnswerTo, storageProtocol, type StorageRequest, type StorageResponse } from '@synod/messages';
 import type { GroupStatus, NodeId, ReconfigurableGroup } from '@synod/groups';
 import { DirectClient, RecentReader, Routing, ShardRouter, SnapshotHolds, TimestampClient } from '@synod/routing';
-import { StoreWatches } from '@synod/store-client';
+import { checkRowsSupported, StoreWatches } from '@synod/store-client';
 import type { ShardId } from '@synod/two-phase-commit';
 import { REST_US_MAX } from '../maintenance/active-shards';
 import { BackgroundTasks, IDLE_TICK_US } from '../maintenance/background-task';
@@ -344,6 +344,7 @@ export class StorageNode implements RequestNode {
       lockPatience: this.lockPatience,
       groupCommit: this.groupCommit,
       router: this.local,
+      checkRowsSupported: () => checkRowsSupported(this.router, {}),
       watches: this.watches,
       recentGets: this.recentGets,
       retentionMs: () => this.routing.store.settings.retentionMs,

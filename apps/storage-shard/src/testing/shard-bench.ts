@@ -33,6 +33,7 @@ export interface BenchShard {
  * `2/x` belongs to shard 2.
  */
 export class ShardBench {
+  checkRowsSupported = (): Promise<void> => Promise.resolve();
   readonly time = new ManualTime();
   readonly shards: readonly BenchShard[];
   /** Names of the probes (markers of rare code paths) that the test has hit. */
@@ -154,6 +155,7 @@ export class ShardBench {
         },
         timestamps,
         router: { send: (request) => this.route(request.shard, request) as never },
+        checkRowsSupported: () => this.checkRowsSupported(),
         retentionMs: () => this.retentionMs,
         owns: (key) => key.toString('latin1').startsWith(`${shard}/`) || isJobRowKey(key) || isOrderedKey(key),
         overlaps: ({ start }) => made.parts.owns(start),

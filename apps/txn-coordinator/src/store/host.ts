@@ -91,7 +91,7 @@ export class StoreHost {
       return await this.clients.use(namespace, (synod, queues) => {
         const transaction: StoreCall['transaction'] = (work) =>
           queues.transaction((tx) => {
-            tx.buffered.admitReads = reserve;
+            tx.buffered.admitBytes = reserve;
             return work(tx);
           }, limits());
         const collection = opener(synod, limits);

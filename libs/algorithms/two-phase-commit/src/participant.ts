@@ -190,7 +190,7 @@ export function commitOnePhase<V>(view: ShardView, work: Work<V>, commitTs: Time
   const record = compareAndSet(view.decision(txn), { state: 'committed', attempt, commitTs });
   const changes: Change<V>[] = [{ kind: 'decision', txn, record }];
   // An anchor with scanned ranges has prepared first, so its writes are intents.
-  if (found?.kind === 'prepared') changes.push(...resolve<V>(view, txn, record));
+  if (found?.kind === 'prepared') for (const change of resolve<V>(view, txn, record)) changes.push(change);
   else for (const { key, value } of work.writes) changes.push({ kind: 'put-version', key, commitTs, value });
   return { outcome: { kind: 'decided', record }, changes };
 }
@@ -231,7 +231,8 @@ export function decide<V>(
     if (record.state === 'committed' && participants.includes(self)) assertVoted(state, record);
     changes.push({ kind: 'decision', txn, record });
   }
-  if (state.phase === 'prepared') changes.push(...resolve<V>(view, txn, record));
+  // A transaction may have more rows than a call has room for arguments.
+  if (state.phase === 'prepared') for (const change of resolve<V>(view, txn, record)) changes.push(change);
   return { outcome: record, changes };
 }
 

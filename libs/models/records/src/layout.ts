@@ -14,6 +14,7 @@ import {
   collectionPrefix,
   decodeDependents,
   encodeDependents,
+  ENTRY_MARK,
   KEY_BYTES_MAX,
   Namespace,
   PROGRESS_MARK,
@@ -52,7 +53,7 @@ export interface IndexEntry {
 
 export const DEFINITION: Place = '';
 export const RECORDS: Place = 'r';
-export const ENTRIES: Place = 'i';
+export const ENTRIES: Place = ENTRY_MARK;
 /** Maximum number of words of one record in one index. A write that replaces them all must fit into a transaction. */
 const WORDS_MAX = 4_000;
 

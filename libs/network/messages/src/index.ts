@@ -63,12 +63,16 @@ export {
   checkValue,
   CONDITIONAL_BYTES_MAX,
   dependentsOf,
+  hasSurplusRows,
   KEY_BYTES_MAX,
+  ROW_BYTES_MIN,
   SCAN_ROWS_MAX,
   TIMESTAMP_MAX,
+  tooManyRows,
   TRANSACTION_BYTES_MAX,
   TRANSACTION_KEYS_MAX,
   TRANSACTION_RANGES_MAX,
+  TRANSACTION_ROWS_MAX,
   TTL_MS_MAX,
   EXPIRED_VISIBLE_MS,
   VALUE_BYTES_MAX,
@@ -82,7 +86,7 @@ export {
   type RequestDeclaration,
   type TouchedKeys,
 } from './requests/declaration';
-export { type AnswerTo, declarationOf, type RequestOf, STORAGE_REQUESTS, valueBytesOf } from './requests/tables';
+export { type AnswerTo, declarationOf, type RequestOf, STORAGE_REQUESTS, commitBytesOf } from './requests/tables';
 export type { NewestValue, StorageRequest, StorageResponse } from './storage/storage';
 export { SAFE_POINT_SHARD, type GcReport, type GcTarget } from './storage/storage';
 export type { ListRequest, ListResult } from './storage/list';
@@ -123,6 +127,8 @@ export {
   decodeDependents,
   definitionKeyOf,
   encodeDependents,
+  ENTRY_MARK,
+  isCountedKey,
   isDefinitionKey,
   isOrderedKey,
   ORDERED_PREFIX,

@@ -3,7 +3,14 @@ import { ByteReader, SynodError, tooLarge } from '@synod/runtime';
 import type { TxnAttempt, TxnHandle } from '@synod/two-phase-commit';
 import { type ConditionalWrite, type Mutation, mutationBytes } from './rows/mutation';
 import { expires, type Expiry, type Footprint, type ReadRange, type ReadVersion, type Write } from './rows/transaction';
-import { collectionOf, decodeDependents, definitionKeyOf, isOrderedKey } from './rows/ordered-keys';
+import {
+  collectionOf,
+  decodeDependents,
+  definitionKeyOf,
+  isCountedKey,
+  isDefinitionKey,
+  isOrderedKey,
+} from './rows/ordered-keys';
 
 // Limits of the sharded store. A shard rejects larger requests. Clients and coordinators check the limits before they send a request, to
 // report the mistake early.
@@ -13,9 +20,13 @@ export const KEY_BYTES_MAX = 1_024;
 export const VALUE_BYTES_MAX = 1 << 20;
 /** Maximum size of all keys and values in a transaction, in bytes. */
 export const TRANSACTION_BYTES_MAX = 8 << 20;
-/** Maximum number of keys in a transaction. A key that is both read and written counts once. */
+/** Maximum number of keys and records in a transaction. One that is both read and written counts once, and index entries do not count. */
 export const TRANSACTION_KEYS_MAX = 10_000;
-/** Maximum number of ranges that a writing transaction may scan. */
+/** Smallest size that a row of a transaction has in a budget. Tiny rows cost more memory and work than their bytes tell. */
+export const ROW_BYTES_MIN = 64;
+/** Maximum number of keys, records and index entries in a transaction. */
+export const TRANSACTION_ROWS_MAX = TRANSACTION_BYTES_MAX / ROW_BYTES_MIN;
+/** Maximum number of ranges in a commit. A client merges the surplus. */
 export const TRANSACTION_RANGES_MAX = 100;
 /** Maximum number of rows that one scan may request. */
 export const SCAN_ROWS_MAX = 10_000;
@@ -158,12 +169,19 @@ export function checkConditional(mutation: ConditionalWrite, field: string): voi
 /** Enforces the invariants `writers-know-the-definition` and `dependents-expire-together`. */
 function checkOrderedWrites(reads: readonly ReadVersion[], writes: readonly Write[], field: string): void {
   let known: Buffer | undefined;
+  let definitions: Set<string> | undefined;
+  // Most writes concern one collection. For further ones, a search of all reads each would take quadratic time.
+  const isRead = (definition: Buffer): boolean => {
+    if (known === undefined) return reads.some(({ key }) => key.equals(definition));
+    definitions ??= new Set(reads.flatMap(({ key }) => (isDefinitionKey(key) ? key.toString('latin1') : [])));
+    return definitions.has(definition.toString('latin1'));
+  };
   for (const [index, write] of writes.entries()) {
     if (!isOrderedKey(write.key)) continue;
     if (known === undefined || !startsWith(write.key, known)) {
       const definition = definitionKeyOf(write.key);
-      known = definition && reads.find(({ key }) => key.equals(definition))?.key;
-      if (known === undefined) throw reservedKey(write.key, `${field}[${index}].key`);
+      if (definition === undefined || !isRead(definition)) throw reservedKey(write.key, `${field}[${index}].key`);
+      known = definition;
     }
     if (expires(write) && dependentsOf(write) === undefined)
       throw invalid(
@@ -214,7 +232,7 @@ export function checkAttemptNumber(attempt: number, field: string): void {
 
 /**
  * Checks the ids, keys and values of a transaction.
- * @returns the total size of the keys and values, in bytes
+ * @returns the size that it takes of a budget, in bytes
  * @throws {SynodError} `invalid-argument`; the message contains the name of the field
  */
 export function checkTransaction(transaction: Footprint & { readonly attempt: TxnAttempt }): number {
@@ -222,12 +240,7 @@ export function checkTransaction(transaction: Footprint & { readonly attempt: Tx
   checkHandle(attempt.txn);
   checkAttemptNumber(attempt.attempt, 'attempt.attempt');
   checkTimestamp(attempt.priority, 'attempt.priority');
-  let keys = reads.length + writes.length;
-  // Outside these bounds, the overlap cannot change the verdict.
-  if (keys > TRANSACTION_KEYS_MAX && keys <= 2 * TRANSACTION_KEYS_MAX) keys -= countRewritten(transaction);
-  if (keys > TRANSACTION_KEYS_MAX) {
-    throw tooLarge(`reads and writes name ${keys} keys: a transaction has at most ${TRANSACTION_KEYS_MAX}`);
-  }
+  const rowCount = checkRowCount(transaction);
   checkRanges(ranges);
   checkDistinctKeys(reads, 'reads');
   checkDistinctKeys(writes, 'writes');
@@ -245,20 +258,46 @@ export function checkTransaction(transaction: Footprint & { readonly attempt: Tx
   if (bytes > TRANSACTION_BYTES_MAX) {
     throw tooLarge(`reads and writes have ${bytes} bytes: a transaction has at most ${TRANSACTION_BYTES_MAX}`);
   }
-  return bytes;
+  return Math.max(bytes, rowCount * ROW_BYTES_MIN);
 }
 
-/** Returns the number of writes whose key is also read. */
-function countRewritten({ reads, writes }: Footprint): number {
+/** Reports whether a transaction fits only because index entries are no keys, which needs the store feature `uncounted-entries`. */
+export function hasSurplusRows(footprint: Footprint): boolean {
+  const { reads, writes } = footprint;
+  return reads.length + writes.length > TRANSACTION_KEYS_MAX && rowsOf(footprint).length > TRANSACTION_KEYS_MAX;
+}
+
+/** Returns the error for a transaction with `count` rows, which is more than `TRANSACTION_ROWS_MAX`. */
+export function tooManyRows(count: number): SynodError {
+  const limit = `at most ${TRANSACTION_BYTES_MAX} bytes, and each takes ${ROW_BYTES_MIN} or more`;
+  return tooLarge(`the transaction has ${count} keys and index entries: ${limit}; change fewer records at once`);
+}
+
+/** Returns the number of rows of a large transaction, and 0 for a small one, whose bytes tell enough. */
+function checkRowCount(footprint: Footprint): number {
+  const { reads, writes } = footprint;
+  if (reads.length + writes.length <= TRANSACTION_KEYS_MAX) return 0;
+  const longer = Math.max(reads.length, writes.length);
+  if (longer > TRANSACTION_ROWS_MAX) throw tooManyRows(longer);
+  const rows = rowsOf(footprint);
+  const keyCount = rows.filter(isCountedKey).length;
+  if (keyCount > TRANSACTION_KEYS_MAX)
+    throw tooLarge(`reads and writes name ${keyCount} keys: a transaction has at most ${TRANSACTION_KEYS_MAX}`);
+  if (rows.length > TRANSACTION_ROWS_MAX) throw tooManyRows(rows.length);
+  return rows.length;
+}
+
+/** Returns the keys of all reads and writes. A key that is both read and written appears once. */
+function rowsOf({ reads, writes }: Footprint): Buffer[] {
   const read = new Set(reads.map(({ key }) => key.toString('latin1')));
-  return writes.filter(({ key }) => read.has(key.toString('latin1'))).length;
+  return [...reads, ...writes.filter(({ key }) => !read.has(key.toString('latin1')))].map(({ key }) => key);
 }
 
 function checkRanges(ranges: readonly ReadRange[]): void {
   if (ranges.length > TRANSACTION_RANGES_MAX) {
-    const advice = 'read by key or with findOne, or use fewer and wider ones';
+    const rule = `a commit has at most ${TRANSACTION_RANGES_MAX}, and ranges merge only within one collection, queue or readable prefix`;
     throw tooLarge(
-      `the transaction has ${ranges.length} queries and lists: one that writes has at most ${TRANSACTION_RANGES_MAX}; ${advice}`,
+      `the transaction has ${ranges.length} separate ranges: ${rule}; read by key, or use several transactions`,
     );
   }
   // The bound right after the longest key has one more byte than that key.

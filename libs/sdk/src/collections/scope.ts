@@ -1,10 +1,10 @@
 import type { Row } from '@synod/messages';
 import type { Edit, Fields, Replacement, RowView } from '@synod/records';
-import { type Call, SynodError, UNLIMITED } from '@synod/runtime';
+import { type Call, SynodError, UNLIMITED, waitFor } from '@synod/runtime';
 import { LateView, readNewest, SnapshotView, TransactionRows } from '@synod/store-client';
 import type { ReadOptions } from '../api/transactions';
 import { OpenTransaction } from '../store/transactions';
-import { type Context, hasKind, warnOnce } from './context';
+import { type Context, hasKind } from './context';
 import { type Increment, incrementAlone } from './writes/increment';
 import { type Insert, insertTogether, newestRow, writeAlone } from './writes/single-write';
 
@@ -28,7 +28,7 @@ export interface Scope {
 
 export interface TransactionScope extends Scope {
   /** Edits different records, all or none. */
-  editAll(edits: readonly Edit[]): Promise<(Replacement | undefined)[]>;
+  editAll(edits: readonly Edit[], call: Call): Promise<(Replacement | undefined)[]>;
 }
 
 export function ownScope(context: Context): Scope {
@@ -67,7 +67,7 @@ export function ownScope(context: Context): Scope {
 }
 
 export function transactionScope(context: Context, tx: unknown): TransactionScope {
-  const { layout, store, calls, reader } = context;
+  const { layout, store, calls, reader, waits } = context;
   if (!(tx instanceof OpenTransaction) || tx.calls !== calls)
     throw layout.error(
       'invalid-argument',
@@ -75,10 +75,13 @@ export function transactionScope(context: Context, tx: unknown): TransactionScop
     );
   const { buffered } = tx;
   const rows = new TransactionRows(context, buffered);
-  const warnIfTimed = ({ timeoutUs }: Call): void => {
-    if (timeoutUs < Infinity)
-      warnOnce(context, 'timeoutMs is ignored after in(tx); pass it to the transaction or snapshot');
-  };
+  const rowsWithin = (nextCall: () => Call): TransactionRows =>
+    new TransactionRows(context, buffered, (reading) =>
+      waitFor(waits, nextCall(), reading, 'a read of the transaction'),
+    );
+  const rowsFor = (call: Call): TransactionRows => (call === UNLIMITED ? rows : rowsWithin(() => call));
+  const snapshotCall = ({ deadlineUs, timeoutUs }: Call): Call =>
+    deadlineUs < buffered.call.deadlineUs ? { ...buffered.call, deadlineUs, timeoutUs } : buffered.call;
   return {
     // The count makes a transaction fail whose function has not awaited the call.
     async run(work) {
@@ -100,37 +103,35 @@ export function transactionScope(context: Context, tx: unknown): TransactionScop
       }
     },
     async get(key, call, options) {
-      warnIfTimed(call);
-      return (await rows.read([key], options))[0];
+      return (await rowsFor(call).read([key], options))[0];
     },
     getMany(keys, call, options) {
-      warnIfTimed(call);
-      return rows.read(keys, options);
+      return rowsFor(call).read(keys, options);
     },
     insertMany(edits, call) {
-      warnIfTimed(call);
-      return rows.editAll(edits);
+      return rowsFor(call).editAll(edits);
     },
     async increment(increment, call) {
       return (await this.edit(increment, call))?.draft?.record as Fields;
     },
     edit(edit, call) {
-      warnIfTimed(call);
-      return rows.edit(edit);
+      return rowsFor(call).edit(edit);
     },
     async query(nextCall, read) {
       return read((await this.open(nextCall)).view);
     },
     open(nextCall) {
-      warnIfTimed(nextCall());
+      const isLimited = nextCall() !== UNLIMITED;
       return Promise.resolve({
-        view: buffered.isReadOnly ? new SnapshotView(store.reader, buffered.readTs, () => buffered.call) : rows.view(),
+        view: buffered.isReadOnly
+          ? new SnapshotView(store.reader, buffered.readTs, () => snapshotCall(nextCall()))
+          : (isLimited ? rowsWithin(nextCall) : rows).view(),
       });
     },
     beside(other, _view, read) {
       const scope = transactionScope(other, tx);
       return scope.run(() => scope.query(() => UNLIMITED, read));
     },
-    editAll: (edits) => rows.editAll(edits),
+    editAll: (edits, call) => rowsFor(call).editAll(edits),
   };
 }

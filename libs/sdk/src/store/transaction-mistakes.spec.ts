@@ -137,10 +137,23 @@ it(
 );
 
 it(
-  'a time limit for one call in a transaction gets a warning',
+  'a call in a transaction ends at its own time limit, and has written nothing',
   inMemory(async (client) => {
     const things = await client.things();
-    await client.synod.transaction((tx) => things.in(tx).put(KEY, { timeoutMs: 5 } as object));
-    expect(client.warnings).toEqual([expect.stringContaining('timeoutMs is ignored')]);
+    const late = { kind: 'unavailable', message: expect.stringContaining('5 ms') as string };
+    await client.synod.transaction(async (tx) => {
+      const end = client.beginOutage();
+      await expect(things.in(tx).put(KEY, { timeoutMs: 5 } as object)).rejects.toMatchObject(late);
+      await expect(
+        things
+          .in(tx)
+          .find({})
+          .count({ timeoutMs: 5 } as object),
+      ).rejects.toMatchObject(late);
+      end();
+      await things.in(tx).put({ id: 'in time' }, { timeoutMs: 5_000 } as object);
+    });
+    expect(await things.find({}).toArray()).toEqual([{ id: 'in time' }]);
+    expect(client.warnings).toEqual([]);
   }),
 );

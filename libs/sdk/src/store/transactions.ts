@@ -204,7 +204,8 @@ export class OpenTransaction implements StoreTransaction {
     ending: Ending,
   ): ReturnType<RowSource['pages']> {
     // Every page shows the same writes. Otherwise a loop would see its own writes only beyond the end of a page.
-    const own = this.buffered.writes().filter(({ key }) => !this.prefix.hides(key));
+    const all = this.buffered.ownWrites();
+    const own = { within: (read: ScanRange) => all.within(read).filter(({ key }) => !this.prefix.hides(key)) };
     for (let next: RangeOptions = { start: range.start, end: range.end, ...paging }; ;) {
       this.reading++;
       const { rows, after } = await ending.race(this.buffered.scan(next, own)).finally(() => this.reading--);

@@ -34,6 +34,8 @@ export class TransactionRows {
   constructor(
     private readonly context: OpenCollection,
     private readonly tx: BufferedTransaction,
+    /** Waits for a read within the limits of one call. An edit reads before it writes, so one that is cut off has written nothing. */
+    private readonly wait = <T>(reading: Promise<T>): Promise<T> => reading,
   ) {
     this.log = logs.get(tx) ?? { count: 0, lastEdit: new Map<string, number>() };
     logs.set(tx, this.log);
@@ -41,7 +43,7 @@ export class TransactionRows {
 
   async read(keys: readonly Buffer[], options?: ReadOptions): Promise<(Row | undefined)[]> {
     try {
-      return await readInParts(keys, (part) => allEnded(part.map((key) => this.tx.getRow(key, options))));
+      return await this.wait(readInParts(keys, (part) => allEnded(part.map((key) => this.tx.getRow(key, options)))));
     } catch (error) {
       throw this.named(error);
     }
@@ -49,11 +51,11 @@ export class TransactionRows {
 
   /** Returns a view whose scans show the writes so far. A loop that moves records ahead in an index therefore meets each once. */
   view(): RowView {
-    const own = this.tx.writes();
+    const own = this.tx.ownWrites();
     return {
       isWritable: true,
       read: (keys) => this.read(keys),
-      scan: (range, limit) => this.tx.scan({ ...range, limit }, own),
+      scan: (range, limit) => this.wait(this.tx.scan({ ...range, limit }, own)),
     };
   }
 

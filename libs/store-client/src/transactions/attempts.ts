@@ -1,5 +1,5 @@
 import { invariant } from '@synod/invariant';
-import { checkTransaction, type Footprint } from '@synod/messages';
+import { checkTransaction, type Footprint, hasSurplusRows, TRANSACTION_RANGES_MAX } from '@synod/messages';
 import { rowText } from '@synod/records';
 import { divide, type SnapshotHold } from '@synod/routing';
 import {
@@ -16,6 +16,7 @@ import type { Timestamp, TxnAttempt, TxnHandle } from '@synod/two-phase-commit';
 import { type Abort, afterAbort, isLastRun, type NextAttempt } from './after-abort';
 import type { AttemptOutcome } from './committer';
 import { newHandle } from './handle';
+import { checkRowsSupported, scanRights } from './large-commit';
 import { commitAtAnchor } from './one-shard-commit';
 import { OutcomeUnknownError } from './outcome-unknown-error';
 import { awaitDeletion, checkNotOutdated, OutdatedRun } from './outdated-run';
@@ -110,7 +111,7 @@ export class Attempts<T> {
   }
 
   /**
-   * Runs the function once.
+   * Runs the function once, and makes its footprint fit a commit.
    * @throws {OutdatedRun} in place of the function's result or error, if it needs a newer snapshot
    */
   private async runFunction(): Promise<Run<T>> {
@@ -132,7 +133,11 @@ export class Attempts<T> {
     transaction.end();
     if (direct !== undefined) checkNotOutdated(transaction, this.hold.ts);
     if (run === undefined) throw failure;
-    return run;
+    const { ranges, writes } = run.footprint;
+    if (hasSurplusRows(run.footprint) && writes.length > 0) await checkRowsSupported(router, { call: this.time.limit });
+    if (ranges.length <= TRANSACTION_RANGES_MAX || writes.length === 0) return run;
+    transaction.mergeRanges(await scanRights(this.parts, ranges, this.time.limit));
+    return { ...run, footprint: transaction.footprint() };
   }
 
   private open(readTs: Timestamp): BufferedTransaction {

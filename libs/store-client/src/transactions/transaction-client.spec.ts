@@ -301,13 +301,32 @@ describe('a scan in a transaction', () => {
     expect(listed).toHaveLength(count);
   });
 
-  it('is limited to 100 ranges if the transaction writes', async () => {
-    const { time, client } = withoutCoordinators();
-    const work = client.transaction(async (txn) => {
-      await Promise.all(Array.from({ length: 101 }, (_, index) => txn.scan({ prefix: `{t}${index}/` })));
-      txn.put('a', '1');
-    });
-    await expect(time.until(work)).rejects.toThrow('has 101 queries and lists: one that writes has at most 100');
+  it("beyond the 100th merges with a neighbour, within the user's rights", async () => {
+    const { cluster, time, client } = withoutCoordinators();
+    const { routing, timestamps, holds, reader } = client;
+    const tenants = Array.from({ length: 101 }, (_, index) => `{t}tenant-${index}/`);
+    const committed = (granted: readonly string[], prefixes: readonly string[]): Promise<string[]> => {
+      let starts: string[] = [];
+      const send: typeof client.router.send = (request, options) => {
+        const readablePrefixes = granted.map((prefix) => Buffer.from(prefix));
+        if (request.kind === 'identify')
+          return Promise.resolve({ kind: 'identity', user: 'ada', readablePrefixes } as never);
+        if ('ranges' in request) starts = request.ranges.map(({ start }) => String(start));
+        return client.router.send(request, options);
+      };
+      const router = Object.create(client.router, { send: { value: send } }) as typeof client.router;
+      const parts = { routing, router, timestamps, holds, reader, committer: undefined as never };
+      const secure = new TransactionClient({ ...cluster.ports('c:1'), tokens: {} as never }, parts);
+      const running = secure.run(async (txn) => {
+        await Promise.all(prefixes.map((prefix) => txn.scan({ prefix })));
+        txn.put('{t}a', '1');
+      });
+      return time.until(running).then(() => starts);
+    };
+    const some = tenants.slice(0, 99);
+    const starts = await committed([...some, '{t}x'], [...some, '{t}xa', '{t}xz']);
+    expect(starts.sort()).toEqual([...some, '{t}xa'].sort());
+    await expect(committed(tenants, tenants)).rejects.toThrow('has 101 separate ranges');
   });
 });
 

@@ -9,15 +9,17 @@ import {
   expires,
   type Expiry,
   type Footprint,
-  isOrderedKey,
-  isWithinOneTag,
+  isCountedKey,
   type ReadRange,
   type ReadVersion,
   type Row,
+  ROW_BYTES_MIN,
   type ScanRange,
+  tooManyRows,
   TRANSACTION_BYTES_MAX,
   TRANSACTION_KEYS_MAX,
   TRANSACTION_RANGES_MAX,
+  TRANSACTION_ROWS_MAX,
   TTL_MS_MAX,
   type Write,
 } from '@synod/messages';
@@ -34,6 +36,8 @@ import {
 } from '@synod/routing';
 import { type Call, compareBytes, successor, SynodError, tooLarge, UNLIMITED } from '@synod/runtime';
 import type { Timestamp } from '@synod/two-phase-commit';
+import { OwnWrites } from './own-writes';
+import { joinedRange, type MayScan, mergedRanges } from './read-ranges';
 import type { SnapshotReader } from './snapshot-reader';
 import type { TransactionClaims } from './transaction-claims';
 
@@ -54,6 +58,12 @@ export interface TransactionPage {
 export interface ReadOptions {
   /** Whether to wait for a turn at the key before reading it. */
   readonly lock?: boolean | undefined;
+}
+
+/** Keys that travel in one read, and their values. */
+interface Round {
+  readonly keys: Buffer[];
+  readonly values: Promise<VersionedValue[]>;
 }
 
 /** Maximum number of tries to move the snapshot, which concurrent reads can prevent. */
@@ -86,17 +96,20 @@ export class BufferedTransaction implements Transaction {
   private readonly seen = new Map<string, Promise<VersionedValue>>();
   private readonly versions = new Map<string, ReadVersion>();
   private readonly buffered = new Map<string, Write>();
+  /** Result of `ownWrites` until the next write. */
+  private own: OwnWrites | undefined;
   private bytes = 0;
-  /** Number of distinct keys that were read or written. */
+  /** Number of distinct rows that were read or written, and of those among them that count as keys. */
+  private rowCount = 0;
   private keyCount = 0;
-  private readonly ranges: ReadRange[] = [];
+  private ranges: ReadRange[] = [];
   /** Reads that were requested together and have not been sent yet. */
-  private round: { readonly keys: Buffer[]; readonly values: Promise<VersionedValue[]> } | undefined;
+  private round: Round | undefined;
   private ended = false;
   /** Whether the function has used a collection or an index that is newer than the snapshot. It then runs again. */
   needsNewerDefinition = false;
-  /** Ranges that the scans have asked for. */
-  readonly scanned: ScanRange[] = [];
+  /** Ranges that the scans have asked for, or that they were merged into. */
+  scanned: ScanRange[] = [];
   /** Keys that the transaction has read after their deadline. */
   private readonly expired: { readonly key: Buffer; readonly deadline: Timestamp }[] = [];
   /** Keys that were claimed when they were read. */
@@ -106,8 +119,8 @@ export class BufferedTransaction implements Transaction {
   private lastLock: Promise<unknown> | undefined;
   private fetches = 0;
   private readBytes = 0;
-  /** Called with the size of all values read so far, before new ones are kept. If it throws, their reads fail. */
-  admitReads: ((bytes: number) => void) | undefined;
+  /** Called with the size of all values read so far, and of the rows of a large transaction. If it throws, the read or write fails. */
+  admitBytes: ((bytes: number) => void) | undefined;
 
   constructor(
     private readonly reader: Pick<SnapshotReader, 'read' | 'scan'>,
@@ -125,9 +138,9 @@ export class BufferedTransaction implements Transaction {
     return this.claims === undefined;
   }
 
-  /** Size of the buffered writes, and number of keys in use. */
-  get size(): { readonly writtenBytes: number; readonly keyCount: number } {
-    return { writtenBytes: this.bytes, keyCount: this.keyCount };
+  /** Size of the buffered writes, and number of rows in use. */
+  get size(): { readonly writtenBytes: number; readonly rowCount: number } {
+    return { writtenBytes: this.bytes, rowCount: this.rowCount };
   }
 
   get call(): Call {
@@ -157,8 +170,8 @@ export class BufferedTransaction implements Transaction {
     return Promise.all(keys.map((key) => this.get(key, options)));
   }
 
-  /** @param own writes that the page shows. Pass the same `writes()` for all pages of an iteration. */
-  async scan(options: RangeOptions, own = this.writes()): Promise<TransactionPage> {
+  /** @param own writes that the page shows. Pass the same `ownWrites()` for all pages of an iteration. */
+  async scan(options: RangeOptions, own: Pick<OwnWrites, 'within'> = this.ownWrites()): Promise<TransactionPage> {
     this.checkOpen();
     const { readTs } = this;
     const range = rangeOf(options);
@@ -178,7 +191,7 @@ export class BufferedTransaction implements Transaction {
       after === undefined ? range : reverse ? { ...range, start: after } : { ...range, end: successor(after) };
     this.addRange({ ...bounded(read), readTs });
     const merged = new Map<string, TransactionRow | undefined>(stored.map((row) => [name(row.key), row]));
-    for (const write of own.filter(({ key }) => contains(read, key))) {
+    for (const write of own.within(read)) {
       const before = merged.get(name(write.key));
       merged.set(name(write.key), this.rowAfter(write, keysOnly ? before && { deadline: before.deadline } : before));
     }
@@ -222,6 +235,11 @@ export class BufferedTransaction implements Transaction {
     return [...this.buffered.values()];
   }
 
+  /** Returns the writes so far, for scans. */
+  ownWrites(): OwnWrites {
+    return (this.own ??= new OwnWrites(this.writes()));
+  }
+
   /** Makes all further reads and writes fail. */
   end(): void {
     this.ended = true;
@@ -233,13 +251,24 @@ export class BufferedTransaction implements Transaction {
     return { reads: [...this.versions.values()], ranges: [...this.ranges], writes };
   }
 
+  /** Merges the ranges that a commit has no room for. The function must have ended. */
+  mergeRanges(mayScan: MayScan): void {
+    const merged = mergedRanges(this.ranges, mayScan);
+    const isCovered = ({ start, end }: ScanRange): boolean =>
+      merged.some((range) => contains(range, start) && end.compare(range.end) <= 0);
+    this.ranges = merged;
+    // The turn after a conflict must cover the closed gaps, or their writers could starve the transaction.
+    if (merged.length <= TRANSACTION_RANGES_MAX)
+      this.scanned = [...merged, ...this.scanned.filter((range) => !isCovered(range))];
+  }
+
   private noteDeadline(key: Buffer, deadline: Timestamp | undefined): void {
     if (deadline !== undefined && deadline <= this.readTs && !this.isReadOnly) this.expired.push({ key, deadline });
   }
 
-  /** Records a page that was read. The pages of one iteration become one range, so their number has no limit. */
+  /** Records a page that was read. The pages of one iteration become one range. */
   private addRange(page: ReadRange): void {
-    // With more ranges the transaction can only read. A search among thousands, as for a large feed, would take quadratic time.
+    // A search among thousands, as for a large feed, would take quadratic time. The commit merges those.
     const searched = this.ranges.length > TRANSACTION_RANGES_MAX ? [] : this.ranges;
     const index = searched.findLastIndex(({ start, end }) => end.equals(page.start) || start.equals(page.end));
     const known = this.ranges[index];
@@ -258,9 +287,9 @@ export class BufferedTransaction implements Transaction {
 
   /** Reads a key from its shard. Reads that the caller starts together are batched into one request per shard. */
   private fetch(key: Buffer, text: string): Promise<VersionedValue> {
-    this.countKey(text);
+    this.countRow(key, text);
     this.fetches++;
-    this.round ??= { keys: [], values: Promise.resolve().then(() => this.sendRound()) };
+    if (this.round === undefined || this.round.keys.length === TRANSACTION_KEYS_MAX) this.round = this.newRound();
     const index = this.round.keys.push(key) - 1;
     const value = this.round.values.then(
       (values) => {
@@ -272,7 +301,7 @@ export class BufferedTransaction implements Transaction {
       },
       (error: unknown) => {
         this.seen.delete(text); // The caller may ask for the key again.
-        if (!this.buffered.has(text)) this.keyCount--;
+        if (!this.buffered.has(text)) this.forgetRow(key);
         throw error;
       },
     );
@@ -307,6 +336,7 @@ export class BufferedTransaction implements Transaction {
       await Promise.allSettled(this.seen.values());
       const earlier = [...this.versions.values()];
       const keys = earlier.map(({ key }) => key);
+      if (keys.length > TRANSACTION_KEYS_MAX) return;
       const later = keys.length === 0 ? [] : await this.reader.read(keys, ts, this.limits);
       if (earlier.some(({ version }, index) => later[index]?.version !== version)) return;
       if (fetches !== this.fetches || this.scanned.length > 0 || this.ended) continue;
@@ -315,15 +345,19 @@ export class BufferedTransaction implements Transaction {
     }
   }
 
-  private sendRound(): Promise<VersionedValue[]> {
-    const keys = this.round?.keys ?? [];
-    this.round = undefined;
-    return this.reader.read(keys, this.readTs, this.limits, this.admitReads && ((values) => this.admit(values)));
+  private newRound(): Round {
+    const keys: Buffer[] = [];
+    const send = (): Promise<VersionedValue[]> => {
+      if (this.round?.keys === keys) this.round = undefined;
+      return this.reader.read(keys, this.readTs, this.limits, this.admitBytes && ((values) => this.admit(values)));
+    };
+    return { keys, values: Promise.resolve().then(send) };
   }
 
+  /** Asks for the memory of the rows so far, and of values that are about to be kept. */
   private admit(values: readonly VersionedValue[]): void {
     const bytes = values.reduce((sum, { value }) => sum + (value?.length ?? 0), this.readBytes);
-    this.admitReads?.(bytes);
+    this.admitBytes?.(bytes + Math.max(0, this.rowCount - TRANSACTION_KEYS_MAX) * ROW_BYTES_MIN);
     this.readBytes = bytes;
   }
 
@@ -347,42 +381,45 @@ export class BufferedTransaction implements Transaction {
     if (bytes > TRANSACTION_BYTES_MAX) {
       throw tooLarge(`the transaction writes ${bytes} bytes: at most ${TRANSACTION_BYTES_MAX}`);
     }
-    this.countKey(text);
+    this.countRow(write.key, text);
     this.bytes = bytes;
     this.buffered.set(text, write);
+    this.own = undefined;
   }
 
   /** Buffers writes of different keys: all of them, or none if one is refused. */
   writeAll(writes: readonly Write[]): void {
-    const { bytes, keyCount } = this;
+    const { bytes, keyCount, rowCount } = this;
     const replaced = writes.map(({ key }) => this.buffered.get(name(key)));
     try {
       for (const write of writes) this.write(write);
+      if (this.rowCount > TRANSACTION_KEYS_MAX) this.admit([]);
     } catch (error) {
       for (const { key } of writes) this.buffered.delete(name(key));
       for (const write of replaced) if (write !== undefined) this.buffered.set(name(write.key), write);
-      [this.bytes, this.keyCount] = [bytes, keyCount];
+      this.bytes = bytes;
+      this.keyCount = keyCount;
+      this.rowCount = rowCount;
       throw error;
     }
   }
 
-  private countKey(text: string): void {
+  private countRow(key: Buffer, text: string): void {
     if (this.seen.has(text) || this.buffered.has(text)) return;
-    const count = this.keyCount + 1;
-    if (count > TRANSACTION_KEYS_MAX)
-      throw tooLarge(`the transaction uses ${count} keys: at most ${TRANSACTION_KEYS_MAX}`);
-    this.keyCount = count;
+    const keyCount = this.keyCount + Number(isCountedKey(key));
+    if (keyCount > TRANSACTION_KEYS_MAX) {
+      const advice = 'use several transactions';
+      throw tooLarge(`the transaction uses ${keyCount} keys and records: at most ${TRANSACTION_KEYS_MAX}; ${advice}`);
+    }
+    if (this.rowCount === TRANSACTION_ROWS_MAX) throw tooManyRows(this.rowCount + 1);
+    this.keyCount = keyCount;
+    this.rowCount++;
   }
-}
 
-/** Returns the union of two adjacent ranges; undefined if it would lie in other shards than they do. */
-function joinedRange(a: ReadRange, b: ReadRange): ReadRange | undefined {
-  const [low, high] = a.end.equals(b.start) ? [a, b] : [b, a];
-  const joined = { ...low, end: high.end };
-  const fits = (part: ReadRange): boolean =>
-    part.start.compare(part.end) < 0 && isOrderedKey(part.start) === isOrderedKey(joined.start);
-  const widens = isWithinOneTag(low) && isWithinOneTag(high) && !isWithinOneTag(joined);
-  return fits(low) && fits(high) && !widens ? joined : undefined;
+  private forgetRow(key: Buffer): void {
+    this.keyCount -= Number(isCountedKey(key));
+    this.rowCount--;
+  }
 }
 
 /** Converts a key into a string with one character for each byte. Different keys have different strings. */

@@ -10,6 +10,30 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     replace: ';',
   },
   {
+    name: 'merged-range-loses-its-end',
+    area: 'store',
+    breaks: 'A merged range covers all ranges that it replaces.',
+    file: 'libs/store-client/src/transactions/read-ranges.ts',
+    find: 'else if (last.end.compare(next.end) < 0) joined',
+    replace: 'else joined',
+    test: {
+      file: 'libs/store-client/src/transactions/read-ranges.spec.ts',
+      title: 'merged ranges fit a commit, cover all that was read, and need no further right',
+    },
+  },
+  {
+    name: 'merged-range-exceeds-a-right',
+    area: 'store',
+    breaks: 'Ranges merge only within a prefix that their user may read.',
+    file: 'libs/store-client/src/transactions/read-ranges.ts',
+    find: '!mayScan(union)',
+    replace: 'false',
+    test: {
+      file: 'libs/store-client/src/transactions/read-ranges.spec.ts',
+      title: 'merged ranges fit a commit, cover all that was read, and need no further right',
+    },
+  },
+  {
     name: 'range-not-validated',
     area: 'store',
     breaks: 'A transaction commits only if its scanned ranges still have the same rows.',

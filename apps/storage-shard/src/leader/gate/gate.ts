@@ -229,10 +229,10 @@ export class Gate {
   private placeOf({ attempt, reads, writes, ranges = [] }: Work<Update>): Place {
     const keys = [...reads, ...writes].map(({ key }) => key);
     // Every writer of a collection reads its definition. If they did not share it, one blocked transaction would hold up all others.
-    const changed = writes.map(({ key }) => key).filter(isDefinition);
-    const shared = keys.filter((key) => isDefinition(key) && !changed.includes(key));
+    const changed = new Set(writes.map(({ key }) => key).filter(isDefinition));
+    const shared = keys.filter((key) => isDefinition(key) && !changed.has(key));
     const scanned = ranges.flatMap((range) => this.waits.queuedKeys().filter((key) => covers(range, key)));
-    const priority = changed.length > 0 ? attempt.priority - CHANGE_HEAD_START : attempt.priority;
+    const priority = changed.size > 0 ? attempt.priority - CHANGE_HEAD_START : attempt.priority;
     return { priority, keys: keys.concat(scanned), shared };
   }
 

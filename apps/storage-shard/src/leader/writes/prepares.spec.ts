@@ -1,4 +1,5 @@
 import { collectionPrefix, type StorageRequest } from '@synod/messages';
+import { tooLarge } from '@synod/runtime';
 import {
   aborted,
   committed,
@@ -235,5 +236,26 @@ describe('a faulty client', () => {
 
   it('cannot lock keys for an anchor that does not exist', async () => {
     await expect(prepare({ txn: 't', anchor: 2, writes })).rejects.toMatchObject(INVALID);
+  });
+});
+
+describe('a transaction with more index entries than it may have keys', () => {
+  const prefix = collectionPrefix('posts').toString();
+  const withRows = (mark: string, count: number): StorageRequest => {
+    const rows = Array.from({ length: count }, (_, at) => [`${prefix}${mark}${at}`, '']);
+    return onePhaseOf(0, { txn: 't', reads: { [prefix]: 0n }, writes: Object.fromEntries(rows) as never });
+  };
+
+  it('commits only after the upgrade is finalized', async () => {
+    const { checkRowsSupported } = bench;
+    bench.checkRowsSupported = () => Promise.reject(tooLarge('planted'));
+    await expect(bench.ask(withRows('i', 10_001))).rejects.toMatchObject({ details: { reason: 'too-large' } });
+    bench.checkRowsSupported = checkRowsSupported;
+    expect(await bench.ask(withRows('i', 10_001))).toMatchObject(COMMITTED);
+  });
+
+  it('is still limited in its records and in its bytes', async () => {
+    await expect(bench.ask(withRows('r', 10_001))).rejects.toThrow('name 10001 keys');
+    await expect(bench.ask(withRows('i', 131_073))).rejects.toThrow('each takes 64 or more');
   });
 });

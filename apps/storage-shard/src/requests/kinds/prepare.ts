@@ -1,4 +1,4 @@
-import { checkTransaction, type AnswerTo } from '@synod/messages';
+import { checkTransaction, hasSurplusRows, type AnswerTo } from '@synod/messages';
 import { SynodError } from '@synod/runtime';
 import type { ShardId } from '@synod/two-phase-commit';
 import type { RequestHost } from '../../leader/shard-host';
@@ -72,6 +72,8 @@ async function vote(
   otherShards?: readonly ShardId[],
 ): Promise<AnswerTo<Vote>> {
   const { txn, priority } = request.attempt;
+  // The log also reaches the replicas of the previous release.
+  if (hasSurplusRows(request)) await parts.checkRowsSupported();
   if (gc.mayBeFromFuture(txn)) await gc.checkNotFromFuture(txn);
   const { row } = stateMachine.ownership;
   // Invariant `repeats-keep-their-outcome`: this may be a repeat of a commit that the parent has applied. Without the parent's record,

@@ -16,6 +16,7 @@ export const identify: NodeRequest<'identify'> = {
     kind: 'identity',
     user: permit.user?.name,
     collectionPrefixes: permit.user?.rights.collectionPrefixes() ?? [],
+    readablePrefixes: permit.user?.rights.readablePrefixes() ?? [],
   }),
 };
 

@@ -47,7 +47,7 @@ interface PrefixList {
 const ROWS_MAX = { firstPage: 128, page: 1_000, round: 4_000 } as const;
 /** Entries of a prefix that are read for each candidate, and their limits for a walk. Beyond these, only the filter tests the prefix. */
 const PREFIX = { rowsPerCandidate: 16, rowsMax: 20_000, bytesMax: 2 << 20 } as const;
-/** Number of scans after which a transaction stays with the rarest term so far, because it may read only 100 ranges. */
+/** Number of scans after which a transaction stays with the rarest term so far, because surplus ranges widen its conflicts. */
 const TRANSACTION_SCANS = 16;
 
 /** Reads the ranges of word indexes for one walk. */

@@ -1,7 +1,7 @@
 import { fromWireByMember, requestCodec, responseCodec, toWireByKind } from './exchange';
 import { messageCodec } from '../protobuf/message-codec';
 import type { DeclaredProtocol } from '../requests/declaration';
-import { COORDINATOR_REQUESTS, valueBytesOf } from '../requests/tables';
+import { COORDINATOR_REQUESTS, commitBytesOf } from '../requests/tables';
 import type { txnV1 } from '../gen/types';
 import type { CoordinatorRequest, CoordinatorResponse } from '../requests/coordinator';
 import { withFastPath } from '../protobuf/fast-path';
@@ -34,7 +34,7 @@ export function generalCoordinatorProtocol(): CoordinatorProtocol {
     name: '/synod.txn.v1.TransactionCoordinator/Exchange',
     requests: COORDINATOR_REQUESTS,
     cancellation,
-    deferrableBytes: (request) => (request.kind === 'commit' ? valueBytesOf(request) : 0),
+    deferrableBytes: (request) => (request.kind === 'commit' ? commitBytesOf(request) : 0),
     up: requestCodec(messageCodec('synod.txn.v1.ExchangeRequest'), requestToWire, requestFromWire, cancellation),
     down: responseCodec(messageCodec('synod.txn.v1.ExchangeResponse'), responseToWire, responseFromWire),
   };

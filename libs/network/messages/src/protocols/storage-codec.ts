@@ -1,7 +1,7 @@
 import { fromWireByMember, requestCodec, responseCodec, toWireByKind } from './exchange';
 import { messageCodec } from '../protobuf/message-codec';
 import type { DeclaredProtocol } from '../requests/declaration';
-import { STORAGE_REQUESTS, valueBytesOf } from '../requests/tables';
+import { STORAGE_REQUESTS, commitBytesOf } from '../requests/tables';
 import type { storageV1 } from '../gen/types';
 import type { Numbered } from '@synod/runtime';
 import { claimFromWire, claimToWire } from '../storage/claim';
@@ -57,7 +57,7 @@ export function generalStorageProtocol(): StorageProtocol {
 /** Leaves out the votes of a transaction over several shards, because its other shards hold their locks meanwhile. */
 function deferrableBytes(request: StorageRequest): number {
   if (request.kind === 'mutate') return STORAGE_REQUESTS.mutate.writtenBytes(request);
-  return request.kind === 'commit-one-phase' && request.alone ? valueBytesOf(request) : 0;
+  return request.kind === 'commit-one-phase' && request.alone ? commitBytesOf(request) : 0;
 }
 
 function epochsToWire(request: Numbered<StorageRequest>): storageV1.Request {
@@ -267,8 +267,11 @@ const responseToWire = toWireByKind<StorageResponse, storageV1.Response>({
       cutoverTs: wireInt64(cutoverTs ?? 0n),
     },
   }),
-  identity: ({ user, collectionPrefixes }) => ({
-    identity: user === undefined ? {} : { user, collectionPrefixes: [...(collectionPrefixes ?? [])] },
+  identity: ({ user, collectionPrefixes = [], readablePrefixes = [] }) => ({
+    identity:
+      user === undefined
+        ? {}
+        : { user, collectionPrefixes: [...collectionPrefixes], readablePrefixes: [...readablePrefixes] },
   }),
   incremented: ({ firstTs, results }) => ({
     incremented: {
@@ -321,7 +324,12 @@ const responseFromWire = fromWireByMember<storageV1.Response__Output, StorageRes
     idle,
     cutoverTs: BigInt(cutoverTs) || undefined,
   }),
-  identity: ({ user, collectionPrefixes }) => ({ kind: 'identity', user, collectionPrefixes }),
+  identity: ({ user, collectionPrefixes, readablePrefixes }) => ({
+    kind: 'identity',
+    user,
+    collectionPrefixes,
+    readablePrefixes,
+  }),
   incremented: ({ firstTs, results }) => ({
     kind: 'incremented',
     firstTs: BigInt(firstTs),

@@ -26,9 +26,9 @@ const BY_WATCHED_KEYS: TouchedKeys<{ readonly keys: WatchedKeys }> = {
   scans: ({ keys }) => (keys.isPrefix ? [watchedRange(keys)] : []),
 };
 
-/** Returns the size of the values that a transaction writes. */
-export function valueBytesOf({ writes }: Footprint): number {
-  return writes.reduce((sum, { value }) => sum + (value?.length ?? 0), 0);
+/** Returns the size of the keys and values that a transaction writes. Index entries have most of their bytes in the key. */
+export function commitBytesOf({ writes }: Footprint): number {
+  return writes.reduce((sum, { key, value }) => sum + key.length + (value?.length ?? 0), 0);
 }
 
 const VOTE: Omit<RequestDeclaration<Footprint, StorageResponse>, 'answers'> & WithKeys = {
@@ -38,7 +38,7 @@ const VOTE: Omit<RequestDeclaration<Footprint, StorageResponse>, 'answers'> & Wi
     scans: ({ ranges }) => ranges,
     writes: ({ writes }) => writes,
   },
-  writtenBytes: valueBytesOf,
+  writtenBytes: commitBytesOf,
 };
 
 export const STORAGE_REQUESTS = {

@@ -9,6 +9,8 @@ import { ByteReader, ByteWriter, SynodError } from '@synod/runtime';
 export const ORDERED_PREFIX = '\0synod/c/';
 /** First character, after the prefix, of a row with the progress of a bulk change. */
 export const PROGRESS_MARK = 'p';
+/** First character, after the prefix, of an index entry. */
+export const ENTRY_MARK = 'i';
 const SLASH = 0x2f;
 
 export function isOrderedKey(key: Uint8Array): boolean {
@@ -47,6 +49,12 @@ export function isDefinitionKey(key: Buffer): boolean {
 export function isUpkeepKey(key: Buffer): boolean {
   const at = definitionKeyOf(key)?.length;
   return at !== undefined && (at === key.length || key[at] === PROGRESS_MARK.charCodeAt(0));
+}
+
+/** Reports whether a key counts among the keys of a transaction. The definitions and index entries that its records bring along do not. */
+export function isCountedKey(key: Buffer): boolean {
+  const at = definitionKeyOf(key)?.length;
+  return at === undefined || (at < key.length && key[at] !== ENTRY_MARK.charCodeAt(0));
 }
 
 /** Encodes the keys that expire with a row. They are stored without the collection's prefix, so no row can name one of another collection. */

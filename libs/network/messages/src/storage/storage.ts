@@ -212,7 +212,12 @@ export type StorageResponse =
   | { readonly kind: 'held'; readonly leaseMs: number }
   | ({ readonly kind: 'floor' } & GcReport)
   /** Name of the calling user; undefined in a cluster without users. */
-  | { readonly kind: 'identity'; readonly user: string | undefined; readonly collectionPrefixes?: readonly Buffer[] }
+  | {
+      readonly kind: 'identity';
+      readonly user: string | undefined;
+      readonly collectionPrefixes?: readonly Buffer[];
+      readonly readablePrefixes?: readonly Buffer[];
+    }
   | ({ readonly kind: 'mutated' } & BatchResult)
   /** Results of the first increments of a batch, which have consecutive timestamps. The others have not run. */
   | { readonly kind: 'incremented'; readonly firstTs: Timestamp; readonly results: readonly IncrementResult[] }

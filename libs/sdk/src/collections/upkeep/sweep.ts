@@ -1,4 +1,4 @@
-import type { Row } from '@synod/messages';
+import { type Row, TRANSACTION_KEYS_MAX } from '@synod/messages';
 import {
   ALL_RECORDS,
   type Choice,
@@ -19,7 +19,7 @@ import {
   rehearse,
   storedRangeOf,
 } from '@synod/records';
-import { type Call, crc32, pause } from '@synod/runtime';
+import { type Call, crc32, pause, tooLarge } from '@synod/runtime';
 import { SnapshotView, TransactionRows } from '@synod/store-client';
 import type { Timestamp } from '@synod/two-phase-commit';
 import type { BulkProgress } from '../../api/collections';
@@ -228,6 +228,8 @@ export class Sweep {
         );
         const count = await this.readyCount(rows);
         const changed = await this.task.visit(tx, present(rows.slice(0, count)), definition);
+        // A transaction has room for more index entries, but such a commit holds up the shard's other writers.
+        if (count > 1 && buffered.size.rowCount > TRANSACTION_KEYS_MAX) throw tooLarge('the batch has too many rows');
         const last = batch[count - 1];
         const progress: Progress = {
           ...before,

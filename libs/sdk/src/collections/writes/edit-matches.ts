@@ -79,7 +79,10 @@ async function editMatches(
         throw atRecord(context, row, error);
       }
     };
-    const replacements = await scope.editAll([...places].map((place) => ({ place, decide: decideIfMatching })));
+    const replacements = await scope.editAll(
+      [...places].map((place) => ({ place, decide: decideIfMatching })),
+      call,
+    );
     return { visited: places.size, changed: replacements.filter((each) => each !== undefined).length };
   });
 }
