@@ -1,12 +1,13 @@
 // The module `synod/express-rate-limit` of the package.
 import type { Store } from 'express-rate-limit';
 import { type CallOptions, type CounterEntry, type Synod, SynodError } from 'synod';
-import { callOptionsOf, connectionOf } from './arguments';
+import { callOptionsOf, connectionOf, invalid } from './arguments';
 import { keyOf } from './keys';
+import { type PrefixUse, usePrefix } from './prefixes';
 
 /** Options of `SynodRateLimitStore`. */
 export interface RateLimitStoreOptions {
-  /** Beginning of all keys; `rate-limit/` by default. Limiters with the same prefix share their counters. */
+  /** Beginning of all keys; `rate-limit/` by default. Limiters with the same prefix share their counters, and need the same window and limit. */
   readonly prefix?: string | undefined;
   /** Time limit of each call to the cluster; by default that of the SDK. */
   readonly timeoutMs?: number | undefined;
@@ -24,16 +25,36 @@ export class SynodRateLimitStore implements Store {
   readonly prefix: string;
   private readonly connection: Promise<Synod>;
   private readonly call: CallOptions;
+  private readonly use: PrefixUse;
   private windowMs: number | undefined;
+  /** Error of `init`. The limiter only logs it, so each request throws it too. */
+  private refusal: SynodError | undefined;
 
   constructor(synod: Synod | PromiseLike<Synod>, options: RateLimitStoreOptions = {}) {
     this.connection = connectionOf('SynodRateLimitStore', synod, options, ['prefix', 'timeoutMs']);
     this.prefix = options.prefix ?? 'rate-limit/';
     this.call = callOptionsOf(options);
+    this.use = usePrefix(synod, 'SynodRateLimitStore', this.prefix);
   }
 
-  /** Takes the length of a window from the limiter. */
-  init({ windowMs }: { readonly windowMs: number }): void {
+  /** Takes the length of a window from the limiter. Refuses a limiter that would count in the windows of a different one. */
+  init({
+    windowMs,
+    limit,
+    max,
+  }: {
+    readonly windowMs: number;
+    readonly limit?: unknown;
+    readonly max?: unknown;
+  }): void {
+    const hits = limit ?? max;
+    const rule = `${typeof hits === 'number' ? hits : 'some'} requests in ${windowMs} ms`;
+    this.use.rule ??= rule;
+    if (rule !== this.use.rule) {
+      const limits = `limits of ${this.use.rule} and of ${rule} would share the counters ${JSON.stringify(this.prefix)}`;
+      this.refusal = invalid(`${limits}; give each limiter its own store, with its own prefix`);
+      throw this.refusal;
+    }
     this.windowMs = Math.ceil(windowMs);
   }
 
@@ -70,6 +91,7 @@ export class SynodRateLimitStore implements Store {
 
   private async add(key: string, hits: number): Promise<CounterEntry> {
     const { windowMs: ttlMs } = this;
+    if (this.refusal !== undefined) throw this.refusal;
     if (ttlMs === undefined) throw new SynodError('failed-precondition', 'pass the store to rateLimit() first');
     const { kv } = await this.connection;
     return kv.incrementEntry(this.keyOf(key), hits, { ...this.call, ttlMs });

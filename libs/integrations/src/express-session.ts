@@ -2,6 +2,7 @@
 import session from 'express-session';
 import type { Synod } from 'synod';
 import { callOptionsOf, connectionOf } from './arguments';
+import { usePrefix } from './prefixes';
 import { Sessions } from './sessions';
 
 /** Options of `SynodSessionStore`. */
@@ -29,6 +30,7 @@ export class SynodSessionStore extends session.Store {
     super();
     const connection = connectionOf('SynodSessionStore', synod, options, ['prefix', 'ttlMs', 'timeoutMs']);
     const { prefix = 'sessions/', ttlMs = DAY_MS } = options;
+    usePrefix(synod, 'SynodSessionStore', prefix);
     this.sessions = new Sessions(connection, prefix, ttlMs, callOptionsOf(options));
   }
 
@@ -73,11 +75,11 @@ export class SynodSessionStore extends session.Store {
     this.answer(this.sessions.clear(), callback);
   }
 
-  /** Without a callback, a failure becomes a warning of the process. An unhandled rejection would end the server. */
+  /** Without a callback, a failure is an `error` event of the store. A failed sign-out must not pass for a successful one. */
   private answer<T>(call: Promise<T>, callback: Callback<T> | undefined): void {
     void call.then(
       (result) => callback?.(null, result),
-      (error: Error) => (callback ? callback(error) : process.emitWarning(error)),
+      (error: Error) => (callback ? callback(error) : void this.emit('error', error)),
     );
   }
 }

@@ -3,6 +3,7 @@ import { EventEmitter } from 'node:events';
 import type { CallOptions, Synod } from 'synod';
 import { callOptionsOf, connectionOf, invalid } from './arguments';
 import { isHashed, keyOf, TTL_MS_MAX } from './keys';
+import { usePrefix } from './prefixes';
 
 /** Options of `SynodKeyvStore`. */
 export interface KeyvStoreOptions {
@@ -24,12 +25,15 @@ export class SynodKeyvStore extends EventEmitter {
   private readonly call: CallOptions;
   private ownNamespace: string | undefined;
   private servesKeyv6 = false;
+  /** Whether the namespace has changed, as when a second `Keyv` of version 5 takes the store. */
+  private isShared = false;
 
   constructor(synod: Synod | PromiseLike<Synod>, options: KeyvStoreOptions = {}) {
     super();
     this.connection = connectionOf('SynodKeyvStore', synod, options, ['prefix', 'timeoutMs']);
     this.prefix = options.prefix ?? 'keyv/';
     this.call = callOptionsOf(options);
+    usePrefix(synod, 'SynodKeyvStore', this.prefix);
   }
 
   /** Namespace of the `Keyv` that uses this store. It has nothing to do with the namespace of the connection. */
@@ -39,8 +43,10 @@ export class SynodKeyvStore extends EventEmitter {
 
   set namespace(name: string | undefined) {
     // The keys of Keyv 6 do not contain their namespace, so the first `Keyv` would read the values of the second.
-    if (this.servesKeyv6 && (this.ownNamespace ?? name) !== name)
+    const changes = (this.ownNamespace ?? name) !== name;
+    if (this.servesKeyv6 && changes)
       throw invalid(`this store serves the namespace ${JSON.stringify(this.ownNamespace)}; give each Keyv its own`);
+    this.isShared ||= changes;
     this.ownNamespace = name;
   }
 
@@ -93,6 +99,11 @@ export class SynodKeyvStore extends EventEmitter {
 
   /** Deletes the keys of this store's namespace. Without a namespace, deletes only the keys that have none. */
   async clear(): Promise<void> {
+    // The store cannot know which `Keyv` calls, and has the keys of all under the last namespace.
+    if (this.isShared)
+      throw invalid(
+        'this store has served several namespaces; give each Keyv its own, and its namespace in the constructor',
+      );
     const { kv } = await this.connection;
     await kv.deleteRange({ prefix: this.prefixOf(this.namespace) }, this.call);
   }

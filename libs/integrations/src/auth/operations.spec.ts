@@ -13,8 +13,20 @@ const SCHEMA: Schema = {
     modelName: 'people',
     fields: { email: { ...text, unique: true, fieldName: 'mail' }, left: { type: 'number' }, seenAt: { type: 'date' } },
   },
-  team: { modelName: 'team', fields: { owner: toUser(), guest: toUser('set null'), payer: toUser('restrict') } },
+  team: {
+    modelName: 'team',
+    fields: {
+      owner: toUser(),
+      guest: toUser('set null'),
+      payer: toUser('restrict'),
+      host: { ...toUser('set default'), defaultValue: 'staff' },
+    },
+  },
   seat: { modelName: 'seat', fields: { team: { ...text, references: { model: 'team', field: 'id' } } } },
+  member: {
+    modelName: 'member',
+    fields: { organizationId: { ...text, index: true }, userId: { ...text, index: true } },
+  },
   verification: { modelName: 'verification', fields: { identifier: text, expiresAt: { type: 'date' } } },
 };
 const TABLES = tablesOf(SCHEMA);
@@ -150,13 +162,15 @@ it(
     const { db, add, ids, transaction } = databaseOf(client);
     const teams = Array.from({ length: 120 }, (_, index) => `t${index}`);
     await add('people', { id: 'a' });
-    await add('team', ...teams.map((id) => ({ id, owner: 'a' })), { id: 'other', guest: 'a' });
+    await add('team', ...teams.map((id) => ({ id, owner: 'a' })), { id: 'other', guest: 'a', host: 'a' });
     await add('seat', ...[...teams, 'other'].map((team) => ({ id: team, team })));
     await transaction(async (inside) => {
       await inside.create({ model: 'seat', data: { id: 'new', team: 't1' } });
       await inside.delete({ model: 'people', where: [is('id', 'a')] });
     });
-    expect(await db.findMany({ model: 'team', limit: 500 })).toMatchObject([{ id: 'other', guest: null }]);
+    expect(await db.findMany({ model: 'team', limit: 500 })).toMatchObject([
+      { id: 'other', guest: null, host: 'staff' },
+    ]);
     expect(await ids('seat')).toEqual(['other']);
   }),
 );
@@ -183,22 +197,75 @@ it(
 );
 
 it(
-  'the rows for which a transaction has no room are deleted after its commit, and stay if it fails',
+  'a large deletion is a part of its transaction, or is refused as a whole',
   inMemory(async (client) => {
     const { db, add, transaction } = databaseOf(client);
     await add('team', { id: 't' });
     await db.count({ model: 'seat' });
     const seats = await client.synod.collection('auth.seat');
-    for (const half of [0, 2_600])
-      await seats.insertMany(Array.from({ length: 2_600 }, (_, id) => ({ id: half + id, team: 't' })));
+    const fill = (first: number, length: number) =>
+      seats.insertMany(Array.from({ length }, (_, id) => ({ id: first + id, team: 't' })));
+    const counts = (from: Operations) => Promise.all(['team', 'seat'].map((model) => from.count({ model })));
+    const team = { model: 'team', where: [is('id', 't')] };
+    await fill(0, 5_200);
     const failing = transaction(async (inside) => {
-      await inside.delete({ model: 'team', where: [is('id', 't')] });
+      await inside.delete(team);
+      expect(await counts(inside)).toEqual([0, 0]);
       throw new Error('planted');
     });
     await expect(failing).rejects.toThrow('planted');
-    expect([await db.count({ model: 'team' }), await db.count({ model: 'seat' })]).toEqual([1, 5_200]);
-    await db.delete({ model: 'team', where: [is('id', 't')] });
-    expect([await db.count({ model: 'team' }), await db.count({ model: 'seat' })]).toEqual([0, 0]);
+    expect(await counts(db)).toEqual([1, 5_200]);
+    await fill(5_200, 4_800);
+    await expect(db.delete(team)).rejects.toMatchObject({ details: { reason: 'too-large' } });
+    expect(await counts(db)).toEqual([1, 10_000]);
+    await seats.delete({ id: 0 });
+    await db.delete(team);
+    expect(await counts(db)).toEqual([0, 0]);
+  }),
+);
+
+it(
+  'a transaction does not commit the first part of a change whose error it has caught',
+  inMemory(async (client) => {
+    const { add, ids, transaction } = databaseOf(client);
+    await add('people', { id: 'a', mail: 'a' }, { id: 'b', mail: 'b' });
+    await add('team', { id: 't', payer: 'a' });
+    const caught = (change: (inside: Operations) => Promise<unknown>) =>
+      transaction((inside) => change(inside).catch(() => undefined));
+    const deletion = caught((inside) => inside.delete({ model: 'people', where: [is('id', 'a')] }));
+    await expect(deletion).rejects.toThrow('still refers');
+    const update = caught((inside) => inside.updateMany({ model: 'people', update: { mail: 'same' } }));
+    await expect(update).rejects.toMatchObject({ kind: 'already-exists' });
+    expect(await ids('people', is('mail', ['a', 'b'], 'in'))).toEqual(['a', 'b']);
+  }),
+);
+
+it(
+  'the commit checks the range of every search and deletion of a transaction',
+  inMemory(async (client) => {
+    const { db, transaction } = databaseOf(client);
+    await db.count({ model: 'seat' });
+    const seatsOf = (team: string) => ({ model: 'seat', where: [is('team', team)] });
+    await transaction(async (inside) => {
+      for (let team = 0; team < 40; team++) await inside.count(seatsOf(`t${team}`));
+      await inside.deleteMany(seatsOf('last'));
+      await inside.create({ model: 'seat', data: { team: 'last' } });
+    });
+    expect(client.requests.findLast(({ kind }) => kind === 'commit-one-phase')).toHaveProperty('ranges.length', 41);
+  }),
+);
+
+it(
+  'the look-up of a member reads one row, however many the user and the organization have',
+  inMemory(async (client) => {
+    const { add, ids } = databaseOf(client);
+    for (const at of [1, 2, 3]) await add('member', { id: `m${at}`, organizationId: 'shop', userId: `u${at}` });
+    await add('member', { organizationId: 'club', userId: 'u2' });
+    expect(await ids('member', is('userId', 'u2'), is('organizationId', 'shop'))).toEqual(['m2']);
+    const members = await client.synod.collection('auth.member');
+    expect((await members.find({ userId: 'u2', organizationId: 'shop' }).explain()).reads).toMatchObject([
+      { ranges: ['organizationId = "shop"', 'userId = "u2"'], rangeCount: 1, filter: undefined },
+    ]);
   }),
 );
 

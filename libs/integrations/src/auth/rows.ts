@@ -3,7 +3,6 @@ import {
   type AnyRecord,
   type Collection,
   oneOf,
-  type RecordQuery,
   type RecordReads,
   type RecordWrites,
   type Sortable,
@@ -43,24 +42,16 @@ interface Task {
   readonly batchRows: number;
 }
 
-/** Rows in one transaction of a bulk change. With the 64 indexes that a collection may have, they still fit. */
+/** Rows in one transaction of a bulk change that runs outside any. */
 const BATCH_ROWS = 100;
-/** Rows and index entries that the bulk changes of one transaction may touch. It has room for 10,000, and reads some rows twice. */
-const TRANSACTION_KEYS = 4_000;
-/** Searches whose ranges a transaction checks at its commit. It has room for 100 ranges, and a search may take several. */
-const CHECKED_SEARCHES = 32;
 const PAGE_ROWS_MAX = 10_000;
 /** Plugins and administrators search by fields without an index. A database of SQL would be slow then, but would answer. */
 const SCAN = { scan: true } as const;
 
 /** Reads and writes the rows of tables, inside one transaction or outside any. */
 export class Rows {
-  /** Ids that this transaction has written, by table. */
-  private readonly written = new Map<Table, Set<unknown>>();
-  /** Changes that are too large for this transaction, and follow its commit. */
-  private readonly postponed: (Task & { readonly ids: readonly unknown[] })[] = [];
-  private keysLeft = TRANSACTION_KEYS;
-  private searchesLeft = CHECKED_SEARCHES;
+  /** Error of a change that may have buffered only a part of its writes. The transaction then never commits. */
+  private failure: { readonly error: unknown } | undefined;
 
   constructor(
     readonly database: Database,
@@ -75,25 +66,21 @@ export class Rows {
     // A collection that is declared after the start of a transaction would make it run again.
     await Promise.all([...tables.values()].map((table) => database.open(table)));
     const synod = await database.connection;
-    const { result, postponed } = await synod.transaction(async (tx) => {
+    return synod.transaction(async (tx) => {
       const inside = new Rows(database, tables, tx);
-      return { result: await work(inside), postponed: inside.postponed };
+      const result = await work(inside);
+      // A hook may have caught the error.
+      if (inside.failure !== undefined) throw inside.failure.error;
+      return result;
     });
-    try {
-      for (const task of postponed) await this.inBatches(task, batchesOf(task.ids, task.batchRows), Infinity);
-    } catch (error) {
-      throw afterEffect(error, 'the transaction has committed, but not all rows that it had no room for were changed');
-    }
-    return result;
   }
 
   async insert(table: Table, row: AnyRecord): Promise<AnyRecord> {
-    this.noteWrite(table, row);
     return (await this.recordsOf(table)).insert(row);
   }
 
   async find(table: Table, condition: Condition, { limit, offset = 0, sort, select }: Slice): Promise<AnyRecord[]> {
-    const query = await this.search(table, condition, { sort, select });
+    const query = (await this.recordsOf(table)).find(condition, { ...SCAN, sort, select });
     const found: AnyRecord[] = [];
     let [skipped, after]: [number, string | undefined] = [0, undefined];
     while (found.length < limit) {
@@ -108,7 +95,7 @@ export class Rows {
   }
 
   async count(table: Table, condition: Condition): Promise<number> {
-    return (await this.search(table, condition, {})).count();
+    return (await this.recordsOf(table)).find(condition, SCAN).count();
   }
 
   /** Gives up to `limit` matching rows the values that `valuesOf` returns. The result has the first row as it is stored. */
@@ -119,7 +106,7 @@ export class Rows {
     limit = Infinity,
   ): Promise<Changed> {
     if (this.tx === undefined && id !== undefined) return this.updateAlone(table, { condition, id }, valuesOf);
-    const change: Change = (inside, rows) => Promise.all(rows.map((row) => inside.rewrite(table, row, valuesOf(row))));
+    const change: Change = (inside, rows) => inside.rewrite(table, rows, valuesOf);
     return this.change({ table, condition, change, batchRows: BATCH_ROWS }, id, limit);
   }
 
@@ -127,7 +114,7 @@ export class Rows {
   delete(table: Table, { condition, id }: Selection, limit = Infinity): Promise<Changed> {
     const batchRows = table.referrers.length > 0 ? 1 : BATCH_ROWS;
     return this.change(
-      { table, condition, change: (inside, rows) => inside.remove(table, rows), batchRows },
+      { table, condition, change: (inside, rows) => inside.whole(() => inside.remove(table, rows)), batchRows },
       id,
       limit,
     );
@@ -152,7 +139,7 @@ export class Rows {
     }
   }
 
-  /** Changes rows that match. It lists their ids first, and a transaction tests each row again. So a condition guards its write. */
+  /** Changes rows that match. Outside a transaction it lists their ids first, and a transaction tests each row again. */
   private async change(task: Task, id: Selection['id'], limit: number): Promise<Changed> {
     const { table, condition, change, batchRows } = task;
     if (this.tx === undefined) {
@@ -163,15 +150,8 @@ export class Rows {
         limit,
       );
     }
-    const ids = id === undefined ? await this.candidates(table, condition) : [id];
-    const keys = ids.length * (1 + Object.keys(table.indexes).length);
-    if (keys > this.keysLeft && ids.length > 1 && limit === Infinity) {
-      this.postponed.push({ ...task, ids });
-      const [first] = await this.among(table, ids.slice(0, BATCH_ROWS), condition);
-      return { count: ids.length, first };
-    }
-    this.keysLeft -= keys;
-    const rows = await change(this, (await this.among(table, ids, condition)).slice(0, limit));
+    const matches = id === undefined ? this.find(table, condition, { limit }) : this.among(table, [id], condition);
+    const rows = await change(this, await matches);
     return { count: rows.length, first: rows[0] };
   }
 
@@ -195,55 +175,46 @@ export class Rows {
     return { count, first };
   }
 
-  /** Returns a query. When a transaction has no ranges left, its further queries read the rows that a search outside it has found. */
-  private async search(
-    table: Table,
-    condition: Condition,
-    options: Pick<Slice, 'sort' | 'select'>,
-  ): Promise<RecordQuery<AnyRecord>> {
-    const records = await this.recordsOf(table);
-    if (this.tx === undefined || this.searchesLeft-- > 0) return records.find(condition, { ...SCAN, ...options });
-    const ids = await this.candidates(table, condition);
-    return records.find(narrowed(ids, condition), { ...SCAN, ...options, index: 'key' });
-  }
-
-  /** Returns the ids of the rows that may match in this transaction. Searches outside it, and so takes none of its ranges. */
-  private async candidates(table: Table, condition: Condition): Promise<unknown[]> {
-    const ids = new Set<unknown>();
-    for await (const some of idsOf(await this.database.open(table), condition, BATCH_ROWS))
-      for (const id of some) ids.add(id);
-    const written = await this.among(table, [...(this.written.get(table) ?? [])], condition);
-    return [...new Set([...ids, ...written.map(({ id }) => id)])];
-  }
-
   /** Returns the rows that have one of the ids, and match. */
   private async among(table: Table, ids: readonly unknown[], condition: Condition): Promise<AnyRecord[]> {
     if (ids.length === 0) return [];
     return (await this.recordsOf(table)).find(narrowed(ids, condition), { ...SCAN, index: 'key' }).toArray();
   }
 
-  private async rewrite(table: Table, row: AnyRecord, values: AnyRecord): Promise<AnyRecord> {
-    this.noteWrite(table, row);
-    return (await this.recordsOf(table)).update({ id: row['id'] }, values);
+  /** Runs a change of several writes. If it fails, so does the transaction. */
+  private async whole<T>(change: () => Promise<T>): Promise<T> {
+    try {
+      return await change();
+    } catch (error) {
+      this.failure ??= { error };
+      throw error;
+    }
+  }
+
+  private async rewrite(
+    table: Table,
+    rows: readonly AnyRecord[],
+    valuesOf: (row: AnyRecord) => AnyRecord,
+  ): Promise<AnyRecord[]> {
+    const records = await this.recordsOf(table);
+    const updateAll = (): Promise<AnyRecord[]> =>
+      Promise.all(rows.map(async (row) => records.update({ id: row['id'] }, valuesOf(row))));
+    return rows.length > 1 ? this.whole(updateAll) : updateAll();
   }
 
   private async remove(table: Table, rows: readonly AnyRecord[]): Promise<readonly AnyRecord[]> {
     if (rows.length === 0) return rows;
     const records = await this.recordsOf(table);
     await Promise.all(rows.map(({ id }) => records.delete({ id })));
-    for (const { table: other, column, target, onDelete } of table.referrers) {
+    for (const { table: other, column, target, onDelete, defaultOf } of table.referrers) {
       const condition = { [column]: oneOf(rows.flatMap((row) => (row[target] ?? []) as Sortable)) } as Condition;
       if (onDelete === 'cascade') await this.delete(other, { condition });
-      else if (onDelete === 'set null' || onDelete === 'set default')
-        await this.update(other, { condition }, () => ({ [column]: null }));
-      else if ((await this.among(other, await this.candidates(other, condition), condition)).length > 0)
+      else if (onDelete === 'set null') await this.update(other, { condition }, () => ({ [column]: null }));
+      else if (onDelete === 'set default') await this.update(other, { condition }, () => ({ [column]: defaultOf() }));
+      else if ((await this.find(other, condition, { limit: 1 })).length > 0)
         throw new SynodError('failed-precondition', `${other.name}.${column} still refers to a row of ${table.name}`);
     }
     return rows;
-  }
-
-  private noteWrite(table: Table, { id }: AnyRecord): void {
-    if (this.tx !== undefined) this.written.set(table, (this.written.get(table) ?? new Set()).add(id));
   }
 
   private async recordsOf(table: Table): Promise<Records> {
@@ -261,10 +232,6 @@ async function* idsOf(collection: Collection, condition: Condition, count: numbe
     ids = [];
   }
   if (ids.length > 0) yield ids;
-}
-
-function* batchesOf(ids: readonly unknown[], count: number): Generator<unknown[]> {
-  for (let first = 0; first < ids.length; first += count) yield ids.slice(first, first + count);
 }
 
 function narrowed(ids: readonly unknown[], condition: Condition): Condition {

@@ -15,6 +15,7 @@ interface Field {
   readonly fieldName?: string | undefined;
   readonly unique?: boolean | undefined;
   readonly index?: boolean | undefined;
+  readonly defaultValue?: unknown;
   readonly references?: { readonly model: string; readonly field: string; readonly onDelete?: string | undefined };
 }
 
@@ -41,6 +42,8 @@ export interface Reference {
   readonly column: string;
   readonly target: string;
   readonly onDelete: string;
+  /** Returns the value of `column` after `set default`. */
+  readonly defaultOf: () => unknown;
 }
 
 /** Tables by their stored names. */
@@ -76,11 +79,12 @@ export function tablesOf(schema: Schema, further: typeof MISSING_INDEXES = {}): 
   }
   const tables = new Map([...byKey.values()].map((table) => [table.name, table]));
   for (const [key, table] of byKey) {
-    for (const [field, { references }] of Object.entries(schema[key]?.fields ?? {})) {
+    for (const [field, { references, defaultValue = null }] of Object.entries(schema[key]?.fields ?? {})) {
       const parent = references && (byKey.get(references.model) ?? tables.get(references.model));
       if (references === undefined || parent === undefined) continue;
       const [column, target] = [columnOf(table, field), columnOf(parent, references.field)];
-      parent.referrers.push({ table, column, target, onDelete: references.onDelete ?? 'cascade' });
+      const defaultOf = typeof defaultValue === 'function' ? (defaultValue as () => unknown) : () => defaultValue;
+      parent.referrers.push({ table, column, target, onDelete: references.onDelete ?? 'cascade', defaultOf });
     }
   }
   return tables;
