@@ -27,3 +27,18 @@ it(
     expect(records).toMatchObject([2, 1, 0].map((id) => ({ json: `{"id":${id}}` })));
   }),
 );
+
+it(
+  'a transaction over gRPC takes 90 texts with a word index',
+  onBench(async ({ call, synod }) => {
+    const collection = 'posts';
+    await call('DeclareCollection', { collection, key: ['id'], indexes: [{ name: 'byText', words: ['body'] }] });
+    const body = Array.from({ length: 120 }, (_, at) => `w${at}`).join(' ');
+    const inserts = Array.from({ length: 90 }, (_, id) => ({
+      writeRecord: { collection, insert: JSON.stringify({ id, body }) },
+    }));
+    // oxlint-disable-next-line no-thenable
+    await call('Execute', { then: inserts });
+    expect(await (await synod.collection(collection)).find({}).count()).toBe(90);
+  }),
+);

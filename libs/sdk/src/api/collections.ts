@@ -304,7 +304,7 @@ export interface Query<T, Input = T, Whole = T> extends RecordQuery<T, CallOptio
   deleteMany(options?: BulkOptions & { readonly all?: boolean | undefined }): Promise<BulkProgress>;
 }
 
-/** Changes of all records of a query in a transaction. Each record and each changed index entry is one of its 10,000 keys. */
+/** Changes of all records of a query in a transaction. It has room for 10,000 records, and for 8 MiB with their index entries. */
 export interface QueryWrites<T, Input = T> {
   /**
    * Updates all matches, or none if the call fails.
