@@ -13,7 +13,7 @@ const MISTAKES: [named: string, call: (synod: Synod) => Promise<unknown>][] = [
   ['prefix is of type Array', ({ kv }) => collect(kv.entries({ prefix: any([]) }))],
   ['the range is null', ({ kv }) => collect(kv.entries(any(null)))],
   ['the range is of type Promise', ({ kv }) => collect(kv.entries(any(Promise.resolve('a'))))],
-  ['support prefix', ({ kv }) => collect(kv.entries(undefined, any({ prefix: 'a' })))],
+  ['support prefix', ({ kv }) => collect(kv.entries('', any({ prefix: 'a' })))],
   ['prefx', (synod) => synod.snapshot((snapshot) => collect(snapshot.entries(any({ prefx: 'a' }))))],
   ['the value is of type Float32Array', ({ kv }) => kv.put('k', any(new Float32Array(1)))],
   ['the value is of type DataView', ({ kv }) => kv.append('k', any(new DataView(new ArrayBuffer(1))))],
@@ -84,6 +84,16 @@ const MISTAKES: [named: string, call: (synod: Synod) => Promise<unknown>][] = [
   ['such as { ttlMs }', ({ kv }) => kv.put(...(['k', 'v', 'EX', 10] as unknown as [string, string]))],
   ['once for each key', (synod) => inTransaction(synod, 'delete', 'a', 'b')],
   ['connect(options) takes no argument 2', () => connect(...([{ endpoints: [] }, { user: 'ada' }] as unknown as []))],
+  ['end is undefined', ({ kv }) => kv.deleteRange({ start: 'a', end: any(undefined) }, { all: true })],
+  ['conditions is undefined', (synod) => synod.execute({ conditions: any(undefined), then: [{ delete: 'k' }] })],
+  ['ifRevision is undefined', ({ coordination }) => coordination.put('k', 'v', { ifRevision: any(undefined) })],
+  ['kv.delete has no option "ifVersion"', ({ kv }) => kv.delete('k', any({ ifVersion: 1n }))],
+  ['kv.get has no option "user"', ({ kv }) => kv.get('k', any({ user: 'ada' }))],
+  ['tx.delete has no option "if"', (synod) => inTransaction(synod, 'delete', 'k', { if: 'v' })],
+  ['toArray has no option "limit"', ({ kv }) => kv.entries('a').toArray(...([{ limit: 1 }] as unknown as []))],
+  ['the range has signal', ({ kv }) => kv.deleteRange(any({ prefix: 'a', signal: new AbortController().signal }))],
+  ['no option "tls.servername"', () => connect({ tls: any({ ca: 'ca.pem', servername: 'db' }) })],
+  ['user differs from credentials.user', () => connect({ user: 'bob', credentials: { user: 'ada', password: 'p' } })],
   ['port; use endpoints', () => connect(any({ port: 6379 }))],
   ['options is of type string', () => connect(any('127.0.0.1:1'))],
   ['mean endpoints', () => connect(any({ endpoint: '127.0.0.1:1' }))],
@@ -109,37 +119,22 @@ it('text and bytes are prefixes', async () => {
   expect(await time.until(Promise.all(lists))).toMatchObject(Array(3).fill([{ key: 'a/1' }]));
 });
 
-it('one object of options serves several calls, and may have fields of the application', async () => {
-  const { time, synod } = new MemoryClient();
+it('one object of options serves several calls', async () => {
+  const { time, synod, warnings } = new MemoryClient();
   const shared = {
     timeoutMs: Infinity,
     signal: new AbortController().signal,
     maxAgeMs: 0,
     attemptsMax: 3,
-    user: 'ada',
   };
   const range = { prefix: 'k', timeoutMs: 500 };
   const use = async (): Promise<unknown[]> => {
-    await synod.kv.put('k', 'v', shared);
+    await synod.kv.put('k', 'v', any({ ...shared, absent: undefined }));
     await synod.kv.put('k', 'v', new AbortController());
     await synod.transaction(async (tx) => tx.put('k', 'w'), shared);
     const value = await synod.kv.get('k', any({ ...shared, ttlMs: 5 }));
     return [value, await collect(synod.kv.entries('k', shared)), await collect(synod.kv.entries(range, range))];
   };
   expect(await time.until(use())).toMatchObject(['w', [{ key: 'k' }], [{ key: 'k' }]]);
-});
-
-it('an option that no call knows gets one warning, and one that asks for nothing gets none', async () => {
-  const { time, synod, warnings } = new MemoryClient();
-  const use = async (): Promise<void> => {
-    await synod.kv.put('k', 'v', any({ colour: 1, absent: undefined, maxAgeMs: 0 }));
-    await synod.kv.get('k', any({ colour: 2 }));
-    await synod.kv.get('k', new AbortController());
-    await synod.transaction(async (tx) => tx.put('k', 'w', any({ flavour: 1 })));
-    await synod.snapshot((snapshot) => collect(snapshot.entries('k', any({ shape: 1 }))));
-  };
-  await time.until(use());
-  expect(warnings).toEqual(
-    ['colour', 'flavour', 'shape'].map((name) => `no call has the option "${name}", so it is ignored`),
-  );
+  expect(warnings).toEqual([]);
 });

@@ -58,6 +58,14 @@ export function checkFields(given: unknown, name: string, allowed: readonly stri
   }
 }
 
+/** Refuses fields that narrow a call, if they are present but undefined. A request that lacks a value must not select everything. */
+export function checkDefined(given: object, names: readonly string[]): void {
+  for (const name of names) {
+    if (name in given && (given as Readonly<Record<string, unknown>>)[name] === undefined)
+      throw invalid(`${name} is undefined: pass a value, or leave it out if it should not narrow the call`);
+  }
+}
+
 /** Names that other clients give to our options, by their stem. */
 const SYNONYMS = new Map([
   ...['ex', 'px', 'expire', 'expirein', 'expiresin', 'expireat', 'expiresat', 'expiry'].map(
@@ -71,10 +79,7 @@ const SYNONYMS = new Map([
   ...['host', 'url', 'address'].map((it) => [it, 'endpoints'] as const),
 ]);
 
-/**
- * Refuses options that resemble one of `names`, such as `ttl` for `ttlMs`. Other unknown options are not refused, because an application may share
- * one object between calls, or keep fields of its own in it.
- */
+/** Refuses options that resemble one of `names`, such as `ttl` for `ttlMs`, with the name that is meant. */
 export function checkSpelling(options: Readonly<Record<string, unknown>>, names: readonly string[]): void {
   for (const given in options) {
     if (names.includes(given) || options[given] === undefined) continue;

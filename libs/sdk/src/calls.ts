@@ -1,6 +1,6 @@
 import { type Call, callWithin, type Clock, SynodError, UNLIMITED } from '@synod/runtime';
 import type { CallOptions } from './api/options';
-import { checkObject, isOrdinary, wrong } from './arguments';
+import { checkObject, wrong } from './arguments';
 
 /** Number of different warnings after which they end. An application may pass objects with ever new fields. */
 const WARNINGS_MAX = 200;
@@ -52,20 +52,11 @@ export class Calls {
     });
   }
 
-  /** Tells a person about a mistake, unless this client has already emitted the same text. */
+  /** Warns a person, unless this client has already emitted the same text. */
   warnOnce(text: string): void {
     if (this.warned.has(text) || this.warned.size === WARNINGS_MAX) return;
     this.warned.add(text);
     this.warn(text);
-  }
-
-  /** Warns about the fields of a range or a selection that are present but undefined, as when a request lacks a value. */
-  warnOfUndefined(call: string, given: unknown, fields: readonly string[]): void {
-    if (!isOrdinary(given)) return;
-    for (const field of fields) {
-      if (field in given && given[field] === undefined)
-        this.warnOnce(`${call}: ${field} is undefined, so it does not limit the call; leave it out if you mean that`);
-    }
   }
 
   /** @throws {SynodError} `failed-precondition` after `close` */

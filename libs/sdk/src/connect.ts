@@ -6,7 +6,7 @@ import { listening, localAddress } from '@synod/rpc';
 import { APPLICATION_NAME, APPLICATION_WANTED, SynodError, systemClock, systemTimers } from '@synod/runtime';
 import type { LazySynod } from './api/lazy';
 import type { ConnectOptions, Synod } from './api/synod';
-import { checkInteger, checkObject, checkText, isOrdinary, wrong } from './arguments';
+import { checkInteger, checkObject, checkText, invalid, isOrdinary, wrong } from './arguments';
 import { Calls, warnProcess } from './calls';
 import { createClient } from './client';
 import { identityOf } from './identity';
@@ -33,7 +33,7 @@ export async function connect(options: ConnectOptions = {}, ...surplus: unknown[
   const calls = new Calls(systemClock, warnProcess);
   checkArguments(calls, CONNECT, [options, ...surplus]);
   const call = calls.begin(options);
-  checkConnectOptions(calls, options);
+  checkConnectOptions(options);
   const identity = identityOf(options, process.env);
   const zone = options.zone ?? (process.env['SYNOD_ZONE'] || undefined);
   if (zone !== undefined && !ZONE_NAME.test(zone))
@@ -89,7 +89,7 @@ export function connectLazily(options: ConnectOptions = {}, ...surplus: unknown[
 }
 
 /** Refuses options that would be ignored, because the client would then connect to another cluster or as another user. */
-function checkConnectOptions(calls: Calls, options: unknown): void {
+function checkConnectOptions(options: unknown): void {
   checkObject(options, 'options');
   const { endpoints = [], cacheBytes = 0 } = options;
   if (!Array.isArray(endpoints)) throw wrong(endpoints, 'endpoints', 'an array of addresses');
@@ -97,16 +97,16 @@ function checkConnectOptions(calls: Calls, options: unknown): void {
   checkInteger(cacheBytes, 'cacheBytes', 0, 0xffff_ffff);
   for (const name of TEXT_OPTIONS) if (options[name] !== undefined) checkText(options[name], name);
   if (typeof (options['tunnel'] ?? false) !== 'boolean') throw wrong(options['tunnel'], 'tunnel', 'true or false');
-  if (typeof (options['tracing'] ?? false) !== 'boolean') calls.warnOnce('connect ignores tracing unless it is false');
+  if (typeof (options['tracing'] ?? false) !== 'boolean') throw wrong(options['tracing'], 'tracing', 'true or false');
   for (const [name, fields] of Object.entries(NESTED_FIELDS)) {
     const nested = options[name];
     if (nested === undefined) continue;
     checkObject(nested, name);
     for (const [field, value] of Object.entries(nested)) {
       if (value === undefined) continue;
-      if (!fields.includes(field)) calls.warnOnce(`connect has no option "${name}.${field}", so it is ignored`);
-      else if ((options[field] ?? value) !== value)
-        calls.warnOnce(`connect ignores ${field}, because it has ${name}.${field}`);
+      if (!fields.includes(field))
+        throw invalid(`connect has no option "${name}.${field}"; ${name} takes ${fields.join(', ')}`);
+      if ((options[field] ?? value) !== value) throw invalid(`${field} differs from ${name}.${field}: pass only one`);
     }
   }
 }

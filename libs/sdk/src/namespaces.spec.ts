@@ -72,7 +72,7 @@ it.each([false, true])('a list steps over the keys of other namespaces, with rev
     const countRequests = async (keyCount: number) => {
       await Promise.all(Array.from({ length: keyCount }, (_, at) => staging.kv.put(`k${at}`, '')));
       requests.length = 0;
-      expect(await collect(synod.kv.entries(undefined, { reverse }))).toHaveLength(2);
+      expect(await collect(synod.kv.entries('', { reverse }))).toHaveLength(2);
       return requests.filter(({ kind }) => kind === 'list').length;
     };
     expect(await countRequests(50)).toBe(await countRequests(500));

@@ -168,7 +168,7 @@ export class DoomedCluster {
         code: 0,
       });
       const rows = new Map<string, string>();
-      for await (const { key, value, expiresAt } of client.kv.entries(undefined, { metadata: true })) {
+      for await (const { key, value, expiresAt } of client.kv.entries('', { metadata: true })) {
         expect(expiresAt !== undefined).toBe(key === 'hour');
         rows.set(key, value);
       }

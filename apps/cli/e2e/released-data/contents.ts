@@ -16,7 +16,7 @@ export function valuesOf(entries: readonly KeyValue[]): Record<string, string> {
 }
 
 export async function expectKeys(synod: Synod, { keys }: Space): Promise<void> {
-  const entries = await synod.kv.entries(undefined, { metadata: true }).toArray();
+  const entries = await synod.kv.entries('', { metadata: true }).toArray();
   expect(valuesOf(entries)).toEqual(keys.values);
   const expiring = entries.filter(({ key, expiresAt }) => expiresAt !== undefined && !CHECKED_ELSEWHERE.test(key));
   expect(expiring.map(({ key }) => key)).toEqual(Object.keys(keys.expiresAtMs));

@@ -111,7 +111,7 @@ function parseQuery(
   const condition = exactly(first ?? '{}', parseOperators) as RecordCondition<Fields>;
   const sort = options.sort === undefined ? undefined : parseSort(options.sort);
   const { select, scan, index } = options;
-  return (collection) => collection.find(condition, { sort, select, scan, index });
+  return (collection) => collection.find(condition, { sort, ...(select && { select }), scan, index });
 }
 
 function exactly<T>(json: string, parse: (json: string) => T): T {

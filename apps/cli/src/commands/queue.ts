@@ -121,7 +121,9 @@ async function list(names: readonly string[], options: ListOptions): Promise<voi
 async function peek(name: string, options: ChoiceOptions): Promise<void> {
   const { state, id, limit } = options;
   printMessages(
-    await withClient(options, ({ queues }) => queues.peek(name, { state, limit, ...(id !== undefined && { id }) })),
+    await withClient(options, ({ queues }) =>
+      queues.peek(name, { limit, ...(state !== undefined && { state }), ...(id !== undefined && { id }) }),
+    ),
     options,
   );
 }

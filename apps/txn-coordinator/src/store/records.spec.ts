@@ -67,7 +67,7 @@ it(
     for (const fields of [{ delete: foreign }, ...changes.map((change) => ({ key: foreign, ...change }))])
       expect(await refusal(write(fields))).toMatch(/^failed-precondition.*does not match the field "owner"/);
     for (const other of [foreign, '{"id":1,"owner":{"$not":null}}'])
-      expect((await bench.call('GetRecord', { collection, key: other })).record).toBeUndefined();
+      expect((await bench.call('GetRecord', { collection, key: other })).record).toBeNull();
     expect((await bench.call('GetRecord', { collection, key: own })).record?.json).toBe(own);
     expect(await write({ key: '{"id":2,"owner":"eve"}', upsert: '{"n":1}' })).toMatchObject({
       json: '{"id":2,"owner":"eve","n":1}',

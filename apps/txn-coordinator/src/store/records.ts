@@ -129,7 +129,7 @@ export function queryRecords(
 ): Plan<storeV1.QueryRecordsResponse> {
   const shape = {
     sort: sortOptionOf(sort.map(({ descending, ...order }) => ({ ...order, isDescending: descending }))),
-    select: select.length > 0 ? select : undefined,
+    ...(select.length > 0 && { select }),
   };
   const paging = { limit: pageLimitOf(limit), reverse, after, before };
   return querying(query, rights, shape, async (found, limits, call) => {

@@ -80,7 +80,7 @@ export class Rows {
   }
 
   async find(table: Table, condition: Condition, { limit, offset = 0, sort, select }: Slice): Promise<AnyRecord[]> {
-    const query = (await this.recordsOf(table)).find(condition, { ...SCAN, sort, select });
+    const query = (await this.recordsOf(table)).find(condition, { ...SCAN, sort, ...(select && { select }) });
     const found: AnyRecord[] = [];
     let [skipped, after]: [number, string | undefined] = [0, undefined];
     while (found.length < limit) {

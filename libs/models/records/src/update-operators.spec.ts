@@ -9,6 +9,10 @@ it.each([[1], [null], [undefined], [{ a: 1 }], [[1]]])('an operator cannot repla
     expect(updating(stored, value)).toThrow('an update has no operators');
 });
 
+it.each([[1], [null], [undefined]])("Prisma's arithmetic cannot replace %j", (stored) => {
+  for (const value of [{ increment: 1 }, { divide: 2n }]) expect(updating(stored, value)).toThrow('has no operators');
+});
+
 it('other names with a dollar sign, and names that are stored already, are data', () => {
   expect(updating(1, { $ref: '#/a' })).not.toThrow();
   expect(updating({ a: { $inc: 1 } }, { a: { $inc: 2 } })).not.toThrow();

@@ -2,7 +2,8 @@
 import { collectionError } from './field-error';
 import { DEPTH_MAX, type Fields, isPlain } from './record-json';
 
-const PRISMA_OPERATORS: ReadonlySet<string> = new Set(['set', 'increment', 'decrement', 'multiply', 'divide', 'push']);
+const ARITHMETIC: readonly string[] = ['increment', 'decrement', 'multiply', 'divide'];
+const PRISMA_OPERATORS: ReadonlySet<string> = new Set(['set', 'push', ...ARITHMETIC]);
 /** MongoDB's operators, and Prisma's as a caller would guess them from our conditions. */
 const DOLLAR_OPERATORS: ReadonlySet<string> = new Set(
   [
@@ -43,11 +44,12 @@ export function refuseOperators(collection: string, stored: Fields | undefined, 
   }
 }
 
-/** Prisma's names are ordinary words. So they count only if the field holds something, and no object. */
+/** Prisma's names are ordinary words. So they never count in place of an object, and in an empty field only as arithmetic. */
 function prismaOperatorIn(value: Fields, stored: unknown): string | undefined {
-  if (stored === undefined || stored === null || isPlain(stored)) return undefined;
   const [name = '', ...others] = Object.keys(value);
-  return others.length === 0 && PRISMA_OPERATORS.has(name) ? name : undefined;
+  if (others.length > 0 || !PRISMA_OPERATORS.has(name) || isPlain(stored)) return undefined;
+  const isArithmetic = ARITHMETIC.includes(name) && ['number', 'bigint'].includes(typeof value[name]);
+  return isArithmetic || (stored !== undefined && stored !== null) ? name : undefined;
 }
 
 /** @param seen objects that were searched. An object that contains itself, or is too deep, is refused later. */

@@ -6,7 +6,7 @@ export interface FindOptions<T, I = Record<string, unknown>, Selected = never> {
   /** Fields by which the records sort. The key breaks ties. Without `sort`, the records come in the order of the index that is read. */
   readonly sort?: { readonly [F in QueryPath<T>]?: 'asc' | 'desc' | FieldOrder } | undefined;
   /** Fields to return; by default all. */
-  readonly select?: readonly (Selected extends FieldName<T> ? Selected : FieldName<T>)[] | undefined;
+  readonly select?: readonly (Selected extends FieldName<T> ? Selected : FieldName<T>)[];
   /** Whether the query may examine over 10,000 records that do not match, or sort that many in memory. */
   readonly scan?: boolean | undefined;
   /** Index to read in place of the planner's choice. */

@@ -139,8 +139,10 @@ export interface CountOptions extends CallOptions {
 
 /** Choice of messages. Unknown fields are refused. */
 export interface Selection extends CallOptions {
-  readonly state?: MessageState | undefined;
-  readonly id?: string | undefined;
+  /** State of the messages. Leave it out for all states; `undefined` is refused. */
+  readonly state?: MessageState;
+  /** Id of the messages. Leave it out for all ids; `undefined` is refused. */
+  readonly id?: string;
 }
 
 /** Times of a schedule. */

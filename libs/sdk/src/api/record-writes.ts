@@ -100,9 +100,9 @@ export interface RecordWrites<T, K extends readonly string[], Input, Options = u
     options?: ExpiryOptions & Options,
   ): Promise<T>;
   /**
-   * Adds to numbers of a record, once, and returns the new record. A missing field counts as 0, and the deadline stays. **No schema checks
-   * the result**, so state a limit with `if`. Outside a transaction the store computes the sum, and concurrent calls do not conflict.
-   * With `derive`, an increment runs as an update instead, and the schema checks it.
+   * Adds to numbers of a record, once, and returns the new record. A missing field counts as 0, and the deadline stays. Outside a transaction
+   * the store computes the sum, and concurrent calls do not conflict. With `derive`, or a schema other than `recordType`, an increment runs
+   * as an update instead, and the schema checks it.
    * @throws {SynodError} `not-found`; `failed-precondition` if the condition does not hold, or a field is no number or would overflow
    * @example
    * ```ts

@@ -1,6 +1,15 @@
 import type { RecordSchema } from '../api/collections';
 
+/** Name in the field `vendor` of Standard Schema. Another copy of the package has the same one. */
+const VENDOR = 'synod';
+
 /** Returns a schema that gives a collection the type `T`, and checks nothing when the program runs. */
 export function recordType<T>(): RecordSchema<T> {
-  return { '~standard': { validate: (value) => ({ value }) } };
+  const standard = { vendor: VENDOR, validate: (value: unknown) => ({ value }) };
+  return { '~standard': standard };
+}
+
+/** Reports whether a schema can refuse or change a record. */
+export function checksRecords(schema: RecordSchema | undefined): boolean {
+  return schema !== undefined && (schema['~standard'] as { readonly vendor?: unknown }).vendor !== VENDOR;
 }

@@ -28,6 +28,7 @@ import { findOne } from './find-one';
 import { KeySelector } from './key-selector';
 import { begin, flagOf } from './options';
 import { type Found, recordEntryOf, ScopedQuery } from './query';
+import { checksRecords } from './record-type';
 import { refuseIncluded } from './relations/included';
 import type { Scope } from './scope';
 import { checkKeepsSums } from './writes/derive';
@@ -204,13 +205,14 @@ export class ScopedRecords<S extends Scope = Scope>
         checkKeepsSums(context, amounts, draft.record, checked.record);
         return { draft: checked, expiry };
       };
-      // A leader can compute the sum, but it can neither run `derive` nor compare whole objects.
+      // A leader can compute the sum, but it can neither run the application's code nor compare whole objects.
+      const isChecked = context.derive !== undefined || checksRecords(context.schema);
       const beside = selector.asCondition();
-      if (context.derive === undefined && beside !== undefined) {
+      if (!isChecked && beside !== undefined) {
         const both = selector.isBare ? condition : conjunction([beside, condition]);
         return scope.increment({ place, decide, amounts, condition: both }, call);
       }
-      const edit = { place, decide: context.derive === undefined ? decide : decideAsUpdate };
+      const edit = { place, decide: isChecked ? decideAsUpdate : decide };
       return (await scope.edit(edit, call))?.draft?.record as Fields;
     });
   }

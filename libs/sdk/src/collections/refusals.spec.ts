@@ -1,5 +1,6 @@
 // Refusals that docs/develop/collections.md and queries.md promise, and that belong to no other subject.
 import { SynodError } from '@synod/runtime';
+import { z } from 'zod';
 import { inMemory, type MemoryCollections, numbered } from '../testing/memory-collections';
 
 const BY_N = { indexes: { byN: ['n'] } };
@@ -50,6 +51,17 @@ it.each([
     await expect(things.put(record)).rejects.toMatchObject(refusal('invalid-argument', text));
     expect(await things.check()).toMatchObject({ records: 0, entries: 0 });
   })(),
+);
+
+it(
+  'a schema checks an increment',
+  inMemory(async (client) => {
+    const things = await client.things({ schema: z.object({ id: z.number(), n: z.number().min(0) }) }, numbered(2));
+    expect(await things.increment({ id: 1 }, { n: -1 })).toEqual({ id: 1, n: 0 });
+    await expect(things.increment({ id: 1 }, { n: -1 })).rejects.toMatchObject(refusal('invalid-argument', 'schema'));
+    await expect(things.increment({ id: 1 }, { m: 1 })).rejects.toMatchObject(refusal('invalid-argument', '"m"'));
+    expect(await things.get({ id: 1 })).toEqual({ id: 1, n: 0 });
+  }),
 );
 
 it(

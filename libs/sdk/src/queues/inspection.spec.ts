@@ -18,19 +18,16 @@ it('a purge that fails halfway says so, and the next one does the rest', async (
   expect(await settle(queues.purge('mail'))).toBe(50);
 });
 
-it('an undefined field keeps its meaning in a selection, and gets one warning', async () => {
-  const { queues, enqueue, settle, warnings } = aQueue();
-  for (const choice of [{ state: undefined }, { state: 'waiting', id: undefined }] as const) {
+it.each([undefined, { state: undefined }, { id: undefined }, { state: 'waiting', id: undefined }])(
+  'the selection %p is refused',
+  async (choice) => {
+    const { queues, enqueue, settle, peek } = aQueue();
     await enqueue(1);
-    await settle(queues.retry('mail', { id: undefined }));
-    expect(await settle(queues.purge('mail', choice))).toBe(1);
-  }
-  expect(warnings.map((text) => text.split(' is undefined')[0])).toEqual([
-    'queues.retry: id',
-    'queues.purge: state',
-    'queues.purge: id',
-  ]);
-});
+    for (const call of choice === undefined ? (['retry', 'purge'] as const) : (['peek', 'retry', 'purge'] as const))
+      await expect(settle<unknown>(queues[call]('mail', choice as never))).rejects.toThrow('is undefined');
+    expect(await peek()).toHaveLength(1);
+  },
+);
 
 it.each([{}, { gt: '' }, ['a'], null].map((id) => [id]))('the id %j from a request is refused', async (given) => {
   const { queues } = aQueue();

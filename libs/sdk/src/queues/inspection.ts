@@ -2,7 +2,7 @@ import { decodeSettings, idTag, type QueueKeys, transitions } from '@synod/queue
 import { SynodError } from '@synod/runtime';
 import { perform } from '@synod/store-client';
 import type { CallOptions } from '../api/options';
-import type { MessageState, QueueCounts, Selection, StoredMessage } from '../api/queues';
+import type { MessageState, QueueCounts, StoredMessage } from '../api/queues';
 import type { Snapshot } from '../api/transactions';
 import { timeOf } from '../store/time';
 import { findOnly } from './by-id';
@@ -12,7 +12,12 @@ import type { Store, StoreTransaction } from './ports';
 /** Number of messages that one transaction retries or purges. */
 const BATCH_MAX = 200;
 
-type Choice = Pick<Selection, 'state' | 'id'>;
+/** Checked selection of messages. */
+export interface Choice {
+  readonly state: MessageState | undefined;
+  readonly id: string | undefined;
+}
+
 /** Step for some messages that the transaction has read. Returns the number that it has changed. */
 type Move = (tx: StoreTransaction, batch: readonly Found[]) => Promise<number>;
 

@@ -26,7 +26,7 @@ import { ById } from './by-id';
 import { ClusterClock } from './cluster-clock';
 import { changeOf, changeSettings } from './configuration';
 import { messageOf } from './found';
-import { countMessages, peek, purge, retry } from './inspection';
+import { type Choice, countMessages, peek, purge, retry } from './inspection';
 import { checkName, ID_BYTES_MAX, keysOf } from './names';
 import type { QueuePorts, Store } from './ports';
 import { Producer } from './producer';
@@ -264,7 +264,6 @@ class StoredQueues implements Queues {
       this.keysOf(queue),
       choiceOf(options, ['state', 'limit']),
     ];
-    this.calls.warnOfUndefined('queues.peek', options, ['id']);
     const { limit = PEEK_LIMIT } = options;
     if (limit !== Infinity) checkInteger(limit, 'limit', 1);
     return (await this.store.snapshot((now) => peek(now, keys, choice, limit), limits())) as StoredMessage<T>[];
@@ -272,16 +271,12 @@ class StoredQueues implements Queues {
 
   async retry(queue: string, options: Omit<Selection, 'state'> = {}): Promise<number> {
     const limits = this.calls.steps(options);
-    this.calls.warnOfUndefined('queues.retry', options, ['id']);
     return retry(this.store, this.keysOf(queue), choiceOf(options, []).id, limits);
   }
 
   async purge(queue: string, options: Selection = {}): Promise<number> {
     const [limits, keys, choice] = [this.calls.steps(options), this.keysOf(queue), choiceOf(options, ['state'])];
     if (choice.state === 'running') throw invalid('running messages cannot be purged; close their workers first');
-    if ('id' in options && options.id === undefined && options.state === undefined)
-      throw invalid('id is undefined; to purge the whole queue, pass no id');
-    if (choice.id === undefined) this.calls.warnOfUndefined('queues.purge', options, ['id', 'state']);
     return purge(this.store, keys, choice, limits);
   }
 
@@ -314,7 +309,7 @@ async function countOf(
 }
 
 /** Checks a choice of messages. A mistake must not widen it. */
-function choiceOf(options: Selection, fields: readonly string[]): Pick<Selection, 'state' | 'id'> {
+function choiceOf(options: Selection, fields: readonly string[]): Choice {
   checkFields(options, 'the choice of messages', ['id', ...fields, 'signal', 'timeoutMs']);
   const { state, id } = options;
   if (id !== undefined) checkText(id, 'id');

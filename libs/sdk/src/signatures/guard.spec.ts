@@ -1,6 +1,6 @@
 import type { SpanTracer } from '@synod/tracing';
 import { aJob } from '../testing/made-up-jobs';
-import { type Collection, connect, type Message } from '../sdk';
+import type { Collection, Message } from '../sdk';
 import { collect } from '../testing/memory-client';
 import { aQueue } from '../testing/memory-queues';
 import { traced } from '../traced';
@@ -62,36 +62,33 @@ async function errorOf(owner: object, method: string, args: unknown[]): Promise<
 }
 
 describe.each(['plain', 'traced'])('every call of a %s client', (mode) => {
-  it('refuses a surplus argument, or warns about it', async () => {
+  it('refuses a surplus argument, unless it ends something', async () => {
     const bench = aQueue();
     await walk(bench, mode, async (surface, owner) => {
-      for (const { method, name, parameters, refusesSurplus } of surface) {
+      for (const { method, name, parameters, endsAnyway } of surface) {
         const error = await errorOf(owner, method, [...parameters.map(() => true), 'surplus']);
         const text = `${name}(${parameters.join(', ')}) takes no argument ${parameters.length + 1}`;
-        expect(refusesSurplus ? error : bench.warnings.join()).toContain(text);
+        expect([name, error.includes(text)]).toEqual([name, !endsAnyway]);
       }
     });
   });
 
-  it('refuses an option of another call, or warns about it', async () => {
+  it('refuses an option of another call', async () => {
     const bench = aQueue();
     await walk(bench, mode, async (surface, owner) => {
       for (const { method, name, parameters, optionsIndex } of surface) {
         if (optionsIndex < 0) continue;
-        // Both kinds of `entries` in a transaction have the same warning.
-        const foreign = surface === all.SNAPSHOT ? 'certsDir' : 'zone';
         // The wrong time limit ends each call before it sends anything.
-        const options = { [foreign]: 'a', timeoutMs: -1, ...(method === 'schedule' && { queue: 'q' }) };
+        const options = { zone: 'a', timeoutMs: -1, ...(method === 'schedule' && { queue: 'q' }) };
         // These calls check the time limit before the names.
         if (/^(job\.(progress|logs)|queues\.(configure|schedule|peek|retry|purge))$/.test(name)) options.timeoutMs = 1;
         const samples: Record<string, unknown> = { options, change: () => 1, condition: {}, id: true, program: true };
-        bench.warnings.length = 0;
         const error = await errorOf(
           owner,
           method,
           parameters.map((each) => samples[each] ?? 'a'),
         );
-        expect(`${name}: ${error} ${bench.warnings.join()}`).toContain(foreign);
+        expect(`${name}: ${error}`).toContain('zone');
       }
     });
   });
@@ -111,26 +108,16 @@ it('calls serve as callbacks without a warning', async () => {
   expect(warnings).toEqual([]);
 });
 
-it('a call works without the options that it ignores, and warns once', async () => {
+it('a call in a transaction works without its time limit, and warns once that it may take longer', async () => {
   const { synod, settle, warnings } = aQueue();
-  const range = { prefix: 'k', timeoutMs: 1 };
-  for (const key of ['k1', 'k2']) {
-    await settle(synod.kv.putJson(key, 1, { maxAgeMs: 5 } as never));
-    expect(await settle(synod.kv.deleteRange(range))).toBe(1);
+  for (const key of ['k1', 'k2'])
     expect(await settle(synod.transaction((tx) => errorOf(tx, 'delete', [key, { timeoutMs: 1 }])))).toBe('');
-  }
-  expect(warnings).toEqual([
-    'kv.putJson has no option "maxAgeMs", so it is ignored',
-    'kv.deleteRange ignores timeoutMs in the range; pass it in the options',
-    'tx.delete(key) takes no argument 2, so it is ignored',
-  ]);
+  expect(warnings).toEqual([expect.stringContaining('tx.delete has no timeoutMs of its own')]);
 });
 
-it('connect warns about the nested fields that it ignores', async () => {
-  const warn = jest.spyOn(process, 'emitWarning').mockReturnValue();
-  const tls = { ca: 'ca.pem', servername: 'db' };
-  const options = { tls, certsDir: 'certs', user: 'bob', credentials: { user: 'ada', password: 'p' } };
-  await expect(connect(options)).rejects.toThrow('exclude each other');
-  expect(warn.mock.calls.map(([text]) => String(text)).join()).toMatch(/ignores user.*"tls.servername"/);
-  warn.mockRestore();
+it('a watch and a query of a collection refuse undefined in place of a key or of fields', async () => {
+  const { synod, settle } = aQueue();
+  const things = await settle(synod.collection('things', { key: ['id'] }));
+  expect(() => things.watch(undefined)).toThrow('the argument key is undefined');
+  expect(() => things.find({}, { select: undefined as never })).toThrow('select is undefined');
 });

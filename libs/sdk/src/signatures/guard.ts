@@ -1,8 +1,8 @@
 import { isMap, isSet } from 'node:util/types';
-import { checkSpelling, invalid, isOrdinary } from '../arguments';
+import { checkDefined, checkSpelling, invalid, isOrdinary } from '../arguments';
 import type { Calls } from '../calls';
-import { checkRefused } from './refused-options';
-import { KNOWN_OPTIONS, type OptionRules, type Signature, type Surface } from './signatures';
+import { checkRefused, NOTHING } from './refused-options';
+import type { Narrowing, OptionRules, Signature, Surface } from './signatures';
 
 // No argument is dropped in silence. Each object that an application gets passes `guard`, which compares every call with its signature.
 // The call itself checks the values.
@@ -12,6 +12,11 @@ type Warnings = Pick<Calls, 'warnOnce'>;
 
 /** Options whose misspelling is refused in every call. */
 const SPELLED = ['signal', 'timeoutMs', 'ttlMs', 'maxAgeMs', 'attemptsMax', 'lease', 'ifRevision', 'fromRevision'];
+
+/** Options that any call accepts, so that calls may share one object. They only permit an older value or fewer attempts. */
+const SHARED = ['maxAgeMs', 'attemptsMax'];
+const LIMITS = ['signal', 'timeoutMs'];
+const NO_OPTIONS: OptionRules = { names: [], refused: NOTHING };
 
 /** Replaces the public methods of an object with ones that check their arguments first. Returns the object. */
 export function guard<T extends object>(calls: Warnings, surface: Surface, owner: T): T {
@@ -32,54 +37,63 @@ export function guard<T extends object>(calls: Warnings, surface: Surface, owner
   return owner;
 }
 
-/** Warns about the arguments that a call ignores. Throws `invalid-argument` instead where that would do harm. */
+/** @throws {SynodError} `invalid-argument` for an argument that the call would ignore, or that is undefined although it narrows the call */
 export function checkArguments(calls: Warnings, signature: Signature, args: readonly unknown[]): void {
-  const { name, parameters, options, optionsIndex } = signature;
-  if (args.length > parameters.length) checkSurplus(calls, signature, args);
+  const { name, parameters, options, optionsIndex, narrowing } = signature;
+  if (args.length > parameters.length && !signature.endsAnyway) checkSurplus(calls, signature, args);
+  if (narrowing !== undefined) checkNarrowing(signature, narrowing, args);
   if (options === undefined) return;
   const given = args[optionsIndex];
   if (given !== undefined && isOrdinary(given)) checkOptions(calls, name, options, given);
 }
 
-/** Refuses harmful and misspelt options. Only warns about others that the call lacks, because calls may share one object. */
+/** Refuses the options that a call lacks, unless they cannot change its result. */
 export function checkOptions(
   calls: Warnings,
   call: string,
-  { names, refused }: OptionRules,
+  { names, refused, unused = [] }: OptionRules,
   given: Readonly<Record<string, unknown>>,
 ): void {
   const foreign: string[] = [];
   for (const name in given) if (!names.includes(name) && given[name] !== undefined) foreign.push(name);
   if (foreign.length === 0) return;
   checkRefused(given, refused);
-  checkSpelling(given, [...names, ...SPELLED]);
+  checkSpelling(given, [...names, ...unused, ...SPELLED]);
   for (const name of foreign) {
-    // `maxAgeMs: 0` asks for what a call does anyway.
-    if (!Object.hasOwn(given, name) || (name === 'maxAgeMs' && given[name] === 0)) continue;
-    const lack = KNOWN_OPTIONS.has(name) ? `${call} has no option` : 'no call has the option';
-    calls.warnOnce(`${lack} ${JSON.stringify(name)}, so it is ignored`);
+    if (!Object.hasOwn(given, name) || SHARED.includes(name) || unused.includes(name)) continue;
+    if (!LIMITS.includes(name))
+      throw invalid(`${call} has no option ${JSON.stringify(name)}; it takes ${names.join(', ') || 'none'}`);
+    calls.warnOnce(`${call} has no ${name} of its own, so it may take longer; a transaction or snapshot takes one`);
   }
 }
 
+function checkNarrowing(
+  { name, parameters, optionsIndex }: Signature,
+  narrowing: Narrowing,
+  args: readonly unknown[],
+): void {
+  const { parameter, instead, options = [] } = narrowing;
+  const at = parameter === undefined ? args.length : parameters.indexOf(parameter);
+  if (at < args.length && args[at] === undefined)
+    throw invalid(`${name}: the argument ${parameter} is undefined; to select everything, ${instead}`);
+  const given = args[optionsIndex];
+  if (isOrdinary(given)) checkDefined(given, options);
+}
+
 function checkSurplus(calls: Warnings, signature: Signature, args: readonly unknown[]): void {
-  const { name, parameters, optionsIndex, refusesSurplus } = signature;
+  const { name, parameters, optionsIndex, advice } = signature;
   const index = args.findIndex((each, at) => at >= parameters.length && each != null);
-  if (index < 0 || isFromLoop(args) || (parameters.length === 0 && isEvent(args[0]))) return;
+  if (index < 0 || isFromLoop(args)) return;
+  // A call without options may get the object that other calls share.
+  const last = args[index];
+  if (optionsIndex < 0 && index === args.length - 1 && isOrdinary(last))
+    return checkOptions(calls, name, NO_OPTIONS, last);
   const text = `${name}(${parameters.join(', ')}) takes no argument ${index + 1}`;
-  // A write without options may get the object that other calls share, or the index of `Array.from`.
-  const isHarmless =
-    optionsIndex < 0 && !signature.returns && (isOrdinary(args[index]) || typeof args[index] === 'number');
-  if (refusesSurplus && !isHarmless) throw invalid(signature.advice ? `${text}; ${signature.advice}` : text);
-  calls.warnOnce(`${text}, so it is ignored`);
+  throw invalid(`${text}; ${advice ?? 'leave it out'}`);
 }
 
 /** Reports whether the arguments are those that `map` and `forEach` pass to a callback. */
 function isFromLoop(args: readonly unknown[]): boolean {
   const [, index, all] = args;
   return args.length === 3 && (Array.isArray(all) ? typeof index === 'number' : isSet(all) || isMap(all));
-}
-
-/** Reports whether a call serves as a listener, as in `process.on('SIGTERM', synod.close)`. */
-function isEvent(first: unknown): boolean {
-  return typeof first === 'string' ? first.startsWith('SIG') : first instanceof Event;
 }

@@ -22,6 +22,16 @@ import * as refuse from './refused-options';
 export interface OptionRules {
   readonly names: readonly string[];
   readonly refused: refuse.Refused;
+  /** Options of other calls that cannot change the result of this one, such as a deadline in a read. */
+  readonly unused?: readonly string[];
+}
+
+/** Parts of a call that may be left out, but not be undefined: a value that a request lacks must not select everything. */
+export interface Narrowing {
+  readonly parameter?: string;
+  /** Way to select everything, for the error about the parameter. */
+  readonly instead?: string;
+  readonly options?: readonly string[];
 }
 
 interface Rules {
@@ -30,8 +40,9 @@ interface Rules {
   readonly optionsIndex: number;
   /** Options of the call. Undefined if it has none, or checks their names itself, as iterations and collections do. */
   readonly options: OptionRules | undefined;
-  /** Whether a surplus argument fails the call. It may be a condition or a deadline, without which a write does harm. */
-  readonly refusesSurplus: boolean;
+  readonly narrowing?: Narrowing;
+  /** Whether the call ends something, whatever its surplus arguments are. It may be a listener, as in `process.on('SIGTERM', synod.close)`. */
+  readonly endsAnyway: boolean;
   /** Advice in the error for a surplus argument. */
   readonly advice?: string;
   /** Whether the call throws its errors, and returns no promise. */
@@ -56,15 +67,17 @@ function surface<T>(owner: string, methods: Record<Methods<T>, Rules>): Surface 
   return Object.entries<Rules>(methods).map(([method, rules]) => ({ ...rules, method, name: `${owner}.${method}` }));
 }
 
-/** Describes a call that warns about surplus arguments: it reads, or ends something that must end in any case. */
-function lenient(names = '', options?: OptionRules): Rules {
+function call(names = '', options?: OptionRules): Rules {
   const parameters = wordsOf(names);
-  return { parameters, optionsIndex: parameters.indexOf('options'), options, refusesSurplus: false, isSync: false };
+  return { parameters, optionsIndex: parameters.indexOf('options'), options, endsAnyway: false, isSync: false };
 }
 
-/** Describes a call that refuses surplus arguments. */
-function strict(names: string, options?: OptionRules): Rules {
-  return { ...lenient(names, options), refusesSurplus: true };
+function ending(names?: string, options?: OptionRules): Rules {
+  return { ...call(names, options), endsAnyway: true };
+}
+
+function narrowed(rules: Rules, narrowing: Narrowing): Rules {
+  return { ...rules, narrowing };
 }
 
 function sync(rules: Rules, returns?: Surface): Rules {
@@ -80,6 +93,11 @@ function timed(names = '', refused?: refuse.Refused): OptionRules {
   return only(`${names} signal timeoutMs`, refused);
 }
 
+/** Describes the options of a call that stores no value, and so has no use for a deadline. */
+function storingNothing(rules: OptionRules): OptionRules {
+  return { ...rules, unused: ['ttlMs', 'expiresAt'] };
+}
+
 function wordsOf(text: string): string[] {
   return text.split(' ').filter((word) => word !== '');
 }
@@ -88,8 +106,8 @@ const LIST = 'limit reverse after keysOnly metadata';
 const MESSAGE_NAMES = 'delayMs runAt attemptsMax backoffMs id idTtlMs replace group priority limitKey resultTtlMs';
 const JOB_NAMES = 'input inputs params sideFiles output merge reducers splitBytes pattern words';
 
-export const ENTRIES_OPTIONS = timed(LIST, refuse.NOT_FOR_ENTRIES);
-export const TRANSACTION_ENTRIES_OPTIONS = only(LIST, refuse.NOT_FOR_ENTRIES);
+export const ENTRIES_OPTIONS = storingNothing(timed(LIST, refuse.NOT_FOR_ENTRIES));
+export const TRANSACTION_ENTRIES_OPTIONS = storingNothing(only(LIST, refuse.NOT_FOR_ENTRIES));
 export const WATCH_OPTIONS = timed('after snapshot keysOnly progress', refuse.NOT_FOR_WATCHES);
 export const SCHEDULED_JOB_OPTIONS = only(`${JOB_NAMES} timeoutMs`, refuse.NOT_FOR_SCHEDULED_JOBS);
 export const JOB_ITERATION_OPTIONS = only('signal');
@@ -99,7 +117,7 @@ const LOCK_OPTIONS = timed('ttlMs', refuse.NOT_FOR_LOCKS);
 
 export const CONNECT: Signature = {
   // With `stop`, the result of `startCluster` serves as the options.
-  ...strict(
+  ...call(
     'options',
     timed(
       'endpoints tunnel credentials tls cacheBytes tracing certsDir user password token zone name namespace stop',
@@ -112,23 +130,23 @@ export const CONNECT: Signature = {
 };
 
 export const SYNOD = surface<Synod>('synod', {
-  transaction: strict('work options', TRANSACTION_OPTIONS),
-  snapshot: lenient('work options', timed('at', refuse.NOT_FOR_SNAPSHOTS)),
-  execute: strict('transaction options', TRANSACTION_OPTIONS),
-  collection: strict('name declaration options'),
-  collections: lenient('options'),
-  status: lenient('options', timed()),
-  trace: strict('traceId work'),
-  story: lenient('traceId options', timed('inFull')),
-  metrics: sync(lenient()),
-  close: lenient(),
+  transaction: call('work options', TRANSACTION_OPTIONS),
+  snapshot: call('work options', timed('at', refuse.NOT_FOR_SNAPSHOTS)),
+  execute: call('transaction options', TRANSACTION_OPTIONS),
+  collection: call('name declaration options'),
+  collections: call('options'),
+  status: call('options', timed()),
+  trace: call('traceId work'),
+  story: call('traceId options', timed('inFull')),
+  metrics: sync(call()),
+  close: ending(),
 });
 
-const ENTRIES = surface<Entries<unknown>>('entries', { toArray: lenient() });
-const entries = sync(lenient('range options'), ENTRIES);
-const get = lenient('key options', timed('maxAgeMs', refuse.NOT_FOR_GETS));
+const ENTRIES = surface<Entries<unknown>>('entries', { toArray: call() });
+const entries = sync(call('range options'), ENTRIES);
+const get = call('key options', storingNothing(timed('maxAgeMs', refuse.NOT_FOR_GETS)));
 const put = {
-  ...strict('key value options', WRITE_OPTIONS),
+  ...call('key value options', WRITE_OPTIONS),
   advice: 'pass all options in one object, such as { ttlMs }',
 };
 
@@ -141,20 +159,20 @@ export const KV = surface<KeyValues>('kv', {
   putJson: put,
   insert: put,
   append: put,
-  compareAndSet: strict('key expected value options', WRITE_OPTIONS),
-  increment: strict('key by options', WRITE_OPTIONS),
-  incrementEntry: strict('key by options', WRITE_OPTIONS),
-  renew: strict('key ttlMs options', timed('', refuse.NOT_FOR_WRITES)),
-  delete: strict('key options', timed('', refuse.NOT_FOR_WRITES)),
-  deleteIfExists: strict('key options', timed('', refuse.NOT_FOR_WRITES)),
-  deleteRange: strict('range options', timed('all onProgress', refuse.NOT_FOR_RANGE_DELETIONS)),
+  compareAndSet: call('key expected value options', WRITE_OPTIONS),
+  increment: call('key by options', WRITE_OPTIONS),
+  incrementEntry: call('key by options', WRITE_OPTIONS),
+  renew: call('key ttlMs options', timed('', refuse.NOT_FOR_WRITES)),
+  delete: call('key options', storingNothing(timed('', refuse.NOT_FOR_WRITES))),
+  deleteIfExists: call('key options', storingNothing(timed('', refuse.NOT_FOR_WRITES))),
+  deleteRange: call('range options', timed('all onProgress', refuse.NOT_FOR_RANGE_DELETIONS)),
   entries,
-  watch: sync(lenient('keys options')),
+  watch: sync(call('keys options')),
 });
 
-const txGet = lenient('key options', only('lock', refuse.NOT_FOR_TRANSACTION_READS));
-const txPut = sync(strict('key value options', only('ttlMs expiresAt', refuse.NOT_FOR_TRANSACTION_WRITES)));
-const snapshotGet = lenient('key options', only('', refuse.NOT_FOR_TRANSACTION_READS));
+const txGet = call('key options', storingNothing(only('lock', refuse.NOT_FOR_TRANSACTION_READS)));
+const txPut = sync(call('key value options', only('ttlMs expiresAt', refuse.NOT_FOR_TRANSACTION_WRITES)));
+const snapshotGet = call('key options', storingNothing(only('', refuse.NOT_FOR_TRANSACTION_READS)));
 
 export const SNAPSHOT = surface<Snapshot>('snapshot', {
   get: snapshotGet,
@@ -171,128 +189,121 @@ export const TRANSACTION = surface<Transaction>('tx', {
   entries,
   put: txPut,
   putJson: txPut,
-  delete: { ...sync(strict('key')), advice: 'call it once for each key' },
-  increment: sync(strict('key by options', only('ttlMs', refuse.NOT_FOR_TRANSACTION_WRITES))),
-  enqueue: sync(strict('queue data options', only(MESSAGE_NAMES, refuse.NOT_FOR_MESSAGES))),
-  cancel: strict('queue id'),
+  delete: { ...sync(call('key')), advice: 'call it once for each key' },
+  increment: sync(call('key by options', only('ttlMs', refuse.NOT_FOR_TRANSACTION_WRITES))),
+  enqueue: sync(call('queue data options', only(MESSAGE_NAMES, refuse.NOT_FOR_MESSAGES))),
+  cancel: call('queue id'),
 });
 
-const WORKER = surface<Worker>('worker', { close: lenient('options', only('timeoutMs', refuse.NOT_FOR_CLOSE)) });
-export const MESSAGE = surface<Message>('message', { transaction: strict('work options', TRANSACTION_OPTIONS) });
+const CHOICE = { parameter: 'options', instead: 'leave it out', options: ['id', 'state'] };
+const WORKER = surface<Worker>('worker', { close: ending('options', only('timeoutMs', refuse.NOT_FOR_CLOSE)) });
+export const MESSAGE = surface<Message>('message', { transaction: call('work options', TRANSACTION_OPTIONS) });
 export const QUEUES = surface<Queues>('queues', {
-  enqueue: strict('queue data options', timed(MESSAGE_NAMES, refuse.NOT_FOR_MESSAGES)),
-  get: lenient('queue id options', timed()),
-  cancel: strict('queue id options', timed()),
-  result: lenient('queue id options', timed()),
-  configure: strict('queue options'),
-  settings: lenient('queue options', timed()),
-  pause: strict('queue options', timed()),
-  resume: strict('queue options', timed()),
+  enqueue: call('queue data options', timed(MESSAGE_NAMES, refuse.NOT_FOR_MESSAGES)),
+  get: call('queue id options', timed()),
+  cancel: call('queue id options', timed()),
+  result: call('queue id options', timed()),
+  configure: call('queue options'),
+  settings: call('queue options', timed()),
+  pause: call('queue options', timed()),
+  resume: call('queue options', timed()),
   work: sync(
-    strict('queue options handler', timed('concurrency attemptsMax backoffMs leaseMs onError', refuse.NOT_FOR_WORKERS)),
+    call('queue options handler', timed('concurrency attemptsMax backoffMs leaseMs onError', refuse.NOT_FOR_WORKERS)),
     WORKER,
   ),
-  schedule: strict('name options'),
-  unschedule: strict('name options', timed()),
-  trigger: strict('name options', timed()),
-  schedules: lenient('options', timed('', refuse.NOT_FOR_WHOLE_LISTS)),
-  list: lenient('options', timed('countMax', refuse.NOT_FOR_WHOLE_LISTS)),
-  counts: lenient('queue options', timed('countMax')),
-  peek: lenient('queue options'),
-  retry: strict('queue options'),
-  purge: strict('queue options'),
-  purgeResults: strict('queue options'),
+  schedule: call('name options'),
+  unschedule: call('name options', timed()),
+  trigger: call('name options', timed()),
+  schedules: call('options', timed('', refuse.NOT_FOR_WHOLE_LISTS)),
+  list: call('options', timed('countMax', refuse.NOT_FOR_WHOLE_LISTS)),
+  counts: call('queue options', timed('countMax')),
+  peek: narrowed(call('queue options'), { options: CHOICE.options }),
+  retry: narrowed(call('queue options'), CHOICE),
+  purge: narrowed(call('queue options'), CHOICE),
+  purgeResults: call('queue options'),
 });
 
-export const LOCK = surface<Lock>('lock', { release: lenient() });
+export const LOCK = surface<Lock>('lock', { release: ending() });
 export const LOCKS = surface<Locks>('locks', {
-  with: strict('name options work', LOCK_OPTIONS),
-  acquire: strict('name options', LOCK_OPTIONS),
-  tryAcquire: strict('name options', LOCK_OPTIONS),
+  with: call('name options work', LOCK_OPTIONS),
+  acquire: call('name options', LOCK_OPTIONS),
+  tryAcquire: call('name options', LOCK_OPTIONS),
 });
 
-export const LEASE = surface<Lease>('lease', { revoke: lenient() });
-export const LEADERSHIP = surface<Leadership>('leadership', { resign: lenient() });
+export const LEASE = surface<Lease>('lease', { revoke: ending() });
+export const LEADERSHIP = surface<Leadership>('leadership', { resign: ending() });
 export const COORDINATION = surface<Coordination>('coordination', {
-  get: lenient('key options', timed('', refuse.NOT_FOR_COORDINATION_GETS)),
-  list: lenient('prefix options', timed('', refuse.NOT_FOR_COORDINATION_LISTS)),
-  put: strict('key value options', timed('lease ifRevision', refuse.NOT_FOR_COORDINATION_PUTS)),
-  delete: strict('key options', timed('', refuse.NOT_FOR_COORDINATION_DELETIONS)),
-  watch: lenient('prefix options', timed('fromRevision', refuse.NOT_FOR_COORDINATION_WATCHES)),
-  lease: strict('options', timed('ttlMs')),
-  elect: strict('election value options', LOCK_OPTIONS),
+  get: call('key options', storingNothing(timed('', refuse.NOT_FOR_COORDINATION_GETS))),
+  list: call('prefix options', storingNothing(timed('', refuse.NOT_FOR_COORDINATION_LISTS))),
+  put: narrowed(call('key value options', timed('lease ifRevision', refuse.NOT_FOR_COORDINATION_PUTS)), {
+    options: ['ifRevision'],
+  }),
+  delete: call('key options', timed('', refuse.NOT_FOR_COORDINATION_DELETIONS)),
+  watch: call('prefix options', timed('fromRevision', refuse.NOT_FOR_COORDINATION_WATCHES)),
+  lease: call('options', timed('ttlMs')),
+  elect: call('election value options', LOCK_OPTIONS),
 });
 
-export const RESULT_FILE = surface<ResultFile>('file', { stream: sync(lenient()) });
+export const RESULT_FILE = surface<ResultFile>('file', { stream: sync(call()) });
 export const JOB = surface<Job>('job', {
-  progress: sync(lenient('options')),
-  logs: sync(lenient('options')),
-  done: lenient('options', timed()),
-  cancel: lenient('options', timed()),
-  retry: strict('options', timed('merge')),
-  results: lenient('options', timed('stage')),
-  skipped: lenient('options', timed()),
+  progress: sync(call('options')),
+  logs: sync(call('options')),
+  done: call('options', timed()),
+  cancel: call('options', timed()),
+  retry: call('options', timed('merge')),
+  results: call('options', timed('stage')),
+  skipped: call('options', timed()),
 });
 export const JOBS = surface<Jobs>('jobs', {
-  run: strict('program options', timed(`${JOB_NAMES} time requestId`, refuse.NOT_FOR_JOBS)),
-  get: lenient('id options', timed()),
-  list: lenient('options', timed('', refuse.NOT_FOR_WHOLE_LISTS)),
+  run: call('program options', timed(`${JOB_NAMES} time requestId`, refuse.NOT_FOR_JOBS)),
+  get: call('id options', timed()),
+  list: call('options', timed('', refuse.NOT_FOR_WHOLE_LISTS)),
 });
 
 const queryReads = {
-  page: lenient('options'),
-  first: lenient('options'),
-  count: lenient('options'),
-  aggregate: strict('options'),
-  explain: lenient('options'),
-  entries: sync(lenient('options')),
-  toArray: lenient('options'),
+  page: call('options'),
+  first: call('options'),
+  count: call('options'),
+  aggregate: call('options'),
+  explain: call('options'),
+  entries: sync(call('options')),
+  toArray: call('options'),
 };
-const queryWrites = { updateMany: strict('change options'), deleteMany: strict('options') };
+const queryWrites = { updateMany: call('change options'), deleteMany: call('options') };
 const QUERY = surface<Query<unknown>>('query', {
   ...queryReads,
-  live: sync(lenient('options')),
-  liveCount: sync(strict('options')),
+  live: sync(call('options')),
+  liveCount: sync(call('options')),
   ...queryWrites,
 });
 const find = {
-  ...strict('condition options'),
+  ...call('condition options'),
   advice: 'pass options such as limit to the next call, as in page({ limit })',
 };
 const recordCalls = {
-  get: lenient('key options'),
-  getEntry: lenient('key options'),
-  findOne: strict('values options'),
+  get: call('key options'),
+  getEntry: call('key options'),
+  findOne: call('values options'),
   find: sync(find, surface<RecordQuery<unknown> & QueryWrites<unknown>>('query', { ...queryReads, ...queryWrites })),
-  insert: strict('record options'),
-  put: strict('record options'),
-  update: strict('key change options'),
-  upsert: strict('key change options'),
-  increment: strict('key amounts options'),
-  insertMany: strict('records options'),
-  getMany: strict('keys options'),
-  delete: strict('key options'),
+  insert: call('record options'),
+  put: call('record options'),
+  update: call('key change options'),
+  upsert: call('key change options'),
+  increment: call('key amounts options'),
+  insertMany: call('records options'),
+  getMany: call('keys options'),
+  delete: call('key options'),
 };
 type Records = RecordReads<AnyRecord, string[], IndexDeclarations> & RecordWrites<AnyRecord, string[], AnyRecord>;
 export const COLLECTION = surface<Collection>('collection', {
   ...recordCalls,
   find: sync(find, QUERY),
-  in: sync(lenient('tx'), surface<Records>('collection', recordCalls)),
-  watch: sync(lenient('key options')),
-  migrate: strict('change options'),
-  ready: lenient('options'),
-  describe: lenient('options'),
-  check: lenient('options'),
-  dropIndex: strict('name options'),
-  drop: strict('options'),
+  in: sync(call('tx'), surface<Records>('collection', recordCalls)),
+  watch: sync(narrowed(call('key options'), { parameter: 'key', instead: 'pass {}' })),
+  migrate: call('change options'),
+  ready: call('options'),
+  describe: call('options'),
+  check: call('options'),
+  dropIndex: call('name options'),
+  drop: call('options'),
 });
-
-/** Options of any call. They only choose the words of a warning. */
-export const KNOWN_OPTIONS: ReadonlySet<string> = new Set([
-  ...[CONNECT, SYNOD, KV, TRANSACTION, QUEUES, COORDINATION, JOBS]
-    .flat()
-    .flatMap(({ options }) => options?.names ?? []),
-  ...WATCH_OPTIONS.names,
-  ...wordsOf(`${LIST} prefix start end ifVersion background state rate perKey deadLetterTtlMs`),
-  ...wordsOf('cron timeZone missed overlap queue data job'),
-]);

@@ -29,10 +29,21 @@ it.each([undefined, null, {}, { start: 'a' }])('the prefix %j from a request is 
   await expect(kv.watch(range).ready).rejects.toThrow('prefix');
 });
 
-it('an empty range in a list and an undefined bound in a deletion keep their meaning, and get a warning', async () => {
-  const { synod, time, warnings } = new MemoryClient();
-  await time.until(synod.kv.put('k', ''));
-  expect(await time.until(synod.kv.entries({}).toArray())).toHaveLength(1);
-  expect(await time.until(synod.kv.deleteRange({ start: 'a', end: undefined as never }, { all: true }))).toBe(1);
-  expect(warnings).toEqual([expect.stringContaining('{} selects all'), expect.stringContaining('end is undefined')]);
-});
+it.each([undefined, { start: undefined }, { start: 'a', end: undefined }, { prefix: undefined, start: 'a' }])(
+  'the range %p does not select all keys',
+  async (given) => {
+    const { synod, time } = new MemoryClient();
+    const range = given as never;
+    await time.until(synod.kv.put('k', ''));
+    for (const call of [
+      (): Promise<unknown> => synod.kv.entries(range).toArray(),
+      () => synod.kv.entries(range, { limit: 1 }).toArray(),
+      () => synod.snapshot((snapshot) => snapshot.entries(range).toArray()),
+      () => synod.transaction((tx) => tx.entries(range).toArray()),
+      () => synod.kv.deleteRange(range),
+    ])
+      await expect(time.until(call())).rejects.toMatchObject({ kind: 'invalid-argument' });
+    for (const all of [synod.kv.entries(), synod.kv.entries({})])
+      expect(await time.until(all.toArray())).toHaveLength(1);
+  },
+);

@@ -9,20 +9,22 @@ import {
   type ScanRange,
 } from '@synod/messages';
 import type { RangeOptions } from '@synod/routing';
-import { coversAllKeys } from '@synod/store-client';
 import type { Entries, Entry, Key, KeyRange, ListOptions } from '../api/key-values';
-import { checkInteger, checkObject, isOrdinary, wrong } from '../arguments';
+import type { Bytes } from '../api/options';
+import { checkInteger, checkObject, wrong } from '../arguments';
 import type { Calls } from '../calls';
 import { endable, type Ending } from '../iteration';
 import { checkOptions } from '../signatures/guard';
 import { NOT_FOR_RANGES } from '../signatures/refused-options';
 import type { OptionRules } from '../signatures/signatures';
-import { captureRange, LIST_OPTIONS, warnOfLimits } from './key-range';
+import { captureRange, checkLimits, LIST_OPTIONS } from './key-range';
 import { asBytes, entryOf, expiresAtOf } from './values';
+
+export type EntriesArguments<Options> = readonly [range?: KeyRange | Bytes, options?: Options | undefined];
 
 /** Rows of a range, as the store or a transaction has them. */
 export interface RowSource {
-  /** Name of the call in warnings. */
+  /** Name of the call in messages. */
   readonly name: string;
   readonly rules: OptionRules;
   readonly calls: Calls;
@@ -44,7 +46,9 @@ export interface RowSource {
 }
 
 /** Implements `entries` of the store, of a snapshot and of a transaction. Reports wrong arguments when the iteration is awaited. */
-export function entriesOf(source: RowSource, range: unknown, given: unknown): Entries<Entry> {
+export function entriesOf(source: RowSource, args: EntriesArguments<object>): Entries<Entry> {
+  // A missing range selects all keys, but an undefined one is refused.
+  const [range, given]: readonly unknown[] = args.length === 0 ? [''] : args;
   const isShared = typeof range === 'object' && !ArrayBuffer.isView(range) && (given ?? range) === range;
   const captured = captureRange(range, isShared ? LIST_OPTIONS : []);
   const options = isShared ? range : given;
@@ -60,9 +64,7 @@ export function entriesOf(source: RowSource, range: unknown, given: unknown): En
     const checked = options === undefined ? {} : options;
     checkObject(checked, 'options');
     checkOptions(calls, name, isShared ? withRange(rules) : rules, checked);
-    if (isOrdinary(range) && Object.keys(range).length === 0 && coversAllKeys(whole))
-      calls.warnOnce(`${name}: the range {} selects all keys; pass no range if you mean that`);
-    warnOfLimits(calls, name, range, checked);
+    checkLimits(range, checked);
     const { limit, reverse, keysOnly, metadata, after } = listOptionsOf(checked);
     const order = { ...whole, reverse, scope: hasPrefix ? undefined : ALL_KEYS };
     const rest = after === undefined ? order : rangeAfter(order, keyOfCursor(order, after, 'after'), order);
@@ -106,8 +108,8 @@ function withCursor<T>(iteration: AsyncGenerator<T>, cursor: () => string | unde
 }
 
 /** Returns the rules for an object that is both the range and the options. */
-function withRange({ names }: OptionRules): OptionRules {
-  return { names: [...names, 'prefix', 'start', 'end'], refused: NOT_FOR_RANGES };
+function withRange(rules: OptionRules): OptionRules {
+  return { ...rules, names: [...rules.names, 'prefix', 'start', 'end'], refused: NOT_FOR_RANGES };
 }
 
 function listOptionsOf(options: Readonly<Record<string, unknown>>) {

@@ -18,8 +18,8 @@ import type { KeyWatch, KeyWatchOptions, WatchedKeys } from '../api/watches';
 import { checkFields, checkFunction, checkInteger, isOrdinary, wrong } from '../arguments';
 import type { Calls } from '../calls';
 import { ENTRIES_OPTIONS } from '../signatures/signatures';
-import { entriesOf, type RowSource } from './entries';
-import { rangeToDelete, warnOfLimits } from './key-range';
+import { type EntriesArguments, entriesOf, type RowSource } from './entries';
+import { checkLimits, rangeToDelete } from './key-range';
 import { asBytes, asJson, asText, expiresAtOf, expiryOf, keyOf, toJson, valueOf, versionedEntryOf } from './values';
 import { watchOf } from './watch';
 
@@ -85,8 +85,7 @@ export class StoredKeyValues implements KeyValues {
     const nextCall = (): Call => this.calls.begin(options);
     nextCall();
     const range = rangeToDelete(given, options);
-    this.calls.warnOfUndefined('kv.deleteRange', given, ['prefix', 'start', 'end']);
-    warnOfLimits(this.calls, 'kv.deleteRange', given, options);
+    checkLimits(given, options);
     const { onProgress } = options;
     if (onProgress !== undefined) checkFunction(onProgress, 'onProgress');
     this.prefix.checkRange(range, 'the range');
@@ -150,7 +149,7 @@ export class StoredKeyValues implements KeyValues {
     return (await this.mutate(mutation, options)).number;
   }
 
-  entries(range?: KeyRange | Bytes, options?: ListOptions & CallOptions): Entries<Entry> {
+  entries(...args: EntriesArguments<ListOptions & CallOptions>): Entries<Entry> {
     const { store, calls, pageRows, prefix } = this;
     const source: RowSource = {
       name: 'kv.entries',
@@ -171,7 +170,7 @@ export class StoredKeyValues implements KeyValues {
         (given as CallOptions | undefined)?.signal?.throwIfAborted();
       },
     };
-    return entriesOf(source, range, options);
+    return entriesOf(source, args);
   }
 
   watch(keys: WatchedKeys, options?: KeyWatchOptions): KeyWatch {

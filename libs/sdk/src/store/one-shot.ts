@@ -1,7 +1,7 @@
 import type { KeyPrefix } from '@synod/messages';
 import type { Condition, OneShot, Operation } from '@synod/store-client';
 import type * as api from '../api/transactions';
-import { checkBigint, checkFields, checkInteger, checkObject, invalid, wrong } from '../arguments';
+import { checkBigint, checkDefined, checkFields, checkInteger, checkObject, invalid, wrong } from '../arguments';
 import { expiryOf, keyOf, valueOf } from './values';
 
 const FURTHER_FIELDS = {
@@ -18,6 +18,7 @@ const FURTHER_FIELDS = {
  */
 export function copyOneShot(prefix: KeyPrefix, given: api.OneShot): OneShot {
   checkFields(given, 'the transaction', ['conditions', 'then', 'else']);
+  checkDefined(given, ['conditions']);
   return {
     conditions: copyAll(prefix, given.conditions, 'conditions', copyCondition),
     // oxlint-disable-next-line no-thenable

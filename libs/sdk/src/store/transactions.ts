@@ -2,7 +2,7 @@ import type { KeyPrefix, ScanRange } from '@synod/messages';
 import type { RangeOptions } from '@synod/routing';
 import { isTooLarge, SynodError } from '@synod/runtime';
 import { type BufferedTransaction, oneShot, type StoreClient, type TransactionRow } from '@synod/store-client';
-import type { Entries, Entry, KeyRange, ListOptions } from '../api/key-values';
+import type { Entries, Entry, ListOptions } from '../api/key-values';
 import type { Bytes } from '../api/options';
 import type {
   OneShot,
@@ -18,7 +18,7 @@ import type { Calls } from '../calls';
 import type { Ending } from '../iteration';
 import { guard } from '../signatures/guard';
 import { SNAPSHOT, TRANSACTION_ENTRIES_OPTIONS } from '../signatures/signatures';
-import { entriesOf, type RowSource } from './entries';
+import { type EntriesArguments, entriesOf, type RowSource } from './entries';
 import { copyOneShot } from './one-shot';
 import { asBytes, asJson, asText, entryOf, expiryOf, keyOf, toJson, valueOf, versionedEntryOf } from './values';
 
@@ -133,7 +133,7 @@ export class OpenTransaction implements StoreTransaction {
     return this.read(key, options, (own, _value, row) => versionedEntryOf({ ...row, key: own }));
   }
 
-  entries(range?: KeyRange | Bytes, options?: ListOptions): Entries<Entry> {
+  entries(...args: EntriesArguments<ListOptions>): Entries<Entry> {
     return entriesOf(
       {
         name: 'entries of a transaction or snapshot',
@@ -143,8 +143,7 @@ export class OpenTransaction implements StoreTransaction {
         prefix: this.prefix,
         pages: (rest, paging, ending) => this.pages(rest, paging, ending),
       },
-      range,
-      options,
+      args,
     );
   }
 

@@ -205,6 +205,17 @@ it(
 );
 
 it(
+  'the leader adds for a handle that has only a type',
+  onCluster(async ({ synod, requests }) => {
+    const typed = await synod.collection('typed', { schema: recordType<{ id: number; n: number }>(), key: ['id'] });
+    await typed.insert({ ...KEY, n: 0 });
+    requests.length = 0;
+    expect(await typed.increment(KEY, { n: 1 })).toEqual({ ...KEY, n: 1 });
+    expect(requests).toContain('increment');
+  }),
+);
+
+it(
   'the leader tests a field beside the key of an increment',
   onCluster(async (process) => {
     const stock = await open(process);

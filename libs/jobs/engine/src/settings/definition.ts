@@ -48,6 +48,8 @@ export const anInput: Rule = (input, path) => {
     refuse(`${path}.format 'parquet' is for files, not for the store`);
   }
   const { store, where } = input as { store?: string; where?: object };
+  if (where === undefined && 'where' in (input as object))
+    refuse(`${path}.where is undefined; leave it out to read everything`);
   if (store !== undefined && where !== undefined) refuse(`${path}.where is for folders, not for the store`);
 };
 

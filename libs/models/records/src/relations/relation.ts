@@ -73,6 +73,8 @@ export class RelationCall<Target> {
 
 /** Checks and encodes the arguments of `find(condition, options)`, with `include`. */
 export function selectionOf<Target>(layout: Layout, where: unknown, options: unknown): Selection<Target> {
+  if (isPlain(options) && 'select' in options && options['select'] === undefined)
+    throw layout.error('invalid-argument', 'select is undefined: pass field names, or leave it out for whole records');
   if (!isPlain(options) || !('include' in options)) return withoutRelations(queryOf(layout, where, options));
   const { include: given = {}, ...rest } = options;
   const query = queryOf(layout, where, rest);
