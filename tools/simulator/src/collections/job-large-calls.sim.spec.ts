@@ -81,17 +81,21 @@ it(
 
 it(
   'a call with few records is divided if their entries exceed a transaction, and resumes between its parts',
-  onCluster(async ({ synod }) => {
-    const out = await prepared(synod);
-    const records = range(11).map((id) => ({ id, tags: range(1_000) }));
-    const first = await open(synod, 1);
-    afterNextCommit(synod, die);
-    await expect(writeCall(first, records)).rejects.toThrow('died');
-    expect(await out.find({}).count()).toBe(5);
-    await out.delete({ id: 4 });
-    await writeCall(await open(synod, 2), records);
-    expect((await out.find({}).toArray()).map(({ id }) => id)).toEqual([0, 1, 2, 3, 5, 6, 7, 8, 9, 10]);
-  }),
+  onCluster(
+    async ({ synod }) => {
+      const out = await prepared(synod);
+      const records = range(11).map((id) => ({ id, tags: range(1_000) }));
+      const first = await open(synod, 1);
+      afterNextCommit(synod, die);
+      await expect(writeCall(first, records)).rejects.toThrow('died');
+      expect(await out.find({}).count()).toBe(5);
+      await out.delete({ id: 4 });
+      await writeCall(await open(synod, 2), records);
+      expect((await out.find({}).toArray()).map(({ id }) => id)).toEqual([0, 1, 2, 3, 5, 6, 7, 8, 9, 10]);
+    },
+    // Until the upgrade is finalized, entries count as keys, so few of them exceed a transaction.
+    { initialStoreVersion: 7 },
+  ),
 );
 
 it(

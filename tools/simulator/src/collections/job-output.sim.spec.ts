@@ -89,17 +89,21 @@ it(
 
 it(
   'a batch is divided if the entries of the former records exceed a transaction',
-  onCluster(async ({ synod }) => {
-    const out = await prepared(
-      synod,
-      range(11).map((id) => ({ id, tags: range(1_000) })),
-    );
-    await write(
-      await open(synod),
-      range(11).map((id) => ({ id })),
-    );
-    expect(await out.check()).toEqual({ records: 11, entries: 22, problems: [] });
-  }),
+  onCluster(
+    async ({ synod }) => {
+      const out = await prepared(
+        synod,
+        range(11).map((id) => ({ id, tags: range(1_000) })),
+      );
+      await write(
+        await open(synod),
+        range(11).map((id) => ({ id })),
+      );
+      expect(await out.check()).toEqual({ records: 11, entries: 22, problems: [] });
+    },
+    // Until the upgrade is finalized, entries count as keys, so few of them exceed a transaction.
+    { initialStoreVersion: 7 },
+  ),
 );
 
 it(
