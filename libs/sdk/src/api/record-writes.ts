@@ -63,7 +63,7 @@ export interface RecordWrites<T, K extends readonly string[], Input, Options = u
    */
   insert(record: Input, options?: ExpiryOptions & Options): Promise<T>;
   /**
-   * Adds all records or none, and returns them as stored. With their index entries, they must fit into a transaction: 10,000 rows and 8 MiB.
+   * Adds all records or none, and returns them as stored. They must fit into a transaction: 10,000 records, and 8 MiB with their index entries.
    * @throws {SynodError} `already-exists` if a key is in use, or occurs twice
    * @example
    * ```ts

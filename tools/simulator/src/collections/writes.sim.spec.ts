@@ -300,7 +300,7 @@ it(
     await expect(stock.insertMany(KEY as never)).rejects.toThrow('pass an array');
     await expect(stock.getMany([1] as never)).rejects.toThrow('pass an object with id');
     await expect(stock.getMany(range(10_001).map((id) => ({ id })))).rejects.toThrow('at most 10000');
-    await expect(stock.insertMany(range(5_001).map((id) => ({ id })))).rejects.toThrow('at most 10000');
+    await expect(stock.insertMany(range(10_001).map((id) => ({ id })))).rejects.toThrow('at most 10000');
     expect(await stock.find({}).count()).toBe(0);
   }),
 );
