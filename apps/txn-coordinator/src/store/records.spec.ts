@@ -70,9 +70,9 @@ it(
       expect((await bench.call('GetRecord', { collection, key: other })).record).toBeNull();
     expect((await bench.call('GetRecord', { collection, key: own })).record?.json).toBe(own);
     expect(await write({ key: '{"id":2,"owner":"eve"}', upsert: '{"n":1}' })).toMatchObject({
-      json: '{"id":2,"owner":"eve","n":1}',
+      written: { json: '{"id":2,"owner":"eve","n":1}' },
     });
-    expect(await write({ delete: own })).toMatchObject({ deleted: true });
+    expect(await write({ delete: own })).toMatchObject({ written: { deleted: true } });
   }),
 );
 
