@@ -80,6 +80,8 @@ export const FORMATS = {
   resultKeys: 1,
   /** Settings of the stages of a pipeline, and the rows that pass from one stage to the next. */
   pipelineStages: 1,
+  /** Values between `map` and `reduce`. 2: a value may end with a mark of its type. */
+  shuffledValues: 2,
   /** Entries of a pipeline in the journal of the masters. */
   pipelineJournal: 1,
   /** Session between a MapReduce master and a worker. Both sides must have the same number. */

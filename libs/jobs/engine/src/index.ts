@@ -7,7 +7,7 @@ export { partExtension } from './settings/file-formats';
 export { settingsFor, unknownSource } from './settings/sources';
 export { PASSED_VARIABLES, passedVariables } from './settings/variables';
 export type { StageDescription } from './pipeline/plan/planner';
-export { paramTexts } from './settings/params';
+export { hasTaggedParam, paramTexts } from './settings/params';
 // Input files and output folders.
 export {
   findFiles,

@@ -1,7 +1,7 @@
 /** Values of a job's parameters, by name. */
 export type Params = Readonly<Record<string, Param>>;
 
-/** Value of a parameter. An object or an array is JSON data. */
+/** Value of a parameter. An object or an array holds JSON data, Dates, bigints and bytes. */
 export type Param = string | number | bigint | boolean | object;
 
 /** Declarations of parameters. A value is a default, and sets the type. `String`, `Number`, `BigInt` or `Boolean` makes a parameter required. */

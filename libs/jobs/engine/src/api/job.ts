@@ -5,8 +5,8 @@ import type { TableOutput } from './table';
 export type Key = string | number | bigint | Uint8Array;
 
 /**
- * Value of a pair. Strings and bytes stay unchanged, and all other values become JSON text, in which a bigint keeps all its digits.
- * A reducer therefore gets a Date as text, and the job warns about it. A pipeline keeps the types.
+ * Value of a pair: JSON data, Dates, bigints and bytes, as in a record. A reducer gets them back from `values.json()`.
+ * `emit` refuses anything else, and a result that the output cannot hold.
  */
 export type Value = string | number | bigint | boolean | object | null;
 
@@ -18,7 +18,7 @@ export type Emit = (key: Key, value: Value) => void;
  */
 export type Count = (name: string, amount?: number) => void;
 
-/** Input of `map`: a line of a file, a CSV row, or a value in the store. A record is valid until `map` ends. */
+/** Input of `map`: a line of a file, a CSV row, or a value in the store. It can be read until `map` ends. */
 export interface JobRecord<Data = unknown> {
   /** Text of the record, without the line ending. */
   readonly value: string;
@@ -94,7 +94,10 @@ export type Reduce = (key: string, values: Iterable<string>, emit: Emit, count: 
 
 /** Values of one key as text, sorted by their bytes: 10 comes before 9. They can be read only once, before the function returns. */
 export interface Values extends Iterable<string> {
-  /** Yields the values parsed as JSON instead. Unlike `JSON.parse`, it keeps a large integer exact, as a bigint. */
+  /**
+   * Yields the values as they were emitted, with their Dates, bigints and bytes. A string is parsed if it is the JSON of an object or
+   * an array, and is refused otherwise.
+   */
   json<T = unknown>(): Iterable<T>;
 }
 
@@ -197,7 +200,7 @@ type OrOperator<V> =
  */
 export interface CollectionOutput {
   readonly collection: string;
-  /** Fields in which a named reducer stores the key, as text, and its result. The default is `['key', 'value']`. */
+  /** Fields in which a named reducer stores the key, which must be text, and its result. The default is `['key', 'value']`. */
   readonly fields?: readonly [key: string, result: string];
 }
 

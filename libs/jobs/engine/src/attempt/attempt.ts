@@ -5,11 +5,16 @@ import { Lookups } from './lookups';
 import type { ExecutorPorts } from './ports';
 import type { Checkpoint, LeftAlone } from './result-sink';
 import type { JobSettings } from '../settings/settings';
-import { AttemptError, type BadRecord } from './failure';
+import { describeThrown } from '../values/errors';
+import { AttemptError, badInput, type BadRecord, badRecord, type Place } from './failure';
 import type { Finished, Order, SplitOrder } from './orders';
 import { PlaceFile } from './place-file';
 import { Progress } from './progress';
+import { StrayWork } from './stray-work';
 import { Warnings } from './warnings';
+
+/** Time for which a task waits for the last work of an asynchronous `map`, unless the job sets `limits.recordSeconds`. */
+const PATIENCE_SECONDS = 60;
 
 /** State of one running attempt that all its stages share: counters, skipped records and progress. */
 export class Attempt {
@@ -22,6 +27,9 @@ export class Attempt {
   /** Input of a map attempt. */
   readonly split: SplitOrder | undefined;
   readonly lookups: Lookups;
+  readonly strayWork = new StrayWork();
+  /** First sign of work that a user's function has not awaited. */
+  lateFault: AttemptError | undefined = undefined;
   /** Ids of the records and keys that made earlier attempts crash or hang. */
   readonly skipList: ReadonlySet<string>;
   /** File that identifies the current record, for diagnosing a crash. Present only in careful mode, which runs one record at a time. */
@@ -41,7 +49,6 @@ export class Attempt {
     'output-bytes': 0,
     'skipped-title-lines': 0,
     'keys-left-alone': 0,
-    'changed-values': 0,
   };
   readonly userCounters = new Map<string, number>();
   /**
@@ -49,6 +56,7 @@ export class Attempt {
    * different output, as when `mapBatch` was called with smaller batches.
    */
   comparable = true;
+  private hasFinished = false;
   private readonly skipped: BadRecord[] = [];
   private leftAlone: readonly BadRecord[] | undefined;
 
@@ -65,7 +73,7 @@ export class Attempt {
     const { source = '', lookupTs, split } = order.kind === 'map' ? order : {};
     this.source = source;
     this.split = split;
-    this.lookups = new Lookups(store, lookupTs, this.progress, Namespace.of(this.settings.namespace).keys);
+    this.lookups = new Lookups(store, lookupTs, this, Namespace.of(this.settings.namespace).keys);
     this.skipList = new Set(order.skip);
     this.placeFile = order.placeFile === undefined ? undefined : new PlaceFile(order.placeFile);
   }
@@ -82,6 +90,35 @@ export class Attempt {
       throw new AttemptError({ ...record, kind: 'input', message });
     }
     this.skipped.push(record);
+  }
+
+  /**
+   * Fails the job for work that a function has left running. The task must not be repeated, because it would resume after the record.
+   * Throws only if the attempt has succeeded already: an error in a stray callback kills the executor, and that does repeat a task.
+   */
+  refuseLate(place: Place, mistake: string): void {
+    if (this.lateFault !== undefined) return;
+    const { source } = describeThrown(new Error(mistake));
+    this.lateFault = new AttemptError({ ...badRecord({ ...place, id: '' }, mistake, source), kind: 'input' });
+    if (this.hasFinished) throw this.lateFault;
+  }
+
+  /** Waits until the user's functions can emit no more. Fails the job if one has left work running. */
+  async endUserCode(): Promise<void> {
+    const { asynchronous, limits } = this.settings;
+    const mayAwait = asynchronous && this.split !== undefined;
+    const patienceMs = mayAwait ? 1_000 * (limits.recordSeconds ?? PATIENCE_SECONDS) : undefined;
+    const work = await this.strayWork.drain(patienceMs, () => {
+      if (this.lateFault !== undefined) throw this.lateFault;
+      this.progress.report();
+    });
+    this.strayWork.close();
+    if (this.lateFault !== undefined) throw this.lateFault;
+    if (work === undefined) return;
+    const name = this.split === undefined ? 'reduce' : 'map';
+    throw badInput(
+      `${name} has left ${work} running after its last call; an await is missing: await all work in an \`async map\`, and end or unref() what cannot emit`,
+    );
   }
 
   checkpoint(cursor: string): Checkpoint {
@@ -109,6 +146,8 @@ export class Attempt {
   }
 
   finished(): Finished {
+    if (this.lateFault !== undefined) throw this.lateFault;
+    this.hasFinished = true;
     const { skipped, leftAlone } = this;
     return { kind: 'finished', counters: this.allCounters(), skipped, ...(leftAlone && { leftAlone }) };
   }

@@ -6,6 +6,7 @@ import { parseJson } from '../values/exact-json';
 import { badInput } from './failure';
 import type { Progress } from './progress';
 import type { StorePort } from './store-port';
+import type { StrayWork } from './stray-work';
 import { shown, toBuffer } from '../values/encoding';
 
 /** Size of the longest key that the store can hold. */
@@ -35,7 +36,7 @@ export class Lookups implements JobStore {
   constructor(
     private readonly store: StorePort,
     private readonly readTs: bigint | undefined,
-    private readonly progress: Progress,
+    private readonly attempt: { readonly progress: Progress; readonly strayWork: StrayWork },
     private readonly prefix: KeyPrefix,
   ) {}
 
@@ -111,8 +112,10 @@ export class Lookups implements JobStore {
 
   private async ask<T>(request: (readTs: bigint) => Promise<T>): Promise<T> {
     try {
-      if (this.readTs === undefined) throw badInput('map reads the store, so the job needs `lookups: true`');
-      return await this.progress.during(request(this.readTs));
+      const { readTs } = this;
+      const { progress, strayWork } = this.attempt;
+      if (readTs === undefined) throw badInput('map reads the store, so the job needs `lookups: true`');
+      return await strayWork.serve(() => progress.during(request(readTs)));
     } catch (error) {
       this.fault ??= error as Error;
       throw error;

@@ -2,6 +2,7 @@ import path from 'node:path';
 import { filesOf, LASTING } from '@synod/files';
 import { addCounters } from '@synod/mapreduce';
 import { parseStored } from '@synod/records';
+import { FORMATS } from '@synod/runtime';
 import type { Params, ParamValues } from '../api/context';
 import type { JobDefinition, NamedInputsDefinition, PlainJob, Value } from '../api/job';
 import type { Pipeline } from '../api/pipeline';
@@ -105,6 +106,7 @@ async function runJob(job: object, records: LocalInput | undefined, options: Loc
     ...(description.inputs ? { inputs: { ...description.settings.inputs, ...readings } } : readings['']),
     ...(outputCollection && { outputCollection }),
     params,
+    valueFormat: FORMATS.shuffledValues,
   };
   const pairs: [Buffer, Buffer][] = [];
   const sink = listSink(pairs, output === undefined || 'folder' in output ? settings : undefined);

@@ -218,9 +218,14 @@ function definitionOfPlain(exported: unknown): JobDefinition {
   }
   return {
     map: (record) => job.map(plainRecord(record), record.emit),
-    reduce: (key, values, emit, count) => job.reduce(key, values, emit, count),
-    ...(job.combine && { combine: (key, values, emit) => job.combine?.(key, values, emit) }),
+    reduce: (key, values, emit, count) => job.reduce(key, cursorOf(values), emit, count),
+    ...(job.combine && { combine: (key, values, emit) => job.combine?.(key, cursorOf(values), emit) }),
   };
+}
+
+/** Returns the values as an iterator, which is their form in a program without `defineJob`. */
+function cursorOf(values: Iterable<string>): Iterable<string> {
+  return values[Symbol.iterator]() as IterableIterator<string>;
 }
 
 function plainRecord(record: JobRecord): Parameters<PlainJob['map']>[0] {

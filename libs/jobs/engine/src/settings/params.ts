@@ -1,8 +1,10 @@
 import { inspect } from 'node:util';
+import { parseRecord, parseStored, stringifyTagged } from '@synod/records';
 import { SynodError } from '@synod/runtime';
 import type { Param, Params } from '../api/context';
 import { parseJson } from '../values/exact-json';
 import { asJson } from '../values/encoding';
+import { PART, partsIn } from '../values/unfit-parts';
 import { byName, rule, type Rule } from './rules';
 
 /** Parameters as text, which is their form on the command line and in the settings of a job. */
@@ -13,6 +15,9 @@ export type Declarations = Readonly<Record<string, unknown>>;
 
 const DECIMAL = /^[+-]?(\d+\.?\d*|\.\d+)(e[+-]?\d+)?$/i;
 const INTEGER = /^[+-]?\d+$/;
+/** Start of an object or an array in the JSON of records. Release 0.5.0 refuses such a text, where it would take a tag for a field. */
+const TAGGED = 'tagged:';
+const TAG = /"\$(?:date|bigint|bytes|buffer)"\s*:/;
 
 /** Description and parser of each type. A parser returns undefined for a text of another type. */
 const TYPES = {
@@ -45,13 +50,12 @@ export function paramTexts(declarations: Declarations, given: Readonly<Record<st
   const texts = Object.fromEntries(
     present.map(([name, value]) => {
       const type = typeOfParam(declarations, name);
-      if (typeof value === 'string') return [name, value];
+      const isData = type === 'object' || type === 'array';
+      if (typeof value === 'string')
+        return [name, isData && TAG.test(value) ? taggedText(name, untagged(name, value)) : value];
       if (typeOf(value) !== type && !(type === 'bigint' && Number.isSafeInteger(value))) throw wrong(name, type, value);
-      try {
-        return [name, asJson(value)];
-      } catch {
-        throw wrong(name, type, value);
-      }
+      if (typeof value === 'number' && !Number.isFinite(value)) throw wrong(name, type, value);
+      return [name, isData && !isJson(value) ? taggedText(name, value) : asJson(value)];
     }),
   );
   paramValues(declarations, texts);
@@ -79,11 +83,34 @@ export function paramValues(declarations: Declarations, texts: ParamTexts): Para
   return Object.freeze(Object.fromEntries(values));
 }
 
+/** Reports whether a parameter holds a Date, a bigint or bytes that the previous release cannot read. */
+export function hasTaggedParam(texts: ParamTexts = {}): boolean {
+  return Object.values(texts).some((text) => text.startsWith(`${TAGGED}{`) || text.startsWith(`${TAGGED}[`));
+}
+
 /** Returns the number that a decimal text denotes. Returns undefined for other text, and for an integer that would be rounded. */
 export function parseNumber(text: string): number | undefined {
   const number = DECIMAL.test(text) ? Number(text) : NaN;
   if (!Number.isFinite(number)) return undefined;
   return Number.isSafeInteger(number) || !INTEGER.test(text) || BigInt(text) === BigInt(number) ? number : undefined;
+}
+
+function isJson(value: unknown): boolean {
+  try {
+    return (partsIn(value) & ~PART.largeBigint) === 0;
+  } catch {
+    // The codec of records names the parameter that contains itself.
+    return false;
+  }
+}
+
+function taggedText(name: string, value: unknown): string {
+  return TAGGED + stringifyTagged(value, `the parameter ${name}`);
+}
+
+/** Reads JSON with tags, as a person writes it on the command line. */
+function untagged(name: string, text: string): unknown {
+  return parseRecord(`{${JSON.stringify(name)}:${text}}`, `the parameter ${name}`)[name];
 }
 
 function typeOfParam(declarations: Declarations, name: string): TypeName {
@@ -109,7 +136,7 @@ function typeOf(value: unknown): TypeName | undefined {
 
 function parseData(text: string, type: TypeName): object | undefined {
   try {
-    const data = parseJson(text);
+    const data = text.startsWith(TAGGED) ? parseStored(text.slice(TAGGED.length)) : parseJson(text);
     return typeOf(data) === type ? (data as object) : undefined;
   } catch {
     return undefined;

@@ -40,6 +40,11 @@ export interface JobSettings extends Reading {
   readonly rewrite?: { readonly snapshotTs: string; readonly prefixes: readonly string[] };
   /** Format of a pipeline's stages; present only in the settings of a pipeline itself. */
   readonly pipeline?: number;
+  /**
+   * Format of the values between `map` and `reduce`. A master sets it when it accepts the job, if the upgrade is finalized.
+   * Absent for format 1, which lets workers of the previous release share the job.
+   */
+  readonly valueFormat?: number | undefined;
   /** Time zone in which a stage's code runs: that of the submitter, who has computed the pipeline's conditions in it. */
   readonly timeZone?: string;
   /** Work of the job, if the job is a stage of a pipeline. */
@@ -118,6 +123,7 @@ export const SETTING_RULES: Readonly<Record<keyof JobSettings, Rule>> = {
     `the format ${FORMATS.pipelineStages}; a later one needs newer masters`,
     (it) => it === FORMATS.pipelineStages,
   ),
+  valueFormat: rule(`the format ${FORMATS.shuffledValues}`, (it) => it === FORMATS.shuffledValues),
   timeZone: aString,
   stage: aStage,
   mapOnly: aBoolean,

@@ -61,6 +61,7 @@ export async function runAttempt(order: Order, program: Program, ports: Executor
     const context = { memoryBytes: tableBytes(order.settings.limits), ...ports, fileSystem, program, attempt };
     return await (order.kind === 'map' ? runMap(order, context) : runReduce(order, context));
   } finally {
+    attempt.strayWork.close();
     attempt.placeFile?.close();
   }
 }

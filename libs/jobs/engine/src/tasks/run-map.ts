@@ -17,11 +17,12 @@ export async function runMap(order: MapOrder, context: TaskContext): Promise<Fin
   if (program.kind === 'map-reduce' || output.kind === 'shuffle') {
     throw badInput('settings.mapOnly must be true exactly if the program has no reducer');
   }
-  await writeResults(order, output, context, (results) => {
+  await writeResults(order, output, context, async (results) => {
     const resumeAt = Number(results.resumeAfter ?? 0);
     const { separators, demand, takesBlocks } = program;
     const input = readSplit(order.split, { attempt, store, fileSystem, separators, demand, takesBlocks, resumeAt });
-    return program.map(input, results, attempt);
+    await program.map(input, results, attempt);
+    await attempt.endUserCode();
   });
   return attempt.finished();
 }
@@ -43,6 +44,8 @@ async function collect(
       attempt,
     );
     const { offsets, inline, digest, emitted, pairs, spills } = collector.finish(runFile, inlineBytes);
+    // The combiner has run once more.
+    await attempt.endUserCode();
     const { counters } = attempt;
     counters['map-output-pairs'] = emitted;
     counters['map-written-pairs'] = pairs;

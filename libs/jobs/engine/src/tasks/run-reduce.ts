@@ -26,6 +26,7 @@ export async function runReduce(order: ReduceOrder, context: TaskContext): Promi
       fetchedBytes = await fetchOutputs(partitions, sources, { sorter, shuffle, progress, pause });
       attempt.counters['shuffle-bytes'] = fetchedBytes;
       await program.reduce(sorter, results, attempt);
+      await attempt.endUserCode();
     } finally {
       sorter.release();
     }

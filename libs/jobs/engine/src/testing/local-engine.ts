@@ -2,6 +2,7 @@ import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { localFiles } from '@synod/files';
 import { addCounters } from '@synod/mapreduce';
+import { FORMATS } from '@synod/runtime';
 import { splitStarts } from '../files/file-cuts';
 import { ALL_ROWS, INTO_STORE, lookupsIn, pagesOf, writeFiles } from '../input/local-input';
 import { inTemporaryFolder, runTasks } from '../local/local-tasks';
@@ -70,7 +71,7 @@ export async function runJob(
   documents: LocalJob['documents'],
   options: Partial<LocalJob> = {},
 ): Promise<LocalOutcome & { text: string }> {
-  const { settings } = describeJob(job);
+  const settings = { ...describeJob(job).settings, valueFormat: FORMATS.shuffledValues };
   const outcome = await runLocally({ program: userProgram(job), settings, documents, ...options });
   return { ...outcome, text: Buffer.concat(outcome.parts).toString() };
 }

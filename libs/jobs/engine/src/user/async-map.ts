@@ -6,7 +6,7 @@ import type { Encoded } from '../values/encoding';
 import { type MapRun, settleMap } from './map';
 import { Pacer } from './pacer';
 import { LazyRecord } from './record';
-import { STRAY_WAIT_MS } from './stray-work';
+import { STRAY_WAIT_MS } from '../attempt/stray-work';
 import { Records, type RecordSpan } from './subjects';
 
 /**
@@ -95,7 +95,7 @@ export class AsyncMap {
   private async perform(call: WaitingCall): Promise<void> {
     const { settings } = this.context.stage.attempt;
     try {
-      this.context.stage.noteReturned(call, await this.map(new LazyRecord(call.subject, call, settings)));
+      this.context.stage.noteReturned(call, await this.begin(new LazyRecord(call.subject, call, settings)));
     } catch (error) {
       call.thrown = { error };
       if (settings.skippedMax === 0 || call.attempt.lookups.fault !== undefined) this.failing = true;
@@ -104,6 +104,17 @@ export class AsyncMap {
     this.running--;
     this.windowBytes += call.pairs.bytes;
     this.wake?.();
+  }
+
+  /** Runs `map` up to its first `await`. */
+  private begin(record: MapCall): unknown {
+    const { strayWork } = this.context.stage.attempt;
+    strayWork.enter();
+    try {
+      return this.map(record);
+    } finally {
+      strayWork.leave();
+    }
   }
 
   /**

@@ -12,7 +12,8 @@ export function batchOf(span: RecordSpan, call: Call): BatchCall {
   const { name } = block.document;
   const { source, context } = call.attempt;
   const { params, sideFiles } = context;
-  const bytes = block.bytes.subarray(start, next);
+  // The reader uses its buffer again, and a failed batch is repeated from it.
+  const bytes = Buffer.from(block.bytes.subarray(start, next));
   const emitSlice: BatchCall['emitSlice'] = (from, to, value) => call.emitSlice(bytes, from, to, value);
   const fields = {
     key: name,

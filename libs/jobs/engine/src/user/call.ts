@@ -76,8 +76,7 @@ export class Call {
         : asVector(valueColumn, 'values');
     if (keys.length !== values.length)
       throw new RangeError(`emitColumns got ${keys.length} keys, but ${values.length} values`);
-    if (this.context.outbox.addFolded?.(keys, values) === true) {
-      if (keys.length > 0) this.keyOf(cellOf(keys, 0));
+    if (this.context.outbox.addFolded?.(keys, values, (key) => this.keyOf(key)) === true) {
       this.limitMemory();
       this.pairCount += keys.length;
     } else {
@@ -103,7 +102,8 @@ export class Call {
   }
 
   private keyOf(key: unknown): string | Uint8Array {
-    if (typeof key === 'number' || typeof key === 'bigint') this.context.outbox.onNumberKey?.();
+    const refusal = this.context.outbox.numberKeyRefusal;
+    if (refusal !== undefined && (typeof key === 'number' || typeof key === 'bigint')) throw new TypeError(refusal);
     return asKey(key);
   }
 

@@ -8,6 +8,9 @@ const NUMBER_MAX = 1e200;
 /** Number of 32-bit integers whose sum a double holds exactly. */
 const SMALL_TERMS_MAX = 2 ** 22;
 
+/** Function that checks an emitted key, and converts it. */
+export type KeyOf = (key: unknown) => string | Uint8Array;
+
 /** @throws {TypeError} unless the column is a vector or an array */
 export function asVector(column: unknown, role: string): Vector {
   if (Array.isArray(column) || ArrayBuffer.isView(column)) return vectorOf(column as ArrayLike<unknown>);
@@ -29,7 +32,7 @@ export function cellOf({ values, codes }: Vector, row: number): unknown {
  * Folds the rows of each dictionary code, and adds one pair for the code instead of one for each row. The result of the job is the same.
  * @returns false, and adds nothing, if the columns must be emitted row by row
  */
-export function addFolded(pairs: BlockWriter, fold: Fold, keys: Vector, vector: Vector): boolean {
+export function addFolded(pairs: BlockWriter, fold: Fold, keys: Vector, vector: Vector, keyOf: KeyOf = asKey): boolean {
   const { codes, values: dictionary } = keys;
   if (!(codes instanceof Int32Array) || dictionary.length > codes.length) return false;
   const counts = new Int32Array(dictionary.length);
@@ -52,7 +55,7 @@ export function addFolded(pairs: BlockWriter, fold: Fold, keys: Vector, vector: 
   for (let code = 0; code < counts.length; code++) {
     const count = counts[code]!;
     if (count === 0) continue;
-    const key = asKey(dictionary[code]);
+    const key = keyOf(dictionary[code]);
     if (fold === 'count') pairs.add(key, '', count);
     else if (errors[code] === 0) pairs.addNumber(key, results[code]!, count);
     else {

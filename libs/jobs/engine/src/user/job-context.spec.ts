@@ -123,3 +123,33 @@ describe('a side file', () => {
     expect(sideFilesIn(withSideFiles(withSideFiles(Buffer.from('code'), files.slice(1)), files))).toEqual(files);
   });
 });
+
+describe('a parameter that is an object', () => {
+  const received = async (range: object | string): Promise<unknown> => {
+    let seen: unknown;
+    const job = defineJob<unknown, { range: object }>({
+      params: { range: {} },
+      map: ({ params }) => void (seen = params.range),
+    });
+    await runLocal(job, ['a'], { params: { range } });
+    return seen;
+  };
+
+  it.each([{ from: new Date(0), n: [7n], b: Uint8Array.of(1) }, { $date: 'soon' }])(
+    'arrives as it was given (%#)',
+    async (range) => {
+      expect(await received(range)).toEqual(range);
+    },
+  );
+
+  it('has the tags of records as text', async () => {
+    expect(await received('{"from":{"$date":"1970-01-01T00:00:00Z"}}')).toEqual({ from: new Date(0) });
+  });
+
+  it.each([{ ids: new Set([1]) }, { from: new Date(NaN) }, { ids: [undefined] }])(
+    'is refused if it would change (%#)',
+    async (range) => {
+      await expect(received(range)).rejects.toThrow('the parameter range');
+    },
+  );
+});

@@ -44,7 +44,7 @@ async function recordsIn(file: PackedFile, order: Order, ports: ExecutorPorts): 
   const folder = `${order.scratchPrefix}.side-file`;
   const settings = { ...DEFAULT_SETTINGS, format: 'auto', invalidUtf8: 'fail' } as const;
   const attempt = new Attempt({ ...order, settings, skip: [], placeFile: undefined }, ports);
-  const stage = new Stage(attempt, new ListOutbox(asText, { refusal: () => undefined, add() {} }), 'lenient');
+  const stage = new Stage(attempt, new ListOutbox(asText, { refusal: () => undefined, add() {} }));
   const records: unknown[] = [];
   try {
     const split = writeFiles(folder, [[file.fileName, Buffer.from(file.content)]]);

@@ -25,7 +25,7 @@ it.each<[string, JobDefinition<Row>, string[] | Record<string, string | Buffer>]
   ['not JSON \\(.*\\); use value for its text', { input: { store: 'p/' }, map: ({ data }) => data }, ['text']],
   ['as key, not 1970.*; convert it to text', { map: ({ emit }) => emit(new Date(0) as never, 1) }, CSV],
   [
-    "values.json\\(\\) got 'Oslo', which is not JSON; an emitted string arrives as it is",
+    "values.json\\(\\) got 'Oslo', which was emitted as a string; loop over values itself",
     { map: ({ data, emit }) => emit('', data['city']!), reduce: (key, values, emit) => emit(key, [...values.json()]) },
     CSV,
   ],

@@ -5,10 +5,20 @@ import { PAIR_OVERHEAD_BYTES } from '../output/pair-spool';
 import type { Results } from '../output/results';
 import { rowEncoder } from '../output/table-rows';
 import type { Collector } from '../shuffle/collector';
-import type { Attempt } from '../attempt/attempt';
-import { numberKeyWarner, textForReducer, watchingResults } from './watched-encoders';
-import { addFolded } from './column-pairs';
-import { asJson, asNumber, asText, asTextOrBytes, type Encoded, type Encoder, toBuffer } from '../values/encoding';
+import type { JobSettings } from '../settings/settings';
+import { addFolded, type KeyOf } from './column-pairs';
+import {
+  asJson,
+  asNumber,
+  asStored,
+  asText,
+  asTextOrBytes,
+  type Encoded,
+  type Encoder,
+  shown,
+  toBuffer,
+} from '../values/encoding';
+import { distinctText, valueCodec } from '../values/shuffled-values';
 
 /** Buffers the pairs that a call of user code emits. The pairs reach the next stage only if the call succeeds. */
 export interface Outbox {
@@ -20,9 +30,9 @@ export interface Outbox {
   /** Copies a pair whose key is a range of `bytes`. */
   addSlice(bytes: Uint8Array, start: number, end: number, value: Encoded): void;
   /** Buffers the pairs of two columns in a shorter form. Returns false if they must be added one by one. */
-  addFolded?(keys: Vector, values: Vector): boolean;
-  /** Callback for a key that was a number before it became text. */
-  readonly onNumberKey?: (() => void) | undefined;
+  addFolded?(keys: Vector, values: Vector, keyOf: KeyOf): boolean;
+  /** Reason why a key must not be a number, if the next stage would store its text. */
+  readonly numberKeyRefusal?: string | undefined;
   /** Passes the buffered pairs to the next stage. */
   commit(): void;
   /** Drops the buffered pairs. */
@@ -31,7 +41,7 @@ export interface Outbox {
 
 const ENCODERS: Readonly<Record<Fold, Encoder>> = {
   list: asText,
-  distinct: asText,
+  distinct: distinctText,
   count: () => '',
   sort: () => '',
   sum: asNumber,
@@ -42,17 +52,18 @@ const ENCODERS: Readonly<Record<Fold, Encoder>> = {
 /** Buffer for emitted pairs that go to the reducers. Makes no per-pair allocations. */
 export class ShuffleOutbox implements Outbox {
   readonly encode: Encoder;
-  readonly onNumberKey: (() => void) | undefined;
+  readonly numberKeyRefusal: string | undefined;
 
-  /** @param watcher attempt to warn about keys and values that change their type. Without it, the caller must keep their types. */
+  /** @param settings settings of a user's job. Without them, the caller emits text in an encoding of its own. */
   constructor(
     private readonly collector: Collector,
     private readonly fold: Fold,
-    watcher?: Attempt,
+    settings?: JobSettings,
   ) {
-    const keepsText = fold === 'list' || fold === 'distinct';
-    this.encode = watcher !== undefined && keepsText ? textForReducer(watcher, 'map') : ENCODERS[fold];
-    this.onNumberKey = watcher !== undefined && fold !== 'list' ? numberKeyWarner(watcher) : undefined;
+    this.encode = settings !== undefined && fold === 'list' ? valueCodec(settings).encode : ENCODERS[fold];
+    if (settings?.outputCollection === undefined || fold === 'list') return;
+    const [field = 'key'] = settings.outputCollection.fields ?? [];
+    this.numberKeyRefusal = `the key is a number, but a named reducer stores text in the field ${shown(field)}; emit String(…), or keep the number with a reduce function or a pipeline`;
   }
 
   get size(): number {
@@ -68,8 +79,8 @@ export class ShuffleOutbox implements Outbox {
     this.collector.pairs.addSlice(bytes, start, end, value);
   }
 
-  addFolded(keys: Vector, values: Vector): boolean {
-    return addFolded(this.collector.pairs, this.fold, keys, values);
+  addFolded(keys: Vector, values: Vector, keyOf: KeyOf): boolean {
+    return addFolded(this.collector.pairs, this.fold, keys, values, keyOf);
   }
 
   commit(): void {
@@ -130,7 +141,7 @@ export function resultOutbox(results: Results, receiver: PairReceiver = results)
   const { format, table, collection } = results;
   if (collection !== undefined)
     return new ListOutbox((value) => naming(collection.collection, () => stringifyRecord(value)), receiver);
+  if (format === 'store') return new ListOutbox(asStored, receiver);
   const forPairs = format === 'jsonl' ? asJson : format === 'csv' ? asText : asTextOrBytes;
-  const encode = table !== undefined && format !== 'store' ? rowEncoder(format, table) : forPairs;
-  return new ListOutbox(watchingResults(results.attempt, encode), receiver);
+  return new ListOutbox(table === undefined ? forPairs : rowEncoder(format, table), receiver);
 }

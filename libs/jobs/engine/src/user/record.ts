@@ -13,6 +13,7 @@ import type { RecordSpan } from './subjects';
 export class LazyRecord implements MapCall {
   private text: string | undefined = undefined;
   private parsed: unknown = undefined;
+  private copy: Buffer | undefined = undefined;
 
   constructor(
     private readonly span: RecordSpan,
@@ -26,7 +27,10 @@ export class LazyRecord implements MapCall {
 
   get bytes(): Uint8Array {
     const { block, start, end } = this.span;
-    return block.rows === undefined ? block.bytes.subarray(start, end) : Buffer.from(this.value);
+    if (block.rows !== undefined) return Buffer.from(this.value);
+    this.checkOpen();
+    // The reader uses its buffer again.
+    return (this.copy ??= Buffer.from(block.bytes.subarray(start, end)));
   }
 
   get data(): unknown {
@@ -82,7 +86,19 @@ export class LazyRecord implements MapCall {
     return this.toJSON();
   }
 
+  /** Fails the job if the record's call has ended, because the block may hold other records by now. */
+  private checkOpen(): void {
+    if (this.call.open) return;
+    const mistake =
+      'the record was read after its map had ended; keep its value or data instead, or add the missing await';
+    this.call.attempt.refuseLate(
+      { id: '', stage: 'map', document: this.key, offset: this.offset, preview: '' },
+      mistake,
+    );
+  }
+
   private decode(): string {
+    this.checkOpen();
     const { block, start, end } = this.span;
     if (block.rows !== undefined) return stringifyJson(block.rows.at(this.offset))!;
     const ascii = this.span.text?.asciiSlice(start, end);
@@ -95,6 +111,7 @@ export class LazyRecord implements MapCall {
   }
 
   private parse(): unknown {
+    if (this.text === undefined) this.checkOpen();
     const { rows, document } = this.span.block;
     if (rows !== undefined) return rows.at(this.span.offset);
     if (document.table !== undefined) return document.table.parse(this.value, this.span);

@@ -1,5 +1,5 @@
 import type { Params } from '../api/context';
-import type { CombineWith, ReducerName, ReduceWith, Values } from '../api/job';
+import type { CombineWith, ReducerName, ReduceWith } from '../api/job';
 import type { Results } from '../output/results';
 import { reduceKeys } from '../programs/reduce-keys';
 import type { Combiner } from '../shuffle/collector';
@@ -8,10 +8,10 @@ import type { Attempt } from '../attempt/attempt';
 import type { Call } from './call';
 import { shown, strictText } from '../values/encoding';
 import { ListOutbox, type PairReceiver, resultOutbox } from './outboxes';
-import { Stage, type Strictness } from './stage';
+import { Stage } from './stage';
 import { KeyGroup } from './subjects';
-import { ReadableOnce, TextCursor } from './values';
-import { textForReducer } from './watched-encoders';
+import { ReadableOnce } from './values';
+import { type ValueCodec, valueCodec } from '../values/shuffled-values';
 
 /** Size of the position of a pair among the pairs that a reducer has emitted. */
 const POSITION_BYTES = 6;
@@ -23,21 +23,20 @@ export interface ReduceRun {
   readonly sorter: Sorter;
   readonly results: Results;
   readonly attempt: Attempt;
-  readonly strictness: Strictness;
 }
 
 /** Runs a reducer on every key. */
 export function reduceAll(reduce: ReducerName | Reduce, context: ReduceRun): Promise<void> {
-  const { sorter, results, attempt, strictness } = context;
-  const run = typeof reduce === 'string' ? named(reduce, results) : guarded(reduce, strictness);
+  const { sorter, results, attempt } = context;
+  const run = typeof reduce === 'string' ? named(reduce, results) : guarded(reduce, valueCodec(attempt.settings));
   const reduceInto = async (receiver: PairReceiver): Promise<void> => {
-    const stage = new Stage(attempt, resultOutbox(results, receiver), strictness);
+    const stage = new Stage(attempt, resultOutbox(results, receiver));
     const groups = sorter.groups();
     await reduceKeys(groups, results, attempt, () => {
       const group = new KeyGroup('reduce', groups);
       if (stage.admits(group)) stage.settle(stage.call(group, run));
     });
-    await stage.finish();
+    stage.finish();
   };
   // A function may emit any keys, but an output file must be sorted.
   return typeof reduce === 'function' && results.format !== 'store' ? sorted(reduceInto, context) : reduceInto(results);
@@ -64,17 +63,10 @@ function named(reduce: ReducerName, { table, collection }: Results): GroupFuncti
 }
 
 /** Wraps a user's `reduce` or `combine`, and throws on mistakes that would otherwise lose data silently. */
-function guarded(reduce: Reduce, strictness: Strictness): GroupFunction {
-  // A program without `defineJob` knows its values only as an iterator.
-  if (strictness === 'lenient') {
-    return (group, call) => {
-      const values = new TextCursor(group, call, strictness) as Iterable<string> as Values;
-      return reduce(strictText(group.key), values, call.emit, call.count, call.attempt.context);
-    };
-  }
+function guarded(reduce: Reduce, codec: ValueCodec): GroupFunction {
   return (group, call) => {
     const { stage, key } = group;
-    const values = new ReadableOnce(group, call);
+    const values = new ReadableOnce(group, call, codec);
     const returned: unknown = reduce(strictText(key), values, call.emit, call.count, call.attempt.context);
     // `condition && emit(…)` returns false, and the stage refuses a promise.
     if (call.pairCount > 0 || (returned ?? false) === false || returned instanceof Promise) return returned;
@@ -114,15 +106,16 @@ async function sorted(
 }
 
 /** Wraps a user's `combine` function as the `Combiner` that the collector of map output calls. */
-export function combinerOf(combine: CombineWith<Params>, attempt: Attempt, strictness: Strictness): Combiner {
+export function combinerOf(combine: CombineWith<Params>, attempt: Attempt): Combiner {
   let current: { readonly key: Buffer; readonly emit: Parameters<Combiner>[1] };
-  const outbox = new ListOutbox(textForReducer(attempt, 'combine'), {
+  const codec = valueCodec(attempt.settings);
+  const outbox = new ListOutbox(codec.encode, {
     refusal: (key) =>
       key.equals(current.key) ? undefined : `combine must emit under the key it was given, not ${shown(String(key))}`,
     add: (_key, value) => current.emit(value),
   });
-  const stage = new Stage(attempt, outbox, strictness);
-  const run = guarded((key, values, emit, _count, context) => combine(key, values, emit, context), strictness);
+  const stage = new Stage(attempt, outbox);
+  const run = guarded((key, values, emit, _count, context) => combine(key, values, emit, context), codec);
   return (groups, emit) => {
     current = { key: groups.key, emit };
     stage.settle(stage.call(new KeyGroup('combine', groups), run));

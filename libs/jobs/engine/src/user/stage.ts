@@ -1,20 +1,16 @@
 import type { Attempt } from '../attempt/attempt';
-import { AttemptError, badRecord } from '../attempt/failure';
+import { AttemptError, badInput, badRecord } from '../attempt/failure';
 import { Call, type CallContext, type Subject } from './call';
 import { type Encoder, shown } from '../values/encoding';
 import { describeThrown, isFullDisk } from '../values/errors';
 import type { Outbox } from './outboxes';
-import { StrayWork } from './stray-work';
 
 /** Limits on the counters that user code defines. Needed because the master's journal stores the counters of every task. */
 const COUNTERS_MAX = 100;
 const COUNTER_NAME_CHARACTERS_MAX = 64;
 
-/**
- * Policy for mistakes in user code that would lose results, such as calling `emit` after `map` has returned. `strict` fails the attempt,
- * and `lenient` ignores the mistake. Programs that do not use `defineJob` run as `lenient`.
- */
-export type Strictness = 'strict' | 'lenient';
+const UNAWAITED =
+  'the function ended while its asynchronous work still ran; an await is missing: in an `async map`, write for … of with await, or await Promise.all(…)';
 
 /**
  * Runs the calls of one user function: `map`, `combine` or `reduce`. Each call is a small transaction. Its pairs and counts are kept if the
@@ -26,16 +22,13 @@ export class Stage implements CallContext {
   private readonly counterNames: Set<string>;
   /** Fatal error that ends the attempt. User code cannot suppress it by catching it, and the job's error policy cannot skip it. */
   private fault: Error | undefined = undefined;
-  /** Tracker of the timers and I/O started since user code was first called. */
-  private strayWork: StrayWork | undefined = undefined;
   private emitted = false;
-  /** Warning about the first value that a call has returned. It is printed if no call emits anything. */
+  /** Description of the first value that a call has returned. It fails the job if no call emits anything. */
   private unusedReturn: string | undefined = undefined;
 
   constructor(
     readonly attempt: Attempt,
     readonly outbox: Outbox,
-    private readonly strictness: Strictness,
   ) {
     this.encode = outbox.encode;
     this.counterNames = new Set(attempt.userCounters.keys());
@@ -50,7 +43,10 @@ export class Stage implements CallContext {
   /** Calls a synchronous user function. The caller must pass the returned `Call` to `settle` or `undo`. */
   call<S extends Subject>(subject: S, run: (subject: S, call: Call) => unknown): Call {
     const call = new Call(subject, this);
+    const { strayWork } = this.attempt;
+    const { callbackCount } = strayWork;
     this.enter(call);
+    strayWork.enter();
     try {
       const returned = run(subject, call);
       if (returned !== undefined) {
@@ -60,7 +56,10 @@ export class Stage implements CallContext {
     } catch (error) {
       call.thrown = { error };
     }
+    strayWork.leave();
     this.leave(call);
+    if (strayWork.callbackCount > callbackCount && call.thrown === undefined)
+      this.attempt.refuseLate(subject.place(), UNAWAITED);
     return call;
   }
 
@@ -68,12 +67,13 @@ export class Stage implements CallContext {
   noteReturned(call: Call, returned: unknown): void {
     // `condition && emit(…)` and `condition || emit(…)` return the condition.
     if (this.emitted || !returned || returned === true) return;
-    this.unusedReturn ??= `${call.subject.place().stage} returned ${shown(returned)}, and its task emitted nothing; a returned value is dropped, so call emit(key, value)`;
+    // `words.map((word) => emit(…))` returns an empty array if there are no words.
+    if (Array.isArray(returned) && returned.length === 0) return;
+    this.unusedReturn ??= `${call.subject.place().stage} returned ${shown(returned)}, and its task emitted nothing; call emit(key, value) for a result, or else return nothing`;
   }
 
   /** Marks the start of user code. */
   enter(call: Call): void {
-    this.strayWork ??= new StrayWork();
     const { placeFile, progress } = this.attempt;
     if (placeFile === undefined) return;
     // A wait for the disk or the store must not count as time spent on this record.
@@ -92,7 +92,7 @@ export class Stage implements CallContext {
    * @returns false if the record was skipped
    */
   settle(call: Call): boolean {
-    const fault = this.fault ?? call.subject.fault ?? this.attempt.lookups.fault;
+    const fault = this.fault ?? this.attempt.lateFault ?? call.subject.fault ?? this.attempt.lookups.fault;
     if (fault !== undefined) throw fault;
     if (call.thrown !== undefined) {
       this.blame(call, call.thrown.error);
@@ -106,16 +106,10 @@ export class Stage implements CallContext {
     return true;
   }
 
-  /**
-   * Finishes the stage after its last call of user code. If no call emitted anything, the user may have forgotten an `await`. In strict
-   * mode, this method therefore waits briefly for a late `emit`, which fails the attempt.
-   */
-  async finish(): Promise<void> {
-    if (!this.emitted && this.strictness === 'strict') {
-      await this.strayWork?.wait(() => this.attempt.progress.report());
-    }
-    if (this.fault !== undefined) throw this.fault;
-    if (!this.emitted && this.unusedReturn !== undefined) this.attempt.warnings.once('returned', this.unusedReturn);
+  /** Ends the stage after its last call of user code. */
+  finish(): void {
+    // A second attempt could resume after the records, and succeed without their results.
+    if (!this.emitted && this.unusedReturn !== undefined) throw badInput(this.unusedReturn);
   }
 
   /** Drops the effects of a call. Returns false if some pairs have already reached the next stage. */
@@ -125,11 +119,7 @@ export class Stage implements CallContext {
   }
 
   late(subject: Subject): void {
-    if (this.strictness === 'lenient') return;
-    const { text, source } = describeThrown(
-      new Error('emit or count came after the function ended; an await is missing'),
-    );
-    throw (this.fault ??= new AttemptError(badRecord({ ...subject.place(), id: '' }, text, source)));
+    this.attempt.refuseLate(subject.place(), 'emit or count came after the function ended; an await is missing');
   }
 
   checkCounter(name: string): void {
@@ -148,7 +138,8 @@ export class Stage implements CallContext {
     if (this.fault !== undefined) throw this.fault;
     try {
       // An endless loop that emits must still look like a hang.
-      this.attempt.progress.silently(() => this.outbox.commit());
+      const { progress, strayWork } = this.attempt;
+      strayWork.asEngine(() => progress.silently(() => this.outbox.commit()));
       // The commit may have run the combiner, which overwrites the place.
       this.attempt.placeFile?.enter(subject.place());
     } catch (error) {

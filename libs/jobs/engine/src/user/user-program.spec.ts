@@ -1,4 +1,3 @@
-import { setTimeout as sleep } from 'node:timers/promises';
 import { defineJob } from '../api/define-job';
 import type { Combine, Emit, JobDefinition, JobRecord, PlainJob } from '../api/job';
 import { inTemporaryFolder } from '../local/local-tasks';
@@ -123,11 +122,6 @@ describe('a job', () => {
     expect((await runLocal(job, ['x'])).pairs).toEqual([['k', '[null,{},[],{}]']]);
   });
 
-  const emitLater = (emit: Emit): void =>
-    void sleep(20)
-      .then(() => emit('k', 1))
-      .catch(() => undefined);
-  let earlier: Emit | undefined;
   it.each<[string, JobDefinition]>([
     ['as key, not undefined', { map: ({ emit }) => emit(undefined as never, 1) }],
     ['as value, not undefined', { map: ({ emit }) => emit('k', undefined as never) }],
@@ -139,7 +133,6 @@ describe('a job', () => {
     ['not valid UTF-8', { map: ({ emit }) => emit(Buffer.of(0xff), 1), reduce: max }],
     ['not a range within 4 bytes', { mapBatch: ({ bytes, emitSlice }) => emitSlice(0, bytes.length + 1, 1) }],
     ['returned a promise', { map: () => Promise.reject(new Error('unseen')) }],
-    ['an await is missing', { map: ({ emit }) => (earlier ??= emit)('k', 1), onError: 'skip' }],
     ['reduce returned 1 and emitted nothing', { map: pass, reduce: (_key, values) => [...values].length }],
     [
       "under the key it was given, not 'x'",
@@ -149,11 +142,9 @@ describe('a job', () => {
     ['combine returned 1 and emitted nothing', { map: pass, combine: () => 1, reduce: max }],
     ['can be read only once', { map: pass, reduce: (key, values, emit) => emit(key, [...values, ...values]) }],
     ['as value, not ArrayBuffer', { map: ({ emit }) => emit('k', new ArrayBuffer(1)) }],
-    ["field 'tags', not Set", { map: ({ emit }) => emit('k', [{ tags: new Set('a') }]) }],
+    ["field '0.tags', not Set", { map: ({ emit }) => emit('k', [{ tags: new Set('a') }]) }],
     ["field 'geo', not Promise", { map: ({ emit }) => emit('k', { geo: Promise.resolve() }) }],
     ["field 'mean', not NaN", { map: ({ emit }) => emit('k', { mean: NaN }) }],
-    ['of d: Error: emit or count came after', { map: ({ emit }) => emitLater(emit) }],
-    ['"one": Error: emit or count came after', { map: pass, reduce: (_key, _values, emit) => emitLater(emit) }],
     ['whole number of 0 or more, not 0.5', { map: ({ count }) => count('c', 0.5) }],
     ["'constructor' is reserved", { map: ({ count }) => count('constructor') }],
     ['at most 100 counters', { map: ({ count }) => Array.from({ length: 101 }, (_, at) => count(`c${at}`)) }],
@@ -176,10 +167,10 @@ describe('a program without defineJob', () => {
     expect(text).toBe('1-a\t4\n1-x\t8\n2-bb\t8\n3-ccc\t8\n');
   });
 
-  it('loses an emit after the end of its call', async () => {
+  it('fails for an emit after the end of its call', async () => {
     let first: Emit | undefined;
     const job: PlainJob = { map: ({ line }, emit) => (first ??= emit)(line, 1), reduce: max };
-    expect((await runJob(job, LINES)).text).toBe('one\t1\n');
+    await expect(runJob(job, LINES)).rejects.toThrow('an await is missing');
   });
 });
 

@@ -5,7 +5,7 @@ import type { JobDefinition } from '../api/job';
 import type { PackedFile } from './packed-files';
 import type { Demand } from '../input/projection';
 import type { Program } from '../programs/program';
-import { checkedDefinition, foldsColumns, isDefined } from '../settings/definition';
+import { checkedDefinition, foldsColumns } from '../settings/definition';
 import { badInput } from '../attempt/failure';
 import { AsyncMap } from './async-map';
 import { describeThrown } from '../values/errors';
@@ -25,7 +25,6 @@ const COLUMN_BATCH_ROWS = 65_536;
  */
 export function userProgram(exported: unknown, sideFiles: readonly PackedFile[] = []): Program {
   const job = checkedDefinition(exported);
-  const strictness = isDefined(exported) ? 'strict' : 'lenient';
   const { combine, reduce } = job;
   const context: NonNullable<Program['context']> = (order, ports) => jobContext(job, sideFiles, order, ports);
   const demand: Demand = { batchRows: foldsColumns(job) ? COLUMN_BATCH_ROWS : undefined };
@@ -36,7 +35,7 @@ export function userProgram(exported: unknown, sideFiles: readonly PackedFile[] 
       kind: 'map-only',
       separators: LINE_SEPARATORS,
       map: (input, results, attempt) =>
-        mapAll(job, { input, results, stage: new Stage(attempt, resultOutbox(results), strictness) }),
+        mapAll(job, { input, results, stage: new Stage(attempt, resultOutbox(results)) }),
     };
   }
   const fold = typeof reduce === 'function' ? 'list' : reduce;
@@ -46,10 +45,10 @@ export function userProgram(exported: unknown, sideFiles: readonly PackedFile[] 
     kind: 'map-reduce',
     separators: LINE_SEPARATORS,
     fold,
-    combiner: (attempt) => combine && combinerOf(combine, attempt, strictness),
+    combiner: (attempt) => combine && combinerOf(combine, attempt),
     map: (input, collector, attempt) =>
-      mapAll(job, { input, stage: new Stage(attempt, new ShuffleOutbox(collector, fold, attempt), strictness) }),
-    reduce: (sorter, results, attempt) => reduceAll(reduce, { sorter, results, attempt, strictness }),
+      mapAll(job, { input, stage: new Stage(attempt, new ShuffleOutbox(collector, fold, attempt.settings)) }),
+    reduce: (sorter, results, attempt) => reduceAll(reduce, { sorter, results, attempt }),
   };
 }
 
@@ -57,7 +56,7 @@ async function mapAll(job: JobDefinition, run: MapRun): Promise<void> {
   if (job.map === undefined) await mapBatches(job.mapBatch, run);
   else if (run.stage.attempt.settings.asynchronous) await new AsyncMap(job.map, run).run();
   else await mapRecords(job.map, run);
-  await run.stage.finish();
+  run.stage.finish();
 }
 
 /** Runs the top-level code of a bundle, and returns the default export. */

@@ -1,32 +1,39 @@
 // The values of a key as `reduce` and `combine` see them. They are a stream, so a second or a late read must not look like an empty group.
 import type { Values } from '../api/job';
 import { shown } from '../values/encoding';
-import { parseJson } from '../values/exact-json';
+import type { ValueCodec } from '../values/shuffled-values';
 import type { Call } from './call';
-import type { Strictness } from './stage';
 import type { KeyGroup } from './subjects';
 
 const COPY = 'copy them with [...values] or [...values.json()]';
 const ONLY_ONCE = `the values of a key can be read only once; ${COPY}`;
-const DONE = { done: true, value: undefined } as const;
 
-/** Values for a function in `defineJob`. */
+type Decode<T> = (encoded: string) => T;
+
+/** Encoded values of one key, which only one cursor may read. */
+interface Stream {
+  readonly group: KeyGroup;
+  readonly call: Call;
+  readonly texts: Iterator<string>;
+  reader: object | undefined;
+}
+
+/** Values of one key. They allow one loop, as text or through `json`. */
 export class ReadableOnce implements Values {
-  #texts: TextCursor | undefined;
+  readonly #stream: Stream;
+  readonly #codec: ValueCodec;
 
-  constructor(group: KeyGroup, call: Call) {
-    this.#texts = new TextCursor(group, call, 'strict');
+  constructor(group: KeyGroup, call: Call, codec: ValueCodec) {
+    this.#stream = { group, call, texts: group.groups.texts(), reader: undefined };
+    this.#codec = codec;
   }
 
   [Symbol.iterator](): Iterator<string> {
-    const texts = this.#texts;
-    if (texts === undefined) throw new TypeError(ONLY_ONCE);
-    this.#texts = undefined;
-    return texts;
+    return new Cursor(this.#stream, this.#codec.text);
   }
 
   json<T>(): Iterable<T> {
-    return new JsonCursor<T>(this);
+    return new JsonValues(new Cursor(this.#stream, this.#codec.value as Decode<T>));
   }
 
   toJSON(): never {
@@ -34,100 +41,51 @@ export class ReadableOnce implements Values {
   }
 }
 
-/** Iterator with the helpers of the runtime, such as `map` and `toArray`. Node 20 has no global `Iterator` to extend. */
-class Cursor {
-  toJSON(): never {
-    throw notData();
-  }
-}
-Object.setPrototypeOf(Cursor.prototype, Object.getPrototypeOf(Object.getPrototypeOf([].values())) as object);
-
-/** Iterator over the values as text. A loop that leaves early does not close it, so a later loop gets the rest. */
-export class TextCursor extends Cursor implements IterableIterator<string> {
-  readonly #group: KeyGroup;
-  readonly #call: Call;
-  readonly #strictness: Strictness;
-  readonly #texts: Iterator<string>;
+/** Iterator that allows one loop, and has the helpers of the runtime, such as `map`. Node 20 has no global `Iterator` to extend. */
+class OneLoop {
   #hasLooped = false;
-  #hasEnded = false;
 
-  constructor(group: KeyGroup, call: Call, strictness: Strictness) {
-    super();
-    this.#group = group;
-    this.#call = call;
-    this.#strictness = strictness;
-    this.#texts = group.groups.texts();
-  }
-
-  next(): IteratorResult<string> {
-    if (!this.#call.open) return this.#late();
-    const result = this.#texts.next();
-    if (result.done === true) this.#hasEnded = true;
-    return result;
-  }
-
-  [Symbol.iterator](): this {
-    // The second loop may be meant for the rest, and the rest may rightly be empty.
-    if (this.#hasLooped && this.#hasEnded)
-      this.#call.attempt.warnings.once('second-loop', `a second loop got no values: ${ONLY_ONCE}`);
+  protected beginLoop(): void {
+    if (this.#hasLooped) throw new TypeError(ONLY_ONCE);
     this.#hasLooped = true;
-    return this;
   }
 
-  /** Warns about a loop that begins inside or after another one. */
-  warnOfSharedLoop(): void {
-    this.#call.attempt.warnings.once('shared-loop', `a second loop got only the remaining values: ${ONLY_ONCE}`);
-  }
-
-  #late(): IteratorResult<string> {
-    const { stage, key } = this.#group;
-    const mistake = `the values of the key ${shown(String(key))} were read after its ${stage} had returned; ${COPY}`;
-    if (this.#strictness === 'strict') throw new TypeError(mistake);
-    this.#call.attempt.warnings.once('late-values', mistake);
-    return DONE;
+  toJSON(): never {
+    throw notData();
   }
 }
+Object.setPrototypeOf(OneLoop.prototype, Object.getPrototypeOf(Object.getPrototypeOf([].values())) as object);
 
-/** Iterable over the values as parsed JSON. Like a generator, it is its own iterator, and a loop that leaves early closes it. */
-class JsonCursor<T> extends Cursor implements IterableIterator<T> {
-  readonly #values: ReadableOnce;
-  #texts: TextCursor | undefined;
-  #hasLooped = false;
-  #hasEnded = false;
+/** Iterator over the values. Code that takes it by hand may read some values with `next`, and then loop once over the rest. */
+class Cursor<T> extends OneLoop implements IterableIterator<T> {
+  readonly #stream: Stream;
+  readonly #decode: Decode<T>;
 
-  constructor(values: ReadableOnce) {
+  constructor(stream: Stream, decode: Decode<T>) {
     super();
-    this.#values = values;
+    this.#stream = stream;
+    this.#decode = decode;
   }
 
   next(): IteratorResult<T> {
-    if (this.#hasEnded) return DONE;
-    const { done, value } = (this.#texts ??= this.#values[Symbol.iterator]() as TextCursor).next() as IteratorResult<
-      string,
-      string
-    >;
-    return done === true ? this.return() : { done: false, value: parsed(value) as T };
+    const stream = this.#stream;
+    if (!stream.call.open) return refuseLate(stream);
+    if ((stream.reader ??= this) !== this) throw new TypeError(ONLY_ONCE);
+    const { done, value } = stream.texts.next() as IteratorResult<string, undefined>;
+    return { done, value: done === true ? undefined : this.#decode(value) } as IteratorResult<T>;
   }
 
-  return(): IteratorResult<T> {
-    this.#hasEnded = true;
-    return DONE;
-  }
-
-  [Symbol.iterator](): IterableIterator<T> {
-    if (this.#hasLooped && this.#hasEnded) throw new TypeError(ONLY_ONCE);
-    if (this.#hasLooped) this.#texts?.warnOfSharedLoop();
-    this.#hasLooped = true;
-    return new JsonLoop(this);
+  [Symbol.iterator](): this {
+    this.beginLoop();
+    return this;
   }
 }
 
-/** Iterator of one loop. Code that takes it by hand may read some values with `next`, and then loop once over the rest. */
-class JsonLoop<T> extends Cursor implements IterableIterator<T> {
-  readonly #cursor: JsonCursor<T>;
-  #hasLooped = false;
+/** Result of `values.json()`. Like a generator, it is an iterator too. */
+class JsonValues<T> extends OneLoop implements IterableIterator<T> {
+  readonly #cursor: Cursor<T>;
 
-  constructor(cursor: JsonCursor<T>) {
+  constructor(cursor: Cursor<T>) {
     super();
     this.#cursor = cursor;
   }
@@ -136,25 +94,16 @@ class JsonLoop<T> extends Cursor implements IterableIterator<T> {
     return this.#cursor.next();
   }
 
-  return(): IteratorResult<T> {
-    return this.#cursor.return();
-  }
-
   [Symbol.iterator](): IterableIterator<T> {
-    if (this.#hasLooped) return this.#cursor[Symbol.iterator]();
-    this.#hasLooped = true;
-    return this;
+    this.beginLoop();
+    return this.#cursor;
   }
 }
 
-function parsed(text: string): unknown {
-  try {
-    return parseJson(text);
-  } catch {
-    throw new SyntaxError(
-      `values.json() got ${shown(text)}, which is not JSON; an emitted string arrives as it is, so loop over values itself, or emit it inside an object`,
-    );
-  }
+function refuseLate({ group, call }: Stream): IteratorResult<never> {
+  const mistake = `the values of the key ${shown(String(group.key))} were read after its ${group.stage} had returned; ${COPY}`;
+  call.attempt.refuseLate(group.place(), mistake);
+  return { done: true, value: undefined };
 }
 
 function notData(): TypeError {

@@ -1,6 +1,7 @@
 import { isUtf8 } from 'node:buffer';
 import { inspect, types } from 'node:util';
 import { stringifyJson } from './exact-json';
+import { firstPart, PART, partsIn } from './unfit-parts';
 
 /** Emitted value in the form that the next stage stores. */
 export type Encoded = string | number | bigint | Uint8Array;
@@ -13,7 +14,8 @@ export type Encoder = (value: unknown) => Encoded;
 
 export function asKey(key: unknown): string | Uint8Array {
   if (typeof key === 'string') return key;
-  if (typeof key === 'number' || typeof key === 'bigint') return String(key);
+  // NaN stands for any text that was no number, so its group would mix unrelated records.
+  if ((typeof key === 'number' && !Number.isNaN(key)) || typeof key === 'bigint') return String(key);
   if (types.isUint8Array(key)) return key;
   const remedy =
     typeof key === 'object' && key !== null
@@ -38,27 +40,43 @@ export function asTextOrBytes(value: unknown): string | Uint8Array {
   return typeof value === 'object' && types.isUint8Array(value) ? value : asText(value);
 }
 
+/** Converts a value for a file, which other programs read: a Date becomes ISO text, and bytes in an object become base64. */
 export function asJson(value: unknown): string {
-  const json = stringifyJson(types.isUint8Array(value) ? strictText(value) : value);
-  if (json === undefined) throw notJson('', value);
-  // A replacer is slow, so only a text with a trace of a loss gets the second pass.
-  if (json.includes('{}') || json.includes('null')) JSON.stringify(value, refuseLoss);
-  return json;
+  const parts = partsIn(value);
+  if (parts === 0) return JSON.stringify(value);
+  if ((parts & PART.lost) !== 0) refusePart(value, PART.lost, 'text, bytes or JSON data');
+  return stringifyJson(types.isUint8Array(value) ? strictText(value) : value) ?? refusePart(value, parts, 'JSON data');
 }
 
-/** Throws for a value that JSON silently turns into `null` or `{}`, such as NaN, a set or a promise. */
-function refuseLoss(field: string, value: unknown): unknown {
-  if (typeof value === 'bigint') return 0;
-  if (typeof value === 'number' && !Number.isFinite(value)) throw notJson(field, value);
-  if (typeof value !== 'object' || Array.isArray(value)) return value;
-  const ordinary = Object.prototype.toString.call(value) === '[object Object]';
-  if (!ordinary && stringifyJson(value) === '{}') throw notJson(field, value);
-  return value;
+/** Converts a value for a key of the store, whose readers parse JSON and could not tell that a part had another type. */
+export function asStored(value: unknown): string | Uint8Array {
+  if (typeof value !== 'object' || types.isUint8Array(value)) return asTextOrBytes(value);
+  const parts = partsIn(value);
+  if (parts === 0) return JSON.stringify(value);
+  const unfit = PART.instance | PART.lost;
+  if ((parts & unfit) !== 0) refusePart(value, unfit, 'text, bytes or JSON data');
+  if ((parts & PART.typed) === 0) return stringifyJson(value)!;
+  throw new TypeError(
+    `a key of the store holds JSON, which would change ${describePart(value)}; convert it to text or a number, or write a collection`,
+  );
 }
 
-function notJson(field: string, value: unknown): TypeError {
-  const where = field === '' ? 'as value' : `in the field ${shown(field)}`;
-  return new TypeError(`emit needs text, bytes or JSON data ${where}, not ${shown(value)}`);
+/** Throws for the first part of a value that has one of some kinds. */
+export function refusePart(value: unknown, kinds: number, needs: string): never {
+  const { part, field } = firstPart(value, kinds);
+  const isList = typeof part === 'object' && part !== null && Symbol.iterator in part;
+  const remedy = isList ? '; copy it into an array' : partsIn(part) === PART.instance ? '; use a plain object' : '';
+  throw new TypeError(`emit needs ${needs} ${placeOf(field)}, not ${shown(part)}${remedy}`);
+}
+
+/** Returns a text such as `a Date in the field 'at'`, for the first Date, bigint or bytes of a value. */
+export function describePart(value: unknown): string {
+  const { part, field } = firstPart(value, PART.typed | PART.largeBigint);
+  return `${typeof part === 'bigint' ? 'a bigint' : types.isDate(part) ? 'a Date' : 'bytes'} ${placeOf(field)}`;
+}
+
+function placeOf(field: string): string {
+  return field === '' ? 'as value' : `in the field ${shown(field)}`;
 }
 
 /** Returns a copy of bytes, or the UTF-8 form of a text. */

@@ -4,7 +4,7 @@ import type { Emit, Value } from '../../api/job';
 import type { Results } from '../../output/results';
 import { rowEncoder } from '../../output/table-rows';
 import { type Outbox, resultOutbox } from '../../user/outboxes';
-import { asTextOrBytes, type Encoded, type Encoder, shown, toBuffer } from '../../values/encoding';
+import { asStored, type Encoded, type Encoder, shown, toBuffer } from '../../values/encoding';
 import { stepError, type WriteStep } from '../plan/steps';
 import { encodeRow } from '../rows/row-json';
 
@@ -48,7 +48,7 @@ function pairOutput({ place }: WriteStep, results: Results): RowOutput {
 
 function checkOf({ place, writing: { outputFormat, outputTable } }: WriteStep): (row: unknown) => unknown {
   if ('collection' in place) return (row) => naming(place.collection, () => stringifyRecord(row));
-  if ('store' in place) return (row) => asTextOrBytes(entryOf(row)[1]);
+  if ('store' in place) return (row) => asStored(entryOf(row)[1]);
   return outputTable === undefined ? asLine : rowEncoder(outputFormat!, outputTable);
 }
 

@@ -90,7 +90,7 @@ export function stageProgram(steps: readonly Step[], stage: StageSettings, stand
         const senderTo: RowFlow['senderTo'] = (emit) => ({ prepare: (row) => output.send(row, emit), add() {} });
         await mapRows(
           { ...feedOf(attempt).flow, senderTo },
-          { input, results, stage: new Stage(attempt, output.outbox, 'lenient') },
+          { input, results, stage: new Stage(attempt, output.outbox) },
         );
         output.finish();
       },
@@ -104,7 +104,7 @@ export function stageProgram(steps: readonly Step[], stage: StageSettings, stand
     async map(input, collector, attempt) {
       const shuffle = shuffleOf(step, steps);
       const { flow, side, plainRead } = feedOf(attempt);
-      const calls = new Stage(attempt, new ShuffleOutbox(collector, 'list'), 'lenient');
+      const calls = new Stage(attempt, new ShuffleOutbox(collector, 'list'));
       const pairs = plainRead && (await shuffle.splitPairs?.(side, plainRead, attempt));
       if (pairs === undefined)
         await mapRows({ ...flow, senderTo: (emit) => shuffle.sender(side, emit) }, { input, stage: calls });
@@ -165,7 +165,7 @@ function readerOf(read: ReadStep | undefined, isScratch: boolean): RowFlow['rowO
 }
 
 function producer(steps: readonly RowStep[], output: RowOutput, attempt: Attempt): Reduction['produce'] {
-  const calls = new Stage(attempt, output.outbox, 'lenient');
+  const calls = new Stage(attempt, output.outbox);
   let emit: Parameters<RowOutput['send']>[1];
   const take = fused(steps, (row) => output.send(row, emit));
   return (subject, work) => {
