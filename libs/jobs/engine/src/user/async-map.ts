@@ -64,13 +64,15 @@ export class AsyncMap {
 
   private async mapAll(): Promise<void> {
     const { input, stage } = this.context;
+    const untilStartMs = (): number => (this.hasRoom() ? this.pacer.acquire(performance.now()) : Infinity);
     for await (const blocks of input) {
       for (const block of blocks) {
         // Calls outlive the reader's buffer.
         const records = new Records({ ...block, bytes: Buffer.from(block.bytes) });
         for (let span; (span = records.next()) !== undefined;) {
           if (!stage.admits(span)) continue;
-          await this.settleUntil(() => (this.hasRoom() ? this.pacer.acquire(performance.now()) : Infinity));
+          // Each promise costs a call of the hook in `StrayWork`, so the usual record needs no `await` here or in `settleUntil`.
+          if (this.window[0]?.open === false || untilStartMs() !== 0) await this.settleUntil(untilStartMs);
           this.start(span);
         }
       }
@@ -123,7 +125,10 @@ export class AsyncMap {
    */
   private async settleUntil(delayMs: () => number): Promise<void> {
     for (;;) {
-      while (this.window[0]?.open === false) await this.settle(this.window.shift() as WaitingCall);
+      while (this.window[0]?.open === false) {
+        const saving = this.settle(this.window.shift() as WaitingCall);
+        if (saving !== undefined) await saving;
+      }
       const ms = delayMs();
       if (ms === 0) return;
       let timer: NodeJS.Timeout | undefined;
@@ -138,7 +143,8 @@ export class AsyncMap {
     }
   }
 
-  private async settle(call: WaitingCall): Promise<void> {
+  /** Applies the outcome of a call. Returns a promise if a checkpoint is being saved. */
+  private settle(call: WaitingCall): Promise<void> | undefined {
     const { stage, results } = this.context;
     const span = call.subject;
     this.windowBytes -= span.end - span.start + call.pairs.bytes;
@@ -147,9 +153,15 @@ export class AsyncMap {
     call.pairs.clear();
     stage.leave(call);
     // Save the work before the failed record, so that the next attempt does not repeat those calls.
-    if (hasFailed && this.failing) await results?.save(String(span.block.position + span.start));
-    if (settleMap(stage, span, call)) stage.attempt.counters['map-input-records']++;
-    if (results?.due) await results.save(String(span.endPosition));
+    if (hasFailed && this.failing && results !== undefined)
+      return results.save(String(span.block.position + span.start)).then(() => this.apply(call));
+    return this.apply(call);
+  }
+
+  private apply(call: WaitingCall): Promise<void> | undefined {
+    const { stage, results } = this.context;
+    if (settleMap(stage, call.subject, call)) stage.attempt.counters['map-input-records']++;
+    return results?.due ? results.save(String(call.subject.endPosition)) : undefined;
   }
 }
 

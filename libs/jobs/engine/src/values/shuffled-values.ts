@@ -22,7 +22,12 @@ import { PART, partsIn } from './unfit-parts';
 const NUL = '\0';
 const ESCAPED_NUL = '\0\x7f';
 const TAG = /"\$+(?:date|bigint|bytes|buffer)":/;
-const SCALAR = /^\s*(?:[-\d"]|(?:true|false|null)\s*$)/;
+const SCALAR = /^\s*[-\d"tfn]/;
+const WORD = /^(?:true|false|null)\s*$/;
+const ZERO = 0x30;
+const NINE = 0x39;
+/** First letters of true, false and null. */
+const WORD_STARTS = [0x74, 0x66, 0x6e];
 const UNFIT = PART.instance | PART.lost;
 const NEEDS = 'JSON data, Dates, bigints or bytes';
 
@@ -75,8 +80,8 @@ function markedText(value: unknown): string {
     return looksLikeScalar(value) ? `${value}\0s` : value;
   }
   if (typeof value === 'bigint') return `${value}\0n`;
+  if (typeof value === 'number') return Math.abs(value) > Number.MAX_SAFE_INTEGER && Number.isFinite(value) ? `${value}\0r` : String(value);
   const parts = partsIn(value);
-  if (typeof value === 'number') return parts === PART.oddNumber && value !== 0 ? `${value}\0r` : String(value);
   if (parts === 0) return JSON.stringify(value);
   if ((parts & UNFIT) !== 0) refusePart(value, UNFIT, NEEDS);
   if (parts === PART.largeBigint) return stringifyJson(value)!;
@@ -85,9 +90,9 @@ function markedText(value: unknown): string {
 }
 
 function looksLikeScalar(text: string): boolean {
-  const first = text[0] ?? '';
-  if (first >= '0' && first <= '9') return true;
-  return (first < '0' || first === 't' || first === 'f' || first === 'n') && SCALAR.test(text);
+  const first = text.charCodeAt(0);
+  if (first >= ZERO) return first <= NINE || (WORD_STARTS.includes(first) && WORD.test(text));
+  return SCALAR.test(text);
 }
 
 function marked(text: string, mark: string): string {
