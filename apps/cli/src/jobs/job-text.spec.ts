@@ -56,9 +56,3 @@ it('the details of a pipeline have one line for each stage', () => {
   expect(jobDetails({ ...pipeline, stages: [], parent: 'q' })).toMatch(/^pipeline +q$/m);
   expect(jobTable([pipeline])).toContain('report.ts (stages 1/3)');
 });
-
-it('the end of a job mentions the values that did not arrive as they were emitted', () => {
-  expect(resultText({ ...pipeline, stages: [], counters: { 'changed-values': 2 } })).toMatch(
-    /^2 values changed on the way; see ".*synod mr logs p"$/m,
-  );
-});

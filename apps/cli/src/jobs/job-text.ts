@@ -33,14 +33,13 @@ function stagesText(stages: readonly StageStatus[]): string {
   return [`stages ${finishedText(stages)}`, ...named, ...others].join(', ');
 }
 
-/** Returns a message with the location of a successful job's results and the numbers of all that it has left out or changed. */
+/** Returns a message with the location of a successful job's results and the numbers of all that it has left out. */
 export function resultText({ jobId, output, reduces, skipped, counters, stages }: JobStatus): string {
   const results =
     /^(store|collection):/.test(output) || reduces.total === 0 ? 'results' : countText(reduces.total, 'part');
   const omissions = [
     [skipped, 'record', 'skipped', 'skipped'],
     [counters['keys-left-alone'] ?? 0, 'key', 'changed meanwhile and left alone', 'skipped'],
-    [counters['changed-values'] ?? 0, 'value', 'changed on the way', 'logs'],
     [counters['skipped-title-lines'] ?? 0, 'title line', 'skipped', 'logs'],
   ] as const;
   const notes = omissions.map(([count, noun, fate, command]) =>

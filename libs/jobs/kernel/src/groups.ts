@@ -58,7 +58,8 @@ export class Groups {
     return {
       next: () => {
         if (due === 0 && keys === this.keys && this.nextValue()) {
-          text = this.block.toString('utf8', this.valueStart, this.at);
+          // The default is UTF-8, and spares the lookup of an encoding.
+          text = this.block.toString(undefined, this.valueStart, this.at);
           due = this.repeats;
         }
         const done = due === 0;

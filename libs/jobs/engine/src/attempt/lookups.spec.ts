@@ -25,7 +25,11 @@ it('a map reads values and ranges of the store', async () => {
 });
 
 it('a bad key or value is a failure of its record', async () => {
-  const job = defineJob({ lookups: true, map: async ({ value, store }) => void (await store.getJson(value)), onError: 'skip' });
+  const job = defineJob({
+    lookups: true,
+    map: async ({ value, store }) => void (await store.getJson(value)),
+    onError: 'skip',
+  });
   const { skipped } = await runLocal(job, ['users/1', 'users/2', 'binary', '', 'k'.repeat(1_025)], { store });
   expect(skipped.map((message) => /not JSON|not valid UTF-8|1 to 1024 bytes/.exec(message)?.[0])).toEqual([
     'not JSON',

@@ -80,7 +80,8 @@ function markedText(value: unknown): string {
     return looksLikeScalar(value) ? `${value}\0s` : value;
   }
   if (typeof value === 'bigint') return `${value}\0n`;
-  if (typeof value === 'number') return Math.abs(value) > Number.MAX_SAFE_INTEGER && Number.isFinite(value) ? `${value}\0r` : String(value);
+  if (typeof value === 'number')
+    return Math.abs(value) > Number.MAX_SAFE_INTEGER && Number.isFinite(value) ? `${value}\0r` : String(value);
   const parts = partsIn(value);
   if (parts === 0) return JSON.stringify(value);
   if ((parts & UNFIT) !== 0) refusePart(value, UNFIT, NEEDS);
