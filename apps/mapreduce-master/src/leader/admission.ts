@@ -20,6 +20,7 @@ import { either, pause } from '../waiting';
 import type { Bundles } from './bundles';
 import { jobError } from './job-error';
 import type { ResourcePorts } from './job-resources';
+import { checkParams, withValueFormat } from './value-format';
 
 /** Limits on all unfinished jobs together. They bound a master's memory use and the duration of a failover. */
 export const JOBS_MAX = 2_000;
@@ -150,6 +151,8 @@ export class Admission {
   private async prepare(id: JobId, submission: Submission<JobSpec>, slots: number) {
     const { spec, checkPath } = submission;
     const { fileSystem, store, timers } = this.ports;
+    await checkParams([spec.settings], store);
+    const settings = await withValueFormat(spec, store);
     const readsStore = inputPrefixes(spec).length > 0 || spec.settings.lookups === true;
     const readTs = readsStore ? String(await store.openSnapshot()) : undefined;
     const found = await briefly(timers, this.termEnded, async (signal) => {
@@ -161,7 +164,7 @@ export class Admission {
     const { plan, documents = 0 } = found ?? {};
     if (plan !== undefined) this.reserve(id, journalBytes(plan));
     if (spec.output.kind === 'folder') await jobOutput(fileSystem, spec.output.path, id).probe();
-    return { job: { ...spec, ...acceptanceOf(this.ports, submission, readTs), documents }, plan };
+    return { job: { ...spec, settings, ...acceptanceOf(this.ports, submission, readTs), documents }, plan };
   }
 
   private refuseRival(folder: string, submitter: string): void {

@@ -37,6 +37,7 @@ export function clusterStore(client: StoreClient, connect: (token: string) => St
     checkEmpty: (prefix, token) =>
       asJob(token, async (job) => refuseTakenOutput(job, prefix, await client.timestamps.next())),
     openSnapshot: () => client.timestamps.next(),
+    supports: async (feature) => routing.store.supports(feature) || routing.store.readSupports(feature),
     hold: (ts) => client.holds.hold(ts),
     split: (rows, splitBytesFor) => survey(rows, (input) => input.splits(splitBytesFor)),
     sample: (rows) => survey(rows, (input) => input.sample()),

@@ -1,5 +1,5 @@
 import type { JobId } from '@synod/mapreduce';
-import { SynodError } from '@synod/runtime';
+import { type StoreFeature, SynodError } from '@synod/runtime';
 import type { AcceptedJob, SizedSplit } from '../job';
 
 /** Rows that a job reads. */
@@ -44,6 +44,8 @@ export interface JobStore {
   openOutput(id: JobId, job: AcceptedJob, confirm: () => Promise<void>): Promise<void>;
   /** Checks a job whose tasks are done. @throws {SynodError} `invalid-argument` if two of its results have one key */
   checkResults(id: JobId, job: AcceptedJob): Promise<void>;
+  /** Reports whether all nodes know a feature, because the upgrade that brings it is finalized. */
+  supports(feature: StoreFeature): Promise<boolean>;
   /** Closes a job's output in the store. All later writes by the job's task attempts fail. */
   closeOutput(id: JobId, job: AcceptedJob): Promise<void>;
 }
@@ -60,6 +62,7 @@ export const noStore: JobStore = {
   sample: refuse,
   openOutput: refuse,
   closeOutput: refuse,
+  supports: () => Promise.resolve(true),
 };
 
 function refuse(): never {

@@ -63,6 +63,7 @@ export class MasterBench {
       return hold;
     },
     split: ({ readTs }) => Promise.resolve([{ split: { store: { readTs: String(readTs) } }, bytes: 1 }]),
+    supports: () => Promise.resolve(true),
     sample: () => Promise.resolve([]),
     openOutput: () => Promise.resolve(),
     closeOutput: () => Promise.resolve(),

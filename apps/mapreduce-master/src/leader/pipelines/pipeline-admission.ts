@@ -3,6 +3,7 @@ import { SynodError } from '@synod/runtime';
 import { acceptanceOf, type Admission, briefly, refusalOf, type Submission } from '../admission';
 import type { Bundles } from '../bundles';
 import type { ResourcePorts } from '../job-resources';
+import { checkParams } from '../value-format';
 import { allInputPrefixes, type Graph, graphOf, type PipelineSpec } from '../../pipeline';
 import { PipelineChecks } from './pipeline-checks';
 import type { Scratch } from './scratch';
@@ -74,6 +75,7 @@ export class PipelineAdmission {
     const { ports } = this;
     const { spec, checkPath } = submission;
     const { program, settings, stages } = spec;
+    await checkParams([settings, ...stages.map((stage) => stage.settings)], ports.store);
     const root = stages.some(({ output }) => output === undefined) ? await this.scratch.probe(id) : undefined;
     const readsStore = allInputPrefixes(spec).length > 0 || stages.some((stage) => stage.settings.lookups === true);
     const readTs = readsStore ? String(await ports.store.openSnapshot()) : undefined;

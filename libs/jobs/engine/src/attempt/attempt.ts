@@ -11,7 +11,6 @@ import type { Finished, Order, SplitOrder } from './orders';
 import { PlaceFile } from './place-file';
 import { Progress } from './progress';
 import { StrayWork } from './stray-work';
-import { Warnings } from './warnings';
 
 /** Time for which a task waits for the last work of an asynchronous `map`, unless the job sets `limits.recordSeconds`. */
 const PATIENCE_SECONDS = 60;
@@ -21,7 +20,6 @@ export class Attempt {
   readonly settings: JobSettings;
   readonly scratchPrefix: string;
   readonly progress: Progress;
-  readonly warnings: Warnings;
   /** Name of the input that a map attempt reads; empty unless the job has named inputs. */
   readonly source: string;
   /** Input of a map attempt. */
@@ -66,7 +64,6 @@ export class Attempt {
     readonly context: JobContext = { params: {}, sideFiles: {} },
   ) {
     const { report, store, pulse } = ports;
-    this.warnings = new Warnings(ports);
     this.settings = order.settings;
     this.scratchPrefix = order.scratchPrefix;
     this.progress = new Progress(report, pulse);

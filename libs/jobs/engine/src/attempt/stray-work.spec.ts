@@ -44,7 +44,7 @@ it.each<[string, JobDefinition]>([
   ['a long timer', { map: ({ emit }) => after(HOUR_MS, () => emit('k', 1)) }],
   ['a callback in reduce', { map: pass, reduce: (_key, _values, emit) => readFile(__filename, () => emit('k', 1)) }],
   ['the emit of an earlier record', { map: ({ emit }) => (earlier ??= emit)('k', 1) }],
-  ['a record for later', { map: (record) => void (kept?.value, (kept = record)) }],
+  ['a record for later', { map: (record) => record.emit((kept ??= record).bytes, 1) }],
   ['a short promise in an async map', { map: async ({ emit }) => leaving(emit, () => slow(20)) }],
   ['a long promise in an async map', { limits, map: async ({ emit }) => leaving(emit, () => slow(HOUR_MS)) }],
   [

@@ -142,6 +142,18 @@ export function resultOutbox(results: Results, receiver: PairReceiver = results)
   if (collection !== undefined)
     return new ListOutbox((value) => naming(collection.collection, () => stringifyRecord(value)), receiver);
   if (format === 'store') return new ListOutbox(asStored, receiver);
-  const forPairs = format === 'jsonl' ? asJson : format === 'csv' ? asText : asTextOrBytes;
+  if (format === 'text') return new ListOutbox(asTextOrBytes, readableLines(receiver));
+  const forPairs = format === 'jsonl' ? asJson : asText;
   return new ListOutbox(table === undefined ? forPairs : rowEncoder(format, table), receiver);
+}
+
+/** Refuses the pairs of which a reader of text drops a part: a byte order mark at the start, or a carriage return at the end. */
+function readableLines(receiver: PairReceiver): PairReceiver {
+  return {
+    refusal: (key, value) =>
+      value[value.length - 1] === 0x0d || (key[0] === 0xef && key[1] === 0xbb && key[2] === 0xbf)
+        ? "a pair begins with a byte order mark or ends with a carriage return, which a reader of text drops; remove it, or choose the output format 'jsonl'"
+        : receiver.refusal(key, value),
+    add: (key, value) => receiver.add(key, value),
+  };
 }

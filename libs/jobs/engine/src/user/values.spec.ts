@@ -127,6 +127,7 @@ describe('a result', () => {
     ["would change a Date in the field 'at'", { at: AT }, { store: 'p/' }],
     ["would change a bigint in the field 'n'", { n: 7n }, { store: 'p/' }],
     ["would change bytes in the field 'b'", { b: Buffer.of(1) }, { store: 'p/' }],
+    ['ends with a carriage return', 'a\r', 'folder'],
     ['not Money', new Money(), { store: 'p/' }],
   ])('that its output cannot hold fails with "%s"', async (message, value, output) => {
     await expect(run({ map: emitting(value), output })).rejects.toThrow(message);

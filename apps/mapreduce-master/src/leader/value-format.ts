@@ -1,0 +1,21 @@
+// Workers encode the values of a job, and those of two releases may share it. So a job keeps the format with which it was accepted.
+import { hasTaggedParam, type JobSettings } from '@synod/engine';
+import { FORMATS, SynodError } from '@synod/runtime';
+import type { JobSpec } from '../job';
+import type { JobStore } from '../store/job-store';
+
+/** Returns the settings of a new job, with the newest format of values that all workers read. */
+export async function withValueFormat({ program, settings }: JobSpec, store: JobStore): Promise<JobSettings> {
+  const { valueFormat: _, ...given } = settings;
+  const isTyped = program.kind === 'user' && !settings.mapOnly && (await store.supports('typed-job-values'));
+  return isTyped ? { ...given, valueFormat: FORMATS.shuffledValues } : given;
+}
+
+/** @throws {SynodError} `failed-precondition` if a worker of the previous release could not read a parameter */
+export async function checkParams(all: readonly JobSettings[], store: JobStore): Promise<void> {
+  if (!all.some(({ params }) => hasTaggedParam(params)) || (await store.supports('typed-job-values'))) return;
+  throw new SynodError(
+    'failed-precondition',
+    'a Date, a bigint or bytes inside a parameter needs a finished upgrade; run "synod upgrade finalize"',
+  );
+}
