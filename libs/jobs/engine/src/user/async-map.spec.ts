@@ -65,7 +65,11 @@ describe('an asynchronous map', () => {
   it('reports its progress while it waits for a low rate', async () => {
     const shares: number[] = [];
     const report = (sent: ExecutorReport): void => void (sent.kind === 'progress' && shares.push(sent.done));
-    await inVirtualTime(runJob(defineJob({ map() {}, rate: 1 }), { f: 'a\nb\n' }, { report }));
+    // Virtual time would race ahead while the task waits for an output file.
+    const done = (): Promise<void> => Promise.resolve();
+    const sink = { resumed: undefined, format: 'store', due: false, save: done, finish: done, close: done } as const;
+    const openSink = () => ({ ...sink, refusal: () => undefined, add() {} });
+    await inVirtualTime(runJob(defineJob({ map() {}, rate: 1 }), { f: 'a\nb\n' }, { report, openSink }));
     expect(shares).toEqual([0, 0, 0, 0, 0, 0.5, 0.5, 0.5, 0.5, 0.5]);
   });
 });
