@@ -37,15 +37,17 @@ function significandOf(text: string): { digits: string; exponent: number } {
   return { digits: padded.slice(0, end), exponent };
 }
 
-/** Describes the first part of valid JSON that `JSON.parse` loses; undefined if it loses nothing. */
-export function lossIn(json: string): string | undefined {
+/**
+ * Describes the first part of valid JSON that `JSON.parse` loses; undefined if it loses nothing.
+ * @param keeps reports whether the caller's parser keeps a number
+ */
+export function lossIn(json: string, keeps: (token: string) => boolean = fitsNumber): string | undefined {
   const open: Set<string>[] = [];
   for (const [token, text, colon] of json.matchAll(JSON_TOKENS)) {
     if (token === '{') open.push(new Set());
     else if (token === '}') open.pop();
     else if (text === undefined) {
-      if (String(Number(token)) !== token && !fitsNumber(token))
-        return `the number ${token} would become ${Number(token)}`;
+      if (String(Number(token)) !== token && !keeps(token)) return `the number ${token} would become ${Number(token)}`;
     } else if (colon !== undefined) {
       const name = text.includes('\\') ? (JSON.parse(text) as string) : text.slice(1, -1);
       if (open.at(-1)?.has(name) === true) return `the field ${text} occurs twice`;

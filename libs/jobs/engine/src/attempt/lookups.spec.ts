@@ -39,6 +39,11 @@ it('a bad key or value is a failure of its record', async () => {
   ]);
 });
 
+it.each(['3.14159265358979323846', '[1e999]', '{"a":1,"a":2}'])('getJson refuses to change %s', async (text) => {
+  const job = defineJob({ lookups: true, map: ({ store }) => store.getJson('k') });
+  await expect(runLocal(job, ['x'], { store: { k: text } })).rejects.toThrow('read its text with get');
+});
+
 it('a job without `lookups` is told to ask for them', async () => {
   const job = defineJob({ map: async ({ store }) => store.get('k'), onError: 'skip' });
   await expect(runLocal(job, ['x'])).rejects.toThrow('needs `lookups: true`');

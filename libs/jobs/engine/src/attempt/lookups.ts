@@ -2,7 +2,7 @@ import { isUtf8 } from 'node:buffer';
 import { types } from 'node:util';
 import type { KeyPrefix } from '@synod/messages';
 import type { JobStore } from '../api/context';
-import { parseJson } from '../values/exact-json';
+import { lossInJson, parseJson } from '../values/exact-json';
 import { badInput } from './failure';
 import type { Progress } from './progress';
 import type { StorePort } from './store-port';
@@ -53,11 +53,16 @@ export class Lookups implements JobStore {
 
   readonly getJson = async <T>(key: string | Uint8Array): Promise<T | undefined> => {
     const text = await this.get(key);
+    if (text === undefined) return undefined;
+    let value: T;
     try {
-      return text === undefined ? undefined : (parseJson(text) as T);
+      value = parseJson(text) as T;
     } catch (cause) {
       throw new SyntaxError(`the value of ${shown(key)} is not JSON`, { cause });
     }
+    const loss = lossInJson(text);
+    if (loss !== undefined) throw new RangeError(`in the value of ${shown(key)}, ${loss}; read its text with get`);
+    return value;
   };
 
   readonly entries = (prefix: string | Uint8Array): AsyncIterable<{ key: string; value: string }> => this.scan(prefix);
