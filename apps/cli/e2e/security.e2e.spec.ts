@@ -244,6 +244,23 @@ describe('a secure cluster', () => {
     }
   });
 
+  it('merges the surplus ranges of a transaction only within a granted prefix', async () => {
+    // The two shelves share more bytes than the ranges below `lee/` do, so they would merge first.
+    const shelves = ['shelves/of/lee/1/', 'shelves/of/lee/2/'];
+    const granted = ['lee/', ...shelves].map((prefix) => Buffer.from(prefix));
+    await cluster.addUser(
+      'lee',
+      granted.map((prefix) => ({ kind: 'store', prefix, use: 'read-write' })),
+    );
+    await using lee = await connectAs('lee');
+    await lee.transaction(async (tx) => {
+      const prefixes = [...shelves, ...Array.from({ length: 120 }, (_, at) => `lee/${at}/`)];
+      await Promise.all(prefixes.map((prefix) => tx.entries({ prefix }).toArray()));
+      tx.put('lee/done', 'yes');
+    });
+    expect(await lee.kv.get('lee/done')).toBe('yes');
+  });
+
   it('stops serving the open stream of a removed user', async () => {
     await cluster.addUser('eve', [{ kind: 'store', prefix: Buffer.from('eve/'), use: 'read-write' }]);
     const client = await connectAs('eve');
