@@ -378,7 +378,7 @@ export const EN = {
     changed:
       'The record has changed in the meantime, so nothing was written. Look at its present state, cancel, and begin again.',
     duplicate: 'Another record has this value in a unique index, so nothing was written.',
-    tooLarge: 'This record is too large for the editor. Replace it with: synod collection import',
+    tooLarge: 'This record is too large for the editor. Replace it with: synod collection import --replace',
     noSuchRecord: 'This record does not exist.',
   },
   totals: {

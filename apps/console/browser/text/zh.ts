@@ -357,7 +357,7 @@ export const ZH: Words = {
     unchecked: '此修改不经过 schema 校验，请保持应用所需的类型。主键和过期时间保持不变。',
     changed: '此记录已被其他写入更改，本次未写入任何内容。请查看其当前状态，取消后重新编辑。',
     duplicate: '另一条记录在唯一索引中已有此值，未写入任何内容。',
-    tooLarge: '此记录过大，无法在此编辑。替换它：synod collection import',
+    tooLarge: '此记录过大，无法在此编辑。替换它：synod collection import --replace',
     noSuchRecord: '此记录不存在。',
   },
   totals: {

@@ -105,17 +105,17 @@ export interface CollectionDeclaration<T = AnyRecord, K = readonly string[], I =
   /**
    * Description of the stored record, which checks each record that this handle writes. It may fill in defaults, trim texts and coerce
    * dates. Convert other input before the call, and compute fields in `derive`. A write fails with `invalid-argument` if the schema
-   * changes or refuses its own output.
+   * changes or refuses its own output, or strips a field that the write sets.
    */
   readonly schema?: RecordSchema<Input, T>;
   /** Fields that identify a record. They cannot change later. */
   readonly key: K;
   readonly indexes?: I;
   /**
-   * Returns the computed fields of a record, which replace those that the caller has passed. Runs before the schema at every write of this
-   * handle, and again after a concurrent write. It must be synchronous.
-   * @param record copy of the new record. No schema has checked it yet, and its derived fields are missing or outdated. If the schema then
-   * fills in a default or trims a text, `derive` runs again with that record.
+   * Returns the computed fields of a record. Runs before the schema at every write of this handle, and again after a concurrent write. It
+   * must be synchronous. A write fails with `invalid-argument` if it passes a new value for a field, and `derive` returns another.
+   * @param record copy of the new record. No schema has checked it yet, and its derived fields are as the caller has passed them.
+   * If the schema then fills in a default or trims a text, `derive` runs again with that record.
    * @param before copy of the stored record; undefined if there is none
    */
   derive?(record: Input, before: T | undefined): DerivedFields<Input>;

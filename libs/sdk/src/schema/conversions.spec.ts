@@ -196,6 +196,15 @@ describe.each([
   );
 
   it(
+    'keeps a field that the schema computes from stored fields right, also in an increment',
+    inMemory(async (client) => {
+      const schema = keyed({ n: z.number() }).transform((it) => ({ ...it, twice: it.n * 2 }));
+      const things = await client.things({ schema, ...declaration }, [{ ...KEY, n: 1 }]);
+      expect(await things.increment(KEY, { n: 1 })).toEqual({ ...KEY, n: 2, twice: 4 });
+    }),
+  );
+
+  it(
     'runs a schema once for a write if it returns the record as it is',
     inMemory(async (client) => {
       const check = jest.fn(() => true);
