@@ -75,6 +75,30 @@ it('a job sees the variables that its worker passes on, and so trusts a private 
   expect(linesOf('variables')).toEqual(['hello\t[9,"unset","shared"]']);
 });
 
+it('a Date keeps its type from a parameter through map to reduce', async () => {
+  const program = job(
+    'typed',
+    `params: { range: {} },
+    map: ({ params, emit }) => emit('year', { ...params.range, step: 1n }),
+    reduce(key, values, emit) { for (const { from, step } of values.json()) emit(key, BigInt(from.getFullYear()) + step); }`,
+  );
+  const [input, output] = [pathOf('one.txt'), pathOf('typed')];
+  await (await synod.jobs.run(program, { input, output, params: { range: { from: new Date(0) } } })).done();
+  expect(linesOf('typed')).toEqual(['year\t1971']);
+});
+
+it('a job fails if its map does not await its lookups', async () => {
+  const program = job(
+    'unawaited',
+    `lookups: true, async map({ store, emit }) { ['a', 'b'].forEach(async (key) => emit(key, (await store.get(key)) ?? '')); }`,
+  );
+  const running = await synod.jobs.run(program, { input: pathOf('one.txt'), output: 'store:unawaited/' });
+  await expect(running.done()).rejects.toMatchObject({
+    kind: 'failed-precondition',
+    message: expect.stringContaining('an await is missing') as string,
+  });
+});
+
 it('a retry keeps the parameters and the side files of its job', async () => {
   const program = job(
     'retried',
