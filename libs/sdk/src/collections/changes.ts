@@ -1,4 +1,4 @@
-import { Namespace } from '@synod/messages';
+import { KeyPrefix } from '@synod/messages';
 import { type Condition, type Fields, isOperator, queryOf, recordOf, RECORDS, restrictionOf } from '@synod/records';
 import type { RecordChange, RecordWatch } from '../api/collections';
 import type { KeyChange } from '../api/watches';
@@ -24,7 +24,7 @@ export function watchRecords(
     );
   // The keys of a collection have their namespace already.
   const stored = prefixOf(context, condition);
-  const watch = watchOf(store.watches, calls, pageRows, Namespace.DEFAULT.keys, stored, options);
+  const watch = watchOf(store.watches, calls, pageRows, KeyPrefix.STORED, stored, options);
   const changeOf = ({ keyBytes, bytes, version }: KeyChange): RecordChange<Fields, string[]> => {
     const change = { key: layout.keyFields(declared.key, layout.placeOf(keyBytes as Buffer)), version };
     if (bytes === undefined) return { type: 'delete', ...change, record: undefined };
