@@ -13,7 +13,7 @@ import {
   statusOf,
 } from '@synod/rpc';
 import { linkTo, tunnelWanted } from '@synod/routing';
-import { SynodError } from '@synod/runtime';
+import { SynodError, type Warn } from '@synod/runtime';
 import { type Client, clientTracer, NodeClient, openClient } from '@synod/sdk';
 import { DEFAULT_FOLDER } from './foreground';
 import { localPlan } from './local-nodes';
@@ -180,7 +180,7 @@ function endpointText({ endpoints }: { readonly endpoints?: string | undefined }
 export async function withClient<T>(
   options: EndpointOptions,
   work: (client: Client, target: Target) => Promise<T>,
-  warnings?: { readonly warn: (text: string) => void },
+  warnings?: { readonly warn: Warn },
 ): Promise<T> {
   const target = await targetOf(options);
   const tracer = options.trace === true ? clientTracer() : undefined;

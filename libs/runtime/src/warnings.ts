@@ -9,6 +9,25 @@
  * another way, and for a name that nothing uses. It also writes the list in docs/reference/errors.md.
  */
 export const WARNINGS = {
+  // The SDK.
+  'costly-query': { reason: 'slow', meaning: 'a query rejects or sorts 1,000 records or more, and needs an index' },
+  'totals-in-client': {
+    reason: 'slow',
+    meaning: "the client adds up records itself, because a node's time zones differ",
+  },
+  'shared-limit': {
+    reason: 'slow',
+    meaning: 'a call has only the time limit and signal of its transaction or snapshot',
+  },
+  'link-relayed': { reason: 'slow', meaning: 'a member relays the calls to a node that the client cannot reach' },
+  'queue-delayed': { reason: 'slow', meaning: 'a worker or a schedule has met an error, and tries again' },
+  'dead-letter': { reason: 'ahead', meaning: 'a message is kept, but will not run again until it is retried' },
+  'index-unbuilt': {
+    reason: 'ahead',
+    meaning: 'a build in the background has failed, so queries of that index will fail',
+  },
+  'spans-undelivered': { reason: 'ahead', meaning: 'the collector of OpenTelemetry will get no spans' },
+  // The commands.
   'slow-lookup': { reason: 'slow', meaning: 'the lookup of a host name took a second or more' },
   'distant-oracle': { reason: 'slow', meaning: 'the leader zone has no consensus member to issue timestamps' },
   'backup-delayed': { reason: 'slow', meaning: 'a follower waits for its cluster or its place, and tries again' },

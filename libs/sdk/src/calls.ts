@@ -1,8 +1,8 @@
-import { type Call, callWithin, type Clock, SynodError, UNLIMITED } from '@synod/runtime';
+import { type Call, callWithin, type Clock, SynodError, UNLIMITED, type Warn, type WarningName } from '@synod/runtime';
 import type { CallOptions } from './api/options';
 import { checkObject, wrong } from './arguments';
 
-/** Number of different warnings after which they end. An application may pass objects with ever new fields. */
+/** Number of different warnings after which they end. An application may send queries of ever new shapes. */
 const WARNINGS_MAX = 200;
 /** Longest time limit, about 30 years. It stands for `Infinity`, which in a `Call` means that the caller has set no limit. */
 const TIMEOUT_MS_MAX = 1e12;
@@ -15,7 +15,7 @@ export class Calls {
 
   constructor(
     private readonly clock: Clock,
-    private readonly warn: (text: string) => void,
+    private readonly warn: Warn,
     /** See `ClientOptions.origins`. */
     private readonly origins?: WeakMap<AbortSignal, string>,
   ) {}
@@ -53,10 +53,10 @@ export class Calls {
   }
 
   /** Warns a person, unless this client has already emitted the same text. */
-  warnOnce(text: string): void {
+  warnOnce(name: WarningName, text: string): void {
     if (this.warned.has(text) || this.warned.size === WARNINGS_MAX) return;
     this.warned.add(text);
-    this.warn(text);
+    this.warn(name, text);
   }
 
   /** @throws {SynodError} `failed-precondition` after `close` */
@@ -70,9 +70,9 @@ export class Calls {
   }
 }
 
-/** Tells a person about a mistake or an error that no caller receives. */
-export function warnProcess(text: string): void {
-  process.emitWarning(`synod: ${text}`);
+/** Emits a process warning, whose `code` is its name in the table `WARNINGS`. */
+export function warnProcess(name: WarningName, text: string): void {
+  process.emitWarning(`synod: ${text}`, { code: name });
 }
 
 function isSignal(given: unknown): given is AbortSignal {

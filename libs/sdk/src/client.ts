@@ -2,7 +2,7 @@ import { DispatchClient } from '@synod/dispatch';
 import { KeyPrefix, Namespace } from '@synod/messages';
 import { EtcdCoordination, underReplicated } from '@synod/metadata';
 import { type ClientPorts, dialCluster, type DialOptions } from '@synod/routing';
-import type { Call, Channels } from '@synod/runtime';
+import type { Call, Channels, Warn } from '@synod/runtime';
 import { Executor, StoreClient } from '@synod/store-client';
 import type { Synod } from './api/synod';
 import { Calls, warnProcess } from './calls';
@@ -39,8 +39,8 @@ export interface ClientOptions {
   readonly namespace?: string | undefined;
   /** Number of rows that an iteration fetches at a time. No result depends on it. */
   readonly pageRows?: number;
-  /** Tells a person about an error that no caller receives; by default a process warning. */
-  readonly warn?: (text: string) => void;
+  /** Receiver of the client's warnings; by default they become process warnings. */
+  readonly warn?: Warn;
   /** Suspect messages of the process, if it has several clients. */
   readonly suspects?: Suspects;
   /** Origins of the calls of a gateway, whose callers share this client. The signal names a call, because all its steps pass it on. */
@@ -86,7 +86,7 @@ export function createClient(ports: Ports, options: ClientOptions): Client {
   const store = new StoreClient(
     etcd,
     () => endpoints,
-    { ...ports, warn: (text) => calls.warnOnce(text), onWrites: (writes) => outside.note(writes) },
+    { ...ports, warn: (name, text) => calls.warnOnce(name, text), onWrites: (writes) => outside.note(writes) },
     { cacheBytes },
   );
   const masters = new Masters(

@@ -2,6 +2,7 @@ import { failureName, type Span } from '@synod/runtime';
 import { type Collector, hasApplicationProvider, openCollector, type SpanTracer } from '@synod/tracing';
 import type { Entries, Entry } from './api/key-values';
 import type { Synod } from './api/synod';
+import { warnProcess } from './calls';
 import { relay } from './iteration';
 import { COLLECTION, type Surface } from './signatures/signatures';
 
@@ -20,7 +21,7 @@ const BATCHES = ['collection.getMany', 'collection.insertMany'];
 export function clientCollector(): Collector | undefined {
   return openCollector({
     usesApplicationProvider: hasApplicationProvider(),
-    log: { info: () => undefined, warn: (message) => process.emitWarning(`synod: ${message}`) },
+    log: { info: () => undefined, warn: (message) => warnProcess('spans-undelivered', message) },
   });
 }
 

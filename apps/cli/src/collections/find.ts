@@ -16,7 +16,8 @@ import { UsageError } from '@synod/service-kit';
 import { type Command, Option } from 'commander';
 import { table } from '../format';
 import { type EndpointOptions, withClient } from '../session';
-import { print, SYNOD, warn } from '../terminal';
+import { print, SYNOD } from '../terminal';
+import { warn } from '../warning';
 import { defineTotals, parseTotals, type TotalsFlags, totalsText } from './find-totals';
 import { parseNames } from './import/options';
 
@@ -86,7 +87,7 @@ async function find(
   await withClient(
     options,
     async (synod) => withAdviceIn(FLAGS, printResult(await queryIn(await synod.collection(name)), report, options)),
-    { warn: (text) => warn(rewordAdvice(text, FLAGS)) },
+    { warn: (warning, text) => warn(warning, rewordAdvice(text, FLAGS)) },
   );
 }
 

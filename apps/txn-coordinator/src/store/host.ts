@@ -51,7 +51,8 @@ export class StoreHost {
 
   constructor(private readonly parts: StoreHostParts) {
     const { ports, endpoints, coordination, clientsMax = CLIENTS_MAX } = parts;
-    const warn = (text: string): void => ports.log.info('the client of the service Store warns', { text });
+    const warn = (warning: string, text: string): void =>
+      ports.log.info('the client of the service Store warns', { warning, text });
     const create = (namespace: string | undefined): Client =>
       createClient(
         { ...ports, application: 'synod coordinator' },

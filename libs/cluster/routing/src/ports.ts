@@ -1,4 +1,4 @@
-import type { Channels, Clock, Log, Random, Reach, Timers, TokenSource, Tracer, Transport } from '@synod/runtime';
+import type { Channels, Clock, Log, Random, Reach, Timers, TokenSource, Tracer, Transport, Warn } from '@synod/runtime';
 
 /** Interfaces through which the client uses the clock, timers, random numbers, network and log. The simulation provides its own implementations. */
 export interface ClientPorts {
@@ -14,7 +14,7 @@ export interface ClientPorts {
   /** Whether all nodes are called through the endpoints. An endpoint is then no name of a particular node. */
   readonly isTunnelled?: boolean | undefined;
   /** Tells an application about a broken link. */
-  readonly warn?: ((text: string) => void) | undefined;
+  readonly warn?: Warn | undefined;
   readonly reach?: Reach | undefined;
   /** Name under which the nodes count the requests that this process makes for itself. */
   readonly application?: string | undefined;

@@ -114,7 +114,9 @@ export class StoredCollection extends ScopedRecords implements Collection {
       }
     };
     this.background = build();
-    this.background.catch((error: unknown) => context.warn(`the build of an index has failed: ${String(error)}`));
+    this.background.catch((error: unknown) =>
+      context.warn('index-unbuilt', `the build of an index has failed: ${String(error)}`),
+    );
   }
 }
 

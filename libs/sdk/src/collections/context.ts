@@ -1,6 +1,6 @@
 import type { Namespace } from '@synod/messages';
 import type { Fields, OpenCollection } from '@synod/records';
-import { type Call, SynodError, type WaitPorts } from '@synod/runtime';
+import { type Call, SynodError, type WaitPorts, type Warn } from '@synod/runtime';
 import { SnapshotView, type StoreClient } from '@synod/store-client';
 import type { RecordSchema } from '../api/collections';
 import type { Calls } from '../calls';
@@ -24,7 +24,7 @@ export interface ClientParts {
   readonly conversions: ConversionCheck;
   /** Number of rows that an iteration fetches at a time. */
   readonly pageRows: number;
-  readonly warn: (text: string) => void;
+  readonly warn: Warn;
 }
 
 /** One collection as this process has declared it. */
@@ -46,9 +46,9 @@ export async function inSnapshot<T>(
   return store.holds.during(readTs, () => read(new SnapshotView(store.reader, readTs, nextCall)));
 }
 
-/** Warns once about a use that keeps its meaning, but is probably a mistake. */
-export function warnOnce({ calls, layout }: Context, problem: string): void {
-  calls.warnOnce(`collection ${layout.name}: ${problem}`);
+/** Returns the function by which the queries of a collection warn, once for each text. */
+export function warnOf({ calls }: Pick<ClientParts, 'calls'>, collection: string): Warn {
+  return (name, problem) => calls.warnOnce(name, `collection ${collection}: ${problem}`);
 }
 
 export function hasKind(error: unknown, ...kinds: SynodError['kind'][]): error is SynodError {

@@ -19,7 +19,7 @@ import type { Call } from '@synod/runtime';
 import type { Collection, CollectionOptions, Collections } from '../api/collections';
 import { ConversionCheck } from '../schema/conversions';
 import { infoOf, StoredCollection } from './collection';
-import { type ClientParts, type Context, inSnapshot } from './context';
+import { type ClientParts, type Context, inSnapshot, warnOf } from './context';
 import { declarationOf } from './declaration';
 import { Shares } from './live/shares';
 import { begin, flagOf } from './options';
@@ -103,7 +103,7 @@ function contextOf(
   const reader = new CollectionReader(
     layout,
     (definition) => checkSameKey(layout.name, definition, declared),
-    (problem) => parts.calls.warnOnce(`collection ${layout.name}: ${problem}`),
+    warnOf(parts, layout.name),
   );
   return { ...parts, layout, reader, declared, schema, derive };
 }

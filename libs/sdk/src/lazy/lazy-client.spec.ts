@@ -11,7 +11,7 @@ const DIAL_US = 100_000;
 function lazyOf(client: MemoryCollections) {
   const { time } = client;
   const state = { dials: 0, isDown: false, warnings: [] as string[] };
-  const ports = { clock: time, timers: time, warn: (text: string) => void state.warnings.push(text) };
+  const ports = { clock: time, timers: time, warn: (_name: string, text: string) => void state.warnings.push(text) };
   const synod: LazySynod = lazyClient(ports, async (signal) => {
     state.dials++;
     await pause(ports, { ...UNLIMITED, signal }, DIAL_US);

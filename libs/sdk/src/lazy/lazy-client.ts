@@ -1,4 +1,4 @@
-import type { Clock, Timers } from '@synod/runtime';
+import type { Clock, Timers, Warn } from '@synod/runtime';
 import type { Collection, CollectionOptions } from '../api/collections';
 import type { LazySynod } from '../api/lazy';
 import type { Synod } from '../api/synod';
@@ -11,7 +11,7 @@ import { standIn, whenOpen } from './stand-ins';
 export interface LazyPorts {
   readonly clock: Clock;
   readonly timers: Timers;
-  readonly warn: (text: string) => void;
+  readonly warn: Warn;
 }
 
 /**

@@ -1,7 +1,7 @@
 // A stand-in has the calls of a public object that does not exist yet. Each call waits for that object, and then goes to it. The calls come
 // from the table of signatures, so a new one needs a line here only if it returns something other than a promise.
 import { invariant } from '@synod/invariant';
-import { onAbort, waitFor, type WaitPorts } from '@synod/runtime';
+import { onAbort, waitFor, type WaitPorts, type Warn } from '@synod/runtime';
 import type { Entries, ListOptions } from '../api/key-values';
 import type { CallOptions } from '../api/options';
 import type { ClientMetrics } from '../api/synod';
@@ -18,7 +18,7 @@ import { waitingWorker } from './waiting-worker';
 export interface LazyParts {
   readonly calls: Calls;
   readonly waits: WaitPorts;
-  readonly warn: (text: string) => void;
+  readonly warn: Warn;
   /** Transaction of the calls. It counts them, so that it does not commit while one of them waits. */
   readonly tx?: OpenTransaction | undefined;
 }

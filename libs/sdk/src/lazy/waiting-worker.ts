@@ -1,4 +1,4 @@
-import { onAbort, pause, UNLIMITED, waitFor, type WaitPorts } from '@synod/runtime';
+import { onAbort, pause, UNLIMITED, waitFor, type WaitPorts, type Warn } from '@synod/runtime';
 import type { Worker } from '../api/queues';
 import { checkFunction } from '../arguments';
 import type { Calls } from '../calls';
@@ -14,7 +14,7 @@ const RETRY_US = 1_000_000;
 interface Parts {
   readonly calls: Calls;
   readonly waits: WaitPorts;
-  readonly warn: (text: string) => void;
+  readonly warn: Warn;
 }
 
 /**

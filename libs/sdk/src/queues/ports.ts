@@ -1,5 +1,5 @@
 import type { Namespace } from '@synod/messages';
-import type { Clock, Random, StoreFeature, Timers } from '@synod/runtime';
+import type { Clock, Random, StoreFeature, Timers, Warn } from '@synod/runtime';
 import type { BufferedTransaction, Executor } from '@synod/store-client';
 import type { KeyValues } from '../api/key-values';
 import type { CallOptions } from '../api/options';
@@ -31,5 +31,5 @@ export interface QueuePorts {
   readonly suspects: Suspects;
   readonly outside: OutsideWrites;
   /** Tells a person about an error that no caller receives. */
-  readonly warn: (text: string) => void;
+  readonly warn: Warn;
 }

@@ -8,7 +8,7 @@ const QUIET_US = 60_000_000;
 
 /** Warnings about one queue, for an application that does not listen to its errors. Texts are quoted, because they reach a terminal. */
 export class Warnings {
-  private readonly lastUs = { error: -Infinity, dead: -Infinity };
+  private readonly lastUs = { 'queue-delayed': -Infinity, 'dead-letter': -Infinity };
 
   constructor(
     private readonly ports: Pick<QueuePorts, 'clock' | 'warn'>,
@@ -16,18 +16,18 @@ export class Warnings {
   ) {}
 
   error(error: unknown): void {
-    this.warn('error', `trying again after ${firstLine(describe(error))}`);
+    this.warn('queue-delayed', `trying again after ${firstLine(describe(error))}`);
   }
 
   deadLetter(id: string, error: string): void {
-    this.warn('dead', `message ${JSON.stringify(id)} is a dead letter after ${firstLine(error)}`);
+    this.warn('dead-letter', `message ${JSON.stringify(id)} is a dead letter after ${firstLine(error)}`);
   }
 
-  private warn(kind: keyof Warnings['lastUs'], text: string): void {
+  private warn(name: keyof Warnings['lastUs'], text: string): void {
     const nowUs = this.ports.clock.monotonicUs();
-    if (nowUs - this.lastUs[kind] < QUIET_US) return;
-    this.lastUs[kind] = nowUs;
-    this.ports.warn(`queue ${JSON.stringify(this.queue)}: ${text}`);
+    if (nowUs - this.lastUs[name] < QUIET_US) return;
+    this.lastUs[name] = nowUs;
+    this.ports.warn(name, `queue ${JSON.stringify(this.queue)}: ${text}`);
   }
 }
 

@@ -63,7 +63,10 @@ export function checkOptions(
     if (!Object.hasOwn(given, name) || SHARED.includes(name) || unused.includes(name)) continue;
     if (!LIMITS.includes(name))
       throw invalid(`${call} has no option ${JSON.stringify(name)}; it takes ${names.join(', ') || 'none'}`);
-    calls.warnOnce(`${call} has no ${name} of its own, so it may take longer; a transaction or snapshot takes one`);
+    calls.warnOnce(
+      'shared-limit',
+      `${call} has no ${name} of its own, so it may take longer; a transaction or snapshot takes one`,
+    );
   }
 }
 

@@ -46,7 +46,7 @@ export class MemoryClient {
         etcd,
         pageRows,
         namespace,
-        warn: (text) => void this.warnings.push(text),
+        warn: (_name, text) => void this.warnings.push(text),
       },
     );
   }

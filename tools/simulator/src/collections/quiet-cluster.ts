@@ -58,7 +58,7 @@ export function onCluster(
       const client = (pageRows: number): Client =>
         createClient(
           { ...ports, transport, channels: simulatedChannels(ports), callContext: new AsyncLocalStorage() },
-          { endpoints: ['consensus-1:1'], pageRows, warn: (text) => void warnings.push(text) },
+          { endpoints: ['consensus-1:1'], pageRows, warn: (_name, text) => void warnings.push(text) },
         );
       const sleep = (ms: number): Promise<void> =>
         new Promise((resolve) => void ports.timers.after(ms * 1_000, resolve));

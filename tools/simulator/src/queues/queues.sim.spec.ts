@@ -56,7 +56,10 @@ class Bench {
         return { send, close: () => connection.close() };
       };
       const transport = { connect, serve: ports.transport.serve.bind(ports.transport) };
-      const options = { endpoints: ['consensus-1:1'], warn: (text: string) => void this.warnings.push(text) };
+      const options = {
+        endpoints: ['consensus-1:1'],
+        warn: (_name: string, text: string) => void this.warnings.push(text),
+      };
       return {
         ...createClient({ ...ports, transport, channels: simulatedChannels(ports) }, options),
         timers: ports.timers,

@@ -68,7 +68,7 @@ it.each([undefined, 'unavailable'] as const)('a node whose direct probe ends as 
 
 it('an application is told both ends of a relay', async () => {
   const warnings: string[] = [];
-  await bench({ [VIA.c2]: 'ok' }, { warn: (text) => void warnings.push(text) }).check();
+  await bench({ [VIA.c2]: 'ok' }, { warn: (_name, text) => void warnings.push(text) }).check();
   expect(warnings).toEqual([expect.stringMatching(/^s1 at s1:1 cannot be reached directly, so c2 relays/)]);
 });
 

@@ -10,6 +10,7 @@ import {
   SynodError,
   type Timers,
   type TokenSource,
+  type Warn,
 } from '@synod/runtime';
 
 /** Content of a probe. It exceeds a jumbo frame, so a link that carries only small packets fails the probe. */
@@ -35,7 +36,7 @@ export interface RoutePorts {
   readonly probes?: Probes | undefined;
   readonly isTunnelled?: boolean | undefined;
   /** Tells an application, which has no log, about a relay. */
-  readonly warn?: ((text: string) => void) | undefined;
+  readonly warn?: Warn | undefined;
 }
 
 type Member = Pick<NodeRegistration, 'nodeId' | 'address'>;
@@ -252,6 +253,7 @@ export class Routes {
       const fields = { to: link.node.nodeId, address, via: link.member.nodeId };
       log.warn('a node cannot be reached directly; a consensus member relays the connections', fields);
       warn?.(
+        'link-relayed',
         `${fields.to} at ${address} cannot be reached directly, so ${fields.via} relays the calls; check the network`,
       );
       probes?.sometimes('route-relayed');

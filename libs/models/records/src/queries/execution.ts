@@ -145,7 +145,7 @@ export class Execution {
     const known = remedies.get(this.plan.definition) ?? new Map<string, string>();
     const remedy = known.get(shape) ?? (await this.remedy(cost));
     if (known.size < REMEDIES_MAX) remedies.set(this.plan.definition, known.set(shape, remedy));
-    warn(`${problem}; ${remedy}`);
+    warn('costly-query', `${problem}; ${remedy}`);
   }
 
   private async tooMuch(cost: Cost, amount = `over ${WASTE.max}`): Promise<Error> {

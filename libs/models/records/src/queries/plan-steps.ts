@@ -1,5 +1,6 @@
 import type { Row } from '@synod/messages';
 import type { Timestamp } from '@synod/two-phase-commit';
+import type { Warn } from '@synod/runtime';
 import type { Layout } from '../layout';
 import { fitsOneStep, type Plan } from '../plans/planner';
 import { type Course, type Mark, markAt, runsOf } from '../plans/runs';
@@ -15,7 +16,7 @@ export interface QueryScope {
   readonly layout: Layout;
   /** Version of the plan's definition, if it is only a guess. The first step then checks it. */
   readonly guess?: Timestamp | undefined;
-  readonly warn?: ((problem: string) => void) | undefined;
+  readonly warn?: Warn | undefined;
   /**
    * Called with the size of each step's answer, before it is decoded. Called without a size before steps that read many ranges at once, or
    * run in this process. It may throw, which ends the query.

@@ -24,7 +24,7 @@ export async function totalsOf(
     const { subtotals } = await execution.step(Number.MAX_SAFE_INTEGER);
     if (scope.view.delegate !== undefined && !totals.hasSameCalendar(subtotals)) {
       const cause = 'a storage node has a version of Node with other rules for the time zone';
-      scope.warn?.(`${cause}, so this process adds up the records itself, which is slower`);
+      scope.warn?.('totals-in-client', `${cause}, so this process adds up the records itself, which is slower`);
       // The node has checked the guess.
       return totalsOf({ ...scope, view: withoutNodes(scope.view), guess: undefined }, plan, aggregation, admit);
     }

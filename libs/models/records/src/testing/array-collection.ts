@@ -61,7 +61,7 @@ export class ArrayCollection implements QueryScope {
     this.view = { ...view, delegate };
   }
 
-  readonly warn = (problem: string): void => void this.warnings.push(problem);
+  readonly warn = (_name: string, problem: string): void => void this.warnings.push(problem);
 
   /** @param where condition in its JSON form */
   plan(where: Fields, options?: object): Plan {

@@ -23,7 +23,7 @@ import { type Call, crc32, pause, tooLarge } from '@synod/runtime';
 import { SnapshotView, TransactionRows } from '@synod/store-client';
 import type { Timestamp } from '@synod/two-phase-commit';
 import type { BulkProgress } from '../../api/collections';
-import { type Context, hasKind, warnOnce } from '../context';
+import { type Context, hasKind, warnOf } from '../context';
 import { newestRow } from '../writes/single-write';
 
 /** Work on many records, such as the build of an index or a migration. */
@@ -143,7 +143,7 @@ export class Sweep {
   /** Runs a query once in advance, so that a missing index or an unclear path fails the work before its first change. */
   private async checkCost(view: SnapshotView, plan: Plan): Promise<void> {
     const { context } = this;
-    const scope = { view, layout: context.layout, warn: (problem: string) => warnOnce(context, problem) };
+    const scope = { view, layout: context.layout, warn: warnOf(context, context.layout.name) };
     await context.store.holds.during(view.readTs, () => rehearse(scope, plan));
   }
 
