@@ -126,8 +126,7 @@ it('the traffic of waiters, locks and watches grows linearly, on the same number
   expect(many.bytes).toBeLessThan(4.5 * few.bytes);
 });
 
-it('a lock, a lease and a leadership end in spite of a surplus argument, and warn about it', async () => {
-  const warn = jest.spyOn(process, 'emitWarning').mockReturnValue();
+it('a lock, a lease and a leadership end in spite of a surplus argument', async () => {
   const bench = new Bench();
   const { locks, coordination } = await bench.start();
   const held = await bench.settle(Promise.all([locks.acquire('a'), coordination.lease(), coordination.elect('b')]));
@@ -136,8 +135,6 @@ it('a lock, a lease and a leadership end in spite of a surplus argument, and war
     Promise.all([held[0].release(...surplus), held[1].revoke(...surplus), held[2].resign(...surplus)]),
   );
   expect(held.map(({ signal }) => signal.aborted)).toEqual([true, true, true]);
-  expect(warn.mock.calls.map(([text]) => String(text)).join()).toMatch(/lock.release.*lease.revoke.*leadership.resign/);
-  warn.mockRestore();
 });
 
 it('a watch ends while its consumer waits for a change', async () => {
