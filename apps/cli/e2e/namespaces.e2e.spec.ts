@@ -1,8 +1,10 @@
 // Follows the namespaces of one secure cluster through its life. The tests run in their order.
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { eventually } from '@synod/harness';
-import { connect, type ConnectOptions, countOf, type Synod } from '@synod/sdk';
+import { eventually, succeeds } from '@synod/harness';
+import { serviceDefinition } from '@synod/messages';
+import { clientTlsFiles } from '@synod/rpc';
+import { type Client, connect, type ConnectOptions, countOf, openClient, type Synod } from '@synod/sdk';
 import { Place } from './test-cluster';
 
 const NAMES = [null, 'staging', 'staging2'] as const;
@@ -38,6 +40,10 @@ class Cluster {
     const synod = await connect({ endpoints: [this.place.endpoint], certsDir: this.certsDir, namespace, ...login });
     this.opened.push(synod);
     return synod;
+  }
+
+  open(): Promise<Client> {
+    return openClient({ endpoints: [this.place.endpoint], tls: clientTlsFiles(this.certsDir, 'root') });
   }
 
   async printed(line: string | string[], expectedCode = 0, env: Record<string, string> = {}): Promise<string> {
@@ -275,6 +281,53 @@ it('a drop is refused under a running job, also for a user who cannot see that j
 
   expect(await job.cancel()).toBe(true);
   expect(await cluster.printed('namespace drop reports --yes --user tess')).toContain('Dropped');
+});
+
+it('the fence of an interrupted drop refuses all writes, and a repeat frees the name', async () => {
+  const tenant = await cluster.connect('tenant');
+  await fill(tenant, 'tenant');
+  const orders = await tenant.collection('orders');
+  await using admin = await cluster.open();
+  await admin.etcd.write(serviceDefinition('synod.consensus.v1.StoreAdmin').FenceNamespace, { namespace: 'tenant' });
+  await eventually('the fence at every shard', async () => {
+    const puts = await Promise.allSettled(Array.from({ length: 200 }, (_, at) => tenant.kv.put(`probe/${at}`, '')));
+    return puts.every(({ status }) => status === 'rejected');
+  });
+  const writes = [
+    () => tenant.kv.increment('hits'),
+    () => tenant.transaction(async (tx) => [...'abcdefgh'].forEach((key) => tx.put(key, ''))),
+    () => orders.insert({ id: -1, owner: 'late' }),
+    () => tenant.collection('late', { key: ['id'] }),
+    () => tenant.queues.enqueue('mail', 'late'),
+    () => tenant.coordination.put('late', ''),
+    () => tenant.locks.acquire('late'),
+    () => tenant.jobs.run('wordcount', { input: 'store:owner', output: 'store:counts/' }),
+  ];
+  for (const write of writes) {
+    await expect(write()).rejects.toMatchObject({
+      kind: 'failed-precondition',
+      message: expect.stringContaining('is being dropped') as unknown,
+    });
+  }
+  expect(await cluster.printed('namespace drop tenant --yes')).toContain('1 collection');
+  expect(await cluster.printed('namespace list')).not.toContain('tenant');
+  await fill(tenant, 'again');
+  await expectOwn(tenant, 'again');
+});
+
+it('a drop empties a namespace whose application writes until it is refused', async () => {
+  const tenant = await cluster.connect('tenant');
+  const orders = await tenant.collection('orders');
+  const writers = [
+    (at: number) => tenant.kv.put(`busy/${at}`, ''),
+    (at: number) => orders.put({ id: at, owner: 'busy' }),
+    (at: number) => tenant.queues.enqueue('mail', at),
+    (at: number) => tenant.coordination.put(`busy/${at}`, ''),
+  ].map(async (write) => {
+    for (let at = 0; await succeeds(write(at));) at++;
+  });
+  await Promise.all([cluster.printed('namespace drop tenant --yes'), ...writers]);
+  expect(await cluster.printed('namespace list')).not.toContain('tenant');
 });
 
 it('a drop empties one namespace, and leaves the others', async () => {

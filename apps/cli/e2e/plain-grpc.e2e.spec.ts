@@ -63,6 +63,42 @@ describe('a cluster with two coordinators', () => {
     });
   });
 
+  it('the calls on keys stay in the namespace of their header, and never reach its messages', async () => {
+    const { Get, Mutate, Scan, DeleteRange } = serviceDefinition('synod.storage.v1.Storage');
+    const { Execute, Begin, Put } = serviceDefinition('synod.txn.v1.TransactionCoordinator');
+    const [[storage = ''], [coordinator = '']] = [ready.storage, ready.coordinators];
+    const options = { ...OPTIONS, metadata: { 'synod-namespace': 'green' } };
+    const [own, row] = [Buffer.from('s1'), Buffer.from('synod/queues/mail/about')];
+    const channels = new GrpcChannels();
+    await using synod = await connect({ endpoints: [place.endpoint], namespace: 'green' });
+    try {
+      await synod.queues.enqueue('mail', 1);
+      await channels.callUnary(storage, Mutate, { mutations: [{ key: own, put: own }] }, options);
+      const conditions = [{ key: own, exists: true }];
+      expect(await channels.callUnary(coordinator, Execute, { conditions }, options)).toMatchObject({
+        succeeded: true,
+      });
+      expect(await synod.kv.get('s1')).toBe('s1');
+      const prefix = Buffer.from('s');
+      expect((await channels.callUnary(storage, Scan, { prefix }, options)).rows).toMatchObject([{ key: own }]);
+      expect(await channels.callUnary(storage, DeleteRange, { prefix }, options)).toMatchObject({ deleted: 1 });
+      expect(await synod.queues.peek('mail')).toHaveLength(1);
+
+      const { transaction } = await channels.callUnary(coordinator, Begin, {}, options);
+      const refused = [
+        () => channels.callUnary(storage, Get, { key: Buffer.from('\0synod/n/green/s1') }, OPTIONS),
+        () => channels.callUnary(storage, Mutate, { mutations: [{ key: row, delete: {} }] }, options),
+        () => channels.callUnary(coordinator, Execute, { else: [{ delete: row }] }, options),
+        () => channels.callUnary(coordinator, Put, { transaction, key: row, value: own }, options),
+      ];
+      for (const call of refused) await expect(call()).rejects.toThrow('is reserved for');
+      const outside = channels.callUnary(coordinator, Put, { transaction, key: own, value: own }, OPTIONS);
+      await expect(outside).rejects.toThrow('began in another namespace');
+    } finally {
+      channels.close();
+    }
+  });
+
   it('keys, records, watches and jobs follow the header of a namespace', async () => {
     const { Watch, Scan } = serviceDefinition('synod.storage.v1.Storage');
     const { SubmitJob, ListJobs } = serviceDefinition('synod.mapreduce.v1.MapReduce');

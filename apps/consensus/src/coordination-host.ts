@@ -90,6 +90,8 @@ export interface CoordinationHostOptions {
   readonly members: Pick<Membership, 'numberOf' | 'includes' | 'progressOf' | 'change'>;
   /** Link for forwarding requests to the leader. Used only while another member is the leader. */
   readonly link: LeaderLink;
+  /** Returns the names of the namespaces that are being dropped. */
+  readonly fenced?: () => readonly string[];
   readonly hasHungDisk?: () => boolean;
   /** Returns the measured round trip to the other members; 0 if absent. */
   readonly roundTripUs?: () => number;
@@ -206,7 +208,7 @@ export class CoordinationHost {
     const live = new LiveBytes(keySpaces, store, ports.timers);
     this.quota = storage && new Quota(ports, storage.gauge, live, storage.limits, alarms, self);
     const { access, gate, gatekeeper, quota } = this;
-    this.proposals = new Proposals({ access, gate, gatekeeper, limits, alarms, quota });
+    this.proposals = new Proposals({ access, gate, gatekeeper, limits, alarms, quota, fenced: options.fenced });
     const { proposals } = this;
     this.leases = new Leases({ ports, store, keySpaces, access, gate, gatekeeper, proposals, electionTimeoutUs });
 

@@ -112,6 +112,7 @@ export class ConsensusNode {
       tasks,
       members: membership,
       link: this.links,
+      fenced: () => this.upgrade.fenced,
       hasHungDisk: () => replicas.hasHungDisk,
       roundTripUs: () => replicas.roundTripUs,
     });

@@ -75,6 +75,7 @@ export const ERROR_REASONS = [
   'no-leader',
   'other-cluster',
   'quota-exceeded',
+  'namespace-dropping',
   'outdated-sdk',
 ] as const;
 

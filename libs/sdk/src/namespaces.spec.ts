@@ -5,7 +5,7 @@ import { SynodError } from '@synod/runtime';
 import type { Synod } from './api/synod';
 import type { ChangeBatch } from './api/watches';
 import { jobSpec } from './jobs/job-spec';
-import { checkDroppable } from './namespaces';
+import { checkDroppable } from './namespace-drop';
 import { collect, type MemoryClient } from './testing/memory-client';
 import { inMemory } from './testing/memory-collections';
 import { aQueue } from './testing/memory-queues';

@@ -194,6 +194,7 @@ function administrationProbes() {
         ForgetBackup: only(['operator', 'root'], { place: absent }),
         SetQuota: only(['operator', 'root'], { namespace: 'probe', bytes: 1 }),
         RemoveQuota: only(['operator', 'root'], { namespace: 'probe' }),
+        FenceNamespace: root({ namespace: 'probe', lift: true }),
         FinalizeUpgrade: only(['operator', 'root'], {}),
       },
     },

@@ -1,5 +1,5 @@
 import { SynodError } from '@synod/runtime';
-import { checkDroppable, dropNamespaceKeys, listNamespaces } from '@synod/sdk';
+import { checkDroppable, dropNamespace, listNamespaces } from '@synod/sdk';
 import { Command } from 'commander';
 import { dropStored } from '../collections/drop';
 import { confirm } from '../confirmation';
@@ -33,21 +33,19 @@ async function list(options: EndpointOptions & { readonly json?: boolean }): Pro
 
 function drop(name: string, options: EndpointOptions & { readonly yes?: boolean }): Promise<void> {
   return withClient({ ...options, namespace: name }, async (synod) => {
-    await checkDroppable(synod);
     if (options.yes !== true) {
-      await confirm(`Drop the namespace ${name} with all its data?`, 'nothing was dropped');
-      // A job may have begun while the question was open.
       await checkDroppable(synod);
+      await confirm(`Drop the namespace ${name} with all its data?`, 'nothing was dropped');
     }
-    const collections = await synod.collections();
-    for (const collection of collections) await dropStored(synod, collection.name);
-    const { store, coordination } = await dropNamespaceKeys(synod);
-    if (collections.length + store + coordination === 0)
+    const { collections, keys, coordinationKeys, wasFenced } = await dropNamespace(synod, (collection) =>
+      dropStored(synod, collection),
+    );
+    if (collections + keys + coordinationKeys === 0 && !wasFenced)
       throw new SynodError('not-found', `the namespace ${name} holds nothing; see "${SYNOD} namespace list"`);
     const counts = [
-      countText(collections.length, 'collection'),
-      countText(store, 'key'),
-      countText(coordination, 'coordination key'),
+      countText(collections, 'collection'),
+      countText(keys, 'key'),
+      countText(coordinationKeys, 'coordination key'),
     ];
     process.stdout.write(`Dropped the namespace ${name}: ${counts.join(', ')}.\n`);
   });

@@ -1,3 +1,4 @@
+import { Namespace } from '@synod/messages';
 import { invariant } from '@synod/invariant';
 import type { Caller } from '../auth/caller';
 import type { Gatekeeper } from '../auth/gatekeeper';
@@ -12,6 +13,7 @@ import { encodeCommand } from '../state/command-codec';
 import { EtcdError } from '../state/errors';
 import type { RequestLimits } from '../state/request-check';
 import type { ApplyResult } from '../state/results';
+import type { OperationRequest } from '../state/requests';
 
 /** Maximum number of attempts to propose a command. A command is retried if users or roles change while it is in progress. */
 const ATTEMPTS_MAX = 8;
@@ -25,6 +27,8 @@ export interface Proposer {
   readonly alarms: Alarms;
   /** Storage quota of this member; undefined if storage is not measured. */
   readonly quota: Quota | undefined;
+  /** Returns the names of the namespaces that are being dropped. */
+  readonly fenced?: (() => readonly string[]) | undefined;
 }
 
 /** Proposes client and service commands, tagged with the caller's identity. Rejects them if storage space is insufficient. */
@@ -105,11 +109,20 @@ export class Proposals {
     return this.proposer.access.propose(this.encodeAdmitted(command, authority));
   }
 
-  /** Checks the size of a command and the free space, and encodes the command. @throws {EtcdError} `request-too-large`, `no-space` */
+  /** Checks the size of a command, the fences and the free space, and encodes the command. @throws {EtcdError} the reason */
   private encodeAdmitted(command: Command, authority: Authority): Buffer {
     const encoded = encodeCommand(command, authority);
     if (encoded.length > this.proposer.limits.requestBytesMax) throw new EtcdError('request-too-large');
-    if ((command.kind === 'put' || command.kind === 'txn') && addsData(command)) this.admit(encoded.length);
+    if ((command.kind !== 'put' && command.kind !== 'txn') || !addsData(command)) return encoded;
+    const fenced = this.proposer.fenced?.() ?? [];
+    if (fenced.length > 0 && putsInto(command, fenced)) throw new EtcdError('namespace-dropping');
+    this.admit(encoded.length);
     return encoded;
   }
+}
+
+function putsInto(operation: OperationRequest, namespaces: readonly string[]): boolean {
+  if (operation.kind === 'put') return namespaces.includes(Namespace.ofKey(operation.key, 'coordination').name);
+  if (operation.kind !== 'txn') return false;
+  return [...operation.success, ...operation.failure].some((inner) => putsInto(inner, namespaces));
 }

@@ -86,7 +86,7 @@ export function addEtcdServices(
   // request as a single call.
   const stream = 'synod.consensus.v1.KvStream';
   server.addService(stream, checked(stream, kvStreamService(kv, member, { ...node.ports, served })));
-  add('synod.consensus.v1.StoreAdmin', storeAdminService(member, olderClients), {});
+  add('synod.consensus.v1.StoreAdmin', storeAdminService(member, { olderClients, security }), {});
   add('synod.consensus.v1.Watchers', watchersService(member), {});
   add('synod.consensus.v1.Tunnel', tunnelService(tunnelPortsOf(member), relaysMaxFor(openFilesMax)), {});
   if (inside !== undefined) server.addService('synod.node.v1.Node', checked('synod.node.v1.Node', inside));

@@ -1,13 +1,33 @@
-import { integerFromWire } from '@synod/messages';
-import { forgetBackup, recordBackup, setQuota, type SettingsChange, STORE_VERSION, StoreAdmin } from '@synod/metadata';
-import type { ServiceHandlers } from '@synod/rpc';
+import { Rights } from '@synod/access';
+import { integerFromWire, Namespace } from '@synod/messages';
+import {
+  forgetBackup,
+  recordBackup,
+  setFence,
+  setQuota,
+  type SettingsChange,
+  STORE_VERSION,
+  StoreAdmin,
+} from '@synod/metadata';
+import type { CallContext, ServiceHandlers } from '@synod/rpc';
+import { SynodError } from '@synod/runtime';
+import type { Security } from '../auth/security';
+import { rightsOf } from '../cluster/resolve-user';
+import { callerOf } from './guards/caller-of';
 import type { ServedMember } from './member';
 import type { OlderClients } from './older-clients';
 
 type Handlers = Required<ServiceHandlers<'synod.consensus.v1.StoreAdmin'>>;
 
+interface AdminParts {
+  readonly olderClients?: OlderClients | undefined;
+  /** Present in a secure cluster. In any other, the store has no rights. */
+  readonly security?: Security | undefined;
+}
+
 /** Serves the gRPC service `StoreAdmin`, with which operators change the nodes and settings of the store. */
-export function storeAdminService({ node }: ServedMember, olderClients?: OlderClients): Handlers {
+export function storeAdminService(member: ServedMember, { olderClients, security }: AdminParts = {}): Handlers {
+  const { node } = member;
   const admin = new StoreAdmin(node.coordination);
   return {
     DrainNode: ({ nodeId }) => admin.drain(nodeId).then(() => ({})),
@@ -24,6 +44,10 @@ export function storeAdminService({ node }: ServedMember, olderClients?: OlderCl
       return {};
     },
     RemoveQuota: ({ namespace }) => setQuota(node.coordination, namespace, undefined).then(() => ({})),
+    FenceNamespace: async ({ namespace, lift }, context) => {
+      if (security !== undefined) await checkMayDrop(member, context, Namespace.of(namespace, 'namespace'));
+      return { wasFenced: (await setFence(node.coordination, namespace, lift ? 'lifted' : 'raised')) === 'raised' };
+    },
     FinalizeUpgrade: async () => {
       const members = node.members.flatMap(({ nodeId }) => nodeId ?? []);
       await admin.finalizeUpgrade(members, await olderClients?.obstacle(node));
@@ -43,6 +67,24 @@ export function storeAdminService({ node }: ServedMember, olderClients?: OlderCl
     },
     ForgetBackup: ({ place }) => forgetBackup(node.coordination, place).then(() => ({})),
   };
+}
+
+/** @throws {SynodError} `permission-denied` unless the caller could delete all keys and collections of the namespace */
+async function checkMayDrop(member: ServedMember, context: CallContext, namespace: Namespace): Promise<void> {
+  const { host } = member;
+  await host.readBarrier();
+  const { root, rights } = await member.answer(context, async () => {
+    const authority = await host.gatekeeper.authorityOf(callerOf(context));
+    if (authority.kind !== 'user') return { root: false, rights: [] };
+    return host.gatekeeper.check(authority, (all, store) => rightsOf(all, store, authority.name));
+  });
+  const own = root ? Rights.ALL : new Rights(rights);
+  const prefixes = [namespace.keys.bytes, namespace.collections];
+  if (prefixes.every((prefix) => own.allows('read', prefix) && own.allows('write', prefix))) return;
+  throw new SynodError(
+    'permission-denied',
+    `a drop needs all rights to its namespace; grant them with "synod role grant ROLE --namespace ${namespace.name}"`,
+  );
 }
 
 /** Converts a `ChangeSettings` request to a settings change. Includes only the fields that the request sets. */

@@ -29,6 +29,11 @@ export const ETCD_ERRORS = {
   'no-space': ['RESOURCE_EXHAUSTED', 'mvcc: database space exceeded'],
   'permission-denied': ['PERMISSION_DENIED', 'permission denied'],
   'invalid-auth-token': ['UNAUTHENTICATED', 'invalid auth token'],
+  // This error does not exist in etcd.
+  'namespace-dropping': [
+    'FAILED_PRECONDITION',
+    'the namespace is being dropped; wait for the end of the drop, or finish an interrupted one with `synod namespace drop`',
+  ],
   // Only a secure cluster sends the next three errors. They do not exist in etcd.
   'no-credential': [
     'UNAUTHENTICATED',

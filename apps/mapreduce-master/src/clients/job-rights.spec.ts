@@ -1,6 +1,17 @@
 import { type Right, Rights, SecureGuard, type User } from '@synod/access';
 import { collectionPrefix, Namespace } from '@synod/messages';
-import { jobKeys, jobTokenCodec, jobTokenKey, jobTokensPrefix, prefixRange } from '@synod/metadata';
+import {
+  DEFAULT_SETTINGS,
+  jobKeys,
+  jobTokenCodec,
+  jobTokenKey,
+  jobTokensPrefix,
+  prefixRange,
+  setFence,
+  settingsCodec,
+  settingsKey,
+  STORE_VERSION,
+} from '@synod/metadata';
 import { type CertifiedNode, SynodError } from '@synod/runtime';
 import { type BenchMaster, callerNamed, MasterBench, SECOND_US } from '../testing/master-bench';
 import { aStage, submitPipeline } from '../testing/pipeline-specs';
@@ -217,6 +228,17 @@ describe('the count of running jobs', () => {
   it('misses no job of the default namespace, because none may name the stored prefix', async () => {
     for (const spec of [{ output: '', storeOutput: { prefix: SHOP } }, { store: { prefix: SHOP } }])
       await expect(submit('ann', spec)).rejects.toThrow('is reserved for namespaces');
+  });
+
+  it('stays zero behind a fence, which refuses new jobs until it is lifted', async () => {
+    const value = settingsCodec.encode({ ...DEFAULT_SETTINGS, storeVersion: STORE_VERSION });
+    const success = [{ kind: 'put', key: settingsKey(), value }] as const;
+    await bench.coordination.transaction({ compare: [], success, failure: [] });
+    await setFence(bench.coordination, 'shop', 'raised');
+    await expect(submit('ann', IN_SHOP)).rejects.toMatchObject({ details: { reason: 'namespace-dropping' } });
+    expect(await countFor('tess')).toMatchObject({ count: 0 });
+    await setFence(bench.coordination, 'shop', 'lifted');
+    await submit('ann', IN_SHOP);
   });
 
   it('needs a namespace, and the right to write it', async () => {

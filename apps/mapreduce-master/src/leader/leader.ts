@@ -220,6 +220,14 @@ export class Leader {
       await this.term.confirm(); // A later leader may have accepted the same request.
       throw refusal;
     });
+    // This check comes last, so that a drop either sees the job, or has raised its fence only after this moment.
+    const { namespace } = spec.settings;
+    if (namespace !== undefined) {
+      await this.parts.store.checkNamespace(namespace).catch((refusal: unknown) => {
+        drop();
+        throw refusal;
+      });
+    }
     if (this.term.ended.aborted) throw deposed();
     if (callers.every(({ aborted }) => aborted)) {
       drop();

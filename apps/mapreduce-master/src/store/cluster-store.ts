@@ -1,4 +1,5 @@
 import { collectionOf } from '@synod/messages';
+import { checkUnfenced } from '@synod/metadata';
 import type { StoreClient } from '@synod/store-client';
 import { bytesOf } from '../job';
 import { hasNewOutput } from '../outputs';
@@ -29,6 +30,7 @@ export function clusterStore(client: StoreClient, connect: (token: string) => St
     return asJob(rows.token, ({ router }) => use(new InputSurvey(router, routing, rows)));
   }
   return {
+    checkNamespace: (name) => checkUnfenced(client.coordination, name),
     checkInput: (rows) => survey(rows, (input) => input.check()),
     async checkOutput({ token, settings: { outputCollection } }) {
       if (outputCollection !== undefined)

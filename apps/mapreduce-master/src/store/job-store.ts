@@ -16,6 +16,8 @@ export interface InputRows {
 
 /** Store operations that the master needs. The master may repeat any call, either after a transient error or after a leader change. */
 export interface JobStore {
+  /** Refuses a namespace that is being dropped. */
+  checkNamespace(name: string): Promise<void>;
   /** Returns the timestamp of a new snapshot. The snapshot contains all writes that were acknowledged before this call. */
   openSnapshot(): Promise<bigint>;
   /** Protects a snapshot from garbage collection until the caller calls `release` on the result. */
@@ -52,6 +54,7 @@ export interface JobStore {
 
 /** Placeholder for a master that runs without a cluster. */
 export const noStore: JobStore = {
+  checkNamespace: () => Promise.resolve(),
   checkInput: refuse,
   checkOutput: refuse,
   checkEmpty: refuse,

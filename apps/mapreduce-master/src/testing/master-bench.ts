@@ -5,7 +5,7 @@ import path from 'node:path';
 import { filesOf } from '@synod/files';
 import { type Guard, openGuard } from '@synod/access';
 import { type mapreduceV1, messageCodec } from '@synod/messages';
-import { type Coordination, jobKeys, prefixRange } from '@synod/metadata';
+import { checkUnfenced, type Coordination, jobKeys, prefixRange } from '@synod/metadata';
 import { ManualTime, MemoryCoordination } from '@synod/metadata/testing';
 import type { CallContext } from '@synod/rpc';
 import { silentLog, SynodError, systemRandom } from '@synod/runtime';
@@ -52,6 +52,7 @@ export class MasterBench {
   /** Value of `--scratch` for the masters that are added from now on. */
   scratch: string | undefined = this.at('scratch');
   readonly store: JobStore = {
+    checkNamespace: (name) => checkUnfenced(this.coordination, name),
     checkInput: () => Promise.resolve(),
     checkOutput: () => Promise.resolve(),
     checkEmpty: () => Promise.resolve(),

@@ -1,5 +1,5 @@
 import { identifyWith, Permit } from '@synod/access';
-import { type BootstrappedCluster, foundSpan, Registration, type StoreChange } from '@synod/metadata';
+import { checkUnfenced, type BootstrappedCluster, foundSpan, Registration, type StoreChange } from '@synod/metadata';
 import { type Caller, Patience, serveRequests, SynodError, URGENT, type Work } from '@synod/runtime';
 import { type AnswerTo, storageProtocol, type StorageRequest, type StorageResponse } from '@synod/messages';
 import type { GroupStatus, NodeId, ReconfigurableGroup } from '@synod/groups';
@@ -32,6 +32,7 @@ import { Throttle } from '../maintenance/replicas/throttle';
 import { SplitTrigger } from '../maintenance/splits/split-trigger';
 import { Splitter } from '../maintenance/splits/splitter';
 import { SpreadExpiry } from '../maintenance/splits/spread-expiry';
+import { fencesMetBy } from '../maintenance/usage/namespace-rules';
 import { QuotaGuard } from '../maintenance/usage/quota-guard';
 import { QuotaMeter } from '../maintenance/usage/quota-meter';
 import { NodeAccounts } from '../requests/accounts/node-accounts';
@@ -259,6 +260,9 @@ export class StorageNode implements RequestNode {
       const host = this.hostOf(request.shard);
       const writes = declaration.keys.writes?.(request);
       if (writes !== undefined && host.leads) {
+        const { fenced } = this.routing.store.settings;
+        if (fenced !== undefined)
+          for (const name of fencesMetBy(request, fenced)) await checkUnfenced(this.options.coordination, name);
         this.space.check(request.shard, writes);
         this.quotas.check(request);
       }

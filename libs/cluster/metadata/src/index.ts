@@ -110,6 +110,7 @@ export {
   quotasPrefix,
   setQuota,
 } from './store/quota-records';
+export { checkUnfenced, setFence } from './store/fences';
 export { type Quota, QUOTA_WARNING_SHARE, QuotaView } from './store/quota-view';
 export { UpgradeWatch } from './store/upgrade-watch';
 export { foundSpan } from './store/found-span';

@@ -31,6 +31,8 @@ export interface StoreSettings {
   readonly autoSplits?: boolean | undefined;
   /** Whether any namespace has a quota. Only then do the storage nodes follow the quotas' records. Only `setQuota` sets it. */
   readonly hasQuotas?: boolean | undefined;
+  /** Names of the namespaces that are being dropped; absent if there is none. Only `setFence` sets it. */
+  readonly fenced?: readonly string[] | undefined;
   /** Number of storage nodes that count for splits, if they are more than `replicas`. Only the planner sets it; see `Growth`. */
   readonly lastingNodes?: number | undefined;
 }
@@ -187,6 +189,7 @@ export const settingsCodec: MetadataCodec<StoreSettings> = codec(
     comparesAfterUpgrade: z.boolean().optional(),
     autoSplits: z.boolean().optional(),
     hasQuotas: z.boolean().optional(),
+    fenced: z.array(z.string()).optional(),
     lastingNodes: positive.optional(),
   }),
 );

@@ -118,7 +118,7 @@ export {
   RESTORE_MARKERS,
 } from './namespaces/namespace';
 export { KeyPrefix, rangeWith } from './namespaces/key-prefix';
-export { growsNamespace, grownNamespace, rangesOfNamespace } from './namespaces/namespace-growth';
+export { fencedNamespace, grownNamespace, isRefusedAlone, rangesOfNamespace } from './namespaces/namespace-growth';
 export { jobRequestIdIn } from './namespaces/job-request-id';
 export { escapeName, queueNameOf, queuePrefix, QUEUES_PREFIX, SCHEDULES_PREFIX, unescapeName } from './rows/queue-keys';
 export {

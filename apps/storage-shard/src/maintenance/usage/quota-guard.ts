@@ -3,6 +3,7 @@ import { type Quota, QUOTA_WARNING_SHARE, QuotaView } from '@synod/metadata';
 import { SynodError } from '@synod/runtime';
 import type { BackgroundTask } from '../background-task';
 import type { TaskNode } from '../replicas/shard-replicas';
+import { refusedBy } from './namespace-rules';
 
 const ANY_NAMESPACE = { has: (name: string): boolean => name !== '' };
 const SIZE_UNITS = ['bytes', 'KiB', 'MiB', 'GiB', 'TiB'];
@@ -45,7 +46,7 @@ export class QuotaGuard implements BackgroundTask {
   check(request: StorageRequest): void {
     const { view, full } = this;
     if (view === undefined || (view.ready && full.size === 0)) return;
-    const name = grownBy(request, view.ready ? full : ANY_NAMESPACE);
+    const name = refusedBy(grownNamespace, request, view.ready ? full : ANY_NAMESPACE);
     if (name !== undefined) throw view.ready ? exceeded(view.quotas.get(name) as Quota) : notRead();
   }
 
@@ -72,19 +73,6 @@ function stateOf(quota: Quota | undefined): 'full' | 'nearly full' | 'roomy' {
   const share = quota === undefined ? 0 : quota.usedBytes / quota.limitBytes;
   if (share >= 1) return 'full';
   return share >= QUOTA_WARNING_SHARE ? 'nearly full' : 'roomy';
-}
-
-function grownBy(request: StorageRequest, namespaces: Pick<ReadonlySet<string>, 'has'>): string | undefined {
-  if (request.kind === 'prepare' || request.kind === 'commit-one-phase') return grownNamespace(request, namespaces);
-  if (request.kind === 'increment') {
-    const writes = request.increments.map(({ key }) => ({ key, value: undefined, by: 0 }));
-    return grownNamespace({ reads: [], writes }, namespaces);
-  }
-  for (const mutation of request.kind === 'mutate' ? request.mutations : []) {
-    const name = grownNamespace(mutation, namespaces);
-    if (name !== undefined) return name;
-  }
-  return undefined;
 }
 
 function exceeded({ namespace, limitBytes, usedBytes }: Quota): SynodError {

@@ -17,7 +17,7 @@ import { orderSplit } from './split-orders';
 import { readStoreState, type StoreSnapshot, type StoreState, wantedReplicas } from './store-state';
 
 export type SettingsChange = Partial<
-  Omit<StoreSettings, 'storeVersion' | 'comparesAfterUpgrade' | 'autoSplits' | 'hasQuotas' | 'lastingNodes'>
+  Omit<StoreSettings, 'storeVersion' | 'comparesAfterUpgrade' | 'autoSplits' | 'hasQuotas' | 'fenced' | 'lastingNodes'>
 >;
 
 interface Change {

@@ -34,6 +34,8 @@ export interface WatchingMember {
  */
 export class UpgradeWatch {
   private readonly cluster: RangeMirror;
+  /** Names of the namespaces that have a fence, from the same copy of the settings. */
+  fenced: readonly string[] = [];
   private readonly settings: RangeMirror;
   private readonly directory: NodeDirectory;
   private reportedVersion = 0;
@@ -90,6 +92,7 @@ export class UpgradeWatch {
   }
 
   private look(): void {
+    this.fenced = decodeIfValid(settingsCodec, this.settings.get(settingsKey()))?.fenced ?? [];
     if (this.isStopped || !this.cluster.ready || !this.settings.ready || !this.directory.ready) return;
     const { storeVersion = 0 } = this;
     const refused = this.directory.refusedNodes();

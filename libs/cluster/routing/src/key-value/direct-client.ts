@@ -1,6 +1,5 @@
 import {
-  addsData,
-  growsNamespace,
+  isRefusedAlone,
   namespaceNameOf,
   checkHashedKey,
   incrementBytes,
@@ -68,12 +67,11 @@ export class DirectClient {
     this.mutations = new ShardBatcher<Mutation, Mutated>(ports, router, {
       send: (batch) => (batch.operations.some(isSuccessor) ? this.sendChains(batch) : this.sendMutations(batch)),
       place: (mutation) => shardOfMutation(router.routing.map, mutation) ?? SPREAD,
-      addsData: (mutation, namespace) =>
-        namespace === undefined ? addsData(mutation) : growsNamespace(mutation, namespace),
+      isRefusedAlone,
     });
     this.increments = new ShardBatcher<RecordIncrement, Incremented>(ports, router, {
       send: (batch) => this.sendIncrements(batch),
-      addsData: ({ key }, namespace) => namespace === undefined || namespaceNameOf(key) === namespace,
+      isRefusedAlone: ({ key }, { namespace }) => namespace === undefined || namespaceNameOf(key) === namespace,
     });
   }
 

@@ -158,6 +158,8 @@ export const CLIENT_METHODS: {
     SplitShard: row(OPERATORS, 'refused', SMALL, 'administrator'),
     SetQuota: STORE_ADMIN,
     RemoveQuota: STORE_ADMIN,
+    // The handler checks the caller's rights to the namespace.
+    FenceNamespace: row(USERS, 'shared', SMALL, 'user'),
     FinalizeUpgrade: STORE_ADMIN,
     RecordBackup: STORE_ADMIN,
     ForgetBackup: STORE_ADMIN,

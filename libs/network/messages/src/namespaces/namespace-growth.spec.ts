@@ -1,4 +1,4 @@
-import { growsNamespace, grownNamespace } from './namespace-growth';
+import { fencedNamespace, grownNamespace } from './namespace-growth';
 
 const value = Buffer.from('v');
 const key = (rest: string, namespace = 'shop') => Buffer.from(`\0synod/n/${namespace}/${rest}`);
@@ -9,7 +9,7 @@ const erase = (stored: Buffer) => ({ key: stored, value: undefined });
 const commit = (...writes: { key: Buffer; value: Buffer | undefined }[]) => ({ reads: [], writes });
 const after = (version: bigint, stored: Buffer) => ({ reads: [{ key: stored, version }], writes: [put(stored)] });
 
-it.each<[string, Parameters<typeof growsNamespace>[0]]>([
+it.each<[string, Parameters<typeof grownNamespace>[0]]>([
   ['a put', { kind: 'put', ...put(key('a')) }],
   ['an increment', { kind: 'increment', key: key('a'), by: 1 }],
   ['the overwrite of a key', after(5n, key('a'))],
@@ -23,11 +23,11 @@ it.each<[string, Parameters<typeof growsNamespace>[0]]>([
   ['the data of a message', commit(put(row('data/{a}')))],
   ['an unknown row of a queue', commit(put(row('mine')))],
 ])('%s grows its namespace', (_, change) => {
-  expect(growsNamespace(change, 'shop')).toBe(true);
-  expect(growsNamespace(change, 'sho')).toBe(false);
+  expect(grownNamespace(change, new Set(['shop']))).toBe('shop');
+  expect(grownNamespace(change, new Set(['sho']))).toBeUndefined();
 });
 
-it.each<[string, Parameters<typeof growsNamespace>[0]]>([
+it.each<[string, Parameters<typeof grownNamespace>[0]]>([
   ['a deletion', { kind: 'delete-if-exists', key: key('a') }],
   ['the renewal of a key', { kind: 'renew', key: key('a'), ttlMs: 1_000 }],
   ['a bulk deletion with its progress', commit(erase(record('r1')), put(record('p1')), put(record('')))],
@@ -39,9 +39,24 @@ it.each<[string, Parameters<typeof growsNamespace>[0]]>([
   ['a pause', commit(put(row('settings')))],
   ['a key of the default namespace', commit(put(Buffer.from('shop/a')))],
 ])('%s does not', (_, change) => {
-  expect(growsNamespace(change, 'shop')).toBe(false);
+  expect(grownNamespace(change, new Set(['shop']))).toBeUndefined();
 });
 
 it('a change of several namespaces names the full one', () => {
   expect(grownNamespace(commit(put(key('a', 'free')), put(key('a'))), new Set(['shop']))).toBe('shop');
+});
+
+it.each<[string, Parameters<typeof fencedNamespace>[0], string | undefined]>([
+  ['a put', { kind: 'put', ...put(key('a')) }, 'shop'],
+  ['an increment', { kind: 'increment', key: key('a'), by: 1 }, 'shop'],
+  ['the lease of a message', after(5n, row('due/1/a{t}')), 'shop'],
+  ['the first row of a worker', commit(put(row('about'))), 'shop'],
+  ['a new collection', after(0n, record('')), 'shop'],
+  ['a change of a record', after(5n, record('r1')), 'shop'],
+  ['a change of a definition', after(5n, record('')), undefined],
+  ['deletions', commit(erase(key('a')), erase(record(''))), undefined],
+  ['a deletion if the key exists', { kind: 'delete-if-exists', key: key('a') }, undefined],
+  ['a put in another namespace', commit(put(key('a', 'shop2'))), undefined],
+])('a fence judges %s', (_, change, refusing) => {
+  expect(fencedNamespace(change, new Set(['shop']))).toBe(refusing);
 });

@@ -1,4 +1,4 @@
-// The writes that a quota refuses. The rule reads no stored row, so a client can tell which writes of a refused batch would pass alone.
+// The writes that a quota or a fence refuses. The rules read no stored row, so a client can tell which writes of a refused batch would pass alone.
 //
 // All writes that add data grow their namespace, except those with which workers empty a queue:
 //
@@ -6,9 +6,10 @@
 //   a message for each one that goes, in its hash tag        a retry, the next message of a group, or a revived dead letter
 //   the rows that accompany messages, and a queue's settings
 import { hashTag } from '@synod/consistent-hashing';
-import { prefixEnd } from '@synod/runtime';
+import { prefixEnd, type SynodError } from '@synod/runtime';
 import { addsData, type KeyMutation, type Mutation } from '../rows/mutation';
 import { isNamespacedKey, Namespace, namespaceNameOf } from './namespace';
+import { isDefinitionKey } from '../rows/ordered-keys';
 import { queueNameOf, queuePrefix } from '../rows/queue-keys';
 import type { ScanRange } from '../ranges/scan-range';
 import type { Footprint, Write } from '../rows/transaction';
@@ -26,8 +27,11 @@ export function rangesOfNamespace(name: string): ScanRange[] {
   return [collections, keys.bytes].map((start) => ({ start, end: prefixEnd(start) as Buffer }));
 }
 
-export function growsNamespace(change: Change, name: string): boolean {
-  return grownNamespace(change, { has: (each) => each === name }) !== undefined;
+/** Reports whether a shard would refuse a change for the cause that it has given for the change's batch. */
+export function isRefusedAlone(change: Mutation, { namespace, reason }: SynodError['details']): boolean {
+  if (namespace === undefined) return addsData(change);
+  const rule = reason === 'namespace-dropping' ? fencedNamespace : grownNamespace;
+  return rule(change, new Set([namespace])) !== undefined;
 }
 
 /** Returns the first of some namespaces that a change would grow; undefined if there is none. */
@@ -48,6 +52,20 @@ export function grownNamespace(change: Change, namespaces: Pick<ReadonlySet<stri
     }
   }
   return [...balances.values()].find(({ count }) => count > 0)?.namespace;
+}
+
+/**
+ * Returns the first of some fenced namespaces that must refuse a change; undefined if there is none. A fence passes only the writes of a
+ * drop: deletions, and the change of a collection's definition that exists.
+ */
+export function fencedNamespace(change: Change, namespaces: Pick<ReadonlySet<string>, 'has'>): string | undefined {
+  for (const write of 'writes' in change ? change.writes : [change]) {
+    const namespace = namespaceNameOf(write.key);
+    if (!namespaces.has(namespace)) continue;
+    const deletes = !addsData(write) && !('value' in write && write.value !== undefined);
+    if (!deletes && !(isDefinitionKey(write.key) && replaces(change, write))) return namespace;
+  }
+  return undefined;
 }
 
 function queueRowOf(stored: Buffer): { readonly part: string; readonly tag: string } | undefined {

@@ -115,11 +115,14 @@ it('batches are bounded in length and bytes, and so are the waiting calls', asyn
   expect(sent.map(({ operations }) => operations.length)).toEqual([1_024, 1, 1, 1, 1]);
 });
 
-it('after a refusal for a quota, the writes of all other namespaces go in one batch', async () => {
-  const refusal = new SynodError('no-space', 'full', { reason: 'quota-exceeded', namespace: 'x' });
+it.each([
+  ['no-space', 'quota-exceeded'],
+  ['failed-precondition', 'namespace-dropping'],
+] as const)('after the refusal %s, %s, the writes of all other namespaces go in one batch', async (kind, reason) => {
+  const refusal = new SynodError(kind, 'refused', { reason, namespace: 'x' });
   const { time, run, lists } = await batcherWith(
     (batch) => (batch.operations.includes('x') ? Promise.reject(refusal) : echo(batch)),
-    { addsData: (operation, namespace) => operation === namespace },
+    { isRefusedAlone: (operation, { namespace }) => operation === namespace },
   );
   const ends = await time.until(Promise.allSettled([...'axbxc'].map((key) => run(key))));
   expect(ends.map(({ status }) => status === 'fulfilled')).toEqual([true, false, true, false, true]);

@@ -36,8 +36,8 @@ export interface BatchKind<Op, Result> {
   readonly send: (batch: Batch<Op>) => Promise<readonly (Result | Deferred)[]>;
   /** Returns the shard of an operation, or its result if no single shard can run it. By default, its key decides. */
   readonly place?: (operation: Op) => ShardId | { readonly result: Result };
-  /** Reports whether an operation needs free disk space; or, given a namespace, room in its quota. */
-  readonly addsData?: (operation: Op, namespace: string | undefined) => boolean;
+  /** Reports whether an operation is a cause of its batch's refusal for a full disk, a quota or a fence. */
+  readonly isRefusedAlone?: (operation: Op, refusal: SynodError['details']) => boolean;
   /** Returns the queue of an operation in place of its shard's. It may change while the operation waits. */
   readonly queueOf?: (operation: Op) => string;
   /** Returns a short wait after which more operations will have arrived, if there is one. */
@@ -305,9 +305,11 @@ export class ShardBatcher<Op, Result> {
       const unsent = await this.exchange(queue, entries);
       return unsent.length > 0 ? [...unsent, ...later] : this.exchange(queue, later);
     }
-    // On a full disk, the deletions succeed when they travel alone. So do the writes that a quota does not concern.
+    // On a full disk, the deletions succeed when they travel alone. So do the writes that a quota or a fence does not concern.
+    const details = error instanceof SynodError ? error.details : {};
+    const isSelective = kind === 'no-space' || details.reason === 'namespace-dropping';
     const mayPass = ({ operation }: Entry<Op, Result>): boolean =>
-      kind === 'no-space' && this.kind.addsData?.(operation, (error as SynodError).details.namespace) === false;
+      isSelective && this.kind.isRefusedAlone?.(operation, details) === false;
     for (const entry of entries) if (!mayPass(entry)) this.pending.fail(entry, error);
     return entries.filter(mayPass);
   }
