@@ -99,6 +99,22 @@ it('each namespace sees its own data, also after splits', async () => {
   expect(await cluster.printed('namespace list')).toBe('staging\nstaging2\n');
 });
 
+it('an export has no messages, and an import takes those of an older export only on request', async () => {
+  expect(await cluster.printed(['kv', 'export', '', '--namespace', 'staging'])).not.toContain('synod/');
+  await using admin = await cluster.open();
+  const rows = await admin.stored.kv.entries('\0synod/n/staging/').toArray();
+  const lines = rows.map(({ key, value }) => JSON.stringify({ key: key.replace('\0synod/n/staging/', ''), value }));
+  const file = path.join(cluster.place.folder, 'older.jsonl');
+  writeFileSync(file, lines.join('\n'));
+  const line = ['kv', 'import', file, '--namespace', 'copy', '--replace'];
+  expect(await cluster.printed(line, 1)).toContain('pass --with-queues');
+  const copy = await cluster.connect('copy');
+  expect(await copy.kv.get('owner')).toBeUndefined();
+  await cluster.printed([...line, '--with-queues']);
+  expect(await copy.queues.peek('mail')).toMatchObject([{ data: 'staging' }]);
+  await cluster.printed('namespace drop copy --yes');
+});
+
 it('a lock waits only for holders in its own namespace', async () => {
   const held = [await root.locks.acquire('deploy'), await staging.locks.acquire('deploy', { timeoutMs: 0 })];
   const rival = await cluster.connect('staging');

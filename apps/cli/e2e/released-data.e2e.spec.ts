@@ -263,7 +263,7 @@ describe.each(SAMPLES)('the data of release $release', (sample) => {
       it('the exports import', async () => {
         const imported = await cluster.clients.connection('imported');
         const run = (...args: string[]): Promise<string> => cluster.clients.synod(...args, '--namespace', 'imported');
-        await run('kv', 'import', cluster.file('keys.jsonl'));
+        await run('kv', 'import', cluster.file('keys.jsonl'), '--with-queues');
         await expectKeys(imported, main);
         if (users === undefined) return;
         await imported.collection('users', { key: ['id'] });

@@ -74,8 +74,8 @@ export const ERROR_REASONS = [
   'output-exists',
   'no-leader',
   'other-cluster',
-  'quota-exceeded',
   'namespace-dropping',
+  'quota-exceeded',
   'outdated-sdk',
 ] as const;
 

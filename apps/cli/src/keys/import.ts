@@ -1,5 +1,5 @@
 import { SynodError } from '@synod/runtime';
-import { type Snapshot, type Synod, timeOf } from '@synod/sdk';
+import { type Snapshot, timeOf } from '@synod/sdk';
 import {
   changeRefusal,
   type ExistingOptions,
@@ -9,6 +9,7 @@ import {
 } from '../imports/existing';
 import { SeenKeys } from '../imports/seen-keys';
 import type { KeyLine } from './key-line';
+import type { ImportTarget } from './reserved-lines';
 
 export interface ImportOptions extends ExistingOptions {
   /** Receives the counts so far, after each transaction. */
@@ -25,7 +26,7 @@ const BATCH_BYTES = 2 << 20;
  * `invalid-argument` if it differs from an earlier line with its key
  */
 export async function checkKeys(
-  synod: Pick<Synod, 'snapshot'>,
+  synod: ImportTarget,
   lines: AsyncIterable<KeyLine>,
   options: ExistingOptions,
 ): Promise<number> {
@@ -45,7 +46,7 @@ export async function checkKeys(
 
 /** Writes keys in the order of their lines, in several transactions. Skips the keys whose deadline has passed by the cluster's clock. */
 export async function importKeys(
-  synod: Pick<Synod, 'transaction'>,
+  synod: ImportTarget,
   lines: AsyncIterable<KeyLine>,
   options: ImportOptions,
 ): Promise<void> {

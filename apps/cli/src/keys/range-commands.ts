@@ -3,6 +3,7 @@ import { createReadStream } from 'node:fs';
 import { type FileHandle, mkdtemp, open, rm, stat } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { Namespace } from '@synod/messages';
 import { SynodError } from '@synod/runtime';
 import { UsageError } from '@synod/service-kit';
 import { type Command, Option } from 'commander';
@@ -20,10 +21,12 @@ import { countText } from '../units';
 import { checkKeys, importKeys } from './import';
 import { readKeyFile } from './key-file';
 import { type Encoding, ENCODINGS, formatKeyLine, type KeyLine } from './key-line';
+import { checkedLine, withQueueRows } from './reserved-lines';
 
 interface ImportOptions extends EndpointOptions, ExistingOptions {
   readonly prefix?: string;
   readonly encoding?: Encoding;
+  readonly withQueues?: boolean;
 }
 
 const CHUNK_BYTES = 1 << 16;
@@ -43,6 +46,7 @@ export function addRangeCommands(kv: Command): void {
     .description('Write the keys of an export. Checks the whole file first, and refuses to change a key that exists.')
     .argument('[file]', 'JSON lines such as {"key":"a","value":"1"}, or - for standard input', '-')
     .option('--prefix <prefix>', 'import only the keys with this prefix')
+    .option('--with-queues', 'also write the rows of queues and schedules, which an export of 0.5.0 can hold')
     .addOption(new Option('--encoding <encoding>', 'of the lines that name none (default: utf8)').choices(ENCODINGS))
     .action(importFile);
 }
@@ -72,14 +76,16 @@ function exportKeys(prefix: string, options: EndpointOptions): Promise<void> {
 async function importFile(file: string, options: ImportOptions): Promise<void> {
   if (options.prefix === '') throw new UsageError('--prefix is empty; leave it out to import all keys of the file');
   const prefix = Buffer.from(options.prefix ?? '');
+  const { keys } = Namespace.of(options.namespace);
   const handle = await openForTwoReads(file);
   async function* lines(): AsyncGenerator<KeyLine> {
     for await (const line of readKeyFile(chunksOf(handle), options.encoding))
-      if (line.key.subarray(0, prefix.length).equals(prefix)) yield line;
+      if (line.key.subarray(0, prefix.length).equals(prefix)) yield checkedLine(keys, line, options);
   }
   try {
     await withClient(options, async (client) => {
-      const total = await checkKeys(client, lines(), options);
+      const target = options.withQueues === true ? withQueueRows(client) : client;
+      const total = await checkKeys(target, lines(), options);
       const bar = progressBar(process.stderr, 'importing');
       let counts = nothingImported();
       const onProgress = (now: Imported): void => {
@@ -87,7 +93,7 @@ async function importFile(file: string, options: ImportOptions): Promise<void> {
         bar.update(lineCount(now) / total, summaryOf(now, 'key'));
       };
       try {
-        await importKeys(client, lines(), { ...options, onProgress });
+        await importKeys(target, lines(), { ...options, onProgress });
       } catch (error) {
         if (!(error instanceof SynodError) || counts.written === 0) throw error;
         throw new SynodError(
