@@ -37,7 +37,7 @@ export interface RemoteError {
   /** Address of the node to try instead. Only for errors of kind `not-leader`. */
   readonly hint?: string;
   readonly reason?: ErrorReason;
-  /** Namespace whose quota is used up. */
+  /** Namespace whose quota is used up, or that is being dropped. */
   readonly namespace?: string;
   /** Id of the oldest request on which the server still works. Only in a heartbeat. */
   readonly oldestId?: number;

@@ -161,7 +161,7 @@ export class DirectClient {
       // The batcher may send the same mutations again at once, and must not have to wait for a new session.
       const wasRefused = error.kind === 'unavailable' || error.kind === 'overloaded';
       if (wasRefused && session.sequence < SEQUENCE_MAX) idle.push(session);
-      if (error.kind !== 'failed-precondition') throw error;
+      if (error.kind !== 'failed-precondition' || error.details.reason === 'namespace-dropping') throw error;
       // The session has expired. No copy of the batch ran, or the router would have reported an unknown outcome. So the batcher may send
       // the mutations again, in a new session.
       idle.length = this.spareIds.count = 0;
