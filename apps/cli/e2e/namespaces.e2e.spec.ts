@@ -4,7 +4,7 @@ import path from 'node:path';
 import { eventually, succeeds } from '@synod/harness';
 import { serviceDefinition } from '@synod/messages';
 import { clientTlsFiles } from '@synod/rpc';
-import { type Client, connect, type ConnectOptions, countOf, openClient, type Synod } from '@synod/sdk';
+import { type Client, connect, type ConnectOptions, countOf, dropNamespace, openClient, type Synod } from '@synod/sdk';
 import { Place } from './test-cluster';
 
 const NAMES = [null, 'staging', 'staging2'] as const;
@@ -42,8 +42,8 @@ class Cluster {
     return synod;
   }
 
-  open(): Promise<Client> {
-    return openClient({ endpoints: [this.place.endpoint], tls: clientTlsFiles(this.certsDir, 'root') });
+  open(namespace?: string): Promise<Client> {
+    return openClient({ endpoints: [this.place.endpoint], tls: clientTlsFiles(this.certsDir, 'root'), namespace });
   }
 
   async printed(line: string | string[], expectedCode = 0, env: Record<string, string> = {}): Promise<string> {
@@ -342,7 +342,11 @@ it('a drop empties a namespace whose application writes until it is refused', as
   ].map(async (write) => {
     for (let at = 0; await succeeds(write(at));) at++;
   });
-  await Promise.all([cluster.printed('namespace drop tenant --yes'), ...writers]);
+  await using admin = await cluster.open('tenant');
+  await dropNamespace(admin, async (name) => {
+    await Promise.all(writers);
+    await (await admin.collection(name)).drop();
+  });
   expect(await cluster.printed('namespace list')).not.toContain('tenant');
 });
 

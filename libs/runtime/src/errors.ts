@@ -103,7 +103,7 @@ export class SynodError extends Error {
       /** Field of a record. */
       readonly field?: string;
       readonly queue?: string;
-      /** Namespace whose quota is used up. */
+      /** Namespace whose quota is used up, or that is being dropped. */
       readonly namespace?: string;
       /** Place in a gRPC request with several operations, such as `then[2]`. */
       readonly operation?: string;
