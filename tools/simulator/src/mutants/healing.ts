@@ -70,7 +70,7 @@ export const HEALING_MUTANTS: readonly Mutant[] = [
     name: 'quota-spares-prepares',
     area: 'healing',
     breaks: 'A full namespace also refuses its part of a transaction across shards.',
-    file: 'apps/storage-shard/src/maintenance/usage/quota-guard.ts',
+    file: 'apps/storage-shard/src/maintenance/usage/namespace-rules.ts',
     find: "request.kind === 'prepare'",
     replace: 'false',
     test: { file: QUOTAS, title: 'the parts of all shards add up, and a full namespace takes only deletions' },
