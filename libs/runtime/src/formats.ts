@@ -107,7 +107,7 @@ export const STORE_VERSIONS = [
   {
     version: 8,
     peerProtocols: { storage: 10, consensus: 4 },
-    features: ['named-clients', 'typed-job-values', 'uncounted-entries', 'tagged-messages', 'namespace-fences'],
+    features: ['typed-job-values', 'uncounted-entries', 'tagged-messages', 'namespace-fences'],
   },
 ] as const;
 

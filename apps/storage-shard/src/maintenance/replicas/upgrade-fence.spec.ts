@@ -22,7 +22,7 @@ it.each([
   for (const storeVersion of versions) {
     coordination.put(settingsKey(), settingsCodec.encode({ ...DEFAULT_SETTINGS, storeVersion }));
     await time.advance(1_000_000);
-    expect(store.supports('named-clients')).toBe(storeVersion >= 8);
+    expect(store.supports('tagged-messages')).toBe(storeVersion >= 8);
   }
   expect(fenced).toEqual(protocols);
   expect(recorded).toEqual(versions.filter((version) => version >= 7));
