@@ -84,6 +84,8 @@ export const FORMATS = {
   shuffledValues: 2,
   /** Entries of a pipeline in the journal of the masters. */
   pipelineJournal: 1,
+  /** Digests of the files that several stages of a pipeline read, in the same journal. Their keys carry the number. */
+  sharedFiles: 1,
   /** Session between a MapReduce master and a worker. Both sides must have the same number. */
   workerSession: 2,
 } as const;

@@ -7,7 +7,7 @@ import path from 'node:path';
 import { type Client, type JobStatus, resultsOf } from '@synod/sdk';
 import { UsageError } from '@synod/service-kit';
 import { wholeLines } from '../jobs/job-results';
-import { warn } from '../terminal';
+import { SYNOD } from '../terminal';
 import type { QueryOutput } from './query-program';
 import { placeOf } from './sql-arguments';
 
@@ -45,12 +45,17 @@ export async function fetchRows(
   return linesOf(file.createReadStream({ start: 0 }));
 }
 
-export async function removeRows({ kv }: Client, passage: QueryOutput): Promise<void> {
+/** Removes the place of a query's rows. Returns the error with which the command must end if they may remain. */
+export async function removeRows({ kv }: Client, passage: QueryOutput): Promise<Error | undefined> {
   try {
     if ('store' in passage) await kv.deleteRange({ prefix: passage.store });
     if ('folder' in passage) await rm(passage.folder, { recursive: true, force: true });
-  } catch (error) {
-    warn(`the rows of the query may remain in ${Object.values(passage)[0]}: ${(error as Error).message}`);
+    return undefined;
+  } catch (cause) {
+    const remedy =
+      'store' in passage ? `remove them with "${SYNOD} kv del-range ${passage.store}"` : 'remove that folder';
+    const message = `the rows of the query may remain in ${Object.values(passage)[0]}: ${(cause as Error).message}; ${remedy}`;
+    return new Error(message, { cause });
   }
 }
 

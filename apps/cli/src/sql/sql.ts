@@ -77,18 +77,21 @@ async function run(text: string, options: Options): Promise<void> {
     process.stdout.write(resultText(job));
     return;
   }
-  const rows = await withClient(options, (client) =>
+  const { rows, leftover } = await withClient(options, (client) =>
     untilSignal(async (signal) => {
       const jobId = await client.masters.submit({ program }).catch(adviseVia);
       try {
-        return await fetchRows(client, await endOf(client, jobId, signal).catch(adviseVia), output, signal);
-      } finally {
-        await removeRows(client, output);
+        const fetched = await fetchRows(client, await endOf(client, jobId, signal).catch(adviseVia), output, signal);
+        return { rows: fetched, leftover: await removeRows(client, output) };
+      } catch (cause) {
+        const failure = await removeRows(client, output);
+        throw failure === undefined ? cause : new Error(`${(cause as Error).message}; ${failure.message}`, { cause });
       }
     }),
   );
   const csv = options.escapeFormulas ? 'csv' : 'raw-csv';
   await printRows(rows, options.json === true ? 'json' : options.csv === true ? csv : 'table');
+  if (leftover !== undefined) throw leftover;
 }
 
 /** Runs `work` with a signal that Ctrl-C aborts, so that the work can clean up. */

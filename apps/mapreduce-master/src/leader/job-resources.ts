@@ -5,7 +5,7 @@ import { SynodError } from '@synod/runtime';
 import type { JobFolders } from '../files/job-folders';
 import type { AcceptedJob, JobPayloads } from '../job';
 import type { Term } from '../leadership/term';
-import { findInputs, type Plan, planJob } from '../planning/job-plan';
+import { findInputs, type FoundInput, type Plan, planJob } from '../planning/job-plan';
 import type { Ports } from '../ports';
 import type { JobStore } from '../store/job-store';
 import { pause, sharedController } from '../waiting';
@@ -23,6 +23,14 @@ export interface ResourcePorts extends Ports {
   readonly store: JobStore;
   readonly folders: JobFolders;
   readonly fileSystem: AllFiles;
+}
+
+/** Checks of a plan that need the state of other jobs. */
+interface PlanChecks {
+  /** Throws if the job may not read the files that it has found. */
+  readonly checkInputs: (inputs: readonly FoundInput[]) => void;
+  /** Throws if the journal has no room for the plan. */
+  readonly reserve: (plan: Plan) => void;
 }
 
 /** Input, output, snapshot and token of a running job. Carries out the scheduler's effects `plan`, `open`, `commit` and `release`. */
@@ -52,11 +60,11 @@ export class JobResources {
     });
   }
 
-  /** Divides the input. @param reserve throws if the journal has no room for the plan */
-  async plan(slots: number, reserve: (plan: Plan) => void): Answer {
+  /** Divides the input. */
+  async plan(slots: number, { checkInputs, reserve }: PlanChecks): Answer {
     const { signal } = this.planning;
     try {
-      const plan = await this.retries.persist(signal, () => this.divide(slots));
+      const plan = await this.retries.persist(signal, () => this.divide(slots, checkInputs));
       await this.retries.persist(signal, () => reserve(plan));
       this.underway.abort();
       return { kind: 'planned', job: this.id, plan };
@@ -151,12 +159,13 @@ export class JobResources {
     return output.kind === 'folder' ? jobOutput(this.ports.fileSystem, output.path, this.id) : undefined;
   }
 
-  private async divide(slots: number): Promise<Plan> {
+  private async divide(slots: number, checkInputs: PlanChecks['checkInputs']): Promise<Plan> {
     const { job, ports } = this;
     const { signal } = this.planning;
     this.filesListed = 0;
     const seen = (files: number): void => void (this.filesListed += files);
     const inputs = await findInputs(job, ports.fileSystem, await ports.folders.checkFor(job.owner), { signal, seen });
+    checkInputs(inputs);
     return planJob(job, inputs, { slots, store: this.turns.stepsOf(job.owner, signal), signal });
   }
 

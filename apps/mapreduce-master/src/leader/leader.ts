@@ -341,8 +341,11 @@ export class Leader {
         this.tokens.watch(id, this.job(id).job);
         return this.job(id).accepted.resolve();
       case 'plan':
-        return this.perform(effect, (resources) =>
-          resources.plan(this.slots, (plan) => this.admission.reserve(id, journalBytes(plan))),
+        return this.perform(effect, (resources, job) =>
+          resources.plan(this.slots, {
+            checkInputs: (inputs) => this.pipelines.checkFiles(job, inputs),
+            reserve: (plan) => this.admission.reserve(id, journalBytes(plan)),
+          }),
         );
       case 'open':
         return this.perform(effect, (resources) => resources.open());
@@ -362,10 +365,10 @@ export class Leader {
   /** Starts a slow operation on a job's input or output. If the job is traced, the operation gets its own trace span. */
   private perform(
     { kind, job }: { readonly kind: string; readonly job: JobId },
-    work: (resources: JobResources) => Promise<SchedulerEvent<JobPayloads>>,
+    work: (resources: JobResources, job: AcceptedJob) => Promise<SchedulerEvent<JobPayloads>>,
   ): void {
-    const { resources, trace } = this.job(job);
-    this.answer(trace?.during(kind, () => work(resources)) ?? work(resources));
+    const { resources, trace, job: accepted } = this.job(job);
+    this.answer(trace?.during(kind, () => work(resources, accepted)) ?? work(resources, accepted));
   }
 
   /** Passes the result of slow work to the scheduler. */

@@ -46,8 +46,8 @@ it.each([
   await expect(readFile(content, flags)).rejects.toThrow(problem);
 });
 
-it('spaces after most delimiters stay, with a note', async () => {
-  expect((await readFile('id, x\n1, a\n2,"b, c"\n')).notes[0]).toContain('--trim drops them');
+it('spaces after most delimiters stay', async () => {
+  expect(JSON.stringify(await readFile('id, x\n1, a\n2,"b, c"\n'))).toContain('" a"');
 });
 
 it('lines are counted across blocks', async () => {

@@ -130,6 +130,23 @@ describe('a pipeline', () => {
     expect([await states(id, second), worker.orders.length, scratch()]).toEqual([Array(3).fill('SUCCEEDED'), 4, []]);
   });
 
+  it('fails if files change between two stages that read them, also after a takeover', async () => {
+    const files = { files: { glob: bench.at('in') } };
+    const id = await submitPipeline(first, [
+      aStage('a', [files]),
+      aStage('b', ['a', files], { output: bench.at('out') }),
+    ]);
+    await running(1);
+    const digests = async () => (await bench.journalKeys()).filter((key) => key.startsWith('shared-files1/'));
+    expect(await digests()).toHaveLength(1);
+    const second = await takeOver(first, 'master2');
+    writeFileSync(bench.at('in/d'), 'late\n');
+    await second.runToEnd(id, () => worker.finish());
+    expect((await second.job(id))?.reason).toMatch(/^stage b: the files of .*in have changed/);
+    await second.master.leader?.term.journal.flush();
+    expect(await digests()).toEqual([]);
+  });
+
   it('waits while too many jobs run, and holds one snapshot for all stages meanwhile', async () => {
     jest.spyOn(bench.store, 'openSnapshot').mockResolvedValueOnce(7n);
     const [orders, customers] = [{ inputPrefix: 'orders/' }, { inputPrefix: 'customers/' }];

@@ -10,10 +10,12 @@ import type { JobTokens } from '../job-tokens';
 import type { Term } from '../../leadership/term';
 import { Deferred, pause, sharedController } from '../../waiting';
 import { type Graph, type PipelinePayloads, type PipelineSpec, stageJobOf } from '../../pipeline';
+import type { FoundInput } from '../../planning/job-plan';
 import { PipelineAdmission } from './pipeline-admission';
 import { markRunning, pipelineEntriesIn, writeTo } from './pipeline-journal';
 import { PipelineResources } from './pipeline-resources';
 import { Scratch } from './scratch';
+import { SharedFiles } from './shared-files';
 
 /** Time after a pipeline's end in which the workers stop its attempts, and a deposed master learns of its successor. */
 export const LATE_WRITES_MS = 10_000;
@@ -50,6 +52,7 @@ interface RunningPipeline {
 export class PipelineHost {
   private readonly machine: Pipelines<PipelinePayloads>;
   private readonly scratch: Scratch;
+  private readonly sharedFiles: SharedFiles;
   private readonly admission: PipelineAdmission;
   readonly running = new Map<JobId, RunningPipeline>();
   /** Programs of the failed and cancelled pipelines in the history. */
@@ -73,6 +76,8 @@ export class PipelineHost {
       if (outcome === undefined) this.inherit(this.machine.graph(id)!);
       else if (outcome.kind !== 'succeeded') this.retryable.set(id, spec.program);
     }
+    this.sharedFiles = new SharedFiles(host.term.journal, entries);
+    this.sharedFiles.collect(this.running);
   }
 
   get state(): Omit<Pipelines<PipelinePayloads>, 'step'> {
@@ -104,6 +109,12 @@ export class PipelineHost {
         outcome.reason,
         outcome.cause === 'already-exists' ? { reason: 'output-exists' } : {},
       );
+  }
+
+  /** Refuses the files that a job has found, if it is a stage and another stage has found others for the same input. */
+  checkFiles(job: AcceptedJob, inputs: readonly FoundInput[]): void {
+    const running = job.parent && this.running.get(job.parent.pipeline);
+    if (running !== undefined) this.sharedFiles.check(running.graph, job, inputs);
   }
 
   cancel(pipeline: JobId, reason: string): void {
@@ -193,6 +204,7 @@ export class PipelineHost {
     const outcome = this.machine.view(id)?.outcome?.kind;
     this.ports.log.info('a pipeline ended', { job: id, outcome });
     this.running.delete(id);
+    this.sharedFiles.collect(this.running);
     this.admission.release(id);
     if (outcome !== 'succeeded') this.retryable.set(id, spec.program);
     if (scratch !== undefined) this.sweepAfterLateWrites();

@@ -69,13 +69,12 @@ function tableIn(
     .map((title) => `skipped the title ${shown(title)} of ${file}; input.skipLines overrides this`);
   if (dialect.trim && reading.trim === undefined)
     remarks.push(`dropped the spaces around the fields of ${file}; input.trim overrides this`);
-  const [padsHeader, ...padsRows] = rows.map((row) => isPadded([row], dialect));
-  const seemsPadded = isPadded(rows.slice(1), dialect) || (padsHeader === true && padsRows.includes(true));
-  if (!dialect.trim && reading.trim === undefined && seemsPadded)
-    remarks.push(`kept the spaces after the delimiters of ${file}; input.trim drops them`);
   const others = sample.width === 1 ? rivals : [sample];
-  if (titleLines === 0 && skipLines === undefined && others.some((other) => provenTitles(other) > 0))
-    remarks.push(`read ${file} from its first line, ${shown(rows[0]!)}; if that is a title, set input.skipLines`);
+  const isUndecided = titleLines === 0 && skipLines === undefined && header === undefined && !fromJob;
+  if (isUndecided && others.some((other) => provenTitles(other) > 0))
+    throw badInput(
+      `the first line of ${file}, ${shown(rows[0]!)}, could be a title; set input.header to true if it is the header, and otherwise set input.skipLines`,
+    );
   const form = { dialect, header: undefined, keepsEmptyRows: fromJob, guesses: { titleLines, remarks } };
   const [first] = rows;
   if (first === undefined)
@@ -85,8 +84,7 @@ function tableIn(
     return { table: new Table(file, { ...form, names }, reading), start: first.start };
   }
   const certain = header === true || (fromJob && quotesValues(first, dialect.delimiter));
-  const doubt = certain ? undefined : checkHeader(file, rows);
-  if (doubt !== undefined) remarks.push(doubt);
+  if (!certain) checkHeader(file, rows);
   const names = headerNames(file, first, dialect, reading);
   const table = new Table(file, { ...form, names, header: fromJob ? undefined : decoded(first.text) }, reading);
   return { table, start: first.next };

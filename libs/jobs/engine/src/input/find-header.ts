@@ -92,27 +92,27 @@ function hasWordAboveValues([first, ...others]: readonly Row[]): boolean {
 }
 
 /**
- * Checks that the first row can be the header. Returns a remark for the log if some doubt remains.
- * @throws {AttemptError} if the row looks like those below it. Taking it for the header would lose a record and misname all others.
+ * Checks that the first row is the header. A value in it must be a usual name, such as a year, or have quotes, unlike those below it.
+ * @throws {AttemptError} if the row could be data. Taking it for the header would lose a record and misname all others.
  */
-export function checkHeader(file: string, rows: readonly Row[]): string | undefined {
+export function checkHeader(file: string, rows: readonly Row[]): void {
   const [first, ...body] = rows as [Row, ...Row[]];
   const recurs = (cell: string, at: number): boolean =>
     cell !== '' && body.some(({ cells, text }) => cells[at] === cell && text !== first.text);
-  if (!(hasValues(first) || first.cells.some(recurs)) || hasWordAboveValues(rows)) return undefined;
+  if (hasWordAboveValues(rows)) return;
   const isData = (cell: string, at: number): boolean => {
-    if (!VALUE.test(cell) || cell.endsWith('%')) return false;
+    if (!VALUE.test(cell)) return recurs(cell, at);
+    if (!LABEL.test(cell) && !isQuoted(first, at)) return true;
     const below = body.filter(({ cells }) => VALUE.test(cells[at] ?? ''));
-    if (body.length === 0) return !LABEL.test(cell) && !isQuoted(first, at);
     const alike = below.filter(
       (row) => formOf(row.cells[at]!, cell) === formOf(cell, cell) && isQuoted(row, at) >= isQuoted(first, at),
     );
     return 2 * alike.length > below.length;
   };
-  const remedy = 'set input.header to true if it is the header, and otherwise to false or to a list of names';
-  if (!isSeries(first) && first.cells.some(isData))
-    throw badInput(`the first row of ${file}, ${shown(first)}, looks like data; ${remedy}`);
-  return `took ${shown(first)} as the header of ${file}, although it resembles data; ${remedy}`;
+  if (!first.cells.some(isData)) return;
+  throw badInput(
+    `the first row of ${file}, ${shown(first)}, looks like data; set input.header to true if it is the header, and otherwise to false or to a list of names`,
+  );
 }
 
 /** Returns the form of a value, such as `9-9` for a month. Years are a form of their own only below a name that is a year. */
@@ -135,13 +135,4 @@ export function quotesValues({ text }: Row, delimiter: string): boolean {
     .replace(/"[^"]*"/g, '')
     .split(delimiter)
     .some((cell) => VALUE.test(cell));
-}
-
-/** Reports whether the values of a row are consecutive years. */
-function isSeries({ cells }: Row): boolean {
-  const values = cells.filter((cell) => VALUE.test(cell));
-  return (
-    values.length > 1 &&
-    values.every((year, at) => YEAR.test(year) && (at === 0 || Math.abs(Number(year) - Number(values[at - 1])) === 1))
-  );
 }

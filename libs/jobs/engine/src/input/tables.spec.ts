@@ -131,9 +131,6 @@ describe('the plain reading comes first', () => {
   it.each([
     'item,2024,2025\n10,1,2\n,,\nRent,,\n20,3,4',
     'shop,2026-03\neast,5',
-    'service,50%\napi,12%',
-    'field,kind\nid,number\nfield,text',
-    'page\nhome|top\nshop|1\nshop|2',
     'client\nA (x; y)\nB (x; z)',
     'n,tag,line\n1,,  a\n2,,    b',
     ',kind,size\ntop,dir,big\nlog,file,3',
@@ -141,6 +138,19 @@ describe('the plain reading comes first', () => {
   ])('for %j', async (text) => {
     const records = recordsOf(text.split('\n').map((line) => line.split(',')));
     for (const options of [{}, { header: true }]) expect(await readRecords('f.csv', text, options)).toEqual(records);
+  });
+
+  it.each([
+    'service,50%\napi,12%',
+    'field,kind\nid,number\nfield,text',
+    'page\nhome|top\nshop|1\nshop|2',
+    'Oslo,2024,2025\nLima,2001,2002',
+    'Ada,7\nAlan,many',
+  ])('for %j only if the job says that the first row is the header', async (text) => {
+    await expect(readRecords('f.csv', text)).rejects.toThrow('input.header');
+    const records = recordsOf(text.split('\n').map((line) => line.split(',')));
+    expect(await readRecords('f.csv', text, { header: true })).toEqual(records);
+    expect(log).not.toHaveBeenCalled();
   });
 
   it('for a clean table of any names and values', async () => {
@@ -179,11 +189,10 @@ describe('the plain reading comes first', () => {
       fc.asyncProperty(tables, async (table) => {
         const text = table.map((row) => `${row.map(field).join()}\n`).join('');
         const records = await readRecords('f.csv', text).catch((error: Error) => {
-          // A number above numbers may be data, which only the job can know.
-          expect([error.message, table[0]]).toEqual([
-            expect.stringContaining('input.header'),
-            expect.arrayContaining([expect.stringMatching(/^\d/)]),
-          ]);
+          // A number, or a word that recurs below, may be data. Only the job can know.
+          const [names = [], ...rows] = table;
+          const mayBeData = (it: string, at: number) => /^\d/.test(it) || rows.some((row) => row[at]?.trim() === it);
+          expect([error.message, names.some(mayBeData)]).toEqual([expect.stringContaining('input.header'), true]);
           return readRecords('f.csv', text, { header: true });
         });
         expect(records).toEqual(recordsOf(table));
