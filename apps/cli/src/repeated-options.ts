@@ -8,7 +8,7 @@ import { repeated } from './security/repeated';
  */
 export function refuseRepeats(command: Command): void {
   for (const option of command.options) {
-    if (option.parseArg === repeated || option.parseArg?.name === 'collect') continue;
+    if (option.parseArg === repeated) continue;
     let earlier: string | undefined;
     command.on(`option:${option.name()}`, (value: string | undefined) => {
       if (earlier !== undefined && earlier !== value)

@@ -2,6 +2,7 @@ import { UsageError } from '@synod/service-kit';
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { conditionText, parseCondition } from '@synod/records';
 import { checkTimeIsUsed, isPipeline, type JobRequest, loadProgram } from '@synod/sdk';
+import { repeated } from '../security/repeated';
 import { parseSize } from '../units';
 
 /** Flags that describe a job. */
@@ -55,12 +56,12 @@ export function withJobArguments(command: Command): Command {
     .option(
       '--input <glob>',
       "files or a folder (may be repeated), store:PREFIX or collection:NAME; NAME=… for a named input (default: the job's own)",
-      collect,
+      repeated,
     )
     .option(
       '--where <json>',
       'condition on an input collection, such as {"n":{"$gt":1}}; NAME=… for a named input',
-      collect,
+      repeated,
     )
     .option('--encoding <name>', 'encoding of the input, such as gbk or windows-1252 (default: UTF-8)')
     .addOption(
@@ -69,8 +70,8 @@ export function withJobArguments(command: Command): Command {
         'replace',
       ]),
     )
-    .option('--param <name=value>', 'value of a parameter that the job declares; may be repeated', collect)
-    .option('--side-file <name=path>', "file for a side file that the job declares (default: the job's own)", collect)
+    .option('--param <name=value>', 'value of a parameter that the job declares; may be repeated', repeated)
+    .option('--side-file <name=path>', "file for a side file that the job declares (default: the job's own)", repeated)
     .option('--output <place>', "a new folder, store:PREFIX or collection:NAME (default: the job's own)")
     .option(...MERGE)
     .option('--reducers <count>', 'number of reduce tasks and output files (default: by size)', parseCount)
@@ -135,10 +136,6 @@ function checkedCondition(text: string): string {
   } catch (error) {
     throw new UsageError(`--where: ${(error as Error).message}`);
   }
-}
-
-function collect(text: string, earlier: readonly string[] = []): string[] {
-  return [...earlier, text];
 }
 
 /** Parses the values of a flag that have the form `NAME=VALUE`. */

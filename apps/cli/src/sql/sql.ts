@@ -3,6 +3,7 @@ import { SynodError, UNLIMITED } from '@synod/runtime';
 import { type Client, type JobStatus, lastOf } from '@synod/sdk';
 import { UsageError } from '@synod/service-kit';
 import { resultText, statusText } from '../jobs/job-text';
+import { repeated } from '../security/repeated';
 import { type EndpointOptions, withClient, withNamespace } from '../session';
 import { print, withProgress } from '../terminal';
 import { parseSize } from '../units';
@@ -27,19 +28,18 @@ interface Options extends EndpointOptions {
 const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'];
 
 export function sqlCommand(): Command {
-  const collect = (text: string, earlier: readonly string[] = []): string[] => [...earlier, text];
   return withNamespace(new Command('sql'))
     .description('Run a query over collections and files, with DuckDB on one worker. Ctrl-C cancels it.')
     .argument('<query>', 'one SELECT statement')
     .option(
       '--table <table>',
       'a collection, or NAME=FILES, NAME=collection:OTHER or NAME=store:PREFIX; may be repeated',
-      collect,
+      repeated,
     )
     .option(
       '--param <name=value>',
       'value of $name: a number, true, false, null, "text", or else text as it is; may be repeated',
-      collect,
+      repeated,
     )
     .addOption(new Option('--json', 'one JSON object for each row').conflicts(['csv', 'output']))
     .addOption(new Option('--csv', 'CSV with a header').conflicts('output'))
