@@ -82,7 +82,7 @@ it('a new output stays reserved after a failover, until its job ends', async () 
 it('jobs that merge share a prefix, and a short prefix holds no other namespace', async () => {
   await submit('', { merge: true });
   await submit('out/', { merge: true });
-  await submit(Namespace.of('shop').keys.add(Buffer.from('out/')));
+  await submit(Namespace.of('shop').keys.add(Buffer.from('out/')), { settings: '{"namespace":"shop"}' });
   await submit('', {
     user: { bundle: Buffer.from('code') },
     storeOutput: null,

@@ -1,6 +1,6 @@
-import { collectionOf } from '@synod/messages';
+import { collectionOf, KeyPrefix, Namespace, type ScanRange } from '@synod/messages';
 import { rangeOf } from '@synod/routing';
-import { SynodError } from '@synod/runtime';
+import { successor, SynodError } from '@synod/runtime';
 import type { StoreClient } from '@synod/store-client';
 import { placeText } from '../job';
 
@@ -13,18 +13,23 @@ const PAGE_ROWS = 1_000;
  * Refuses a prefix that has keys, or a collection that has records (invariant `no-output-mixes-two-runs`).
  * @throws {SynodError} `already-exists`
  */
-export async function refuseTakenOutput({ reader, spans }: StoreClient, prefix: Buffer, readTs: bigint): Promise<void> {
+export async function refuseTakenOutput(client: StoreClient, prefix: Buffer, readTs: bigint): Promise<void> {
   const isCollection = collectionOf(prefix) !== undefined;
-  if (isCollection && !(await spans.exists())) return;
-  let after: Buffer | undefined;
-  do {
-    const range = rangeOf({ prefix, ...(after && { after }) });
-    const { rows, more } = await reader.scan(range, after ? PAGE_ROWS : 1, readTs, { ...READ_LIMIT, keysOnly: true });
-    if (rows.some(({ deadline }) => deadline === undefined || deadline > readTs)) {
-      const advice = 'delete them, choose another output, or add the results to them with --merge or merge: true';
-      const message = `the output ${placeText(prefix)} already has ${isCollection ? 'records' : 'keys'}; ${advice}`;
-      throw new SynodError('already-exists', message, { reason: 'output-exists' });
-    }
-    after = more ? rows.at(-1)?.key : undefined;
-  } while (after !== undefined);
+  if (isCollection && !(await client.spans.exists())) return;
+  const keys = isCollection ? KeyPrefix.STORED : Namespace.ofKey(prefix).keys;
+  for (const range of keys.visibleParts(rangeOf({ prefix }))) {
+    if (!(await hasLiveKey(client, range, readTs))) continue;
+    const advice = 'delete them, choose another output, or add the results to them with --merge or merge: true';
+    const message = `the output ${placeText(prefix)} already has ${isCollection ? 'records' : 'keys'}; ${advice}`;
+    throw new SynodError('already-exists', message, { reason: 'output-exists' });
+  }
+}
+
+async function hasLiveKey({ reader }: StoreClient, { start, end }: ScanRange, readTs: bigint): Promise<boolean> {
+  for (let limit = 1; ; limit = PAGE_ROWS) {
+    const { rows, more } = await reader.scan({ start, end }, limit, readTs, { ...READ_LIMIT, keysOnly: true });
+    if (rows.some(({ deadline }) => deadline === undefined || deadline > readTs)) return true;
+    if (!more) return false;
+    start = successor(rows.at(-1)!.key);
+  }
 }

@@ -156,3 +156,14 @@ it(
     await expect(refuseRepeatedKeys(synod.store, 'job', 3)).rejects.toMatchObject(REPEATED);
   }),
 );
+
+it(
+  'the rows of a queue do not make a prefix taken',
+  onCluster(async ({ synod }) => {
+    const master = clusterStore(synod.store, () => synod.store);
+    await synod.queues.enqueue('mail', 'hello');
+    await master.checkEmpty(Buffer.from('s'), undefined);
+    await synod.kv.put('sz', '');
+    await expect(master.checkEmpty(Buffer.from('s'), undefined)).rejects.toThrow('store:s already has keys');
+  }),
+);

@@ -61,8 +61,6 @@ describe('runLocal', () => {
   });
 
   it('refuses to merge into a folder', async () => {
-    await expect(runLocal(copy({ folder: 'out', merge: true } as JobOutput), ['a'])).rejects.toThrow(
-      'a folder must be new',
-    );
+    await expect(runLocal(copy({ folder: 'out', merge: true }), ['a'])).rejects.toThrow('a folder must be new');
   });
 });
