@@ -18,6 +18,7 @@ it.each<[string, object]>([
   ],
   ['job.combine needs a function as reduce', { combine() {}, reduce: 'sum' }],
   ['job.input has both files and store', { input: { files: 'a', store: 'b' } }],
+  ['job.input.where is undefined', { input: { files: 'a', where: undefined } }],
   ["job.output has no field 'gzip'", { output: { store: 'a', gzip: true } }],
   ['job.rate must be a number above 0, not NaN', { rate: NaN }],
   ['job.limits.heapMb must be a whole number', { limits: { heapMb: '1g' } }],
