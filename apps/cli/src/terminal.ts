@@ -116,9 +116,5 @@ export async function print(text: string | Uint8Array): Promise<void> {
   if (!process.stdout.write(text)) await once(process.stdout, 'drain');
 }
 
-export function warn(text: string): void {
-  process.stderr.write(`warning: ${proseText(text)}\n`);
-}
-
 /** Command that runs this CLI. Under npm it is `npx synod`, because `synod` may be missing from the user's PATH. */
 export const SYNOD = process.env['npm_command'] === undefined ? 'synod' : 'npx synod';
