@@ -23,7 +23,7 @@ it.each([
   const worker = await bench.addWorker('w1');
   await bench.time.settle();
   const [task] = worker.running.values();
-  expect((JSON.parse(task!.program!.settings!) as { valueFormat?: number }).valueFormat).toBe(format);
+  expect((JSON.parse(task!.program!.settings) as { valueFormat?: number }).valueFormat).toBe(format);
 });
 
 it('a parameter with a Date is refused until the upgrade is finalized', async () => {

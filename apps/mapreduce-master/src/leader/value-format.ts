@@ -6,9 +6,8 @@ import type { JobStore } from '../store/job-store';
 
 /** Returns the settings of a new job, with the newest format of values that all workers read. */
 export async function withValueFormat({ program, settings }: JobSpec, store: JobStore): Promise<JobSettings> {
-  const { valueFormat: _, ...given } = settings;
   const isTyped = program.kind === 'user' && !settings.mapOnly && (await store.supports('typed-job-values'));
-  return isTyped ? { ...given, valueFormat: FORMATS.shuffledValues } : given;
+  return { ...settings, valueFormat: isTyped ? FORMATS.shuffledValues : undefined };
 }
 
 /** @throws {SynodError} `failed-precondition` if a worker of the previous release could not read a parameter */
