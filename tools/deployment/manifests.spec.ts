@@ -71,7 +71,7 @@ function expectedNodes(hosts: string) {
       .filter(({ role }) => role === service)
       .map(({ name, hosts: [host] }) => {
         const advertise = expect.stringMatching(`^${host}:\\d+$`) as string;
-        return { service, name, settings: { nodeId: name, advertise, members, certsDir: '/etc/synod', warnings: [] } };
+        return { service, name, settings: { nodeId: name, advertise, members, certsDir: '/etc/synod', notes: [] } };
       }),
   );
 }

@@ -223,7 +223,8 @@ describe('bad input', () => {
     onCluster(async ({ synod }) => {
       const things = await filled(synod, BY_N, 0);
       await synod.transaction(async (tx) => {
-        await Promise.all(range(9_990).map((at) => tx.get(`${at}`)));
+        // These leave room for the record, but not for all its index entries.
+        for (const at of range(8)) tx.put(`${at}`, 'x'.repeat(2 ** 20 - 100));
         await fails(() => things.in(tx).insert({ id: 1, n: range(20) }), 'invalid-argument', /things: the transaction/);
       });
       expect(await things.check()).toEqual({ records: 0, entries: 0, problems: [] });

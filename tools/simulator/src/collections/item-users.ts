@@ -50,7 +50,7 @@ export class ItemUsers implements Workload<Application> {
   async prepare(app: Application): Promise<void> {
     const { prefix } = this.replay.layout;
     for (const each of this.apps()) this.handles.set(each, await each.synod.collection(ITEMS, OLD_RELEASE));
-    const watch = app.synod.kv.watch(prefix, { snapshot: true });
+    const watch = app.synod.stored.kv.watch(prefix, { snapshot: true });
     this.follow(watch, ({ changes }) => this.replay.apply(changes));
     await watch.ready;
     const items = this.itemsOf(app);
