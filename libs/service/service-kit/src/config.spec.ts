@@ -206,8 +206,9 @@ describe('a setting with aliases', () => {
   });
 
   it('variables of aliases are not reported as unknown', () => {
-    const env = { OTHER_LISTEN_URLS: 'a:1', OTHER_LISTEN: 'a:1', OTHER_EMPTY: '', ANOTHER: 'x' };
-    expect(unknownVariables(aliased, env, 'OTHER_')).toEqual(['OTHER_LISTEN']);
+    const env = { OTHER_LISTEN_URLS: 'a:1', OTHER_COLOUR: 'red', OTHER_EMPTY: '', ANOTHER: 'x' };
+    expect(unknownVariables(aliased, env, 'OTHER_')).toEqual(['OTHER_COLOUR']);
+    expect(() => unknownVariables(aliased, { OTHER_LISTEN: 'a:1' }, 'OTHER_')).toThrow('did you mean SYNOD_LISTEN?');
   });
 
   it('--help lists all names of a setting', () => {

@@ -18,7 +18,7 @@ import {
   shown,
   toBuffer,
 } from '../values/encoding';
-import { distinctText, valueCodec } from '../values/shuffled-values';
+import { distinctText, valueCodec } from './shuffled-values';
 
 /** Buffers the pairs that a call of user code emits. The pairs reach the next stage only if the call succeeds. */
 export interface Outbox {

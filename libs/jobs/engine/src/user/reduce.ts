@@ -11,7 +11,7 @@ import { ListOutbox, type PairReceiver, resultOutbox } from './outboxes';
 import { Stage } from './stage';
 import { KeyGroup } from './subjects';
 import { ReadableOnce } from './values';
-import { type ValueCodec, valueCodec } from '../values/shuffled-values';
+import { type ValueCodec, valueCodec } from './shuffled-values';
 
 /** Size of the position of a pair among the pairs that a reducer has emitted. */
 const POSITION_BYTES = 6;

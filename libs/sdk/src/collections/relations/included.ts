@@ -8,6 +8,7 @@ import {
   isPlain,
   joinedRecord,
   type JoinedRow,
+  type OpenCollection,
   packed,
   PAGE_RECORDS,
   type Place,
@@ -15,7 +16,6 @@ import {
   type Selection,
 } from '@synod/records';
 import { childOf, isSame } from '../../schema/paths';
-import type { Context } from '../context';
 
 /** Values of the relations of each result, by name. */
 const results = new WeakMap<object, Fields>();
@@ -36,7 +36,7 @@ export class IncludedResults {
    * Refuses a record that has the key of a recent result, and a value like that of one of its relations.
    * @param row row that the write replaces
    */
-  refuseCopy(context: Context, record: unknown, place: Place, row: Row | undefined): void {
+  refuseCopy(context: OpenCollection, record: unknown, place: Place, row: Row | undefined): void {
     const traces = this.traces.size === 0 ? undefined : this.traces.get(packed(context.layout.keyAt(place)));
     if (traces === undefined || !isPlain(record)) return;
     for (const [name, value] of Object.entries(record)) {
@@ -71,7 +71,7 @@ export function isIncluded(record: Fields, name: string): boolean {
 }
 
 /** Refuses a record, or the change of an update, that has the result of a relation. */
-export function refuseIncluded(context: Context, record: unknown): void {
+export function refuseIncluded(context: OpenCollection, record: unknown): void {
   if (!isPlain(record)) return;
   const isResult = results.has(record);
   for (const name in record) {
@@ -88,7 +88,7 @@ function formOf(value: unknown): string | undefined {
   return typeof value === 'number' ? 'count' : isPlain(value) ? 'record' : undefined;
 }
 
-function refusal({ layout }: Context, field: string): Error {
+function refusal({ layout }: OpenCollection, field: string): Error {
   const advice = 'pass only the changed fields to update, or read the record without include';
   return layout.error(
     'invalid-argument',

@@ -15,9 +15,9 @@ import { parseStored, stringifyTagged } from '@synod/records';
 import { FORMATS } from '@synod/runtime';
 import { badInput } from '../attempt/failure';
 import type { JobSettings } from '../settings/settings';
-import { describePart, type Encoder, refusePart, shown, strictText } from './encoding';
-import { parseJson, stringifyJson } from './exact-json';
-import { PART, partsIn } from './unfit-parts';
+import { describePart, type Encoder, refusePart, shown, strictText } from '../values/encoding';
+import { parseJson, stringifyJson } from '../values/exact-json';
+import { PART, partsIn } from '../values/unfit-parts';
 
 const NUL = '\0';
 const ESCAPED_NUL = '\0\x7f';
