@@ -10,7 +10,7 @@ const THREE_NODES = { ...AUTO, storage: 3 };
 const range = (count: number): number[] => Array.from({ length: count }, (_, at) => at);
 const hashedShards = ({ store }: Client): number => store.routing.map.heirsOf(0).length;
 
-async function fill(synod: Client, prefix: string, count: number): Promise<void> {
+async function fill(synod: Pick<Client, 'kv'>, prefix: string, count: number): Promise<void> {
   await Promise.all(range(count).map((at) => synod.kv.put(`${prefix}${at}`, 'x'.repeat(1_000))));
 }
 
@@ -136,7 +136,7 @@ it(
 it(
   'a backup whose pieces start among the rows of a job omits these rows',
   onCluster(async ({ synod, cluster }) => {
-    await fill(synod, jobRowKey('j').toString(), 50);
+    await fill(synod.stored, jobRowKey('j').toString(), 50);
     await fill(synod, 'k', 5);
     const vault = cluster.world.addNode('vault', () => ({}), { role: 'client' });
     vault.start();
