@@ -1,8 +1,10 @@
+import { type JoinedRow, Layout, type OpenCollection, type Selection } from '@synod/records';
 import type { AnyRecord, Collection } from '../../api/collections';
 import type { Relation } from '../../api/relations';
 import type { Synod } from '../../api/synod';
 import { inMemory } from '../../testing/memory-collections';
 import { countOf, many, one } from './builders';
+import { IncludedResults } from './included';
 
 const POST = { id: 1, author: 'ada', editor: 'gone', readers: ['ada'], likes: 7, title: 'Old' };
 const KEY = { id: 1 };
@@ -76,3 +78,24 @@ it(
     expect(await posts.put(updated)).toEqual({ ...POST, editor: null, n: 1 });
   }),
 );
+
+it(
+  'a number of the application is no copy of a count with the same name',
+  inMemory(async ({ synod }) => {
+    const { users, posts } = await blog(synod);
+    await posts.findOne(KEY, { include: { n: countOf(users, { id: 'readers' }) } });
+    expect(await posts.update(KEY, (post) => ({ ...post, n: 5 }))).toEqual({ ...POST, n: 5 });
+  }),
+);
+
+it('a connection remembers 10,000 results, and forgets older ones even if all have one key', () => {
+  const [included, layout] = [new IncludedResults(), new Layout('posts')];
+  const selection = { include: [{ name: 'n', kind: 'countOf' }] } as unknown as Selection;
+  const place = layout.recordPlace(['id'], KEY);
+  const row = { key: layout.keyAt(place) };
+  for (let count = 0; count < 25_000; count++)
+    included.recordOf(selection, { row, parsed: { ...KEY }, related: [{ count }] } as unknown as JoinedRow);
+  const put = (n: number) => () => included.refuseCopy({ layout } as OpenCollection, { ...KEY, n }, place, undefined);
+  expect(put(15_000)).toThrow(REFUSAL);
+  expect(put(0)).not.toThrow();
+});

@@ -22,10 +22,16 @@ const results = new WeakMap<object, Fields>();
 /** Name of the relation that has given an object or an array. */
 const related = new WeakMap<object, string>();
 
+/** For the key of each row, the traces of the relations that differed from the stored values. */
+type Traces = Map<string, Set<string>>;
+
 /** Remembers the results with relations that one connection has returned last. */
 export class IncludedResults {
-  /** For the key of each row, oldest first: texts such as `count replies`, for the values that differed from the stored ones. */
-  private readonly traces = new Map<string, Set<string>>();
+  /** Two generations, of which the older is dropped as a whole. To drop the oldest key of one map costs 8 µs for each result. */
+  private newer: Traces = new Map();
+  private older: Traces = new Map();
+  /** Number of results that have added a trace to `newer`. */
+  private count = 0;
 
   /** Returns a record for the application, with its relations. */
   recordOf(selection: Selection, joined: JoinedRow): Fields {
@@ -33,34 +39,52 @@ export class IncludedResults {
   }
 
   /**
-   * Refuses a record that has the key of a recent result, and a value like that of one of its relations.
+   * Refuses a record that has the key of a recent result, and the value of one of its relations.
    * @param row row that the write replaces
    */
   refuseCopy(context: OpenCollection, record: unknown, place: Place, row: Row | undefined): void {
-    const traces = this.traces.size === 0 ? undefined : this.traces.get(packed(context.layout.keyAt(place)));
-    if (traces === undefined || !isPlain(record)) return;
+    if (this.count === 0 || !isPlain(record)) return;
+    const id = packed(context.layout.keyAt(place));
+    const known = [this.newer.get(id), this.older.get(id)].filter((traces) => traces !== undefined);
+    if (known.length === 0) return;
     for (const [name, value] of Object.entries(record)) {
-      const isTraced =
-        traces.has(`${formOf(value)} ${name}`) || (typeof value === 'number' && traces.has(`${value} ${name}`));
-      if (isTraced && !isSame(value, row && childOf(recordOf(row), name))) throw refusal(context, name);
+      const trace = traceOf(name, value);
+      if (trace === undefined || !known.some((traces) => traces.has(trace))) continue;
+      if (isSame(value, row && childOf(recordOf(row), name))) continue;
+      throw refusal(
+        context,
+        name,
+        'leave it out; to store this value on purpose, pass only the changed fields to update',
+      );
     }
   }
 
   /** @param hidden stored value under the name of each relation */
   private note({ key }: Row, record: Fields, hidden: Fields): void {
-    const id = packed(key);
-    const [values, traces] = [{} as Fields, this.traces.get(id) ?? new Set<string>()];
+    const values: Fields = {};
+    const traces: string[] = [];
     for (const [name, stored] of Object.entries(hidden)) {
       const value = record[name];
       values[name] = value;
       if (typeof value === 'object' && value !== null) related.set(value, name);
-      if (formOf(value) !== formOf(stored)) traces.add(`${formOf(value)} ${name}`);
-      else if (typeof value === 'number' && value !== stored) traces.add(`${value} ${name}`);
+      const trace = traceOf(name, value);
+      if (trace !== undefined && trace !== traceOf(name, stored)) traces.push(trace);
     }
     results.set(record, values);
-    this.traces.delete(id);
-    this.traces.set(id, traces);
-    if (this.traces.size > PAGE_RECORDS.max) this.traces.delete(this.traces.keys().next().value as string);
+    this.remember(packed(key), traces);
+  }
+
+  private remember(id: string, traces: readonly string[]): void {
+    if (traces.every((trace) => this.newer.get(id)?.has(trace))) return;
+    if (this.count === PAGE_RECORDS.max) {
+      this.older = this.newer;
+      this.newer = new Map();
+      this.count = 0;
+    }
+    const known = this.newer.get(id) ?? new Set();
+    for (const trace of traces) known.add(trace);
+    this.newer.set(id, known);
+    this.count++;
   }
 }
 
@@ -77,19 +101,20 @@ export function refuseIncluded(context: OpenCollection, record: unknown): void {
   for (const name in record) {
     const value = record[name];
     const isRelated = typeof value === 'object' && value !== null && related.get(value) === name;
-    if (isRelated || (isResult && isIncluded(record, name))) throw refusal(context, name);
+    if (isRelated || (isResult && isIncluded(record, name)))
+      throw refusal(context, name, 'pass only the changed fields to update, or read the record without include');
   }
 }
 
-/** Returns a word for a value that a relation can give. An array of ids has none. */
-function formOf(value: unknown): string | undefined {
-  if (value === null) return 'null';
-  if (Array.isArray(value)) return value.length === 0 ? 'empty' : isPlain(value[0]) ? 'records' : undefined;
-  return typeof value === 'number' ? 'count' : isPlain(value) ? 'record' : undefined;
+/** Returns a text such as `3 replies` or `null author` for a value that a relation can give. An array of ids has none. */
+function traceOf(name: string, value: unknown): string | undefined {
+  if (value === null || typeof value === 'number') return `${value} ${name}`;
+  if (!Array.isArray(value)) return isPlain(value) ? `record ${name}` : undefined;
+  if (value.length === 0) return `no ${name}`;
+  return isPlain(value[0]) ? `records ${name}` : undefined;
 }
 
-function refusal({ layout }: OpenCollection, field: string): Error {
-  const advice = 'pass only the changed fields to update, or read the record without include';
+function refusal({ layout }: OpenCollection, field: string, advice: string): Error {
   return layout.error(
     'invalid-argument',
     `the field ${JSON.stringify(field)} holds the result of a relation, which cannot be stored with the record: ${advice}`,
