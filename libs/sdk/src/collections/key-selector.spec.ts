@@ -114,3 +114,13 @@ it(
     expect(await things.get(key)).toEqual(NOTE);
   }),
 );
+
+it(
+  'a key whose fields are getters of a class is refused, because its owner would go unnoticed',
+  inMemory(async (client) => {
+    const things = await client.things({}, [NOTE]);
+    const getters = Object.defineProperties({}, { id: { get: () => 1 }, owner: { get: () => 'eve' } });
+    const key = Object.create(getters) as AnyRecord;
+    for (const call of [...READS, ...WRITES]) await expect(call(things, key)).rejects.toThrow('inherits its fields');
+  }),
+);
