@@ -3,7 +3,7 @@
 //   2. check  converts every record, and compares it with the collection (record-file.ts, existing-records.ts)
 //   3. write  declares the collection, and reads the file again (writes.ts)
 // Only stage 3 changes the cluster.
-import { type Declaration, Layout, withDeclaration } from '@synod/records';
+import { type Declaration, Layout, type Place, withDeclaration } from '@synod/records';
 import { type Synod, SynodError, timeOf } from '@synod/sdk';
 import { UsageError } from '@synod/service-kit';
 import { type ExistingOptions, lineCount, refusesChanges, summaryOf } from '../../imports/existing';
@@ -36,7 +36,7 @@ export async function importRecords(name: string, path: string, options: ImportO
       const destination = await destinationOf(synod, layout, options.keyFields ?? file.declaration?.key, indexes);
       const checked = await withProgress('checking', (update) => checkRecordFile(file, destination, options, update));
       for (const note of checked.notes) process.stderr.write(`note: ${note}\n`);
-      if (refusesChanges(options) && !destination.storedTypes.isEmpty) await compare(synod, layout, checked);
+      if (refusesChanges(options) && destination.storedKeys.length > 0) await compare(synod, layout, checked);
       if (options.dryRun === true) return `${countText(checked.count, 'record')} checked, none written`;
       return store(synod, layout, { key: destination.definition.key, indexes }, checked, options);
     });
@@ -63,8 +63,12 @@ async function destinationOf(
   const stored = info && withDeclaration(name, undefined, info);
   const definition = withDeclaration(name, stored, { key: key ?? info?.key ?? [], indexes });
   const storedTypes = new IndexedTypes(definition);
-  if (collection && info) for await (const record of sampleOf(collection, info)) storedTypes.add(record);
-  return { layout, definition, storedTypes };
+  const storedKeys: Place[] = [];
+  for await (const record of collection && info ? sampleOf(collection, info) : []) {
+    storedTypes.add(record);
+    storedKeys.push(layout.recordPlace(definition.key, record));
+  }
+  return { layout, definition, storedTypes, storedKeys };
 }
 
 /** Refuses a file that differs from a stored record. */

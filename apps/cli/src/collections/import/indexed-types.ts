@@ -14,11 +14,6 @@ export class IndexedTypes {
     for (const field of [...key, ...indexes.flatMap(({ fields }) => fields)]) this.fields.set(field, new Map());
   }
 
-  /** Whether no record was added. Each record has a value in its key. */
-  get isEmpty(): boolean {
-    return [...this.fields.values()].every((types) => types.size === 0);
-  }
-
   add(record: Fields, place = ''): void {
     for (const [field, types] of this.fields) {
       for (const value of valuesAt(record, field))

@@ -83,7 +83,7 @@ it('a declaration of a later format, or with a typing error, is refused', async 
 });
 
 it.each(['id', 'n'])('another type than the stored one in the field %s needs a flag', async (field) => {
-  const [csv, situation] = ['id,n\n1,2\n', { stored: { [field]: 7 } }];
+  const [csv, situation] = ['id,n\n1,2\n', { stored: { id: 'a', [field]: 7 } }];
   const problem = `line 2: the field "${field}" has the type string, but stored records have number`;
   await expect(readFile(csv, '', situation)).rejects.toThrow(problem);
   expect((await readFile(csv, '--allow-mixed-types', situation)).records).toEqual([{ id: '1', n: '2' }]);
@@ -95,7 +95,13 @@ it.each(['id', 'n'])('another type than the stored one in the field %s needs a f
 it('an export with keys of several types imports, but not beside stored keys of one type', async () => {
   const file = '{"id":1}\n{"id":"1"}\n{"id":1152921504606847000}';
   expect((await readFile(file)).records).toEqual([{ id: 1 }, { id: '1' }, { id: 2 ** 60 }]);
-  await expect(readFile(file, '', { stored: { id: 1 } })).rejects.toThrow('stored records have number');
+  await expect(readFile(file, '', { stored: { id: 2 } })).rejects.toThrow('stored records have number');
+});
+
+it('an interrupted import of an export with several types can be repeated', async () => {
+  const [file, situation] = ['{"id":1,"n":1}\n{"id":"a","n":"b"}', { stored: { id: 1, n: 1 } }];
+  expect((await readFile(file, '', situation)).records).toHaveLength(2);
+  await expect(readFile(file, '--replace', situation)).rejects.toThrow('stored records have number');
 });
 
 it.each([

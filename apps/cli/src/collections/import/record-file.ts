@@ -10,6 +10,7 @@ import {
   stringifyRecord,
 } from '@synod/records';
 import { SynodError } from '@synod/runtime';
+import type { ExistingOptions } from '../../imports/existing';
 import { SeenKeys } from '../../imports/seen-keys';
 import { formatRecordLine, type RecordLine, recordLineOf } from '../export-lines';
 import { type ConversionRules, Converter } from './converter';
@@ -24,7 +25,9 @@ import type { FileOptions } from './options';
 export interface Destination {
   readonly layout: Layout;
   readonly definition: Definition;
+  /** Types and keys of some stored records; see `sampleOf`. */
   readonly storedTypes: IndexedTypes;
+  readonly storedKeys: readonly Place[];
 }
 
 export interface ImportLine extends RecordLine, Omit<FileRecord, 'content'> {
@@ -51,21 +54,24 @@ const PROGRESS_RECORDS = 1_000;
 export async function checkRecordFile(
   file: InputFile,
   destination: Destination,
-  options: FileOptions,
+  options: FileOptions & ExistingOptions,
   onProgress: OnProgress,
 ): Promise<CheckedFile> {
-  const { layout, definition, storedTypes } = destination;
+  const { layout, definition, storedTypes, storedKeys } = destination;
   const dialect = await dialectOf(file, destination, options, onProgress);
   // Spreadsheets write semicolons where the comma is the decimal sign.
   const decimal = options.decimal ?? (file.delimiter === ';' ? 'unknown' : '.');
   const rules: ConversionRules = { ...options, dialect, decimal };
   const [converter, seen, types] = [new Converter(rules), new SeenKeys(), new IndexedTypes(definition)];
+  /** Stored keys that the file has not had so far. */
+  const foreign = new Set(storedKeys);
   let count = 0;
   for await (const { record, place, share } of linesOf(file, destination, dialect, converter)) {
     atPlace(place, () => {
       if (file.format === 'csv') checkKeyCells(record, definition);
       const key = checkedKey(record, destination);
       if (!seen.add(key)) throw invalid(`an earlier record has the same key ${layout.keyText(definition.key, key)}`);
+      foreign.delete(key);
     });
     types.add(record, place);
     count++;
@@ -77,7 +83,12 @@ export async function checkRecordFile(
   // A collection may hold several types in a field, and its export must come back.
   const mayBeExport =
     file.format === 'jsonl' && dialect === 'plain' && options.types === undefined && !converter.hasMadeBigint;
-  const problems = [...types.differencesFrom(storedTypes), ...(mayBeExport ? [] : types.mixtures())];
+  // An interrupted import has stored only some of the file's types. Its repeat is known by the keys, and changes no stored record.
+  const mayBeRepeat = mayBeExport && foreign.size === 0 && options.replace !== true;
+  const problems = [
+    ...(mayBeRepeat ? [] : types.differencesFrom(storedTypes)),
+    ...(mayBeExport ? [] : types.mixtures()),
+  ];
   if (problems.length > 0 && options.allowMixedTypes !== true)
     throw invalid(`${problems.join('; ')}; to store different types, pass --allow-mixed-types`);
 

@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { type Declaration, type Fields, Layout, withDeclaration } from '@synod/records';
 import { Command } from 'commander';
+import { withExistingOptions } from '../../../imports/existing';
 import { IndexedTypes } from '../indexed-types';
 import { openInput } from '../input-file';
 import { type FileOptions, withFileOptions } from '../options';
@@ -37,16 +38,18 @@ export async function readFile(content: string | Buffer, flags = '', situation: 
 export async function readHandle(
   handle: FileHandle,
   flags: string,
-  { name = '-', key = 'id', stored = {} }: Situation = {},
+  { name = '-', key = 'id', stored }: Situation = {},
 ): Promise<Result> {
-  const command = withFileOptions(new Command().exitOverride());
+  const command = withFileOptions(withExistingOptions(new Command().exitOverride(), 'record'));
   const options = command.parse(flags.split(' ').filter(Boolean), { from: 'user' }).opts<FileOptions>();
   const definition = withDeclaration('things', undefined, {
     key: [key],
     indexes: [{ name: 'byN', fields: ['n'], unique: false }],
   });
-  const destination = { layout: new Layout('things'), definition, storedTypes: new IndexedTypes(definition) };
-  destination.storedTypes.add(stored);
+  const layout = new Layout('things');
+  const storedKeys = stored === undefined ? [] : [layout.recordPlace([key], stored)];
+  const destination = { layout, definition, storedTypes: new IndexedTypes(definition), storedKeys };
+  destination.storedTypes.add(stored ?? {});
   const file = await openInput(handle, name, options);
   const checked = await checkRecordFile(file, destination, options, () => undefined);
   const lines: ImportLine[] = [];
