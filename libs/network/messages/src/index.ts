@@ -117,7 +117,7 @@ export {
   namespaceNameOf,
   RESTORE_MARKERS,
 } from './namespaces/namespace';
-export { KeyPrefix, rangeWith } from './namespaces/key-prefix';
+export { KeyPrefix, rangeWith, withVisibleStart } from './namespaces/key-prefix';
 export { fencedNamespace, grownNamespace, isRefusedAlone, rangesOfNamespace } from './namespaces/namespace-growth';
 export { jobRequestIdIn } from './namespaces/job-request-id';
 export { escapeName, queueNameOf, queuePrefix, QUEUES_PREFIX, SCHEDULES_PREFIX, unescapeName } from './rows/queue-keys';

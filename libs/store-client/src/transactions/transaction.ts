@@ -21,6 +21,7 @@ import {
   TRANSACTION_RANGES_MAX,
   TRANSACTION_ROWS_MAX,
   TTL_MS_MAX,
+  withVisibleStart,
   type Write,
 } from '@synod/messages';
 import { deadlineAt, LOGICAL_BITS } from '@synod/metadata';
@@ -174,8 +175,8 @@ export class BufferedTransaction implements Transaction {
   async scan(options: RangeOptions, own: Pick<OwnWrites, 'within'> = this.ownWrites()): Promise<TransactionPage> {
     this.checkOpen();
     const { readTs } = this;
-    const range = rangeOf(options);
     const { reverse = false, keysOnly = false, hidden } = options;
+    const range = withVisibleStart(rangeOf(options), hidden);
     this.scanned.push(bounded(range));
     const limit = limitOf(options);
     const { rows: stored, more } = await this.reader.scan(range, limit, readTs, {

@@ -53,6 +53,25 @@ it.each([0, 75, 149])('of two transactions that scan 150 ranges, one runs again 
 );
 
 it(
+  'a scan that begins among the rows of collections conflicts with a phantom among the keys after them',
+  onCluster(async ({ synod, other }) => {
+    await synod.collection('posts', POSTS);
+    let [looked, open] = [0, (): void => undefined];
+    const bothHaveLooked = new Promise<void>((resolve) => void (open = resolve));
+    const seatings = [synod, other].map((client, guest) =>
+      client.transaction(async (tx) => {
+        const guests = await tx.entries({ start: '\0synod/c/' }).toArray();
+        if (++looked === 2) open();
+        await bothHaveLooked;
+        if (guests.length === 0) tx.put(`t/${guest}`, '');
+      }),
+    );
+    await Promise.all(seatings);
+    expect(await synod.kv.entries({ prefix: 't/' }).toArray()).toHaveLength(1);
+  }),
+);
+
+it(
   'a write outside the transaction into a closed gap is reported, and is not repeated',
   onCluster(async ({ synod }) => {
     const running = synod.transaction(async (tx) => {

@@ -6,6 +6,7 @@ import {
   type Row,
   type ScanRange,
   STORAGE_REQUESTS,
+  withVisibleStart,
 } from '@synod/messages';
 import { compareBytes, type Delivery, successor, UNLIMITED } from '@synod/runtime';
 import type { ShardId, Timestamp } from '@synod/two-phase-commit';
@@ -105,8 +106,7 @@ export class MergedScan {
     private readonly options: ScanLimits,
   ) {
     const { map } = router.routing;
-    // The start decides which shards a range reads, so it must not lie among hidden keys.
-    const range = { start: rangeWith(options.hidden ?? [], asked.start)?.end ?? asked.start, end: asked.end };
+    const range = withVisibleStart(asked, options.hidden);
     const { roots = map.rootsOf(range), reverse = false } = options;
     const part =
       roots[0] === map.hashedCount ? undefined : router.divider.whole(STORAGE_REQUESTS.list.keys, range, roots);

@@ -106,6 +106,12 @@ export class KeyPrefix {
   }
 }
 
+/** Moves the start of a range out of the hidden keys. The start decides which shards a scan reads, and which ones its commit checks. */
+export function withVisibleStart(range: ScanRange, hidden: readonly ScanRange[] = []): ScanRange {
+  const gap = rangeWith(hidden, range.start);
+  return gap === undefined ? range : { start: gap.end, end: range.end };
+}
+
 /** Returns the range that holds a key. The two ends of each range must begin with the same byte, which settles most keys. */
 export function rangeWith<Range extends ScanRange>(ranges: readonly Range[], key: Buffer): Range | undefined {
   for (const range of ranges) if (key[0] === range.start[0] && contains(range, key)) return range;
