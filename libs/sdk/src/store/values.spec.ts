@@ -61,3 +61,9 @@ it.each(Object.entries(READS))('%s refuses a stored text that parsing would chan
   await time.until(synod.kv.put('k', '[1.0, 0.10000000000000001, "9007199254740993"]'));
   expect(await time.until(read(synod))).toEqual([1, 0.1, '9007199254740993']);
 });
+
+it('getJson reads a text with more levels than JSON.stringify can print', async () => {
+  const { time, synod } = new MemoryClient();
+  await time.until(synod.kv.put('k', '['.repeat(100_000) + ']'.repeat(100_000)));
+  expect(Array.isArray(await time.until(synod.kv.getJson('k')))).toBe(true);
+});
