@@ -69,6 +69,11 @@ it(
     for (const other of [foreign, '{"id":1,"owner":{"$not":null}}'])
       expect((await bench.call('GetRecord', { collection, key: other })).record).toBeNull();
     expect((await bench.call('GetRecord', { collection, key: own })).record?.json).toBe(own);
+    const inOslo = '{"id":3,"place.city":"Oslo"}';
+    await expect(write({ key: inOslo, upsert: '{"n":1}' })).rejects.toThrow('lacks the field "place.city"');
+    expect(await write({ key: inOslo, upsert: '{"place":{"city":"Oslo"}}' })).toMatchObject({
+      written: { json: '{"id":3,"place":{"city":"Oslo"}}' },
+    });
     expect(await write({ key: '{"id":2,"owner":"eve"}', upsert: '{"n":1}' })).toMatchObject({
       written: { json: '{"id":2,"owner":"eve","n":1}' },
     });

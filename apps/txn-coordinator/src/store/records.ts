@@ -101,9 +101,11 @@ export function writeRecordStep(write: storeV1.RecordWrite__Output, rights: Call
       case 'increment':
         return { json: stringifyRecord(await records[kind](key, fields, all)) };
       case 'upsert': {
+        // A new record gets the fields beside its key. A path there is only a condition.
+        const initial = Object.fromEntries(Object.entries(key).filter(([field]) => !field.includes('.')));
         const change = (old?: Fields): Fields => {
           refuseOperators(name, old, fields, 'use increment or put');
-          return naming(name, () => withFields(old ?? key, fields));
+          return naming(name, () => withFields(old ?? initial, fields));
         };
         return { json: stringifyRecord(await records.upsert(key, change, all)) };
       }

@@ -332,7 +332,7 @@ export class ScopedRecords<S extends Scope = Scope>
     if (field === undefined) return;
     throw this.context.layout.error(
       'invalid-argument',
-      `the new record lacks the field ${JSON.stringify(field)} that stands beside the key: return it from the function of upsert`,
+      `the new record lacks the field ${JSON.stringify(field)} that stands beside the key: let the upsert set it`,
       { field },
     );
   }
