@@ -18,6 +18,18 @@ const leaving = (emit: Emit, work: () => Promise<unknown>): void => {
 };
 const limits = { recordSeconds: 0.05 };
 
+/** Cancels its timer, and so leaves a promise that can never be settled. */
+async function raceWithTimeout(): Promise<void> {
+  let timer: NodeJS.Timeout | undefined;
+  await Promise.race([slow(1), new Promise((resolve) => (timer = setTimeout(resolve, HOUR_MS)))]);
+  clearTimeout(timer);
+}
+
+/** Requests that a client from top-level code has not answered yet. */
+const unanswered: (() => void)[] = [];
+const ask = (): Promise<void> => new Promise((resolve) => unanswered.push(resolve));
+const open = (): Socket => connect(port(), '127.0.0.1').on('error', () => undefined);
+
 /** Server that answers only the path `/quick`. */
 const server = createServer((request, response) => request.url === '/quick' && response.end('ok'));
 const port = (): number => (server.address() as AddressInfo).port;
@@ -25,9 +37,11 @@ const port = (): number => (server.address() as AddressInfo).port;
 beforeAll(() => new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve)));
 afterEach(() => {
   for (const timer of timers.splice(0)) clearTimeout(timer);
-  server.closeAllConnections();
 });
-afterAll(() => void server.close());
+afterAll(() => {
+  server.closeAllConnections();
+  server.close();
+});
 
 let earlier: Emit | undefined;
 let kept: JobRecord | undefined;
@@ -47,6 +61,9 @@ it.each<[string, JobDefinition]>([
   ['a record for later', { map: (record) => record.emit((kept ??= record).bytes, 1) }],
   ['a short promise in an async map', { map: async ({ emit }) => leaving(emit, () => slow(20)) }],
   ['a long promise in an async map', { limits, map: async ({ emit }) => leaving(emit, () => slow(HOUR_MS)) }],
+  ['an interval that emits', { map: ({ emit }) => void timers.push(setInterval(() => emit('k', 1), HOUR_MS)) }],
+  ['a promise of a top-level client', { limits, map: async ({ emit }) => leaving(emit, ask) }],
+  ['a listener of a connection', { limits, map: async ({ emit }) => void open().on('data', () => emit('k', 1)) }],
   [
     'a request in an async map',
     {
@@ -81,7 +98,9 @@ it.each<[string, () => Promise<unknown>]>([
   ['a race whose loser never ends', () => Promise.race([slow(1), new Promise(() => undefined)])],
   ['an interval', async () => timers.push(setInterval(() => undefined, HOUR_MS))],
   ['a timer without a reference', async () => timers.push(setTimeout(() => undefined, HOUR_MS).unref())],
-  ['an idle connection', async () => (pooled ??= connect(port(), '127.0.0.1').on('error', () => undefined))],
+  ['an idle connection', async () => (pooled ??= open())],
+  ['an idle connection and a cancelled timeout', () => raceWithTimeout().then(open)],
+  ['a response that it has not read', () => fetch(`http://127.0.0.1:${port()}/quick`)],
   ['the connection of fetch', async () => (await fetch(`http://127.0.0.1:${port()}/quick`)).text()],
 ])('an async map may leave %s', async (_, work) => {
   const map = async (record: JobRecord): Promise<void> => {
@@ -89,6 +108,12 @@ it.each<[string, () => Promise<unknown>]>([
     pass(record);
   };
   expect((await runLocal(defineJob({ map }), ['a'])).pairs).toEqual([['a', '1']]);
+});
+
+it('a synchronous function may be the first to use the standard output', async () => {
+  // Node.js opens that stream at its first use, and gives it this mark.
+  const map = (): void => void Object.assign(open(), { _isStdio: true });
+  expect((await runLocal(defineJob({ map }), ['a'])).pairs).toEqual([]);
 });
 
 it('the timers of other code in the process do not concern a job', async () => {

@@ -1,15 +1,19 @@
-// Work that a user's function has started and not awaited could emit after the end of its task, where nobody hears it.
+// Work that a user's function has started and not awaited could emit after the end of its task, and that result would be lost.
 // An async hook marks each promise, timer, request and connection that user code creates, directly or in a callback.
+//
+// A single timer, a request and a lookup will end, so the task waits for them. An interval, a connection and a promise may last for ever
+// and be harmless, like an idle pool or the cancelled timeout of a `Promise.race`. For those, a garbage collection shows whether the
+// promise can still be settled, and whether anything still holds an `emit`.
 import { createHook, executionAsyncId, executionAsyncResource } from 'node:async_hooks';
 import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
+import { setFlagsFromString } from 'node:v8';
+import { runInNewContext } from 'node:vm';
 
-/** Time for which a task waits for work that need not end, such as a `setInterval` timer, or that its function had no way to await. */
+/** Time for which a task waits for the work of a synchronous function, and for a promise that cannot emit. */
 export const STRAY_WAIT_MS = 1_000;
 const POLL_MS = 10;
-/** Number of timers at which the ended ones are first removed from the set. */
-const TIMERS_MIN = 1_024;
-/** Number of waiting callbacks beyond which no more are listed. Each cancelled timeout of a `Promise.race` leaves one for ever. */
-const CALLBACKS_MAX = 2 ** 20;
+/** Number of timers, or of callbacks, at which the ended ones are first removed. */
+const PRUNE_MIN = 1_024;
 
 const OWNER = Symbol('owner');
 
@@ -23,20 +27,24 @@ type Timer = NodeJS.Timeout & { readonly _destroyed: boolean; readonly _repeat: 
 /** Lists of Node.js. `getActiveResourcesInfo` has only the kinds of these objects, which say nothing about their owner. */
 interface ActiveResources {
   _getActiveRequests(): Resource[];
-  _getActiveHandles(): (Resource & { readonly _handle?: Resource | null })[];
+  _getActiveHandles(): (Resource & { readonly _handle?: Resource | null; readonly _isStdio?: boolean })[];
 }
 
 /** Tracks the unfinished work of the user's functions during one attempt. */
 export class StrayWork {
+  /** Object that each `Call` holds. After `drain` has dropped it here, it lives only as long as something can call an `emit`. */
+  callMark: object | undefined = {};
+  private readonly weakCallMark = new WeakRef(this.callMark!);
   /** Code that is on the stack. If undefined, the current callback belongs to the code that created it. */
   private running: 'user' | 'engine' | undefined = undefined;
   private isTracking = false;
   /** True once user code has created anything but a promise. */
   private hasResources = false;
-  /** Async ids of the callbacks of `then` and `await` that have not run yet. */
-  private readonly callbacks = new Set<number>();
+  /** Promises of `then` and `await` whose callbacks have not run yet, by async id. Most run soon, and never need a costly `WeakRef`. */
+  private readonly callbacks = new Map<number, object>();
+  private callbacksMax = PRUNE_MIN;
   private readonly timers = new Set<Timer>();
-  private timersMax = TIMERS_MIN;
+  private timersMax = PRUNE_MIN;
   private services = 0;
   private readonly hook = createHook({
     init: (id, type, triggerId, resource) => this.created(id, type, triggerId, resource),
@@ -84,22 +92,25 @@ export class StrayWork {
 
   /**
    * Waits until user code can emit no more, and returns the kind of work that has not ended in time, if any.
-   * @param patienceMs time limit for an asynchronous function, which may rightly leave the timer of a race behind, and keep an idle
-   * connection; undefined for a synchronous one
+   * @param patienceMs time limit for an asynchronous function; undefined for a synchronous one
    * @param check callback for each round, which may throw
    */
   async drain(patienceMs: number | undefined, check: () => void): Promise<string | undefined> {
     // A turn of the event loop would end the fake timers of a user's test.
     if (!this.hasResources && this.callbacks.size === 0 && this.services === 0) return undefined;
-    for (let ms = 0; ; ms += POLL_MS) {
+    this.callMark = undefined;
+    for (let ms = 0, collectMs = 0; ; ms += POLL_MS) {
+      this.pruneCallbacks();
+      // A weak reference keeps its target alive until the end of the turn in which it was used.
       await nextTurn();
+      if (ms >= collectMs && this.finiteWork() === undefined && (this.callbacks.size > 0 || this.hasLastingWork())) {
+        collectGarbage();
+        this.pruneCallbacks();
+        collectMs = ms + Math.min(ms + POLL_MS, STRAY_WAIT_MS);
+      }
       check();
-      const [hasInterval, hasHandle] = [this.hasTimer('repeating'), this.hasHandle()];
-      const isAwaited = this.callbacks.size > 0;
-      // An interval or a connection may last for ever. It is work only if something depends on it.
-      const isBusy = isAwaited ? hasInterval || hasHandle : hasHandle && patienceMs === undefined;
-      const work = this.finiteWork() ?? (isBusy ? 'a connection, a process or an interval' : undefined);
-      if (work === undefined && (ms >= STRAY_WAIT_MS || !(isAwaited || hasInterval || hasHandle))) return undefined;
+      const work = this.finiteWork() ?? this.openEndedWork(patienceMs);
+      if (work === undefined && (ms >= STRAY_WAIT_MS || this.callbacks.size === 0)) return undefined;
       if (work !== undefined && ms >= (patienceMs ?? STRAY_WAIT_MS)) return work;
       await sleep(POLL_MS);
     }
@@ -119,14 +130,27 @@ export class StrayWork {
     if (type !== 'PROMISE') this.hasResources = true;
     if (type === 'Timeout') this.addTimer(resource as Timer);
     // The trigger of a promise from `then` or `await` is the promise for which it waits.
-    else if (type === 'PROMISE' && triggerId !== executionAsyncId() && this.callbacks.size < CALLBACKS_MAX)
-      this.callbacks.add(id);
+    else if (type === 'PROMISE' && triggerId !== executionAsyncId()) this.addCallback(id, resource);
+  }
+
+  private addCallback(id: number, promise: object): void {
+    if (this.callbacks.size >= this.callbacksMax) this.pruneCallbacks();
+    this.callbacks.set(id, promise);
+  }
+
+  /** Drops the callbacks that were garbage collected, and lets the collector take the others. */
+  private pruneCallbacks(): void {
+    for (const [id, held] of this.callbacks) {
+      if (!(held instanceof WeakRef)) this.callbacks.set(id, new WeakRef(held));
+      else if (held.deref() === undefined) this.callbacks.delete(id);
+    }
+    this.callbacksMax = Math.max(PRUNE_MIN, 2 * this.callbacks.size);
   }
 
   private addTimer(timer: Timer): void {
     if (this.timers.size >= this.timersMax) {
       for (const each of this.timers) if (each._destroyed) this.timers.delete(each);
-      this.timersMax = Math.max(TIMERS_MIN, 2 * this.timers.size);
+      this.timersMax = Math.max(PRUNE_MIN, 2 * this.timers.size);
     }
     this.timers.add(timer);
   }
@@ -136,6 +160,19 @@ export class StrayWork {
     if (this.hasTimer('single')) return 'a timer';
     const requests = (process as unknown as ActiveResources)._getActiveRequests();
     return requests.some((request) => request[OWNER] === this) ? 'a request for a file or the network' : undefined;
+  }
+
+  /** Returns the work that need not end, if something depends on it. */
+  private openEndedWork(patienceMs: number | undefined): string | undefined {
+    const isAwaited = this.callbacks.size > 0;
+    const mayEmit = this.weakCallMark.deref() !== undefined;
+    if (!this.hasLastingWork()) return isAwaited && mayEmit ? 'a promise' : undefined;
+    const isNeeded = isAwaited || mayEmit || (patienceMs === undefined && this.hasHandle());
+    return isNeeded ? 'a connection, a process or an interval' : undefined;
+  }
+
+  private hasLastingWork(): boolean {
+    return this.hasTimer('repeating') || this.hasHandle();
   }
 
   private hasTimer(kind: 'single' | 'repeating'): boolean {
@@ -148,7 +185,13 @@ export class StrayWork {
   /** Reports whether user code has a connection or a child process in use. A pool may have opened it during an earlier attempt. */
   private hasHandle(): boolean {
     const handles = (process as unknown as ActiveResources)._getActiveHandles();
-    const owners = handles.map((handle) => (handle._handle ?? handle)[OWNER]);
+    // The first `console.log` of a process opens its standard output.
+    const owners = handles.filter(({ _isStdio }) => _isStdio !== true).map((it) => (it._handle ?? it)[OWNER]);
     return owners.some((owner) => owner === this || (owner !== undefined && this.callbacks.size > 0));
   }
+}
+
+function collectGarbage(): void {
+  setFlagsFromString('--expose-gc');
+  runInNewContext('globalThis.gc?.()');
 }

@@ -44,11 +44,15 @@ export class Call {
   counts: Map<string, number> | undefined = undefined;
   /** True if some pairs were passed to the next stage before the call finished. The call can then no longer be undone. */
   overflowed = false;
+  /** Reference by which `StrayWork` learns that something still holds a call, and could emit through it. */
+  readonly mark: object | undefined;
 
   constructor(
     readonly subject: Subject,
     private readonly context: CallContext,
-  ) {}
+  ) {
+    this.mark = context.attempt.strayWork.callMark;
+  }
 
   get attempt(): Attempt {
     return this.context.attempt;

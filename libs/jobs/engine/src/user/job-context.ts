@@ -55,6 +55,7 @@ async function recordsIn(file: PackedFile, order: Order, ports: ExecutorPorts): 
     if (!(error instanceof AttemptError) || error.failure.kind === 'path') throw error;
     return new Error(error.message.replace(/^map failed on /, 'cannot read '));
   } finally {
+    attempt.strayWork.close();
     rmSync(folder, { recursive: true, force: true });
   }
 }
