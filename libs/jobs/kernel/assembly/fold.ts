@@ -32,6 +32,8 @@ class QueuedPair {
 
 /** Must match `NO_REMAINDER` in `../src/block.ts`. */
 const NO_REMAINDER: u32 = 0x80000000;
+/** Stands in the place of a remainder if a value is no bigint. No bigint has such a remainder. */
+const NO_BIGINT: u32 = 1;
 const QUEUED_BYTES = u32(offsetof<QueuedPair>());
 const queue = memory.data(PREFETCH_COUNT * QUEUED_BYTES, 16);
 let queueEnd = queue;
@@ -175,30 +177,37 @@ function prepend(values: Value, pair: QueuedPair): void {
   values.repeats = pair.repeats;
 }
 
-/** Returns the amount by which a large integer exceeds its float, plus `NO_REMAINDER`. */
+/** Returns the amount by which a bigint exceeds its float, plus `NO_REMAINDER`. Returns `NO_BIGINT` for a number. */
 function remainderOf(pair: QueuedPair): u32 {
-  return pair.valueSize > sizeof<f64>() ? load<u32>(pair.value, sizeof<f64>()) : NO_REMAINDER;
+  return pair.valueSize > sizeof<f64>() ? load<u32>(pair.value, sizeof<f64>()) : NO_BIGINT;
 }
 
-/** A minimum or maximum keeps its remainder in `repeats`, directly after the float, as a block does. */
+/** A value keeps its remainder in `repeats`, directly after the float, as a block does. That of a sum only tells whether it is a bigint. */
 function foldNumber(values: Value, number: f64, remainder: u32): void {
   if (fold == Fold.Sum) {
     addExactly(values, number);
-    if (remainder != NO_REMAINDER) addExactly(values, f64(remainder) - f64(NO_REMAINDER));
-    values.repeats = 1;
+    if (exact(remainder) != NO_REMAINDER) addExactly(values, f64(remainder) - f64(NO_REMAINDER));
+    values.repeats = remainder == NO_BIGINT ? max(values.repeats, NO_BIGINT) : NO_REMAINDER;
   } else if (values.repeats != 0 && number == values.number) {
     // Equal floats can still differ in the sign of a zero.
     values.number = fold == Fold.Min ? min(values.number, number) : max(values.number, number);
-    values.repeats = fold == Fold.Min ? min(values.repeats, remainder) : max(values.repeats, remainder);
+    // A bigint wins over an equal number, whatever their order.
+    if (exact(remainder) == exact(values.repeats)) values.repeats = max(values.repeats, remainder);
+    else if (exact(remainder) < exact(values.repeats) == (fold == Fold.Min)) values.repeats = remainder;
   } else if (values.repeats == 0 || (fold == Fold.Min ? number < values.number : number > values.number)) {
     values.number = number;
     values.repeats = remainder;
   }
 }
 
+/** Returns a remainder in the form in which those of numbers and bigints can be compared. */
+function exact(remainder: u32): u32 {
+  return remainder == NO_BIGINT ? NO_REMAINDER : remainder;
+}
+
 /** Returns the size of a folded number in a block. */
 export function numberSize(value: Value): usize {
-  return fold == Fold.Sum || value.repeats == NO_REMAINDER ? sizeof<f64>() : sizeof<f64>() + sizeof<u32>();
+  return value.repeats > NO_BIGINT ? sizeof<f64>() + sizeof<u32>() : sizeof<f64>();
 }
 
 /**

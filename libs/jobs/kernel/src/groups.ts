@@ -11,6 +11,8 @@ export class Groups {
   /** Numbers of keys and pairs that the cursor has read so far. With `sum`, `min` and `max`, each key counts as one pair. */
   keys = 0;
   pairs = 0;
+  /** True if the last result of `number` is a sum that includes a bigint, or a minimum or maximum that was one. */
+  cameFromBigint = false;
   /** Error from reading a block. Every later read throws the error again, so a reduce function cannot hide it with `catch`. */
   failure: Error | undefined;
 
@@ -87,12 +89,17 @@ export class Groups {
     }
     const terms: number[] = [];
     const sign = fold === 'min' ? -1 : 1;
+    this.cameFromBigint = false;
     while (this.nextValue()) {
       const { block, valueStart } = this;
       const number = block.readDoubleLE(valueStart);
-      const remainder = this.at - valueStart > 8 ? block.readUInt32LE(valueStart + 8) - NO_REMAINDER : 0;
-      if (fold === 'sum' || terms.length === 0) terms.push(number, remainder);
-      else if (sign * (number - terms[0]! || remainder - terms[1]!) > 0) terms.splice(0, 2, number, remainder);
+      const isBigint = this.at - valueStart > 8;
+      const remainder = isBigint ? block.readUInt32LE(valueStart + 8) - NO_REMAINDER : 0;
+      const isTerm = fold === 'sum' || terms.length === 0;
+      const gain = isTerm ? 0 : sign * (number - terms[0]! || remainder - terms[1]!);
+      if (isTerm) terms.push(number, remainder);
+      else if (gain > 0) terms.splice(0, 2, number, remainder);
+      if (gain >= 0) this.cameFromBigint = isBigint || (gain === 0 && this.cameFromBigint);
     }
     // The number of terms depends on rounding errors and spills.
     this.pairs = pairs + 1;

@@ -1,5 +1,5 @@
 import type { Params } from '../api/context';
-import type { CombineWith, ReducerName, ReduceWith } from '../api/job';
+import type { CombineWith, ReducerName, ReduceWith, Value } from '../api/job';
 import type { Results } from '../output/results';
 import { reduceKeys } from '../programs/reduce-keys';
 import type { Combiner } from '../shuffle/collector';
@@ -28,7 +28,7 @@ export interface ReduceRun {
 /** Runs a reducer on every key. */
 export function reduceAll(reduce: ReducerName | Reduce, context: ReduceRun): Promise<void> {
   const { sorter, results, attempt } = context;
-  const run = typeof reduce === 'string' ? named(reduce, results) : guarded(reduce, valueCodec(attempt.settings));
+  const run = typeof reduce === 'string' ? named(reduce, context) : guarded(reduce, valueCodec(attempt.settings));
   const reduceInto = async (receiver: PairReceiver): Promise<void> => {
     const stage = new Stage(attempt, resultOutbox(results, receiver));
     const groups = sorter.groups();
@@ -44,8 +44,14 @@ export function reduceAll(reduce: ReducerName | Reduce, context: ReduceRun): Pro
 
 type GroupFunction = (group: KeyGroup, call: Call) => unknown;
 
-function named(reduce: ReducerName, { table, collection }: Results): GroupFunction {
-  const resultOf = ({ groups }: KeyGroup) => (reduce === 'distinct' ? [...groups.texts()] : groups.number());
+function named(reduce: ReducerName, { results: { table, collection }, attempt }: ReduceRun): GroupFunction {
+  // Only a record tells a bigint from a number. In format 1, a worker of 0.5.0 may have dropped the type of some values.
+  const keepsBigints = collection !== undefined && attempt.settings.valueFormat !== undefined;
+  const resultOf = ({ groups }: KeyGroup): Value => {
+    if (reduce === 'distinct') return [...groups.texts()];
+    const result = groups.number();
+    return keepsBigints && groups.cameFromBigint && Number.isSafeInteger(result) ? BigInt(result) : result;
+  };
   if (table === undefined && collection === undefined) return (group, call) => call.emit(group.key, resultOf(group));
   const [key = 'key', value = 'value'] = collection?.fields ?? table?.columns?.map(({ name }) => name) ?? [];
   const run: GroupFunction = (group, call) =>

@@ -120,6 +120,27 @@ describe('a result', () => {
     expect((await run({ ...places, map, reduce: passOn }, [record])).records).toEqual([record]);
   });
 
+  it.each<['sum' | 'min' | 'max', (number | bigint)[], number | bigint]>([
+    ['sum', [3n, 4n], 7n],
+    ['sum', [3n, 4], 7n],
+    ['sum', [2n ** 70n + 1n, -(2n ** 70n)], 1n],
+    ['sum', [3, 4], 7],
+    ['sum', [3n, 0.5], 3.5],
+    ['min', [4, 3n, 3], 3n],
+    ['min', [4n, 3], 3],
+    ['min', [2 ** 60, 2n ** 60n - 1n, 2n ** 60n + 1n], 2n ** 60n - 1n],
+    ['max', [3, 4n], 4n],
+    ['max', [3n, 4], 4],
+    ['max', [2 ** 60, 2n ** 60n - 1n], 2n ** 60n],
+  ])('of %s in a collection has the type of its values (%#)', async (reduce, values, value) => {
+    const map = ({ data, emit }: JobRecord): void => emit('k', (data as { n: Value }).n);
+    const job = { input: { collection: 'in' }, output: { collection: 'out' }, map, reduce };
+    for (const order of [values, values.toReversed()]) {
+      const records = order.map((n) => ({ n }));
+      expect((await run(job, records)).records).toEqual([{ key: 'k', value }]);
+    }
+  });
+
   it.each<[string, unknown, JobDefinition['output'] & {}]>([
     ["in the field 'at', not Invalid Date", { at: new Date(NaN) }, file],
     ["in the field '0', not undefined", [undefined], file],
