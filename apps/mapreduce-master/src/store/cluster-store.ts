@@ -44,12 +44,8 @@ export function clusterStore(client: StoreClient, connect: (token: string) => St
     split: (rows, splitBytesFor) => survey(rows, (input) => input.splits(splitBytesFor)),
     sample: (rows) => survey(rows, (input) => input.sample()),
     async openOutput(id, accepted, confirm) {
-      const {
-        token,
-        output,
-        parent,
-        settings: { outputCollection },
-      } = accepted;
+      const { token, output, parent } = accepted;
+      const { outputCollection } = accepted.settings;
       const isNew = output.kind === 'store' && hasNewOutput(accepted);
       // A pipeline has checked all its outputs at its start, and several of its stages may write one of them.
       const emptyPrefix = isNew && parent === undefined ? bytesOf(output.prefix) : undefined;
@@ -58,9 +54,8 @@ export function clusterStore(client: StoreClient, connect: (token: string) => St
         await openOutput(job, id, confirm, { mode: isNew ? 'new' : 'merged', emptyPrefix });
       });
     },
-    async checkResults(id, accepted) {
-      if (!hasNewOutput(accepted)) await asJob(accepted.token, (job) => refuseRepeatedKeys(job, id));
-    },
+    // Even a new output has lists, if a master of 0.5.0 has opened it.
+    checkResults: (id, { token }) => asJob(token, (job) => refuseRepeatedKeys(job, id)),
     closeOutput: (id, { token }) => asJob(token, (job) => closeOutput(job, id)),
   };
 }

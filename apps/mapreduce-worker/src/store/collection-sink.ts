@@ -194,12 +194,9 @@ export class CollectionSink implements StoreSink {
   private async put(transaction: BufferedTransaction, drafts: readonly Draft[]): Promise<Buffer[] | undefined> {
     const { layout, reader } = this.collection;
     const rows = new TransactionRows(this.collection, transaction);
+    const names = (): string[] => drafts.map(({ place }) => this.nameOf(place));
     if (this.fence.isOutputNew) await this.refuseTakenKeys(rows, drafts);
-    else
-      this.fence.listKeys(
-        transaction,
-        drafts.map(({ place }) => this.nameOf(place)),
-      );
+    else this.fence.listKeys(transaction, names());
     const byPlace = new Map(drafts.map((draft) => [draft.place, draft]));
     const keys = (): Buffer[] => Array.from(byPlace.keys(), (place) => layout.keyAt(place));
     const changed = (await this.rewrite?.changedAmong(keys(), transaction.readTs))?.map((key) => layout.placeOf(key));

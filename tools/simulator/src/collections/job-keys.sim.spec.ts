@@ -145,6 +145,17 @@ describe.each(['prefix', 'collection'] as const)('a job that writes a %s', (plac
 });
 
 it(
+  'the check finds a repeat in a new output that a master of 0.5.0 has opened',
+  onCluster(async ({ synod }) => {
+    await (await aJob(synod, 'prefix', 'merge')).open();
+    const job = await aJob(synod, 'prefix', 'new');
+    await write(await job.attempt('m00000.1.1'), ['a']);
+    await write(await job.attempt('m00001.1.2'), ['a']);
+    await expect(job.check()).rejects.toMatchObject(REPEATED);
+  }),
+);
+
+it(
   'the check finds a repeat among more keys than it holds at a time',
   onCluster(async ({ synod }) => {
     const job = await aJob(synod, 'prefix', 'merge');

@@ -1,8 +1,10 @@
+import { getHeapStatistics, setFlagsFromString } from 'node:v8';
+import { runInNewContext } from 'node:vm';
 import { defineJob } from '../api/define-job';
 import type { JobOutput } from '../api/job';
 import { definePipeline } from '../api/pipeline';
 import { runLocal } from '../local/run-local';
-import { decodeKeyList, encodeKeyLists, keyListPrefix, keyName } from './result-keys';
+import { decodeKeyList, encodeKeyLists, keyListPrefix, keyName, OUTPUT_MODES } from './result-keys';
 
 const linesOf = (names: string[]): string[] =>
   [...encodeKeyLists(names).values()].flatMap((list) => decodeKeyList(Buffer.from(list)));
@@ -16,11 +18,27 @@ it('lists of keys have the frozen format 1', () => {
   ]);
 });
 
+it('the row of a job has the frozen values of `FORMATS.guardedOutputs` 1', () => {
+  expect(OUTPUT_MODES).toEqual({ new: 'new', merged: 'open' });
+});
+
 it('different keys have different lines of a bounded size', () => {
   const keys = ['hex:ff', '"a"', 'a', '', `${'城'.repeat(300)}1`, `${'城'.repeat(300)}2`].map((it) => Buffer.from(it));
   const lines = linesOf([...keys, Buffer.from([0xff])].map(keyName));
   expect(new Set(lines).size).toBe(7);
   expect(Math.max(...lines.map((line) => Buffer.byteLength(line)))).toBeLessThan(70);
+});
+
+it('a name does not keep its list in memory', () => {
+  setFlagsFromString('--expose-gc');
+  const liveBytes = (): number => {
+    runInNewContext('gc()');
+    return getHeapStatistics().used_heap_size;
+  };
+  const list = Buffer.from(`${'k'.repeat(63)}\n`.repeat(4_096));
+  const before = liveBytes();
+  const held = Array.from({ length: 64 }, () => decodeKeyList(list)[0]);
+  expect(liveBytes() - before).toBeLessThan((held.length * list.length) / 4);
 });
 
 describe('runLocal', () => {

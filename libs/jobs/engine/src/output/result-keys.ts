@@ -19,6 +19,7 @@ const NAME_BYTES_MAX = 64;
 const KEPT_BYTES = 40;
 /** Length of the digest of a shortened name, in base64. It has 132 bits. */
 const DIGEST_LENGTH = 22;
+const NEWLINE = 0x0a;
 
 /** Returns the name of a key for messages and lists. Different keys have different names. */
 export function keyName(key: Buffer): string {
@@ -55,8 +56,12 @@ export function encodeKeyLists(names: Iterable<string>): Map<number, string> {
   return lists;
 }
 
+/** Returns the names of a list. Decodes each by itself, because a slice of a string would keep the whole list in memory. */
 export function decodeKeyList(list: Buffer): string[] {
-  return list.toString().split('\n').slice(0, -1);
+  const names: string[] = [];
+  for (let start = 0, end; (end = list.indexOf(NEWLINE, start)) >= 0; start = end + 1)
+    names.push(list.toString('utf8', start, end));
+  return names;
 }
 
 function shortened(name: string): string {
