@@ -79,6 +79,16 @@ it('a new output stays reserved after a failover, until its job ends', async () 
   await submit('out/');
 });
 
+it('a master tells a new output from a merged one in a journal of `FORMATS.guardedOutputs` 1', async () => {
+  await master.kill();
+  await bench.loadJournal('guarded-outputs-1.jsonl');
+  master = await bench.addMaster('master2');
+  while (master.epoch === undefined) await bench.time.advance(SECOND_US);
+  expect(['wordcount-5ee4130bbf', 'wordcount-8477c792d0'].map(isNew)).toEqual([true, false]);
+  await expect(submit('new/', { merge: true })).rejects.toMatchObject(TAKEN);
+  await submit('merged/', { merge: true });
+});
+
 it('jobs that merge share a prefix, and a short prefix holds no other namespace', async () => {
   await submit('', { merge: true });
   await submit('out/', { merge: true });

@@ -76,6 +76,10 @@ export const FORMATS = {
   jobOutput: 1,
   /** Checkpoint in the fence row of a job's task. 2: lies inside a call of user code. Any other keeps format 1, and carries no number. */
   taskCheckpoint: 2,
+  /** Text of a job's parameter. 2: begins with `tagged:`, and needs store version 8. Any other keeps format 1, and carries no number. */
+  jobParams: 2,
+  /** Fields `guardsOutputs` and `output.merge` of a job in the journal, and the value `new` of its row. Release 0.5.0 ignores them. */
+  guardedOutputs: 1,
   /** Rows in which the tasks of a job list the keys of their results. The names of the rows carry the number. */
   resultKeys: 1,
   /** Settings of the stages of a pipeline, and the rows that pass from one stage to the next. */

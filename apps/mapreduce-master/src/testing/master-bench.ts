@@ -1,4 +1,4 @@
-import { mkdirSync, mkdtempSync, readdirSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readdirSync, writeFileSync, readFileSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
@@ -89,6 +89,21 @@ export class MasterBench {
     return (await this.coordination.range(prefix, rangeEnd)).entries.map(({ key }) =>
       key.subarray(prefix.length).toString(),
     );
+  }
+
+  /** Writes the entries of a frozen journal into the coordination service. */
+  async loadJournal(name: string): Promise<void> {
+    const sample = readFileSync(path.join(__dirname, '../../testdata', name), 'utf8');
+    const success = sample
+      .replaceAll('/origin', this.folder)
+      .trim()
+      .split('\n')
+      .map((line) => {
+        const [key, value] = JSON.parse(line) as [string, string];
+        const stored = Buffer.concat([jobKeys.journal, Buffer.from(key)]);
+        return { kind: 'put', key: stored, value: Buffer.from(`=${value}`) } as const;
+      });
+    await this.coordination.transaction({ compare: [], success, failure: [] });
   }
 
   async addMaster(name: string): Promise<BenchMaster> {

@@ -1,7 +1,5 @@
-import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
-import path from 'node:path';
+import { mkdirSync, writeFileSync } from 'node:fs';
 import type { mapreduceV1 } from '@synod/messages';
-import { jobKeys } from '@synod/metadata';
 import { MasterBench } from '../../testing/master-bench';
 import { joinStages, submitPipeline } from '../../testing/pipeline-specs';
 import { pipelineEntriesIn } from './pipeline-journal';
@@ -12,23 +10,8 @@ let bench: MasterBench;
 beforeEach(() => void (bench = new MasterBench()));
 afterEach(() => bench.close());
 
-/** Writes the entries of a frozen journal into the coordination service. */
-async function load(name: string): Promise<void> {
-  const sample = readFileSync(path.join(__dirname, '../../../testdata', name), 'utf8');
-  const success = sample
-    .replaceAll('/origin', bench.folder)
-    .trim()
-    .split('\n')
-    .map((line) => {
-      const [key, value] = JSON.parse(line) as [string, string];
-      const stored = Buffer.concat([jobKeys.journal, Buffer.from(key)]);
-      return { kind: 'put', key: stored, value: Buffer.from(`=${value}`) } as const;
-    });
-  await bench.coordination.transaction({ compare: [], success, failure: [] });
-}
-
 it('a master continues the pipelines of a journal in format 1', async () => {
-  await load('pipeline-journal-1.jsonl');
+  await bench.loadJournal('pipeline-journal-1.jsonl');
   for (const folder of [`${RUNNING}-1dfe8ad459dd`, `${CANCELLED}-0f4c3bcd1517`]) {
     mkdirSync(bench.at(`scratch/${folder}/1`), { recursive: true });
     writeFileSync(bench.at(`scratch/${folder}/1/part-00000`), 'row\n');
@@ -47,7 +30,7 @@ it('a master continues the pipelines of a journal in format 1', async () => {
 
 it('a master continues the job of a stage that release 0.5.0 has begun, and knows the request of its pipeline', async () => {
   const id = 'report-9a327102c6';
-  await load('pipeline-journal-1-running-stage.jsonl');
+  await bench.loadJournal('pipeline-journal-1-running-stage.jsonl');
   for (const stage of [1, 2]) {
     mkdirSync(bench.at(`scratch/${id}-9b3c11e4f285/${stage}`), { recursive: true });
     writeFileSync(bench.at(`scratch/${id}-9b3c11e4f285/${stage}/part-00000`), 'row\n');

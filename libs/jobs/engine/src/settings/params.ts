@@ -15,7 +15,7 @@ export type Declarations = Readonly<Record<string, unknown>>;
 
 const DECIMAL = /^[+-]?(\d+\.?\d*|\.\d+)(e[+-]?\d+)?$/i;
 const INTEGER = /^[+-]?\d+$/;
-/** Start of an object or an array in the JSON of records. Release 0.5.0 refuses such a text, where it would take a tag for a field. */
+/** Start of a text in `FORMATS.jobParams` 2; the JSON of records follows. Release 0.5.0 refuses it, and so takes no tag for a field. */
 const TAGGED = 'tagged:';
 const TAG = /"\$(?:date|bigint|bytes|buffer)"\s*:/;
 

@@ -2,8 +2,10 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { defineJob } from '../api/define-job';
+import { StrayWork } from '../attempt/stray-work';
 import { SIDE_FILES_BYTES_MAX, sideFilesIn, withSideFiles } from './packed-files';
 import { runLocal } from '../local/run-local';
+import { paramTexts, paramValues } from '../settings/params';
 
 const folder = mkdtempSync(path.join(tmpdir(), 'synod-context-'));
 afterAll(() => rmSync(folder, { recursive: true }));
@@ -124,6 +126,14 @@ describe('a side file', () => {
   });
 });
 
+it('reading a side file leaves no async hook enabled', async () => {
+  const spies = (['enter', 'close'] as const).map((name) => jest.spyOn(StrayWork.prototype, name));
+  await runLocal(defineJob({ sideFiles: { words: saved('hook.txt', 'a\n') }, map() {} }), ['a']);
+  const [entered, closed] = spies.map(({ mock }) => new Set(mock.contexts).size);
+  for (const spy of spies) spy.mockRestore();
+  expect([entered, closed]).toEqual([2, 2]);
+});
+
 describe('a parameter that is an object', () => {
   const received = async (range: object | string): Promise<unknown> => {
     let seen: unknown;
@@ -141,6 +151,14 @@ describe('a parameter that is an object', () => {
       expect(await received(range)).toEqual(range);
     },
   );
+
+  // The journal keeps this text. Never change the sample.
+  it('has the frozen form of `FORMATS.jobParams` 2', () => {
+    const range = { from: new Date(0), n: [7n], b: Uint8Array.of(1) };
+    const text = 'tagged:{"from":{"$date":"1970-01-01T00:00:00.000Z"},"n":[{"$bigint":"7"}],"b":{"$bytes":"AQ=="}}';
+    expect(paramValues({ range: {} }, { range: text })).toEqual({ range });
+    expect(paramTexts({ range: {} }, { range })).toEqual({ range: text });
+  });
 
   it('has the tags of records as text', async () => {
     expect(await received('{"from":{"$date":"1970-01-01T00:00:00Z"}}')).toEqual({ from: new Date(0) });
