@@ -59,10 +59,12 @@ export {
   type Condition,
   conditionText,
   conjunction,
+  disjunction,
   EVERYTHING,
   isUnclear,
   matches,
   testsOf,
+  withTests,
 } from './conditions/condition';
 export {
   CONDITION_MAX,

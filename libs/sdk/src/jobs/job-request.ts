@@ -8,7 +8,7 @@ import {
 } from '@synod/engine';
 import { SynodError } from '@synod/runtime';
 import { invalid } from '../arguments';
-import { placesAt, valuesAt } from './job-time';
+import { conditionAt, placesAt, valuesAt } from './job-time';
 
 export const BUILT_INS = {
   wordcount: 'BUILT_IN_PROGRAM_WORDCOUNT',
@@ -76,7 +76,9 @@ export function withTime(request: JobRequest): JobRequest {
     program: typeof program === 'string' ? program : { ...program, ...placesAt(time, placesIn(program)) },
     ...placesAt(time, placesIn(request)),
     ...(params && { params: valuesAt(time, params) }),
-    ...(conditions && { conditions: valuesAt(time, conditions) }),
+    ...(conditions && {
+      conditions: Object.fromEntries(Object.entries(conditions).map(([name, json]) => [name, conditionAt(time, json)])),
+    }),
   };
 }
 

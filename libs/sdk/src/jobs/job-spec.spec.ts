@@ -1,6 +1,7 @@
 import path from 'node:path';
 import { parseSettings } from '@synod/engine';
 import { collectionPrefix, Namespace } from '@synod/messages';
+import { matches, parseCondition } from '@synod/records';
 import { aPipeline } from '../testing/made-up-jobs';
 import { checkTimeIsUsed, type JobRequest } from './job-request';
 import { jobSpec } from './job-spec';
@@ -67,15 +68,28 @@ describe('{time} in a job', () => {
   const params = { run: 'at {time}', range: { ends: ['{time}'] } };
 
   it('is short in places, and can be parsed in values', () => {
-    const spec = jobSpec({ program, params, time, conditions: { '': '{"at":"{time}"}' } });
+    const spec = jobSpec({ program, params, time, conditions: { '': '{"at":"at {time}"}' } });
     expect(spec).toMatchObject({
       files: { glob: path.resolve('in/20270131T030000Z') },
       output: path.resolve('out/20270131T030000Z'),
     });
     expect(JSON.parse(spec.settings!)).toEqual({
       params: { run: 'at 2027-01-31T03:00:00.000Z', range: '{"ends":["2027-01-31T03:00:00.000Z"]}' },
-      condition: '{"at":"2027-01-31T03:00:00.000Z"}',
+      condition: '{"at":"at 2027-01-31T03:00:00.000Z"}',
     });
+  });
+
+  it.each([
+    ['"{time}"', [1]],
+    ['{"$lt":"{time}"}', [0]],
+    ['{"$not":{"$lt":"{time}"}}', [1, 2]],
+    ['{"$oneOf":["never","{time}"]}', [1]],
+  ])('is compared with texts and with Dates in the condition %s', (test, expected) => {
+    const { settings } = jobSpec({ program, params, time, conditions: { '': `{"at":${test}}` } });
+    const condition = parseCondition(parseSettings(settings!).condition!);
+    const dates = [-1, 0, 1].map((ms) => new Date(time.getTime() + ms));
+    for (const values of [dates, dates.map((date) => date.toISOString())])
+      expect([0, 1, 2].filter((at) => matches(condition, { at: values[at] }))).toEqual(expected);
     expect(jobSpec({ program, params, time, input: ['store:{time}/'], output: 'store:to/{time}/' })).toMatchObject({
       store: { prefix: Buffer.from('20270131T030000Z/') },
       storeOutput: { prefix: Buffer.from('to/20270131T030000Z/') },

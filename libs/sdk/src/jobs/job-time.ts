@@ -1,16 +1,35 @@
 // Replaces `{time}` with the due time of a schedule, or with the time that the submitter has chosen.
-import { isPlain } from '@synod/records';
+import { type Condition, conditionText, disjunction, isPlain, parseCondition, withTests } from '@synod/records';
 
 const MARK = '{time}';
+/** JSON of a value that is only the mark. */
+const WHOLE = JSON.stringify(MARK);
 
 /** Fills paths and prefixes with a form that any file system takes, such as `20270101T030000Z`. */
 export function placesAt<T>(time: Date, places: T): T {
   return filled(places, time.toISOString().replace(/[-:]|\.\d+/g, '')) as T;
 }
 
-/** Fills parameters and conditions with a form that `new Date` parses, such as `2027-01-01T03:00:00.000Z`. */
+/** Fills parameters with a form that `new Date` parses, such as `2027-01-01T03:00:00.000Z`. */
 export function valuesAt<T>(time: Date, values: T): T {
   return filled(values, time.toISOString()) as T;
+}
+
+/** Fills the JSON of a condition. A field may hold a time as text or as a Date, so a comparison with the bare mark matches both. */
+export function conditionAt(time: Date, json: string): string {
+  if (!json.includes(MARK)) return json;
+  const timed = withTests(parseCondition(json), (test) => {
+    const text = conditionText(test);
+    const forms = takesDate(test) ? [text, text.replaceAll(WHOLE, JSON.stringify({ $date: time }))] : [text];
+    return disjunction(forms.map((form) => parseCondition(valuesAt(time, form))));
+  });
+  return conditionText(timed);
+}
+
+/** Reports whether a test compares with the bare mark, and with no bound that is other text. */
+function takesDate(test: Condition): boolean {
+  if (test.kind === 'values') return test.json.includes(WHOLE);
+  return test.kind === 'bounds' && [test.lower, test.upper].every(({ json }) => json?.endsWith(`:${WHOLE}`) ?? true);
 }
 
 /** Returns the value itself if it has no mark. A value that contains itself stays as it is, and the check of parameters refuses it. */

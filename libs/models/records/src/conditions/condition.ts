@@ -250,6 +250,15 @@ export function negation(part: Condition): Condition {
   return part === NOTHING ? EVERYTHING : { kind: 'not', part };
 }
 
+/** Returns a condition in which each test is replaced. */
+export function withTests(condition: Condition, replace: (test: Test | WordsTest) => Condition): Condition {
+  if (condition.kind === 'not') return negation(withTests(condition.part, replace));
+  if (condition.kind === 'some') return elementTest(condition.path, withTests(condition.part, replace));
+  if (!('parts' in condition)) return replace(condition);
+  const parts = condition.parts.map((part) => withTests(part, replace));
+  return condition.kind === 'all' ? conjunction(parts) : disjunction(parts);
+}
+
 /** Returns the conditions that must all hold. */
 export function conjunctsOf(condition: Condition): readonly Condition[] {
   return condition.kind === 'all' ? condition.parts : [condition];
