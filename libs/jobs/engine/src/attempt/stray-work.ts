@@ -9,7 +9,7 @@ import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promi
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 
-/** Time for which a task waits for the work of a synchronous function, and for a promise that cannot emit. */
+/** Time for which a task waits for the work of a synchronous function, and for leftovers that are no proof of a missing `await`. */
 export const STRAY_WAIT_MS = 1_000;
 const POLL_MS = 10;
 /** Number of timers, or of callbacks, at which the ended ones are first removed. */
@@ -103,14 +103,16 @@ export class StrayWork {
       this.pruneCallbacks();
       // A weak reference keeps its target alive until the end of the turn in which it was used.
       await nextTurn();
-      if (ms >= collectMs && this.finiteWork() === undefined && (this.callbacks.size > 0 || this.hasLastingWork())) {
+      if (ms >= collectMs && this.finiteWork() === undefined) {
         collectGarbage();
         this.pruneCallbacks();
         collectMs = ms + Math.min(ms + POLL_MS, STRAY_WAIT_MS);
       }
       check();
       const work = this.finiteWork() ?? this.openEndedWork(patienceMs);
-      if (work === undefined && (ms >= STRAY_WAIT_MS || this.callbacks.size === 0)) return undefined;
+      // A client from top-level code may still call back, or a variable may merely hold the last record.
+      const isQuiet = this.callbacks.size === 0 && !this.mayEmit;
+      if (work === undefined && (isQuiet || ms >= STRAY_WAIT_MS)) return undefined;
       if (work !== undefined && ms >= (patienceMs ?? STRAY_WAIT_MS)) return work;
       await sleep(POLL_MS);
     }
@@ -165,14 +167,15 @@ export class StrayWork {
   /** Returns the work that need not end, if something depends on it. */
   private openEndedWork(patienceMs: number | undefined): string | undefined {
     const isAwaited = this.callbacks.size > 0;
-    const mayEmit = this.weakCallMark.deref() !== undefined;
-    if (!this.hasLastingWork()) return isAwaited && mayEmit ? 'a promise' : undefined;
-    const isNeeded = isAwaited || mayEmit || (patienceMs === undefined && this.hasHandle());
+    const { mayEmit } = this;
+    const hasHandle = this.hasHandle();
+    if (!hasHandle && !this.hasTimer('repeating')) return isAwaited && mayEmit ? 'a promise' : undefined;
+    const isNeeded = isAwaited || mayEmit || (patienceMs === undefined && hasHandle);
     return isNeeded ? 'a connection, a process or an interval' : undefined;
   }
 
-  private hasLastingWork(): boolean {
-    return this.hasTimer('repeating') || this.hasHandle();
+  private get mayEmit(): boolean {
+    return this.weakCallMark.deref() !== undefined;
   }
 
   private hasTimer(kind: 'single' | 'repeating'): boolean {
