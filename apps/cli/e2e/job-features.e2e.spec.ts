@@ -99,6 +99,20 @@ it('a job fails if its map does not await its lookups', async () => {
   });
 });
 
+it('a map may leave an interval and a cancelled timeout, unless the interval can emit', async () => {
+  const run = async (name: string, callback: string) => {
+    const map = `limits: { recordSeconds: 2 }, async map({ value, emit }) {
+      setInterval(${callback}, 3_600_000);
+      clearTimeout(await new Promise((resolve) => new Promise((expire) => resolve(setTimeout(expire, 3_600_000))).then(Date.now)));
+      emit(value, 1);
+    }`;
+    return (await synod.jobs.run(job(name, map), { input: pathOf('one.txt'), output: pathOf(name) })).done();
+  };
+  await run('idle', 'Date.now');
+  expect(linesOf('idle')).toEqual(['EUR\t1']);
+  await expect(run('ticking', '() => emit(value, 2)')).rejects.toThrow('an await is missing');
+});
+
 it('a retry keeps the parameters and the side files of its job', async () => {
   const program = job(
     'retried',
