@@ -8,6 +8,13 @@ import { placeText } from '../job';
 export const READ_LIMIT = { timeoutUs: 30_000_000 } as const;
 /** Number of keys in a page after the first. Further pages are needed only to pass keys that have expired. */
 const PAGE_ROWS = 1_000;
+/** Advice for a job that runs again and again. A merge alone would keep the results for data that is gone. */
+const REPEATED = {
+  prefix:
+    'For a job that runs regularly, put {time} into the prefix. With --merge or merge: true, old keys that get no new result stay',
+  collection:
+    "For a job that runs regularly, make the run's time a key field, and add --merge or merge: true; old records that get no new result stay",
+} as const;
 
 /**
  * Refuses a prefix that has keys, or a collection that has records (invariant `no-output-mixes-two-runs`).
@@ -19,7 +26,7 @@ export async function refuseTakenOutput(client: StoreClient, prefix: Buffer, rea
   const keys = isCollection ? KeyPrefix.STORED : Namespace.ofKey(prefix).keys;
   for (const range of keys.visibleParts(rangeOf({ prefix }))) {
     if (!(await hasLiveKey(client, range, readTs))) continue;
-    const advice = 'delete them, choose another output, or add the results to them with --merge or merge: true';
+    const advice = `to replace an earlier run, delete them first. ${isCollection ? REPEATED.collection : REPEATED.prefix}`;
     const message = `the output ${placeText(prefix)} already has ${isCollection ? 'records' : 'keys'}; ${advice}`;
     throw new SynodError('already-exists', message, { reason: 'output-exists' });
   }

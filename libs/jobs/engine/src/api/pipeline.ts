@@ -22,6 +22,7 @@ type KeyOrTuple = RowKey | readonly [KeyPart, ...KeyPart[]];
 export interface Rows<T> {
   map<U>(convert: (row: T) => U): Rows<U>;
   filter<U extends T>(keeps: (row: T) => row is U): Rows<U>;
+  /** Returns the rows for which the function gives a truthy value. `undefined` is an error: write `Boolean(row.coupon)` for an optional field. */
   filter(keeps: (row: T) => unknown): Rows<T>;
   /** Replaces each row with any number of rows. The function returns an array, or is a generator. */
   flatMap<U>(expand: (row: T) => Iterable<U> & object): Rows<U>;
@@ -177,6 +178,8 @@ export interface PipelineOptions<P = Params> {
   readonly maxSkipped?: number;
   /** Whether the functions always give the same result for the same row. The default is true. */
   readonly deterministic?: boolean;
+  /** Whether a step may lead to no `write`, as when a parameter chooses among several. Such a step does not run. The default is false. */
+  readonly allowUnusedSteps?: boolean;
   readonly limits?: JobLimits;
 }
 

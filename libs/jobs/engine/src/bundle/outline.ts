@@ -2,7 +2,7 @@
 import { Operator, type OperatorName } from '@synod/records';
 import { SynodError } from '@synod/runtime';
 import type { PipelineContext } from '../api/pipeline';
-import { AGGREGATORS } from '../pipeline/plan/builder';
+import { AGGREGATORS, setOrigin } from '../pipeline/plan/builder';
 import { userSource } from '../values/errors';
 import type { BuildCall, Copy, Loaded } from './loader';
 
@@ -28,6 +28,7 @@ export function replayOf(calls: readonly BuildCall[]): (context: PipelineContext
           throw new SynodError('invalid-argument', `${method} cannot follow ${calls[on!]?.method}; ${remedy}`);
         }
         results.push(target[method](...values.map((value) => valueOf(value, results))));
+        setOrigin(results.at(-1), stack);
       } catch (error) {
         const source = userSource(stack);
         throw error instanceof SynodError && source !== undefined

@@ -138,6 +138,8 @@ describe('prepareProgram with a pipeline', () => {
     ["read({ files: 'a' }).filter(async () => true)", 'filter cannot be async'],
     ["read({ files: 'a' }).aggregate(({ sum }) => ({ n: sum('n') }))", 'the argument of sum must be a function'],
     ["read({ files: 'a' }).reduce(String)", 'reduce is not a function'],
+    ["const a = read({ files: 'a' }); a.filter(Boolean); a.write({ folder: 'o' })", 'filter leads to no write'],
+    ["const a = read({ files: 'a' }); a.groupBy(String); a.write({ folder: 'o' })", 'groupBy leads to no write'],
     ["for (;;) read({ files: 'a' })", 'at most 2000 steps'],
   ])('names the line of the mistake in %s', async (body, message) => {
     await expect(preparePipeline(body)).rejects.toThrow(new RegExp(`${message}.*job\\.ts:3:\\d+\\)$`));

@@ -9,6 +9,7 @@ import {
   stepsOf,
 } from '../pipeline/plan/definition';
 import { planStages, type StageDescription } from '../pipeline/plan/planner';
+import { refuseUnusedSteps } from '../pipeline/plan/unused-steps';
 import { paramTexts, paramValues } from '../settings/params';
 import { describeJob, type JobDescription } from '../settings/definition';
 import { bundleProgram } from './bundle';
@@ -81,6 +82,7 @@ async function describePipeline(
   aTime(time, 'time');
   const { calls } = await loadInThread(bundle, timeoutMs, { params: paramValues(params, texts), time });
   const steps = stepsOf({ ...pipeline, build: replayOf(calls) }, texts, time.getTime());
+  refuseUnusedSteps(steps, pipeline);
   const timeZone = process.env['TZ'] ?? Intl.DateTimeFormat().resolvedOptions().timeZone;
   return {
     settings: pipelineSettings(pipeline),

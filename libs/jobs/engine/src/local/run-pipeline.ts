@@ -10,6 +10,7 @@ import type { StorePort } from '../attempt/store-port';
 import { ALL_ROWS, type Documents, lookupsIn, pagesOf, writeFiles } from '../input/local-input';
 import { aTime, checkedPipeline, sharedSettings, stepsOf } from '../pipeline/plan/definition';
 import { planStages, type StageDescription } from '../pipeline/plan/planner';
+import { refuseUnusedSteps } from '../pipeline/plan/unused-steps';
 import type { ReadStep, Step, WriteStep } from '../pipeline/plan/steps';
 import { decodeRow, encodeRow } from '../pipeline/rows/row-json';
 import { stageProgram } from '../pipeline/stage/stage-program';
@@ -64,6 +65,7 @@ export async function runPipeline(
   const pipeline = checkedPipeline(exported);
   const timeMs = options.time?.getTime() ?? Date.now();
   const steps = stepsOf(pipeline, paramTexts(pipeline.params ?? {}, options.params ?? {}), timeMs);
+  refuseUnusedSteps(steps, pipeline);
   const stages = planStages(steps, sharedSettings(pipeline), timeMs);
   if (records !== undefined) {
     const names = steps.flatMap((step) => (step.kind === 'read' ? [step.name] : []));

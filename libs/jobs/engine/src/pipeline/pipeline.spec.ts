@@ -195,6 +195,12 @@ it.each<[string, unknown, (rows: Rows<Box>) => Rows<unknown>]>([
   ['count for the field rows counts false', false, (rows) => rows.aggregate(({ count }) => ({ rows: count(valueOf) }))],
   ['in map, the function returned undefined', undefined, (rows) => rows.map(valueOf)],
   ["in flatMap, the function returned 'ab'", 'ab', (rows) => rows.flatMap(valueOf)],
+  ['in filter, the function returned undefined', undefined, (rows) => rows.filter(valueOf)],
+  [
+    'a stream without an index',
+    1,
+    (rows) => rows.groupBy(valueOf).sorted(valueOf, (all) => [{ first: (all as Box[])[0] }]),
+  ],
   ['in filter, the function returned a promise', 1, (rows) => rows.filter(() => Promise.resolve(false))],
   ['in distinct, the field "set" is of type Set', 1, (rows) => rows.map(() => ({ set: new Set() })).distinct()],
   [

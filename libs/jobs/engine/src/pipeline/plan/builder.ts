@@ -12,7 +12,7 @@ import type { AggregateField, AggregateStep, RowFunction, SortedStep, Step } fro
 export const STEPS_MAX = 2_000;
 
 /** Step without the fields that `Graph.add` fills in. */
-type NewStep = { [S in Step as S['kind']]: Omit<S, 'id' | 'from' | 'origin'> }[Step['kind']];
+type NewStep = { [S in Step as S['kind']]: Omit<S, 'id' | 'from' | 'origin' | 'unusedGroups'> }[Step['kind']];
 /** Methods of a public interface, without their types. The arguments come from users, and may be anything. */
 type Methods<T> = Record<keyof T, unknown>;
 
@@ -38,7 +38,8 @@ export class Graph {
   add(parts: NewStep, from: readonly StepRows[]): StepRows {
     if (!this.isOpen) refuse(`${parts.kind} was called inside a function that gets rows; use a join instead`);
     if (this.steps.length === STEPS_MAX) refuse(`a pipeline may have at most ${STEPS_MAX} steps; end the loop sooner`);
-    const step = { ...parts, id: this.steps.length, from: from.map((rows) => rows.step), origin: new Error() };
+    const links = { from: from.map((rows) => rows.step), unusedGroups: new Set<Error>() };
+    const step = { ...parts, ...links, id: this.steps.length, origin: new Error() };
     this.steps.push(step);
     return new StepRows(this, step);
   }
@@ -125,27 +126,42 @@ class StepRows implements Methods<Rows<unknown>> {
 }
 
 class StepGroups implements Methods<Groups<unknown, unknown>> {
+  readonly origin = new Error();
+
   constructor(
     private readonly rows: StepRows,
     private readonly key: RowFunction,
-  ) {}
+  ) {
+    rows.step.unusedGroups.add(this.origin);
+  }
 
   aggregate(choose: unknown): StepRows {
     const fields = fieldsOf(choose);
     if (fields.some(([name]) => name === 'key'))
       refuse("the field key of aggregate holds the group's key; choose another name");
-    return this.rows.graph.add({ kind: 'aggregate', key: this.key, fields }, [this.rows]);
+    return this.add({ kind: 'aggregate', key: this.key, fields });
   }
 
   top(count: unknown, by: unknown): StepRows {
-    return this.rows.graph.add({ kind: 'top', key: this.key, ...ranking(count, by) }, [this.rows]);
+    return this.add({ kind: 'top', key: this.key, ...ranking(count, by) });
   }
 
   sorted(by: unknown, process: unknown): StepRows {
     const order = functionIn(by, 'the order of sorted');
     const run: SortedStep['process'] = producerIn(process, 'the second argument of sorted');
-    return this.rows.graph.add({ kind: 'sorted', key: this.key, by: order, process: run }, [this.rows]);
+    return this.add({ kind: 'sorted', key: this.key, by: order, process: run });
   }
+
+  private add(parts: NewStep): StepRows {
+    this.rows.step.unusedGroups.delete(this.origin);
+    return this.rows.graph.add(parts, [this.rows]);
+  }
+}
+
+/** Gives rows or groups the stack of the user's call. Needed if that call was made in another thread, and only repeated here. */
+export function setOrigin(result: unknown, stack: string): void {
+  if (result instanceof StepRows) result.step.origin.stack = stack;
+  else if (result instanceof StepGroups) result.origin.stack = stack;
 }
 
 /** Names of the methods of rows and of groups. */

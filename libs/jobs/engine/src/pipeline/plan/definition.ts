@@ -16,6 +16,7 @@ const aPipeline = fields({
   onError: oneOf('fail', 'skip'),
   maxSkipped: SETTING_RULES.skippedMax,
   deterministic: aBoolean,
+  allowUnusedSteps: aBoolean,
   limits: SETTING_RULES.limits,
 });
 

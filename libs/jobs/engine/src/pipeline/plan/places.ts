@@ -11,7 +11,7 @@ import { tableOf } from '../../settings/table';
 import { COLUMN_TYPE_NAMES } from '../rows/typed-columns';
 import type { ReadStep, Step, WriteStep } from './steps';
 
-type Parts<S extends Step> = Omit<S, 'id' | 'from' | 'origin'>;
+type Parts<S extends Step> = Omit<S, 'id' | 'from' | 'origin' | 'unusedGroups'>;
 
 const aColumnType = oneOf(...COLUMN_TYPE_NAMES.flatMap((name) => [name, `${name}?`]));
 

@@ -10,7 +10,16 @@ import type { JobDescription } from '../../settings/definition';
 import type { JobSettings } from '../../settings/settings';
 import type { Feed, StepId } from '../../settings/stages';
 import { checkPlaces } from './places';
-import { graphHash, isRowStep, isShuffle, type ReadStep, type ShuffleStep, type Step, type WriteStep } from './steps';
+import {
+  graphHash,
+  isRowStep,
+  isShuffle,
+  type ReadStep,
+  type ShuffleStep,
+  type Step,
+  usesOf,
+  type WriteStep,
+} from './steps';
 
 export const STAGES_MAX = 100;
 /** Maximum number of inputs of a job, and so of a stage. */
@@ -65,7 +74,7 @@ class Planner {
   readonly stages: StageDescription[] = [];
   private readonly graph: string;
   /** Number of uses of each step that leads to an output. */
-  private readonly uses = new Map<Step, number>();
+  private readonly uses: ReadonlyMap<Step, number>;
   /** Name of the stage that writes a step's rows as scratch data. */
   private readonly scratch = new Map<Step, string>();
 
@@ -75,10 +84,7 @@ class Planner {
     private readonly timeMs: number,
   ) {
     this.graph = graphHash(steps);
-    for (const step of steps.toReversed()) {
-      if (step.kind !== 'write' && !this.uses.has(step)) continue;
-      for (const from of step.from) this.uses.set(from, (this.uses.get(from) ?? 0) + 1);
-    }
+    this.uses = usesOf(steps);
   }
 
   output(write: WriteStep): void {

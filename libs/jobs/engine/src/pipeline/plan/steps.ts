@@ -16,6 +16,8 @@ interface StepOf<Kind> {
   readonly from: readonly Step[];
   /** Error whose stack leads to the call that added the step. */
   readonly origin: Error;
+  /** Origins of the calls of `groupBy` on this step's rows that no step has followed. */
+  readonly unusedGroups: Set<Error>;
 }
 
 export interface ReadStep extends StepOf<'read'> {
@@ -86,6 +88,16 @@ export function isRowStep(step: Step): step is RowStep {
 
 export function isShuffle(step: Step): step is ShuffleStep {
   return !isRowStep(step) && step.kind !== 'read' && step.kind !== 'union' && step.kind !== 'write';
+}
+
+/** Returns the number of uses of each step that leads to an output. */
+export function usesOf(steps: readonly Step[]): ReadonlyMap<Step, number> {
+  const uses = new Map<Step, number>();
+  for (const step of steps.toReversed()) {
+    if (step.kind !== 'write' && !uses.has(step)) continue;
+    for (const from of step.from) uses.set(from, (uses.get(from) ?? 0) + 1);
+  }
+  return uses;
 }
 
 /**

@@ -25,6 +25,11 @@ function takeOf(step: RowStep, next: Take): Take {
         const keeps = run(row);
         if (keeps instanceof Promise) throw promiseError(step, keeps);
         if (keeps) next(row);
+        else if (keeps === undefined)
+          throw stepError(
+            step,
+            'the function returned undefined; return true or false, and write Boolean(row.field) for a field that may be missing',
+          );
       };
     case 'flatMap':
       return (row) => takeAll(step, run(row), next);

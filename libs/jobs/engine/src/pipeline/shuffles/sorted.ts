@@ -37,6 +37,10 @@ class GroupRows implements Iterable<unknown> {
     throw stepError(this.step, 'the rows of a group are a stream without a length; copy them with [...rows]');
   }
 
+  get 0(): never {
+    throw stepError(this.step, 'the rows of a group are a stream without an index; write const [first] = rows');
+  }
+
   [Symbol.iterator](): Iterator<unknown> {
     if (this.state !== 'unread') throw this.misuse();
     this.state = 'reading';
