@@ -171,7 +171,7 @@ describe.each(SAMPLES)('the data of release $release', (sample) => {
       it(`the bulk change ${id} ends with each record changed once`, async () => {
         const collection = await synod.collection('stock');
         const total = stock?.records.length;
-        expect(await repeatBulkChange(collection, id)).toEqual({ visited: total, changed: total });
+        expect(await repeatBulkChange(collection, id)).toMatchObject({ visited: total, changed: total });
         const added = (await collection.find({}).toArray()).map((record) => Number(record[id]) - Number(record['id']));
         expect(added).toEqual(stock?.records.map(() => 100));
         expect(await collection.check()).toMatchObject({ problems: [] });

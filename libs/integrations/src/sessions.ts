@@ -78,7 +78,8 @@ export class Sessions {
   private expiryOf({ cookie }: Session): { readonly ttlMs: number } | { readonly expiresAt: Date } {
     if (!cookie?.expires) return { ttlMs: Math.min(Math.ceil(this.ttlMs), TTL_MS_MAX) };
     // Applications end a cookie with the year 1970, and keep it with the year 9999. The store accepts neither.
-    const endMs = Math.max(1, Math.min(new Date(cookie.expires).getTime(), Date.now() + TTL_MS_MAX));
+    const end = new Date(cookie.expires);
+    const endMs = end.getUTCFullYear() <= 1970 ? 1 : Math.min(end.getTime(), Date.now() + TTL_MS_MAX);
     return { expiresAt: new Date(endMs) };
   }
 }

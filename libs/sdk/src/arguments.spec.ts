@@ -50,6 +50,8 @@ const MISTAKES: [named: string, call: (synod: Synod) => Promise<unknown>][] = [
   ['has no field timeoutMs', ({ kv }) => kv.renew('k', any({ expiresAt: new Date(), timeoutMs: 5 }))],
   ['expiresAt is 5', ({ kv }) => kv.put('k', 'v', { expiresAt: any(5) })],
   ['expiresAt is after the year', ({ kv }) => kv.put('k', 'v', { expiresAt: new Date('9999-12-31') })],
+  ['multiply Unix seconds', ({ kv }) => kv.put('k', 'v', { expiresAt: new Date(1_900_000_000) })],
+  ['duration as ttlMs', ({ kv }) => kv.renew('k', { expiresAt: new Date(60_000) })],
   ['not both', ({ kv }) => kv.incrementEntry('k', 1, { ttlMs: 5, expiresAt: new Date() })],
   ['all: true', ({ kv }) => kv.deleteRange('')],
   ['support limit', ({ kv }) => kv.deleteRange('a', any({ limit: 1 }))],

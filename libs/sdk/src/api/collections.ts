@@ -266,15 +266,17 @@ export interface RecordQuery<T, Options = unknown, Whole = T> extends AsyncItera
 export interface BulkProgress {
   readonly visited: number;
   readonly changed: number;
+  /** Mark of a call that has done nothing, because the work of its `id` had ended before. The counts are then those of that work. */
+  readonly alreadyDone?: true;
 }
 
 /** Options of a change of many records. `timeoutMs` limits each batch, not the whole call. */
 export interface BulkOptions extends CallOptions {
   /**
    * Name under which each batch stores the progress. A call with the same id, from any process, continues there, and does nothing once the
-   * work is done. Without an id, each call begins at the first record.
+   * work is done. Without an id, each call begins at the first record. `undefined` is refused.
    */
-  readonly id?: string | undefined;
+  readonly id?: string;
   readonly onProgress?: ((progress: BulkProgress) => void) | undefined;
 }
 
@@ -457,7 +459,8 @@ export interface Collection<
   /**
    * Rewrites all records in batches, while others go on writing.
    * @param change returns the new record, or undefined to leave it. It runs again after a concurrent write. `derive` runs for each
-   * returned record, so `migrate((record) => record)` fills in a new derived field.
+   * returned record, so `migrate((record) => record)` fills in a new derived field. A field that is undefined in the result is
+   * refused if it has a stored value; to remove a field, leave it out.
    */
   migrate<Old = T>(
     change: (record: Old) => Input | undefined | Promise<Input | undefined>,

@@ -87,7 +87,8 @@ export interface RecordWrites<T, K extends readonly string[], Input, Options = u
   ): Promise<T>;
   /**
    * Changes a record as `update` does, or adds it if it is missing. Returns it as stored.
-   * @param change gets the record or undefined, and returns the new record, which may lack the key. It runs again after a concurrent write.
+   * @param change gets the record or undefined, and returns the new record. That may lack the key, unless it leaves out a stored field.
+   * The function runs again after a concurrent write.
    * @example
    * ```ts
    * const visitors = await synod.collection('visitors', { key: ['id'] });

@@ -37,6 +37,7 @@ import { begin, beginSteps, PAGE_OPTIONS, flagOf, pageRequestOf } from './option
 import { type Join, Joiner } from './relations/joiner';
 import type { Target } from './relations/target';
 import type { Scope } from './scope';
+import { handedOut } from './writes/originals';
 
 /** Number of records that a loop in a writing transaction reads ahead. Each is a possible conflict. */
 const TRANSACTION_BATCH = 128;
@@ -221,7 +222,7 @@ export class ScopedQuery<S extends Scope = Scope> implements RecordQuery<Fields>
     try {
       for await (const rows of this.batches(view, options, run)) {
         if (this.selection.include.length === 0) {
-          for (const row of rows) yield convert(row, recordOf(row));
+          for (const row of rows) yield convert(row, handedOut(context, row));
           continue;
         }
         for (let at = 0, width = rows.length; at < rows.length;) {

@@ -33,6 +33,8 @@ import { refuseIncluded } from './relations/included';
 import type { Scope } from './scope';
 import { checkKeepsSums } from './writes/derive';
 import { draftOf, draftsOf, updatedDraft } from './writes/draft';
+import { checkIsWhole } from './writes/erasures';
+import { handedOut } from './writes/originals';
 import { putRecord } from './writes/put';
 import type { Insert } from './writes/single-write';
 
@@ -64,7 +66,7 @@ export class ScopedRecords<S extends Scope = Scope>
       const lock = flagOf(options, 'lock');
       const rowKeys = selectors.map(({ place }) => context.layout.keyAt(place));
       const rows = rowKeys.length === 0 ? [] : await scope.getMany(rowKeys, call, { lock });
-      return selectors.map((selector, at) => selected(selector, rows[at], (_row, record) => record));
+      return selectors.map((selector, at) => selected(context, selector, rows[at], (_row, record) => record));
     });
   }
 
@@ -174,6 +176,8 @@ export class ScopedRecords<S extends Scope = Scope>
         const given = isPlain(changed) ? { ...keyFields, ...changed } : changed;
         const draft = await (row ? updatedDraft(context, row, given) : draftOf(context, given));
         if (row === undefined) this.checkAdded(selector, draft);
+        else if (isPlain(changed) && declared.key.some((field) => changed[field] === undefined))
+          checkIsWhole(context, recordOf(row), changed, draft);
         if (draft.place === place) return { draft, expiry: expiry ?? { deadline: row?.deadline } };
         throw layout.error(
           'invalid-argument',
@@ -239,7 +243,7 @@ export class ScopedRecords<S extends Scope = Scope>
       const call = begin(context, options, ['lock']);
       const selector = new KeySelector(context, key);
       const row = await scope.get(context.layout.keyAt(selector.place), call, { lock: flagOf(options, 'lock') });
-      return selected(selector, row, convert);
+      return selected(context, selector, row, convert);
     });
   }
 
@@ -266,10 +270,11 @@ export class ScopedRecords<S extends Scope = Scope>
   /** Checks the result of the application's function. */
   private returned(record: unknown, call: string): unknown {
     if (record != null && typeof (record as Fields)['then'] !== 'function') return record;
-    throw this.context.layout.error(
-      'invalid-argument',
-      `the function of ${call} must return the new record, and not a promise`,
-    );
+    const problem =
+      record == null
+        ? `has returned ${String(record)}: end it with a return of the new record`
+        : 'has returned a promise: do asynchronous work before the call, and return the new record';
+    throw this.context.layout.error('invalid-argument', `the function of ${call} ${problem}`);
   }
 
   private conditionIn(options: object | undefined): Condition {
@@ -343,9 +348,14 @@ export class ScopedRecords<S extends Scope = Scope>
 }
 
 /** Converts a row, unless it is missing or does not match the fields beside the key. */
-function selected<T>(selector: KeySelector, row: Row | undefined, convert: Convert<T>): T | undefined {
+function selected<T>(
+  context: Context,
+  selector: KeySelector,
+  row: Row | undefined,
+  convert: Convert<T>,
+): T | undefined {
   if (row === undefined) return undefined;
-  const record = recordOf(row);
+  const record = handedOut(context, row);
   return selector.isBare || selector.mismatchIn(record) === undefined ? convert(row, record) : undefined;
 }
 

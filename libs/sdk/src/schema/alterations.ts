@@ -34,6 +34,16 @@ export function isTidying({ given, output }: Pick<Alteration, 'given' | 'output'
   return [given.trim(), given.toLowerCase(), given.trim().toLowerCase()].some((text) => text === output);
 }
 
+/** Returns a field in which the schema has made a date of null, as `z.coerce.date()` does. */
+export function nullAsDateIn(given: unknown, output: unknown): Path | undefined {
+  if (given === null) return isDate(output) && output.getTime() === 0 ? [] : undefined;
+  for (const step of stepsOf(given)) {
+    const inner = nullAsDateIn(childOf(given, step), childOf(output, step));
+    if (inner !== undefined) return [step, ...inner];
+  }
+  return undefined;
+}
+
 /** Reports whether the schema has put another value in the place of the given one. */
 export function isReplacement(alteration: Alteration): boolean {
   return alteration.output !== undefined && !isTidying(alteration);

@@ -6,7 +6,7 @@
 import { isDate } from 'node:util/types';
 import { FieldError, type Fields, isPlain } from '@synod/records';
 import type { RecordSchema } from '../api/collections';
-import { type Alteration, alterationsOf, isReplacement, isTidying } from './alterations';
+import { type Alteration, alterationsOf, isReplacement, isTidying, nullAsDateIn } from './alterations';
 import type { ConversionCheck } from './conversions';
 import { omissionsOf } from './omissions';
 import { originsOf } from './origins';
@@ -18,13 +18,14 @@ import { firstPathOf, type Trial, trial, unknownFieldsOf } from './validation';
  * - `valid`: `value` is the record to store
  * - `invalid`: the schema refuses the record. `unfit` is a field in which it also refuses or replaces the stored record.
  * - `stripped`: the caller has set a field that the schema leaves out
+ * - `dated`: the schema turns null into a date
  * - `undone`: the schema turns the caller's new value back into the stored one, as it does if it computes the field
  * - `converted`: the schema does not describe the stored record, because it converts or computes a field
  */
 export type Verdict =
   | { readonly kind: 'valid'; readonly value: unknown }
   | { readonly kind: 'invalid'; readonly refusal: Trial; readonly unfit?: Path | undefined }
-  | { readonly kind: 'stripped' | 'undone' | 'converted'; readonly field: Path };
+  | { readonly kind: 'stripped' | 'dated' | 'undone' | 'converted'; readonly field: Path };
 
 /** Result of a schema for a record without the fields that a strict object has refused. */
 interface LenientTrial extends Trial {
@@ -77,6 +78,8 @@ export async function checkUpdate(
 
   const converted = await conversions.convertedField(schema, result.value);
   if (converted !== undefined) return { kind: 'converted', field: converted };
+  const dated = nullAsDateIn(given, result.value);
+  if (dated !== undefined) return { kind: 'dated', field: dated };
   const stripped = omissionsOf(given, result.value).find((path) => !isUntouched(path));
   if (stripped !== undefined) return { kind: 'stripped', field: stripped };
   const undone = alterations.find((alteration) => isUndoing(alteration, stored));

@@ -18,6 +18,8 @@ import { bytesOf, invalid, wrong } from '../arguments';
 const STRICT = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 /** Year in which the timestamps end. */
 const YEAR_MAX = new Date(Number(TIMESTAMP_MAX >> LOGICAL_BITS)).getUTCFullYear();
+/** Times that come from seconds or a duration in the place of a time. The first second of 1970 is a usual way to say "expired". */
+const MISTAKEN_MS = { after: 1_000, before: Date.UTC(1971, 0) };
 
 /** Checks a key of the application, and returns its stored form. */
 export function keyOf(prefix: KeyPrefix, key: unknown, name = 'the key'): Buffer {
@@ -104,6 +106,10 @@ export function expiryOf({ ttlMs, expiresAt }: Readonly<Record<string, unknown>>
   if (ttlMs !== undefined) throw invalid(`pass ${path}ttlMs or ${path}expiresAt, not both`);
   if (!isDate(expiresAt) || !(expiresAt.getTime() > 0))
     throw wrong(expiresAt, `${path}expiresAt`, 'a valid Date after 1970');
+  if (expiresAt.getTime() > MISTAKEN_MS.after && expiresAt.getTime() < MISTAKEN_MS.before)
+    throw invalid(
+      `${path}expiresAt is ${expiresAt.toISOString()}, so the write would expire at once: multiply Unix seconds by 1000, or pass a duration as ttlMs`,
+    );
   const deadline = BigInt(expiresAt.getTime()) << LOGICAL_BITS;
   // A shard would refuse the whole batch, with the writes of other calls.
   if (deadline >= TIMESTAMP_MAX)

@@ -344,8 +344,8 @@ describe('change under load', () => {
           .find({}, { index: 'byN' })
           .updateMany((thing) => ({ ...thing, n: Number(thing['n']) + 100 }), { ...options, id: 'raise' });
       await expect(raise(interrupted())).rejects.toThrow('stopped');
-      for (const end of [...(await Promise.all([raise(), raise()])), await raise()])
-        expect(end).toEqual({ visited: 12, changed: 12 });
+      for (const end of await Promise.all([raise(), raise()])) expect(end).toEqual({ visited: 12, changed: 12 });
+      expect(await raise()).toEqual({ visited: 12, changed: 12, alreadyDone: true });
       expect(await things.find({}).toArray()).toEqual(range(12).map((id) => ({ id, n: id + 100 })));
       await fails(() => things.migrate((thing) => thing, { id: 'raise' }), 'invalid-argument', /another query/);
     }),

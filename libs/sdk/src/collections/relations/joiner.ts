@@ -1,17 +1,10 @@
 import type { Row } from '@synod/messages';
-import {
-  explainRelations,
-  type Fields,
-  Inclusion,
-  recordOf,
-  type RowView,
-  type Selection,
-  type Visit,
-} from '@synod/records';
+import { explainRelations, type Fields, Inclusion, type RowView, type Selection, type Visit } from '@synod/records';
 import type { Call } from '@synod/runtime';
 import type { QueryPlan } from '../../api/queries';
 import type { Context } from '../context';
 import type { Scope } from '../scope';
+import { handedOut } from '../writes/originals';
 import { contextOf, openTargets, type Target } from './target';
 
 /** Turns the rows of one result into its records. All calls share the limits on included records. */
@@ -27,7 +20,10 @@ export class Joiner {
 
   /** Runs a query that has one result, as `Scope.query` does. */
   query<T>(nextCall: () => Call, read: (view: RowView, join: Join) => Promise<T>): Promise<T> {
-    if (this.selection.include.length === 0) return this.scope.query(nextCall, (view) => read(view, recordsOf));
+    if (this.selection.include.length === 0)
+      return this.scope.query(nextCall, (view) =>
+        read(view, (rows) => rows.map((row) => handedOut(this.context, row))),
+      );
     // A snapshot that one leader chooses holds only for its own collection (invariant `relations-share-the-snapshot`).
     return this.open(nextCall).then(({ view, close }) => {
       const inclusion = this.inclusion(view);
@@ -72,8 +68,4 @@ export class Joiner {
       return this.scope.beside(related, view, (rows) => read(related.reader, rows));
     };
   }
-}
-
-function recordsOf(rows: readonly Row[]): Fields[] {
-  return rows.map(recordOf);
 }

@@ -18,6 +18,7 @@ import { beginSteps } from '../options';
 import { isSame } from '../../schema/paths';
 import { refuseIncluded } from '../relations/included';
 import { updatedDraft } from '../writes/draft';
+import { checkErasesNothing } from '../writes/erasures';
 import { type Decide, Decisions } from './decisions';
 import { Sweep, type SweepTask } from './sweep';
 
@@ -50,8 +51,10 @@ export function bulkDecision(context: Context, { apply, isAllUndefined }: Change
     }
     refuseIncluded(context, record);
     const draft = await updatedDraft(context, row, record);
+    const stored = recordOf(row);
+    checkErasesNothing(context, stored, record, draft);
     // A schema may change only the order of the fields.
-    const isUnchanged = context.schema ? isSame(draft.record, recordOf(row)) : draft.json === jsonOf(row);
+    const isUnchanged = context.schema ? isSame(draft.record, stored) : draft.json === jsonOf(row);
     return isUnchanged ? undefined : { draft, expiry: { deadline: row.deadline } };
   };
 }
@@ -87,8 +90,14 @@ async function editMany(
   context: Context,
   task: BulkTask,
   nextCall: () => Call,
-  { id, onProgress }: BulkOptions,
+  options: BulkOptions,
 ): Promise<BulkProgress> {
+  const { id, onProgress } = options;
+  if (id === undefined && 'id' in options)
+    throw context.layout.error(
+      'invalid-argument',
+      'the option id is undefined: pass a name, or leave it out to begin at the first record in each call',
+    );
   if (id !== undefined) {
     checkText(id, 'id');
     bytesOf(id, 'id', ID_BYTES_MAX);

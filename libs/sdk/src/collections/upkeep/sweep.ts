@@ -83,9 +83,11 @@ export class Sweep {
   }
 
   async run(): Promise<BulkProgress> {
-    for (let stored = await this.load(); ; stored = await this.follow()) {
+    const first = await this.load();
+    for (let stored = first; ; stored = await this.follow()) {
       const end = await this.resume(stored);
-      if (end !== undefined) return { visited: end.visited, changed: end.changed };
+      if (end !== undefined)
+        return { visited: end.visited, changed: end.changed, ...(first?.done === true && { alreadyDone: true }) };
     }
   }
 

@@ -270,7 +270,7 @@ describe('the arguments of derive', () => {
       const things = await open(client, ({ level }) => (level === 1 ? {} : { saw: String(level) }), { schema });
       expect(await things.insert(KEY)).toEqual({ ...KEY, level: 1 });
       expect(await things.update(KEY, { level: 2 })).toEqual({ ...KEY, level: 2, saw: '2' });
-      expect(await things.upsert(KEY, () => ({}))).toEqual({ ...KEY, level: 1 });
+      expect(await things.upsert(KEY, () => KEY)).toEqual({ ...KEY, level: 1 });
     }),
   );
 
@@ -315,6 +315,61 @@ describe('the arguments of derive', () => {
     }),
   );
 });
+
+describe('a copy of a record', () => {
+  let ticks = 0;
+  const stamped: Derive = (_note, before) => ({
+    updatedAt: new Date(++ticks),
+    writes: Number(before?.['writes'] ?? 0) + 1,
+  });
+  const READS: Record<string, (notes: Collection) => Promise<AnyRecord | undefined>> = {
+    update: (notes) => notes.update(KEY, { text: 'milk' }),
+    get: (notes) => notes.get(KEY),
+    first: (notes) => notes.find({}).first(),
+    toArray: async (notes) => (await notes.find({}).toArray())[0],
+  };
+
+  it.each(Object.entries(READS))('from %s can be saved twice, cloned, moved and brought back', (_call, read) =>
+    inMemory(async (client) => {
+      const notes = await open(client, stamped);
+      await notes.insert({ ...KEY, text: 'tea' });
+      const note = (await read(notes))!;
+      await notes.put(note);
+      await notes.put(note);
+      await notes.insert({ ...note, id: 2 });
+      await client.synod.transaction(async (tx) => {
+        const moved = await notes.in(tx).get(KEY);
+        await notes.in(tx).delete(KEY);
+        await notes.in(tx).insert({ ...moved, id: 3 });
+      });
+      expect(await notes.insert(note)).toEqual({ ...note, updatedAt: expect.any(Date) as Date, writes: 1 });
+      expect(await notes.find({}).count()).toBe(3);
+    })(),
+  );
+
+  it(
+    'is refused if the caller has changed a derived value, or if it would lose one that its original keeps',
+    inMemory(async (client) => {
+      const notes = await open(client, (_note, before) => ({
+        createdAt: before?.['createdAt'] ?? new Date(++ticks),
+        updatedAt: new Date(++ticks),
+      }));
+      const note = await notes.insert(KEY);
+      await expect(notes.insert({ ...note, id: 2 })).rejects.toMatchObject(refusal(/discard.*"createdAt"/));
+      (note['updatedAt'] as Date).setUTCFullYear(2019);
+      await expect(notes.put(note)).rejects.toMatchObject(refusal(/discard.*"updatedAt"/));
+    }),
+  );
+});
+
+it(
+  'the error of a derive that misses a default says what to write',
+  inMemory(async (client) => {
+    const schema = z.object({ id: z.number(), lines: z.array(z.number()).default([]), count: z.number() });
+    const carts = await open(client, ({ lines }) => ({ count: (lines as number[]).length }), { schema });
+    await expect(carts.put(KEY)).rejects.toMatchObject(refusal(/derive has failed.*length.*before the schema/));
+  }),
+);
 
 describe('a key field', () => {
   const counted: Derive = (_record, before) => ({ writes: Number(before?.['writes'] ?? 0) + 1 });

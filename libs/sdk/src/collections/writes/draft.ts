@@ -3,11 +3,12 @@ import { allEnded, type Draft, encodeDraft, FieldError, isPlain, recordOf } from
 import { SynodError } from '@synod/runtime';
 import type { RecordSchema } from '../../api/collections';
 import { fieldText, hasCycle, isSame, type Path, withValues } from '../../schema/paths';
+import { nullAsDateIn } from '../../schema/alterations';
 import { omissionsOf } from '../../schema/omissions';
 import { checkUpdate } from '../../schema/update';
 import { type Issue, issuesText, type Trial } from '../../schema/validation';
 import { type Context, hasKind } from '../context';
-import { derivedDraft, droppingError } from './derive';
+import { type DerivedDraft, derivedDraft, droppingError } from './derive';
 
 // A record becomes a draft in three steps: `derive`, the schema, and the encoding. Invariant `given-values-are-kept`: a write fails if
 // `derive` or the schema would drop a value that the caller has set.
@@ -21,7 +22,7 @@ const OLD_VALUE_ADVICE = 'if the value is older than the rule, correct it with m
  * Returns the draft of a new record.
  * @param row row that a put replaces
  */
-export async function draftOf(context: Context, given: unknown, row?: Row): Promise<Draft> {
+export async function draftOf(context: Context, given: unknown, row?: Row): Promise<DerivedDraft> {
   const { derive } = context;
   if (derive === undefined) return checkedDraft(context, given, row);
   return derivedDraft(context, derive, { given, row }, (record) => checkedDraft(context, withValues(record), row));
@@ -38,6 +39,8 @@ async function checkedDraft(context: Context, record: unknown, row: Row | undefi
   if (isSame(draft.record, input)) return draft;
   const converted = await conversions.convertedField(schema, draft.record);
   if (converted !== undefined) throw conversionError(context, converted);
+  const dated = nullAsDateIn(input, draft.record);
+  if (dated !== undefined) throw nullAsDateError(context, dated);
   const [stripped] = omissionsOf(input ?? record, draft.record);
   if (stripped === undefined) return draft;
   if (row === undefined || !isPlain(input)) throw strippingError(context, stripped);
@@ -57,7 +60,7 @@ export function draftsOf(context: Context, records: readonly unknown[]): Promise
 }
 
 /** Returns the draft of the record that a change has made of a row. */
-export async function updatedDraft(context: Context, row: Row, given: unknown): Promise<Draft> {
+export async function updatedDraft(context: Context, row: Row, given: unknown): Promise<DerivedDraft> {
   const { layout, schema, derive, declared } = context;
   const check = async (record: unknown): Promise<Draft> => {
     let result: Trial = { value: record };
@@ -85,6 +88,8 @@ async function checkedUpdate(context: Context, schema: RecordSchema, row: Row, g
       throw refusalError(context, verdict.refusal.issues ?? [], verdict.unfit);
     case 'stripped':
       throw strippingError(context, verdict.field);
+    case 'dated':
+      throw nullAsDateError(context, verdict.field);
     case 'undone':
       throw droppingError(
         context,
@@ -115,6 +120,11 @@ function strippingError(context: Context, field: Path): SynodError {
       ? `the schema removes an element of ${fieldText(field)}: filter the array before the call`
       : `the schema strips ${fieldText(field)}, so its value would be lost: correct the name, add the field to the schema, or leave it out`;
   return droppingError(context, field, problem);
+}
+
+function nullAsDateError(context: Context, field: Path): SynodError {
+  const advice = 'pass a date, or let the schema accept null';
+  return droppingError(context, field, `the schema turns null in ${fieldText(field)} into the year 1970: ${advice}`);
 }
 
 function conversionError({ layout }: Context, field: Path, advice = CONVERSION_ADVICE): SynodError {

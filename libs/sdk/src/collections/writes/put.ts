@@ -5,7 +5,6 @@
 // As in an update, the key of a stored record cannot change.
 import type { Expiry, Row } from '@synod/messages';
 import { type Draft, type Edit, type Fields, isPlain, type Place, type Replacement } from '@synod/records';
-import { withValues } from '../../schema/paths';
 import { type Context, hasKind } from '../context';
 import { copyOfRecord } from './derive';
 import { draftOf } from './draft';
@@ -46,8 +45,8 @@ async function putAfterRead(context: Context, given: Fields, { expiry, check }: 
   let fresh: Draft | undefined;
   const draftFor = async (row: Row | undefined): Promise<Draft> =>
     row === undefined
-      ? (fresh ??= await draftOf(context, withValues(given)))
-      : draftOf(context, withValues(given), row);
+      ? (fresh ??= await draftOf(context, copyOfRecord(context, given)))
+      : draftOf(context, copyOfRecord(context, given), row);
 
   /** Returns undefined if the place is free, and the draft belongs to another one. */
   const putAt = async (place: Place): Promise<Fields | undefined> => {
