@@ -8,14 +8,14 @@ import { SeatMap } from './seat-map.js';
 import { type Mail, Shop } from './shop.js';
 
 const cluster = await startCluster();
+let testCount = 0;
 let synod: Synod;
 let shop: Shop;
 let ada: string;
 let bob: string;
 
 beforeEach(async () => {
-  synod = await connect({ endpoints: cluster.endpoints });
-  await synod.kv.deleteRange('', { all: true });
+  synod = await connect({ endpoints: cluster.endpoints, namespace: `test-${++testCount}` });
   shop = new Shop(synod);
   [ada, bob] = await Promise.all([shop.register('ada@example.org'), shop.register('bob@example.org')]);
 });
