@@ -1,5 +1,6 @@
 import { copyFileSync, cpSync, mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
+import { inspect } from 'node:util';
 import { builtProgram, eventually, whereInstalled, WORKSPACE } from '@synod/harness';
 import { connect, type Synod } from '@synod/sdk';
 import { runProgram } from '../src/program';
@@ -85,6 +86,33 @@ describe('synod up --secure', () => {
     expect(await synod('kv scan shop/')).toBe('shop/cart\t3\n');
     expect(await synod('user list')).toMatch(/^alice +shop$/m);
     await shell(otherClients(/^(etcdctl|grpcurl)/));
+  });
+
+  it('no object of a connection shows a password, a token or a private key to a logger', async () => {
+    for (const login of [{}, { user: 'alice', password: 'correct horse' }]) {
+      await using client = await connect({ endpoints: [place.endpoint], certsDir, ...login });
+      await client.kv.get('shop/cart');
+      const tx = await client.transaction((open) => open);
+      const shown: object[] = [client, tx, client.kv.entries('shop/')];
+      if (login.user === undefined) {
+        const orders = await client.collection('logged', { key: ['id'] });
+        const { locks, coordination } = client;
+        shown.push(orders, orders.find({}), await locks.acquire('logged'), await coordination.lease());
+        shown.push(await coordination.watch('logged'));
+      } else shown.push(await client.locks.acquire('logged').catch((error: unknown) => error as Error));
+      expect(inspect(shown, { depth: null })).not.toMatch(/correct horse|PRIVATE KEY|\btoken: '|key: <Buffer 2d 2d/);
+      expect(JSON.stringify([client, tx]).length).toBeLessThan(200);
+    }
+  });
+
+  it('a refused lock names the right that it needs', async () => {
+    await using alice = await connect({
+      endpoints: [place.endpoint],
+      certsDir,
+      user: 'alice',
+      password: 'correct horse',
+    });
+    await expect(alice.locks.tryAcquire('till')).rejects.toThrow(/"till".*--coordination --read/);
   });
 
   it('a story is for its caller and for operators', async () => {

@@ -10,7 +10,7 @@ import {
 } from '@synod/messages';
 import type { QueueKeys } from '@synod/queues';
 import { type ClientPorts, FailoverClient } from '@synod/routing';
-import { type Call, orWithin } from '@synod/runtime';
+import { type Call, conceal, orWithin } from '@synod/runtime';
 import type { StoreClient } from '@synod/store-client';
 
 const TIMEOUT_US = 30_000_000;
@@ -18,6 +18,10 @@ const RULES = { tryTimeoutUs: POLL_US + 2_000_000 } as const;
 
 /** Sends requests to the dispatchers of queues. */
 export class DispatchClient {
+  static {
+    conceal(this, 'DispatchClient');
+  }
+
   private failover: FailoverClient<QueueRequest, QueueResponse> | undefined;
 
   constructor(

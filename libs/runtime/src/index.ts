@@ -82,6 +82,7 @@ export { backgroundTimers, systemClock, systemTimers } from './time/system-time'
 export { systemRandom } from './random/system-random';
 export { loadNative } from './disk/native-module';
 export { openFilesLimit } from './disk/pooled-file';
+export { conceal } from './conceal';
 export { shareClass } from './shared-class';
 export { openDisk, syncFile, syncFolder } from './disk/system-disk';
 export { systemCompression } from './bytes/system-compression';

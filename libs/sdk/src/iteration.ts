@@ -94,3 +94,8 @@ export function relay<T>(
     return iterate();
   });
 }
+
+/** Serves as the `toJSON` of a query or a list. It has read nothing yet, so its JSON would be a response without the results. */
+export function refuseJson(): never {
+  throw new SynodError('invalid-argument', 'a query or a list has no JSON; call toArray(), and await its result');
+}

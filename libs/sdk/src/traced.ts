@@ -3,7 +3,7 @@ import { type Collector, hasApplicationProvider, openCollector, type SpanTracer 
 import type { Entries, Entry } from './api/key-values';
 import type { Synod } from './api/synod';
 import { warnProcess } from './calls';
-import { relay } from './iteration';
+import { refuseJson, relay } from './iteration';
 import { COLLECTION, type Surface } from './signatures/signatures';
 
 type Method = (...args: unknown[]) => Promise<unknown>;
@@ -115,6 +115,7 @@ export function traced(synod: Synod, tracing: Pick<SpanTracer, 'begin' | 'within
         return Object.defineProperties(iteration, {
           cursor: { get: () => plain.cursor },
           toArray: { value: toArray },
+          toJSON: { value: refuseJson },
         }) as Entries<Entry>;
       },
     },
@@ -128,5 +129,6 @@ export function traced(synod: Synod, tracing: Pick<SpanTracer, 'begin' | 'within
 
 /** Returns the names of the methods of an object's class. */
 function methodsOf(owner: object): string[] {
-  return Object.getOwnPropertyNames(Object.getPrototypeOf(owner)).filter((name) => name !== 'constructor');
+  const names = Object.getOwnPropertyNames(Object.getPrototypeOf(owner));
+  return names.filter((name) => name !== 'constructor' && name !== 'toJSON');
 }

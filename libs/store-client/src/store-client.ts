@@ -26,7 +26,7 @@ import {
   SnapshotHolds,
   TimestampClient,
 } from '@synod/routing';
-import { type Call, callWithin, onAbort, SynodError, UNLIMITED } from '@synod/runtime';
+import { type Call, callWithin, conceal, onAbort, SynodError, UNLIMITED } from '@synod/runtime';
 import type { ShardId, Timestamp } from '@synod/two-phase-commit';
 import { Committer } from './transactions/committer';
 import { SpreadWrites } from './spread/spread-writes';
@@ -89,6 +89,10 @@ const POLL_TIMEOUT_US = 500_000;
 
 /** All parts that one caller needs to use the store, assembled. The parts take checked bytes. */
 export class StoreClient<C extends Coordination = Coordination> {
+  static {
+    conceal(this, 'StoreClient');
+  }
+
   readonly routing: Routing;
   readonly router: ShardRouter;
   readonly timestamps: TimestampClient;

@@ -6,6 +6,7 @@ import {
   type Cancel,
   type Channels,
   type Clock,
+  conceal,
   type Delivery,
   type Effect,
   Failover,
@@ -88,6 +89,10 @@ const BLOCKING: CallRules = { effect: 'read', tryTimeoutUs: Infinity, defaultUs:
 
 /** Client of the coordination store over the etcd v3 API. Works with Synod's consensus members and with etcd. */
 export class EtcdCoordination implements Coordination {
+  static {
+    conceal(this, 'EtcdCoordination');
+  }
+
   private readonly failover: Failover;
   private readonly members: Target;
   private readonly session: EtcdSession;

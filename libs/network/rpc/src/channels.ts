@@ -11,6 +11,7 @@ import {
   type CallOptions,
   type Channels,
   type ClientStream,
+  conceal,
   type NodeRole,
   parseRelayed,
   serverAttributes,
@@ -44,6 +45,10 @@ const NO_TOKENS: TokenSource = { token: undefined, renewToken: () => Promise.res
 
 /** Manages the connections to other nodes. A broken connection opens again automatically. */
 export class GrpcChannels implements Channels {
+  static {
+    conceal(this, 'GrpcChannels');
+  }
+
   readonly limits: RpcLimits;
   /** Way to all nodes but the endpoints; undefined if nodes are called directly. */
   readonly tunnel: Tunnel | undefined;

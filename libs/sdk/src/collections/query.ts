@@ -27,10 +27,11 @@ import {
   sortsInMemory,
   totalsOf,
 } from '@synod/records';
+import { conceal } from '@synod/runtime';
 import type { QueryPlan } from '../api/queries';
 import type { Query as PublicQuery, RecordEntry, RecordPage, RecordQuery } from '../api/collections';
 import { checkInteger } from '../arguments';
-import { endable, type Ending } from '../iteration';
+import { endable, type Ending, refuseJson } from '../iteration';
 import { expiresAtOf } from '../store/values';
 import type { Context } from './context';
 import { begin, beginSteps, PAGE_OPTIONS, flagOf, pageRequestOf } from './options';
@@ -51,6 +52,10 @@ export type Found<Q> = Q & PublicQuery<never, Fields, Fields>;
 
 /** Implements the reads of a query. */
 export class ScopedQuery<S extends Scope = Scope> implements RecordQuery<Fields> {
+  static {
+    conceal(this, 'Query: call toArray() for its records');
+  }
+
   protected readonly query: Query;
   protected readonly selection: Selection<Target>;
   private readonly joiner: Joiner;
@@ -67,6 +72,10 @@ export class ScopedQuery<S extends Scope = Scope> implements RecordQuery<Fields>
     this.selection = selectionOf(layout, condition, options);
     this.query = this.selection.query;
     this.joiner = new Joiner(context, scope, this.selection);
+  }
+
+  toJSON(): never {
+    return refuseJson();
   }
 
   page(options?: object): Promise<RecordPage<Fields>> {

@@ -18,6 +18,7 @@ import {
   recordOf,
   type Replacement,
 } from '@synod/records';
+import { conceal } from '@synod/runtime';
 import type { IndexDeclarations, RecordEntry, RecordReads } from '../api/collections';
 import type { RecordWrites, VersionOptions } from '../api/record-writes';
 import type { ExpiryOptions } from '../api/transactions';
@@ -49,6 +50,10 @@ const UPDATE_OPTIONS = [...WRITE_OPTIONS, 'if'];
 export class ScopedRecords<S extends Scope = Scope>
   implements RecordReads<Fields, string[], IndexDeclarations>, RecordWrites<Fields, string[], Fields>
 {
+  static {
+    conceal(this, 'Collection');
+  }
+
   constructor(
     protected readonly context: Context,
     protected readonly scope: S,

@@ -1,6 +1,7 @@
 import type { KeyPrefix } from '@synod/messages';
 import { type CoordinationEntry, decodeHolder, encodeHolder } from '@synod/metadata';
 import { type Call, callWithin, onAbort, orWithin, SynodError, UNLIMITED, waitFor } from '@synod/runtime';
+import { withNeededRight } from './needed-right';
 import type { LeaseOptions } from '../api/coordination';
 import type { Lock } from '../api/locks';
 import type { Calls } from '../calls';
@@ -61,6 +62,14 @@ export class Bidder {
 
   /** Waits for a lock or a leadership. */
   async win(bid: Bid): Promise<Lock> {
+    try {
+      return await this.compete(bid);
+    } catch (error) {
+      throw error === bid.call.signal?.reason ? error : withNeededRight(error, whatOf(bid), bid.givenName);
+    }
+  }
+
+  private async compete(bid: Bid): Promise<Lock> {
     if (!bid.waits) return this.takeIfFree({ ...bid, call: orWithin(bid.call, this.ports.clock, DEFAULT_US) });
     if (bid.call.deadlineUs === Infinity) return this.awaitTurn(bid);
     const id = bid.name.toString('latin1');

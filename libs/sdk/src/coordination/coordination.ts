@@ -1,5 +1,6 @@
 import type { KeyPrefix } from '@synod/messages';
-import { prefixEnd, SynodError } from '@synod/runtime';
+import { conceal, prefixEnd, SynodError } from '@synod/runtime';
+import { withNeededRight } from './needed-right';
 import type {
   Coordination,
   CoordinationChange,
@@ -25,6 +26,10 @@ const INT64_MAX = 2n ** 63n - 1n;
 
 /** Implements `Synod.coordination`. */
 export class CoordinationKeys implements Coordination {
+  static {
+    conceal(this, 'Coordination');
+  }
+
   constructor(
     private readonly ports: LockPorts,
     private readonly bidder: Bidder,
@@ -32,7 +37,8 @@ export class CoordinationKeys implements Coordination {
 
   async get(key: Bytes, options: CallOptions = {}): Promise<CoordinationKey | undefined> {
     const call = this.ports.calls.begin(options);
-    const [entry] = (await readFirst(this.ports.etcd, { key: this.storedKey(key) }, call)).entries;
+    const [entry] = (await readFirst(this.ports.etcd, { key: this.storedKey(key) }, call).catch(explaining(key)))
+      .entries;
     return entry && keyOf(this.ports.prefix, entry);
   }
 
@@ -40,7 +46,9 @@ export class CoordinationKeys implements Coordination {
     const call = this.ports.calls.begin(options);
     const { prefix: namespace } = this.ports;
     const range = rangeOf(namespace, prefix);
-    const { entries } = await readAll(this.ports, range, call, ({ key }) => !namespace.hides(key));
+    const { entries } = await readAll(this.ports, range, call, ({ key }) => !namespace.hides(key)).catch(
+      explaining(prefix),
+    );
     return entries.map((entry) => keyOf(namespace, entry));
   }
 
@@ -54,14 +62,18 @@ export class CoordinationKeys implements Coordination {
     const ifRevision = revisionOf(options.ifRevision, 'ifRevision');
     const compare = [{ key: put.key, result: 'EQUAL', target: 'MOD', modRevision: String(ifRevision) } as const];
     const body = ifRevision === undefined ? { put } : { txn: { compare, success: [{ requestPut: put }] } };
-    const answer = await this.ports.etcd.send({ body, bytes: 2 * put.key.length + put.value.length }, 'once', call);
+    const answer = await this.ports.etcd
+      .send({ body, bytes: 2 * put.key.length + put.value.length }, 'once', call)
+      .catch(explaining(key));
     return answer.txn?.succeeded === false ? undefined : BigInt((answer.put ?? answer.txn)?.header?.revision ?? 0);
   }
 
   async delete(key: Bytes, options: CallOptions = {}): Promise<boolean> {
     const call = this.ports.calls.begin(options);
     const deleteRange = { key: this.storedKey(key) };
-    const answer = await this.ports.etcd.send({ body: { deleteRange }, bytes: deleteRange.key.length }, 'once', call);
+    const answer = await this.ports.etcd
+      .send({ body: { deleteRange }, bytes: deleteRange.key.length }, 'once', call)
+      .catch(explaining(key));
     return Number(answer.deleteRange?.deleted) > 0;
   }
 
@@ -70,7 +82,7 @@ export class CoordinationKeys implements Coordination {
     const call = calls.begin(options);
     const range = rangeOf(namespace, prefix);
     const from = revisionOf(options.fromRevision, 'fromRevision') ?? 0n;
-    const { clusterId, revision } = await readFirst(etcd, { key: range.key }, call);
+    const { clusterId, revision } = await readFirst(etcd, { key: range.key }, call).catch(explaining(prefix));
     return new Changes(etcd, namespace, range, { clusterId, revision }, from === 0n ? revision + 1n : from, [
       call.signal,
       calls.closed,
@@ -107,6 +119,13 @@ export class CoordinationKeys implements Coordination {
     this.ports.prefix.checkKey(key, 'key');
     return key.length === 0 ? key : this.ports.prefix.add(key);
   }
+}
+
+function explaining(key: Bytes): (error: unknown) => never {
+  return (error) => {
+    const text = bytesOf(key, 'key').toString();
+    throw withNeededRight(error, `the coordination keys at ${JSON.stringify(text)}`, text);
+  };
 }
 
 function rangeOf(namespace: KeyPrefix, prefix: Bytes): Range {

@@ -1,3 +1,4 @@
+import { conceal } from '@synod/runtime';
 import type { Lock, LockOptions, Locks } from '../api/locks';
 import { bytesOf, checkFunction, invalid } from '../arguments';
 import { type Bidder, Released } from './bidder';
@@ -5,6 +6,10 @@ import { LockBusyError } from './lock-busy-error';
 
 /** Implements `Synod.locks`. */
 export class QueuedLocks implements Locks {
+  static {
+    conceal(this, 'Locks');
+  }
+
   constructor(private readonly bidder: Bidder) {}
 
   async with<T>(

@@ -1,7 +1,7 @@
 import { isDate } from 'node:util/types';
 import { inputCondition, SETTING_RULES } from '@synod/engine';
 import { isPlain } from '@synod/records';
-import { type Call, type Clock, type Timers, UNLIMITED, waitFor } from '@synod/runtime';
+import { type Call, type Clock, conceal, type Timers, UNLIMITED, waitFor } from '@synod/runtime';
 import type { Job, JobOptions, JobProgress, Jobs, ListedJob, StageProgress } from '../api/jobs';
 import type { CallOptions } from '../api/options';
 import { checkInteger, checkObject, checkText, wrong } from '../arguments';
@@ -21,6 +21,10 @@ const NUMBER_OPTIONS = ['reducers', 'splitBytes'];
 
 /** Implements `Synod.jobs`. */
 export class ClusterJobs implements Jobs {
+  static {
+    conceal(this, 'Jobs');
+  }
+
   constructor(
     private readonly ports: { readonly clock: Clock; readonly timers: Timers },
     private readonly masters: Masters,

@@ -5,6 +5,7 @@ import {
   type CalledMethod,
   callWithin,
   type Channels,
+  conceal,
   type Effect,
   Failover,
   type FailoverPorts,
@@ -58,6 +59,10 @@ const REOPEN_US = 100_000;
 
 /** Calls the MapReduce masters. Every call finds the leading master, and survives a change of leader. */
 export class Masters {
+  static {
+    conceal(this, 'Masters');
+  }
+
   private readonly methods = serviceDefinition('synod.mapreduce.v1.MapReduce');
   private readonly failover: Failover;
   private readonly target: Target;

@@ -8,7 +8,7 @@ import type { ClientMetrics } from '../api/synod';
 import type { KeyWatch } from '../api/watches';
 import { isOrdinary } from '../arguments';
 import type { Calls } from '../calls';
-import { endable } from '../iteration';
+import { endable, refuseJson } from '../iteration';
 import type { Signature, Surface } from '../signatures/signatures';
 import { OpenTransaction } from '../store/transactions';
 import { captured } from './captured';
@@ -46,6 +46,7 @@ const RESULTS: Readonly<Record<string, (call: EarlyCall<never>) => unknown>> = {
   'collection.find': (call) => ({
     ...standIn<object>(call.parts, call.signature.returns ?? [], call.result),
     [Symbol.asyncIterator]: () => iteration(call, 'throws'),
+    toJSON: refuseJson,
   }),
   'collection.watch': watch,
   'query.entries': (call) => iteration(call, 'throws'),
@@ -110,6 +111,7 @@ function entries(call: EarlyCall<Entries<unknown>>): Entries<unknown> {
   return Object.defineProperties(iteration(call, 'throws') as AsyncIterable<unknown>, {
     cursor: { get: () => (result.value === undefined ? options.after || undefined : result.value.cursor) },
     toArray: { value: () => whenOpen(parts, result, options, (real) => real.toArray()) },
+    toJSON: { value: refuseJson },
   }) as Entries<unknown>;
 }
 

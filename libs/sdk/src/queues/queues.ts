@@ -1,6 +1,7 @@
 import type { DispatchClient } from '@synod/dispatch';
 import { decodeSettings, QUEUE_BYTES_MAX, QueueKeys, valueOfPayload } from '@synod/queues';
 import { BARE_COUNTS, findQueues, type FoundQueue } from '@synod/store-client';
+import { conceal } from '@synod/runtime';
 import type { CallOptions, MessageOptions } from '../api/options';
 import type {
   CountOptions,
@@ -138,6 +139,10 @@ class Background {
 
 /** Implements `Synod.queues`. */
 class StoredQueues implements Queues {
+  static {
+    conceal(this, 'Queues');
+  }
+
   private readonly store: Store;
 
   constructor(

@@ -1,5 +1,5 @@
 import { type Failure, type QueueKeys, type Row, type Waiting } from '@synod/queues';
-import { type Cancel, FORMATS, onAbort } from '@synod/runtime';
+import { type Cancel, conceal, FORMATS, onAbort } from '@synod/runtime';
 import type { CallOptions } from '../api/options';
 import type { Handler, QueueMetrics, Worker, WorkOptions } from '../api/queues';
 import { checkInteger, checkObject } from '../arguments';
@@ -21,6 +21,10 @@ export type Counters = { -readonly [Name in keyof QueueMetrics]: number };
 
 /** Leases the messages that a queue's dispatcher offers, runs their handlers, and ends the leases of workers that have fallen silent. */
 export class QueueWorker implements Worker {
+  static {
+    conceal(this, 'Worker');
+  }
+
   private readonly closing = new AbortController();
   private readonly abandoning = new AbortController();
   private readonly parts: AttemptParts;

@@ -13,7 +13,7 @@ import type { Entries, Entry, Key, KeyRange, ListOptions } from '../api/key-valu
 import type { Bytes } from '../api/options';
 import { checkInteger, checkObject, wrong } from '../arguments';
 import type { Calls } from '../calls';
-import { endable, type Ending } from '../iteration';
+import { endable, type Ending, refuseJson } from '../iteration';
 import { checkOptions } from '../signatures/guard';
 import { NOT_FOR_RANGES } from '../signatures/refused-options';
 import type { OptionRules } from '../signatures/signatures';
@@ -104,6 +104,7 @@ function withCursor<T>(iteration: AsyncGenerator<T>, cursor: () => string | unde
   return Object.defineProperties(iteration, {
     cursor: { get: cursor },
     toArray: { value: toArray, writable: true },
+    toJSON: { value: refuseJson },
   }) as Entries<T> & AsyncGenerator<T>;
 }
 

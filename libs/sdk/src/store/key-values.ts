@@ -1,6 +1,6 @@
 import { type Expiry, type KeyPrefix, type Mutation } from '@synod/messages';
 import type { Mutated, VersionedValue } from '@synod/routing';
-import type { Call } from '@synod/runtime';
+import { type Call, conceal } from '@synod/runtime';
 import { deleteRange, type StoreClient } from '@synod/store-client';
 import type {
   CounterEntry,
@@ -30,6 +30,10 @@ const MAX_AGE_MS_MAX = 0xffff_ffff;
 
 /** Implements `Synod.kv`. */
 export class StoredKeyValues implements KeyValues {
+  static {
+    conceal(this, 'KeyValues');
+  }
+
   constructor(
     private readonly store: StoreClient,
     private readonly calls: Calls,

@@ -1,6 +1,6 @@
 import type { KeyPrefix, ScanRange } from '@synod/messages';
 import type { RangeOptions } from '@synod/routing';
-import { isTooLarge, SynodError } from '@synod/runtime';
+import { conceal, isTooLarge, SynodError } from '@synod/runtime';
 import { type BufferedTransaction, oneShot, type StoreClient, type TransactionRow } from '@synod/store-client';
 import type { Entries, Entry, ListOptions } from '../api/key-values';
 import type { Bytes } from '../api/options';
@@ -96,6 +96,10 @@ export function checkReadsEnded(tx: StoreTransaction): void {
 
 /** One attempt of a transaction, as its function sees it. */
 export class OpenTransaction implements StoreTransaction {
+  static {
+    conceal(this, 'Transaction');
+  }
+
   /** Number of reads in progress. */
   reading = 0;
   /** End of the queue of reads that are sent one at a time. */

@@ -1,5 +1,6 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import {
+  conceal,
   failureName,
   partsOfContext,
   type Span,
@@ -20,6 +21,10 @@ import type { StepBook } from './story/step-book';
  * the application span that was active during `connect`.
  */
 export class SpanTracer implements Tracer {
+  static {
+    conceal(this, 'SpanTracer');
+  }
+
   /** Active span. `AsyncLocalStorage` slows down every promise of the process, from its first `run` until `disable`. */
   private readonly current = new AsyncLocalStorage<TracedSpan | undefined>();
   private openCount = 0;

@@ -9,7 +9,7 @@ import {
   type TlsOptions,
   type TLSSocket,
 } from 'node:tls';
-import { type Log, type NodeRole, RefusalLog, systemClock } from '@synod/runtime';
+import { conceal, type Log, type NodeRole, RefusalLog, systemClock } from '@synod/runtime';
 import { type Address, formatAddress } from '../address';
 import { hostNames } from '../host-names';
 import { chainOf, expiryMsOf, leadsTo } from './certificate-chain';
@@ -34,6 +34,10 @@ interface Presented {
  * cannot be used, the old certificates stay in use.
  */
 export class TlsMaterial {
+  static {
+    conceal(this, 'TlsMaterial');
+  }
+
   private current: Loaded;
   /** Fingerprint of the TLS files that are currently loaded. */
   private loaded: string;

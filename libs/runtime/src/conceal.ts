@@ -1,0 +1,10 @@
+const INSPECT = Symbol.for('nodejs.util.inspect.custom');
+
+/**
+ * Makes the instances of a class show only a name to `JSON.stringify`, `util.inspect` and loggers. Otherwise a log line with such an object
+ * holds all that the object reaches, including passwords, tokens and private keys. Call it in a static block of the class.
+ */
+export function conceal({ prototype }: { readonly prototype: object }, name: string): void {
+  const shown = { value: (): string => `[${name}]`, writable: true, configurable: true };
+  Object.defineProperties(prototype, { toJSON: shown, [INSPECT]: shown });
+}
