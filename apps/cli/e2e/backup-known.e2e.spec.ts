@@ -52,8 +52,7 @@ it('a secure cluster hints at a backup, shows its backups, and forgets a retired
       .filter(({ name, value }) => name === 'synod_backup_age_seconds' && Number.isFinite(value))
       .map(({ labels }) => labels['kind'])
       .join();
-  // The empty word after --read is the prefix of all keys.
-  for (const line of ['role add reader --read ', 'user add ann --role reader --no-password', 'certs add user ann'])
+  for (const line of ['role add reader --read-all', 'user add ann --role reader --no-password', 'certs add user ann'])
     await succeed(line);
   expect(await known()).toMatchObject({ backups: [], hints: [] });
   await succeed(`kv put data ${randomBytes(10_000).toString('hex')}`);

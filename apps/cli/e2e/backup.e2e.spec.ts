@@ -45,7 +45,7 @@ const SETTINGS = Array.from({ length: 250 }, (_, index) => [`config/${1_000 + in
 
 /** Writes what the frozen sample holds too. */
 async function fill(cluster: Cluster): Promise<void> {
-  await cluster.succeed('role add shop --read= --write shop/');
+  await cluster.succeed('role add shop --read-all --write shop/');
   await cluster.succeed('user add alice --role shop');
   await cluster.succeed('user add billing --role shop --no-password');
   await cluster.succeed('kv put shop/tea green');

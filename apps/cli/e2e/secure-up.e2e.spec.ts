@@ -92,7 +92,7 @@ describe('synod up --secure', () => {
     for (const login of [{}, { user: 'alice', password: 'correct horse' }]) {
       await using client = await connect({ endpoints: [place.endpoint], certsDir, ...login });
       await client.kv.get('shop/cart');
-      const tx = await client.transaction((open) => open);
+      const tx = await client.transaction(async (open) => open);
       const shown: object[] = [client, tx, client.kv.entries('shop/')];
       if (login.user === undefined) {
         const orders = await client.collection('logged', { key: ['id'] });

@@ -1,7 +1,7 @@
 import { isatty } from 'node:tty';
 import { UsageError } from '@synod/service-kit';
 import { type Command, Option } from 'commander';
-import { addressesOf, DEFAULT_PORT_BASE, DEFAULT_SHAPE, fixedPorts, planCluster } from '@synod/launcher';
+import { addressesOf, DEFAULT_PORT_BASE, DEFAULT_SHAPE, fixedPorts, loadPlan, planCluster } from '@synod/launcher';
 import { Namespace, serviceDefinition } from '@synod/messages';
 import {
   addressOfEndpoint,
@@ -17,7 +17,7 @@ import { SynodError, type Warn } from '@synod/runtime';
 import { type Client, clientTracer, NodeClient, openClient } from '@synod/sdk';
 import { DEFAULT_FOLDER } from './foreground';
 import { localPlan } from './local-nodes';
-import { type Identity, identityOf, type IdentityOptions } from './identity/identity';
+import { checkNotEmpty, type Identity, identityOf, type IdentityOptions } from './identity/identity';
 import { askPassword } from './identity/password';
 import { printingStory } from './story-text';
 import { SYNOD } from './terminal';
@@ -140,6 +140,13 @@ async function endpointsOf(options: EndpointOptions): Promise<string[]> {
   });
   const running = await listening(addresses).finally(stopWarning);
   if (running.length > 0) return running;
+  const plan = source === undefined ? await loadPlan(DEFAULT_FOLDER).catch(() => undefined) : undefined;
+  const saved = plan === undefined ? [] : addressesOf(plan, 'consensus');
+  if ((await listening(saved)).length > 0)
+    throw new SynodError(
+      'unavailable',
+      `the cluster of this folder has other ports; set SYNOD_ENDPOINTS=${saved.join()}`,
+    );
   const unresolved = addresses.map((address) => parseAddress(address).host).filter((host) => hostNames.hasFailed(host));
   const cause = unresolved.length === 0 ? '' : ` (cannot resolve ${[...new Set(unresolved)].join(', ')})`;
   const start = `start one with "${SYNOD} up"`;
@@ -156,7 +163,10 @@ async function endpointsOf(options: EndpointOptions): Promise<string[]> {
 /** Returns the endpoint addresses and their `source`: the flag or environment variable that set them. Default addresses have no `source`. */
 export function namedEndpoints({ endpoints }: EndpointOptions): { addresses: readonly string[]; source?: string } {
   const text = endpointText({ endpoints });
-  if (endpoints === undefined && text === '') return { addresses: DEFAULT_ENDPOINTS };
+  if (endpoints === undefined && text === '') {
+    checkNotEmpty(process.env, 'SYNOD_ENDPOINTS');
+    return { addresses: DEFAULT_ENDPOINTS };
+  }
   const source = endpoints === undefined ? 'SYNOD_ENDPOINTS' : '--endpoints';
   const addresses = text.split(',').map((endpoint) => {
     try {

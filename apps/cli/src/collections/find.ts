@@ -97,6 +97,9 @@ function parseQuery(
   values: string | undefined,
   options: FindOptions,
 ): (collection: Collection) => RecordQuery<Fields> | Promise<RecordQuery<Fields>> {
+  // Within double quotes, a shell replaces `$gt` with nothing.
+  if (first !== undefined && /[{,]\s*""\s*:/.test(first))
+    throw new UsageError('the condition has an empty name; put it in single quotes, so that the shell keeps each $');
   if (first !== undefined && !/^\s*[{['"]/.test(first)) {
     const flag = (['sort', 'select', 'scan', 'index'] as const).find((each) => options[each] !== undefined);
     if (flag !== undefined)

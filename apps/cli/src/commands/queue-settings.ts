@@ -1,7 +1,8 @@
 import { type Command, InvalidArgumentError } from 'commander';
-import type { QueueLimits, QueueSettings, Rate } from '@synod/sdk';
+import { type Client, queueKeys, type QueueLimits, type QueueSettings, type Rate, SynodError } from '@synod/sdk';
 import { table } from '../format';
 import { type EndpointOptions, withClient, withNamespace } from '../session';
+import { SYNOD } from '../terminal';
 import { durationText, parseDuration } from '../units';
 
 interface ConfigureOptions extends EndpointOptions {
@@ -32,16 +33,29 @@ export function addSettingsCommands(queue: Command): void {
     )
     .option('--json', 'as a JSON object')
     .action(configure);
-  onQueue('pause', 'Let no worker take a message. Running messages go on.').action(
-    async (name: string, options: EndpointOptions) => {
-      await withClient(options, ({ queues }) => queues.pause(name));
+  onQueue('pause', 'Let no worker take a message. Running messages go on.')
+    .option('--create', 'accept a queue that does not exist yet')
+    .action(async (name: string, options: EndpointOptions & { readonly create?: boolean }) => {
+      await withClient(options, async (client) => {
+        if (options.create !== true) await checkExists(client, name, 'to pause it before its first use, pass --create');
+        await client.queues.pause(name);
+      });
       process.stdout.write('Paused the queue.\n');
-    },
-  );
+    });
   onQueue('resume', 'End the pause of a queue.').action(async (name: string, options: EndpointOptions) => {
-    await withClient(options, ({ queues }) => queues.resume(name));
+    await withClient(options, async (client) => {
+      await checkExists(client, name, 'correct the name');
+      await client.queues.resume(name);
+    });
     process.stdout.write('Resumed the queue.\n');
   });
+}
+
+/** Refuses a misspelt name, because the queue that was meant would go on as before. */
+async function checkExists({ stored, namespace }: Client, name: string, advice: string): Promise<void> {
+  const { prefix } = queueKeys(name, namespace);
+  if ((await stored.kv.entries({ prefix }, { limit: 1, keysOnly: true }).toArray()).length > 0) return;
+  throw new SynodError('not-found', `there is no queue ${JSON.stringify(name)} in "${SYNOD} queue list"; ${advice}`);
 }
 
 export function countOf(given: string): number {

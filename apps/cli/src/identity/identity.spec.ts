@@ -29,12 +29,16 @@ describe('the identity of a command', () => {
     expect([tls?.identity, credentials]).toEqual([undefined, expected]);
   });
 
-  it.each([{ SYNOD_TOKEN: '' }, { SYNOD_PASSWORD: 'p' }, { SYNOD_USER: 'bob' }])(
-    '%j does not fall back to root',
-    async (env) => {
-      await expect(identityOf({}, { env, localCertsDir })).rejects.toThrow('SYNOD_');
-    },
-  );
+  it.each([
+    { SYNOD_TOKEN: '' },
+    { SYNOD_USER: '' },
+    { SYNOD_PASSWORD: '' },
+    { SYNOD_CREDENTIALS: '' },
+    { SYNOD_PASSWORD: 'p' },
+    { SYNOD_USER: 'bob' },
+  ])('%j does not fall back to root', async (env) => {
+    await expect(identityOf({}, { env, localCertsDir })).rejects.toThrow('SYNOD_');
+  });
 
   it('secrets in variables are not sent without TLS', async () => {
     expect(await identityOf({}, { env: { SYNOD_TOKEN: 't', SYNOD_USER: 'ann', SYNOD_PASSWORD: 'p' } })).toEqual({});

@@ -67,6 +67,12 @@ export async function identityOf(options: IdentityOptions, sources: IdentitySour
   return { ...secured, credentials: { user, password: await askPassword(user) } };
 }
 
+/** Refuses variables that are set but empty, as after `NAME=$MISSPELT`. Their defaults are another user or another cluster. */
+export function checkNotEmpty(env: NodeJS.ProcessEnv, ...names: readonly string[]): void {
+  const empty = names.find((name) => env[name] === '');
+  if (empty !== undefined) throw new UsageError(`${empty} is empty; give the variable a value, or unset it`);
+}
+
 /** Rejects a user name in etcdctl's `user:password` form. Otherwise the password would appear in errors and logs as part of the name. */
 export function checkUserName(name: string): void {
   if (name.includes(':')) throw new UsageError('a user name has no colon; give the name without the password');
@@ -78,9 +84,10 @@ function credentialsOf(options: IdentityOptions, env: NodeJS.ProcessEnv, user?: 
   if (options.credentials !== undefined) return credentialsIn(options.credentials);
   if (options.user === undefined) {
     // After a failed `SYNOD_TOKEN=$(synod token)`, a script must not continue as root.
-    if (token === '') throw new UsageError('SYNOD_TOKEN is empty; set a token, or unset the variable');
+    checkNotEmpty(env, 'SYNOD_TOKEN');
     if (token !== undefined) return { token };
     if (file) return credentialsIn(file);
+    checkNotEmpty(env, 'SYNOD_CREDENTIALS', 'SYNOD_USER', 'SYNOD_PASSWORD');
   }
   if (!password) return undefined;
   if (user === undefined) throw new UsageError('SYNOD_PASSWORD needs --user or SYNOD_USER');

@@ -7,7 +7,7 @@ import type { KeyLine } from './key-line';
 
 /** Calls with which an import reads and writes its keys. */
 export interface ImportTarget extends Pick<Client, 'snapshot'> {
-  transaction<T>(work: (tx: Omit<Transaction, 'enqueue' | 'cancel'>) => Promise<T>): Promise<T>;
+  transaction<T>(work: (tx: Omit<Transaction, 'enqueue' | 'cancel' | 'outside'>) => Promise<T>): Promise<T>;
 }
 
 /** Returns the line. @throws {SynodError} `invalid-argument` if its key is reserved */

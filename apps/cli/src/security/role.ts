@@ -18,7 +18,7 @@ import {
   type RightOptions,
 } from './role-rights';
 
-type RoleOptions = ChangeOptions & RightOptions;
+type RoleOptions = ChangeOptions & RightOptions & { readonly readAll?: boolean; readonly writeAll?: boolean };
 
 export function roleCommand(): Command {
   const role = new Command('role').description(
@@ -39,12 +39,10 @@ export function roleCommand(): Command {
 
 function withRights(command: Command): Command {
   return command
-    .option(
-      '--read <prefix>',
-      'read the keys of the store with a prefix, or all keys with ""; may be repeated',
-      repeated,
-    )
+    .option('--read <prefix>', 'read the keys of the store with a prefix; may be repeated', repeated)
     .option('--write <prefix>', 'write the keys of the store with a prefix; may be repeated', repeated)
+    .option('--read-all', 'read all keys, collections and queues; without a namespace, those of every namespace')
+    .option('--write-all', 'write all that --read-all reads')
     .option('--queue <name>', 'enqueue, work on and inspect the messages of a queue; may be repeated', repeated)
     .option('--collection <name>', 'declare, read and write a collection; may be repeated', repeated)
     .option('--read-collection <name>', 'only read a collection; may be repeated', repeated)
@@ -61,8 +59,15 @@ function withRights(command: Command): Command {
     );
 }
 
-function namedPermissions(options: RightOptions): EtcdPermission[] {
-  return permissionsIn(inNamespace(options, process.env['SYNOD_NAMESPACE']));
+function namedPermissions(options: RoleOptions): EtcdPermission[] {
+  const rights = { ...options };
+  for (const use of ['read', 'write'] as const) {
+    const { [use]: prefixes = [], [`${use}All` as const]: isAll } = options;
+    // A shell turns a variable that is not set into an empty argument.
+    if (prefixes.includes('')) throw new UsageError(`the prefix of --${use} is empty; for all keys, pass --${use}-all`);
+    if (isAll === true) rights[use] = ['', ...prefixes];
+  }
+  return permissionsIn(inNamespace(rights, process.env['SYNOD_NAMESPACE']));
 }
 
 async function add(name: string, options: RoleOptions): Promise<void> {
