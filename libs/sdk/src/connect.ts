@@ -11,6 +11,7 @@ import { Calls, warnProcess } from './calls';
 import { createClient } from './client';
 import { identityOf } from './identity';
 import { lazyClient } from './lazy/lazy-client';
+import { localCluster } from './local-cluster';
 import { Suspects } from './queues/suspects';
 import { checkArguments } from './signatures/guard';
 import { CONNECT } from './signatures/signatures';
@@ -119,10 +120,17 @@ function namespaceOf({ namespace }: ConnectOptions, environment: NodeJS.ProcessE
 }
 
 async function endpointsIn(environment: NodeJS.ProcessEnv): Promise<readonly string[]> {
-  const text = environment['SYNOD_ENDPOINTS'] ?? '';
-  if (text !== '') return text.split(',').map((address) => address.trim());
+  const text = environment['SYNOD_ENDPOINTS'];
+  if (text === '') throw invalid('SYNOD_ENDPOINTS is empty; give the variable a value, or unset it');
+  if (text !== undefined) return text.split(',').map((address) => address.trim());
   const local = LOCAL_PORTS.map((port) => localAddress(port));
   if ((await listening(local)).length > 0) return local;
+  const saved = localCluster()?.endpoints ?? [];
+  if ((await listening(saved)).length > 0)
+    throw new SynodError(
+      'unavailable',
+      `the cluster of this folder has other ports; set SYNOD_ENDPOINTS=${saved.join()}`,
+    );
   const next = 'start one with "npx synod up", or set SYNOD_ENDPOINTS to the addresses of another';
   throw new SynodError('unavailable', `no cluster runs on this machine; ${next}`);
 }

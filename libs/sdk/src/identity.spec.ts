@@ -1,9 +1,10 @@
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { certsDirOf, savePlan } from '@synod/launcher';
+import { addressesOf, certsDirOf, DEFAULT_SHAPE, fixedPorts, planCluster, savePlan } from '@synod/launcher';
 import type { ConnectOptions } from './api/synod';
 import { identityOf } from './identity';
+import { localCluster } from './local-cluster';
 
 const ENVIRONMENT = { SYNOD_CERTS_DIR: '/certs' };
 
@@ -36,12 +37,16 @@ it('the local certificates are used only if the launcher has saved a secure clus
   const folder = path.join(working, '.synod');
   const certsDir = certsDirOf(folder);
   const cwd = jest.spyOn(process, 'cwd').mockReturnValue(working);
+  const plan = planCluster(DEFAULT_SHAPE, fixedPorts(27_000));
   try {
     mkdirSync(folder);
     await savePlan(folder, { processes: [] });
     expect(identityOf({}, {}).tls).toBeUndefined();
-    await savePlan(folder, { processes: [], security: { certsDir, jobFolders: [] } });
+    await savePlan(folder, { ...plan, security: { certsDir, jobFolders: [] } });
     expect(identityOf({}, {}).tls?.ca?.path).toBe(path.join(certsDir, 'ca.pem'));
+    const SYNOD_ENDPOINTS = addressesOf(plan, 'consensus').join();
+    expect(localCluster()?.endpoints.join()).toBe(SYNOD_ENDPOINTS);
+    expect(identityOf({}, { SYNOD_ENDPOINTS }).tls?.ca?.path).toBe(path.join(certsDir, 'ca.pem'));
     expect(identityOf({ endpoints: ['other:2379'] }, {}).tls).toBeUndefined();
   } finally {
     cwd.mockRestore();

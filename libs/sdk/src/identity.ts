@@ -1,9 +1,8 @@
-import { readFileSync } from 'node:fs';
-import path from 'node:path';
 import type { EtcdCredentials } from '@synod/metadata';
 import { clientTlsFiles, type TlsFiles } from '@synod/rpc';
 import { SynodError } from '@synod/runtime';
 import type { ConnectOptions } from './api/synod';
+import { localCluster } from './local-cluster';
 
 /** Certificates and credentials of a connection. */
 export interface Identity {
@@ -55,20 +54,13 @@ function loginInVariables(environment: NodeJS.ProcessEnv): Login {
 }
 
 /** Returns the certificate folder. For the local cluster, the default is the folder that `synod up --secure` has created. */
-function certsDirOf({ certsDir, endpoints }: ConnectOptions, environment: NodeJS.ProcessEnv): string | undefined {
+function certsDirOf({ certsDir, endpoints, tls }: ConnectOptions, environment: NodeJS.ProcessEnv): string | undefined {
   const named = certsDir ?? (environment['SYNOD_CERTS_DIR'] || undefined);
-  if (named !== undefined || endpoints !== undefined || environment['SYNOD_ENDPOINTS']) return named;
-  const folder = path.join(process.cwd(), '.synod');
-  return isSecure(folder) ? path.join(folder, 'certs') : undefined;
-}
-
-/** Reports whether a data folder of `synod up` belongs to a secure cluster. Returns false if `cluster.json` is missing or unreadable. */
-function isSecure(folder: string): boolean {
-  try {
-    return 'security' in (JSON.parse(readFileSync(path.join(folder, 'cluster.json'), 'utf8')) as object);
-  } catch {
-    return false;
-  }
+  const local = named === undefined ? localCluster() : undefined;
+  if (local === undefined) return named;
+  const addresses = endpoints ?? environment['SYNOD_ENDPOINTS']?.split(',');
+  const isMember = (address: string): boolean => local.endpoints.includes(address.trim().replace(/^https:\/\//, ''));
+  return (addresses?.some(isMember) ?? true) && tls === undefined ? local.certsDir : undefined;
 }
 
 function credentialsOf(user?: string, password?: string, token?: string): EtcdCredentials | undefined {
