@@ -1,6 +1,7 @@
 import { type Call, callWithin, type Clock, SynodError, UNLIMITED, type Warn, type WarningName } from '@synod/runtime';
 import type { CallOptions } from './api/options';
 import { checkObject, wrong } from './arguments';
+import type { OutsideWrites } from './store/outside-writes';
 
 /** Number of different warnings after which they end. An application may send queries of ever new shapes. */
 const WARNINGS_MAX = 200;
@@ -18,6 +19,7 @@ export class Calls {
     private readonly warn: Warn,
     /** See `ClientOptions.origins`. */
     private readonly origins?: WeakMap<AbortSignal, string>,
+    readonly outside?: OutsideWrites,
   ) {}
 
   /** Signal that aborts in `close`. Its reason is a `failed-precondition` error. */

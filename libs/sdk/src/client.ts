@@ -41,6 +41,8 @@ export interface ClientOptions {
   readonly pageRows?: number;
   /** Receiver of the client's warnings; by default they become process warnings. */
   readonly warn?: Warn;
+  /** Receiver of errors that nobody handles; by default they become unhandled rejections. */
+  readonly unhandled?: (error: Error) => void;
   /** Suspect messages of the process, if it has several clients. */
   readonly suspects?: Suspects;
   /** Origins of the calls of a gateway, whose callers share this client. The signal names a call, because all its steps pass it on. */
@@ -80,9 +82,9 @@ export function createClient(ports: Ports, options: ClientOptions): Client {
   const { endpoints, cacheBytes, pageRows = PAGE_ROWS, release } = options;
   const namespace = Namespace.of(options.namespace);
   const etcd = options.etcd ?? new EtcdCoordination(ports, { endpoints, identity: 'client' });
-  const { warn = warnProcess } = options;
-  const calls = new Calls(ports.clock, warn, options.origins);
+  const { warn = warnProcess, unhandled = (error: Error): void => void Promise.reject(error) } = options;
   const outside = new OutsideWrites(ports.callContext);
+  const calls = new Calls(ports.clock, warn, options.origins, outside);
   const store = new StoreClient(
     etcd,
     () => endpoints,
@@ -123,7 +125,7 @@ export function createClient(ports: Ports, options: ClientOptions): Client {
       get: (id, options) => jobs.get(id, options),
       check: (program, options) => checkJob(calls, program, options),
     },
-    { ...ports, warn, outside, suspects: options.suspects ?? new Suspects() },
+    { ...ports, warn, unhandled, outside, suspects: options.suspects ?? new Suspects() },
     calls,
   );
 

@@ -68,7 +68,8 @@ export class Rows {
     const synod = await database.connection;
     return synod.transaction(async (tx) => {
       const inside = new Rows(database, tables, tx);
-      const result = await work(inside);
+      // Better Auth and its plugins also write to their secondary storage here, and the application cannot change their code.
+      const result = await tx.outside(() => work(inside));
       // A hook may have caught the error.
       if (inside.failure !== undefined) throw inside.failure.error;
       return result;

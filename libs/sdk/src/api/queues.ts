@@ -50,7 +50,8 @@ export interface WorkOptions {
   readonly signal?: AbortSignal | undefined;
   /**
    * Function that receives the error of each failed attempt with its message, and the worker's own errors, such as a missing right, without
-   * one. The worker goes on. By default, dead letters and the worker's own errors become process warnings.
+   * one. The worker goes on. By default, dead letters and the worker's own errors become process warnings, and an error after the handler's
+   * transaction has committed becomes an unhandled rejection.
    */
   readonly onError?: ((error: unknown, message?: Pick<Message, 'id' | 'attempt'>) => void) | undefined;
 }
@@ -241,7 +242,8 @@ export interface Queues {
   /**
    * Creates or replaces a schedule. A repeated call with the same times keeps the next due time, so every process may call it at its start.
    * The connections that have called it, and the workers of its queue, enqueue one message for each due time between them.
-   * @throws {SynodError} `invalid-argument` for a wrong cron line or time zone, and for a line that is never due
+   * @throws {SynodError} `invalid-argument` for a wrong cron line or time zone, and for a line that is never due; `already-exists` if
+   * the name belongs to a schedule of another queue
    */
   schedule(name: string, options: ScheduleOptions): Promise<Schedule>;
   /** Removes a schedule. Returns false if there is none. Messages that it has enqueued stay. */

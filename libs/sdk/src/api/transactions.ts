@@ -71,6 +71,13 @@ export interface Transaction extends Snapshot {
   enqueue(queue: string, data: unknown, options?: MessageOptions): void;
   /** Cancels a message like `Queues.cancel`, if the transaction commits. It sees the transaction's earlier enqueues, and must be awaited. */
   cancel(queue: string, id: string): Promise<boolean>;
+  /**
+   * Runs work that writes past the transaction on purpose. Without this call, the connection refuses such writes while the function runs.
+   * They take effect at once, repeat with each run, and stay if the transaction fails.
+   * @example
+   * await tx.outside(() => synod.kv.increment('checkout/runs'));
+   */
+  outside<T>(work: () => T | Promise<T>): Promise<T>;
 }
 
 /** Options of `Synod.transaction`. */

@@ -28,6 +28,20 @@ it('the transaction of a handler writes nothing after another attempt has taken 
   expect(await peek()).toMatchObject([{ data: 1, attempts: 2 }]);
 });
 
+it.each([true, false])('an error after the acknowledgement is raised unless onError takes it: %s', async (listens) => {
+  const { client, queues, enqueue, pass, peek } = aQueue();
+  const heard: unknown[] = [];
+  await enqueue(1);
+  queues.work('mail', listens ? { onError: (error) => void heard.push(error) } : {}, async ({ transaction }) => {
+    await transaction((tx) => tx.put('first', ''));
+    await transaction((tx) => tx.put('second', ''));
+  });
+  await pass();
+  const refusal = [{ message: expect.stringContaining('only one transaction') as string }];
+  expect([heard, client.unhandled.map(({ cause }) => cause)]).toMatchObject(listens ? [refusal, []] : [[], refusal]);
+  expect(await peek()).toEqual([]);
+});
+
 it.each([
   ['no options', {}, 1, ['put', 'compare-and-set', 'compare-and-set']],
   ['an id', { id: 'a' }, 1, ['conditional', 'compare-and-set', 'conditional']],

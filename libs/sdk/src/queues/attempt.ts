@@ -138,7 +138,7 @@ export class Attempt {
       signal: aborter.signal,
       transaction,
     };
-    const returned = await handler(guard(this.parts.calls, MESSAGE, message));
+    const returned = await this.parts.ports.outside.allowing(() => handler(guard(this.parts.calls, MESSAGE, message)));
     // A handler that forgot to await its transaction must not be acknowledged without it.
     await this.committing;
     if (!this.isAcknowledged) this.result = await resultOf(store, this.lease.row, returned);

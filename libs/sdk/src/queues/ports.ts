@@ -32,4 +32,6 @@ export interface QueuePorts {
   readonly outside: OutsideWrites;
   /** Tells a person about an error that no caller receives. */
   readonly warn: Warn;
+  /** Raises an error that no caller receives, and that no retry follows. */
+  readonly unhandled: (error: Error) => void;
 }

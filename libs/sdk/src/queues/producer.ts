@@ -64,6 +64,10 @@ export class Producer {
   private count = 0;
   /** Time of the latest message without a delay. A new reading of the clock must not put the next one before it. */
   private latestMs = 0;
+  private readonly outside: Transaction['outside'] = async (work) => {
+    checkFunction(work, 'the work outside a transaction');
+    return this.ports.outside.deliberately(work);
+  };
 
   constructor(
     private readonly store: Store,
@@ -139,7 +143,9 @@ export class Producer {
       try {
         if (frame !== undefined) await frame.before(tx);
         const own = tx.within(this.store.namespace.keys);
-        const result = await work(guard(this.calls, TRANSACTION, Object.assign(own, { enqueue, cancel })));
+        const result = await work(
+          guard(this.calls, TRANSACTION, Object.assign(own, { enqueue, cancel, outside: this.outside })),
+        );
         if (cancelCount > 0) throw unawaited();
         checkReadsEnded(own);
         // A cancel that failed may have written a part, so the transaction fails even if its function caught the error.

@@ -31,6 +31,16 @@ it('a schedule that skips has one run at a time, also if it is declared again, a
   expect((await peek()).length).toBeGreaterThan(3);
 });
 
+it('a schedule moves to another queue only after it was removed', async () => {
+  const { queues, settle } = aQueue();
+  const declare = (queue: string) => settle(queues.schedule('s', { cron: '@yearly', queue }));
+  const first = await declare('mail');
+  await expect(declare('other')).rejects.toMatchObject({ kind: 'already-exists' });
+  expect(await settle(queues.schedules())).toEqual([first]);
+  await settle(queues.unschedule('s'));
+  expect(await declare('other')).toMatchObject({ queue: 'other' });
+});
+
 it('a trigger enqueues a run at once, and keeps the next due time', async () => {
   const { queues, settle, peek } = aQueue();
   const schedule = await settle(queues.schedule('s', { cron: '@yearly', queue: 'mail', data: 7 }));

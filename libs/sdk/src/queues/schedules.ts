@@ -88,8 +88,8 @@ async function save(
   const { name } = row;
   const { namespace } = keys;
   const queue = await tx.get(pointerOf(namespace, name));
-  const oldKey = queue === undefined ? undefined : new QueueKeys(queue, namespace).schedule(name);
-  const oldValue = oldKey === undefined ? undefined : await tx.get(oldKey);
+  if (queue !== undefined && queue !== keys.queue) throw nameTaken(name, queue);
+  const oldValue = queue === undefined ? undefined : await tx.get(keys.schedule(name));
   const old = decodeSchedule(oldValue);
   let saved: ScheduleRow = { ...row, nextAtMs: old?.nextAtMs, lastId: row.overlap && old?.lastId };
   if (old === undefined || !hasSameTimes(old, row)) {
@@ -110,12 +110,16 @@ async function save(
       );
     if (!isDue(saved, tx)) saved = { ...row, nextAtMs, lastId: saved.lastId };
   }
-  if (queue !== keys.queue || oldValue !== encodeSchedule(saved)) {
-    if (oldKey !== undefined) tx.delete(oldKey);
+  if (oldValue !== encodeSchedule(saved)) {
     tx.put(pointerOf(namespace, name), keys.queue);
     tx.put(keys.schedule(name), encodeSchedule(saved));
   }
   return saved;
+}
+
+function nameTaken(name: string, queue: string): SynodError {
+  const problem = `the schedule ${JSON.stringify(name)} belongs to the queue ${JSON.stringify(queue)}`;
+  return new SynodError('already-exists', `${problem}; choose another name, or call unschedule first to move it`);
 }
 
 function hasSameTimes(a: Definition['row'], b: Definition['row']): boolean {

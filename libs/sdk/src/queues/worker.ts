@@ -163,11 +163,12 @@ export class QueueWorker implements Worker {
 
   private async settle(attempt: Attempt, ending: Ending): Promise<void> {
     const { row } = attempt.lease;
-    if ('error' in ending && (attempt.isAcknowledged || !givesBack(ending.error))) this.report(ending.error, row);
     if (attempt.isAcknowledged) {
       this.counters.acknowledged++;
+      if (ending.kind === 'failed') this.reportFinal(ending.error, row);
       return;
     }
+    if ('error' in ending && !givesBack(ending.error)) this.report(ending.error, row);
     switch (ending.kind) {
       case 'stopped':
         return attempt.release();
@@ -208,11 +209,21 @@ export class QueueWorker implements Worker {
     if (failure.kind === 'dead' && this.settings.onError === undefined) this.warnings.deadLetter(id, failure.error);
   }
 
+  /** Reports an error after the acknowledgement. No retry and no dead letter follows, so the error would otherwise leave no trace. */
+  private reportFinal(cause: unknown, row: Row): void {
+    if (this.settings.onError !== undefined) return this.report(cause, row);
+    const message = `message ${JSON.stringify(row.id)} of the queue ${JSON.stringify(this.keys.queue)}`;
+    const problem = `the handler of ${message} failed after its transaction had acknowledged it, so it will not run again`;
+    const advice = 'leave the remaining work to a message from tx.enqueue, or give the worker an onError';
+    this.shared.ports.unhandled(new Error(`${problem}; ${advice}`, { cause }));
+  }
+
   private report(error: unknown, row?: Row): void {
     const { onError }: WorkOptions = this.settings;
     if (onError === undefined) return row === undefined ? this.warnings.error(error) : undefined;
     const message = row && { id: row.id, attempt: row.attempts };
+    const notify = (): unknown => this.shared.ports.outside.allowing(() => onError(error, message));
     // A faulty listener must not keep a message from its next step.
-    new Promise((resolve) => resolve(onError(error, message))).catch((fault: unknown) => this.warnings.error(fault));
+    new Promise((resolve) => resolve(notify())).catch((fault: unknown) => this.warnings.error(fault));
   }
 }

@@ -19,13 +19,18 @@ const LIMITS = ['signal', 'timeoutMs'];
 const NO_OPTIONS: OptionRules = { names: [], refused: NOTHING };
 
 /** Replaces the public methods of an object with ones that check their arguments first. Returns the object. */
-export function guard<T extends object>(calls: Warnings, surface: Surface, owner: T): T {
+export function guard<T extends object>(
+  calls: Warnings & Partial<Pick<Calls, 'outside'>>,
+  surface: Surface,
+  owner: T,
+): T {
   const methods = owner as Record<string, Method>;
   for (const signature of surface) {
     const method = methods[signature.method] as Method;
     methods[signature.method] = (...args) => {
       try {
         checkArguments(calls, signature, args);
+        if (signature.inTransaction !== undefined) calls.outside?.check(signature.name, signature.inTransaction);
       } catch (error) {
         if (signature.isSync || !(error instanceof Error)) throw error;
         return Promise.reject(error);

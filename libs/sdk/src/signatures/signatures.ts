@@ -45,6 +45,8 @@ interface Rules {
   readonly endsAnyway: boolean;
   /** Advice in the error for a surplus argument. */
   readonly advice?: string;
+  /** For a call that writes at once: the advice to the function of a transaction, which must not make the call. */
+  readonly inTransaction?: string;
   /** Whether the call throws its errors, and returns no promise. */
   readonly isSync: boolean;
   /** Calls of the result of a synchronous call. */
@@ -80,6 +82,12 @@ function narrowed(rules: Rules, narrowing: Narrowing): Rules {
   return { ...rules, narrowing };
 }
 
+/** Marks calls that write at once. */
+function writing<Name extends string>(inTransaction: string, methods: Record<Name, Rules>): Record<Name, Rules> {
+  const marked = Object.entries<Rules>(methods).map(([method, rules]) => [method, { ...rules, inTransaction }]);
+  return Object.fromEntries(marked) as Record<Name, Rules>;
+}
+
 function sync(rules: Rules, returns?: Surface): Rules {
   return { ...rules, isSync: true, returns };
 }
@@ -101,6 +109,10 @@ function storingNothing(rules: OptionRules): OptionRules {
 function wordsOf(text: string): string[] {
   return text.split(' ').filter((word) => word !== '');
 }
+
+const USE_TX = 'use the tx that the function has';
+const USE_IN = 'write through collection.in(tx)';
+const AFTERWARDS = 'call it after the transaction';
 
 const LIST = 'limit reverse after keysOnly metadata';
 const MESSAGE_NAMES = 'delayMs runAt attemptsMax backoffMs id idTtlMs replace group priority limitKey resultTtlMs';
@@ -130,9 +142,11 @@ export const CONNECT: Signature = {
 };
 
 export const SYNOD = surface<Synod>('synod', {
-  transaction: call('work options', TRANSACTION_OPTIONS),
+  ...writing(USE_TX, {
+    transaction: call('work options', TRANSACTION_OPTIONS),
+    execute: call('transaction options', TRANSACTION_OPTIONS),
+  }),
   snapshot: call('work options', timed('at', refuse.NOT_FOR_SNAPSHOTS)),
-  execute: call('transaction options', TRANSACTION_OPTIONS),
   collection: call('name declaration options'),
   collections: call('options'),
   status: call('options', timed()),
@@ -155,17 +169,19 @@ export const KV = surface<KeyValues>('kv', {
   getBytes: get,
   getJson: get,
   getEntry: get,
-  put,
-  putJson: put,
-  insert: put,
-  append: put,
-  compareAndSet: call('key expected value options', WRITE_OPTIONS),
-  increment: call('key by options', WRITE_OPTIONS),
-  incrementEntry: call('key by options', WRITE_OPTIONS),
-  renew: call('key ttlMs options', timed('', refuse.NOT_FOR_WRITES)),
-  delete: call('key options', storingNothing(timed('', refuse.NOT_FOR_WRITES))),
-  deleteIfExists: call('key options', storingNothing(timed('', refuse.NOT_FOR_WRITES))),
-  deleteRange: call('range options', timed('all onProgress', refuse.NOT_FOR_RANGE_DELETIONS)),
+  ...writing('write through tx', {
+    put,
+    putJson: put,
+    insert: put,
+    append: put,
+    compareAndSet: call('key expected value options', WRITE_OPTIONS),
+    increment: call('key by options', WRITE_OPTIONS),
+    incrementEntry: call('key by options', WRITE_OPTIONS),
+    renew: call('key ttlMs options', timed('', refuse.NOT_FOR_WRITES)),
+    delete: call('key options', storingNothing(timed('', refuse.NOT_FOR_WRITES))),
+    deleteIfExists: call('key options', storingNothing(timed('', refuse.NOT_FOR_WRITES))),
+    deleteRange: call('range options', timed('all onProgress', refuse.NOT_FOR_RANGE_DELETIONS)),
+  }),
   entries,
   watch: sync(call('keys options')),
 });
@@ -193,15 +209,21 @@ export const TRANSACTION = surface<Transaction>('tx', {
   increment: sync(call('key by options', only('ttlMs', refuse.NOT_FOR_TRANSACTION_WRITES))),
   enqueue: sync(call('queue data options', only(MESSAGE_NAMES, refuse.NOT_FOR_MESSAGES))),
   cancel: call('queue id'),
+  outside: call('work'),
 });
 
 const CHOICE = { parameter: 'options', instead: 'leave it out', options: ['id', 'state'] };
 const WORKER = surface<Worker>('worker', { close: ending('options', only('timeoutMs', refuse.NOT_FOR_CLOSE)) });
-export const MESSAGE = surface<Message>('message', { transaction: call('work options', TRANSACTION_OPTIONS) });
+export const MESSAGE = surface<Message>(
+  'message',
+  writing(USE_TX, { transaction: call('work options', TRANSACTION_OPTIONS) }),
+);
 export const QUEUES = surface<Queues>('queues', {
-  enqueue: call('queue data options', timed(MESSAGE_NAMES, refuse.NOT_FOR_MESSAGES)),
+  ...writing('use tx.enqueue or tx.cancel', {
+    enqueue: call('queue data options', timed(MESSAGE_NAMES, refuse.NOT_FOR_MESSAGES)),
+    cancel: call('queue id options', timed()),
+  }),
   get: call('queue id options', timed()),
-  cancel: call('queue id options', timed()),
   result: call('queue id options', timed()),
   configure: call('queue options'),
   settings: call('queue options', timed()),
@@ -213,14 +235,18 @@ export const QUEUES = surface<Queues>('queues', {
   ),
   schedule: call('name options'),
   unschedule: call('name options', timed()),
-  trigger: call('name options', timed()),
+  ...writing(AFTERWARDS, {
+    trigger: call('name options', timed()),
+  }),
   schedules: call('options', timed('', refuse.NOT_FOR_WHOLE_LISTS)),
   list: call('options', timed('countMax', refuse.NOT_FOR_WHOLE_LISTS)),
   counts: call('queue options', timed('countMax')),
   peek: narrowed(call('queue options'), { options: CHOICE.options }),
-  retry: narrowed(call('queue options'), CHOICE),
-  purge: narrowed(call('queue options'), CHOICE),
-  purgeResults: call('queue options'),
+  ...writing(AFTERWARDS, {
+    retry: narrowed(call('queue options'), CHOICE),
+    purge: narrowed(call('queue options'), CHOICE),
+    purgeResults: call('queue options'),
+  }),
 });
 
 export const LOCK = surface<Lock>('lock', { release: ending() });
@@ -255,7 +281,9 @@ export const JOB = surface<Job>('job', {
   skipped: call('options', timed()),
 });
 export const JOBS = surface<Jobs>('jobs', {
-  run: call('program options', timed(`${JOB_NAMES} time requestId`, refuse.NOT_FOR_JOBS)),
+  ...writing(AFTERWARDS, {
+    run: call('program options', timed(`${JOB_NAMES} time requestId`, refuse.NOT_FOR_JOBS)),
+  }),
   get: call('id options', timed()),
   list: call('options', timed('', refuse.NOT_FOR_WHOLE_LISTS)),
 });
@@ -274,33 +302,39 @@ const QUERY = surface<Query<unknown>>('query', {
   ...queryReads,
   live: sync(call('options')),
   liveCount: sync(call('options')),
-  ...queryWrites,
+  ...writing(USE_IN, queryWrites),
 });
 const find = {
   ...call('condition options'),
   advice: 'pass options such as limit to the next call, as in page({ limit })',
 };
-const recordCalls = {
-  get: call('key options'),
-  getEntry: call('key options'),
-  findOne: call('values options'),
-  find: sync(find, surface<RecordQuery<unknown> & QueryWrites<unknown>>('query', { ...queryReads, ...queryWrites })),
+const recordWrites = {
   insert: call('record options'),
   put: call('record options'),
   update: call('key change options'),
   upsert: call('key change options'),
   increment: call('key amounts options'),
   insertMany: call('records options'),
-  getMany: call('keys options'),
   delete: call('key options'),
+};
+const recordCalls = {
+  ...recordWrites,
+  get: call('key options'),
+  getEntry: call('key options'),
+  findOne: call('values options'),
+  find: sync(find, surface<RecordQuery<unknown> & QueryWrites<unknown>>('query', { ...queryReads, ...queryWrites })),
+  getMany: call('keys options'),
 };
 type Records = RecordReads<AnyRecord, string[], IndexDeclarations> & RecordWrites<AnyRecord, string[], AnyRecord>;
 export const COLLECTION = surface<Collection>('collection', {
   ...recordCalls,
+  ...writing(USE_IN, recordWrites),
   find: sync(find, QUERY),
   in: sync(call('tx'), surface<Records>('collection', recordCalls)),
   watch: sync(narrowed(call('key options'), { parameter: 'key', instead: 'pass {}' })),
-  migrate: call('change options'),
+  ...writing(AFTERWARDS, {
+    migrate: call('change options'),
+  }),
   ready: call('options'),
   describe: call('options'),
   check: call('options'),

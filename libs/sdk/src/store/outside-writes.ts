@@ -8,6 +8,8 @@ import type { OpenTransaction } from './transactions';
 export interface Written {
   readonly keys: Buffer[];
   hasEnded?: true;
+  /** Whether the function is that of a transaction, and has not called `tx.outside` for the present work. */
+  readonly refusesWrites?: true;
 }
 
 /** Value that follows a function through its promises. */
@@ -16,8 +18,8 @@ export type CallContext = Pick<AsyncLocalStorage<Written | undefined>, 'run' | '
 const KEYS_MAX = 10_000;
 
 /**
- * Finds the writes that the function of a transaction makes without the transaction, as after a forgotten `in(tx)`. If the transaction has
- * read the same key, it conflicts with itself, and each further run would repeat the write.
+ * Refuses the writes that the function of a transaction makes without the transaction, as after a forgotten `in(tx)`: each run would repeat
+ * them. `tx.outside` allows such a write. If the transaction has read the same key, it conflicts with itself, and does not run again.
  */
 export class OutsideWrites {
   /** Number of functions that run. */
@@ -25,6 +27,28 @@ export class OutsideWrites {
 
   /** @param context absent where promises cannot be followed, as in a browser; then nothing is found */
   constructor(private readonly context: CallContext | undefined) {}
+
+  /**
+   * Checks a public call that writes at once. The check comes at the call, because a batch later carries the writes of several callers.
+   * @throws {SynodError} `failed-precondition` if the function of a transaction makes the call
+   */
+  check(call: string, instead: string): void {
+    const written = this.running === 0 ? undefined : this.context?.getStore();
+    if (written?.refusesWrites !== true || written.hasEnded) return;
+    throw new SynodError(
+      'failed-precondition',
+      `${call} is not part of the transaction whose function calls it, so each run would repeat it; ${instead}. ` +
+        'If it may repeat, and stay after a failure, wrap it in tx.outside(() => …)',
+    );
+  }
+
+  /** Implements `tx.outside`. The writes are still noted. */
+  deliberately<T>(work: () => T): T {
+    const written = this.context?.getStore();
+    return this.context === undefined || written === undefined
+      ? work()
+      : this.context.run({ keys: written.keys }, work);
+  }
 
   /** Notes writes that the client is about to send. */
   note(writes: readonly { readonly key: Buffer }[]): void {
@@ -53,7 +77,7 @@ export class OutsideWrites {
     }
   }
 
-  /** Runs work whose writes may be repeated without harm, such as a declaration. */
+  /** Runs work whose writes may be repeated without harm, such as a declaration, or that belongs to another task, such as a handler. */
   allowing<T>(work: () => T): T {
     return this.context?.getStore() === undefined ? work() : this.context.run(undefined, work);
   }
@@ -65,7 +89,7 @@ export class OutsideWrites {
     return (tx) => {
       const key = last?.keys.length ? firstRead(last.keys, last.tx.buffered.footprint()) : undefined;
       if (key !== undefined) throw ownConflict(key);
-      last = { keys: [], tx: tx as OpenTransaction };
+      last = { keys: [], refusesWrites: true, tx: tx as OpenTransaction };
       return this.during(last, () => work(tx));
     };
   }

@@ -5,15 +5,50 @@ const KEY = { id: 0 };
 const UNIQUE_N = { indexes: { byN: { fields: ['n'], unique: true } } };
 const add = (thing: AnyRecord) => ({ ...thing, n: Number(thing['n']) + 1 });
 
-describe('a write outside the transaction', () => {
+it(
+  'a write that forgets its transaction is refused, and changes nothing',
+  inMemory(async (client) => {
+    const [{ synod }, things] = [client, await client.things({}, numbered(1))];
+    const mistakes: [() => Promise<unknown>, string][] = [
+      [() => things.increment(KEY, { n: 1 }), 'in(tx)'],
+      [() => things.find(KEY).deleteMany(), 'in(tx)'],
+      [() => synod.kv.put('a', ''), 'through tx'],
+      [() => synod.queues.enqueue('mail', 1), 'tx.enqueue'],
+      [() => synod.execute({ then: [{ put: 'a', value: '' }] }), 'use the tx'],
+      [() => synod.transaction(async (inner) => inner.put('a', '')), 'use the tx'],
+    ];
+    for (const [write, advice] of mistakes) {
+      const work = synod.transaction(async (tx) => {
+        await tx.outside(() => tx.get('b'));
+        await write();
+      });
+      await expect(work).rejects.toThrow(advice);
+    }
+    expect([await things.get(KEY), await synod.kv.get('a')]).toEqual([{ id: 0, n: 0 }, undefined]);
+  }),
+);
+
+it(
+  'work that a transaction has started may write after the end of its function',
+  inMemory(async ({ synod, sleep }) => {
+    const other = synod.transaction(() => sleep(500));
+    const { later } = await synod.transaction(async () => ({
+      later: sleep(100).then(() => synod.kv.put('a', 'late')),
+    }));
+    await Promise.all([later, other]);
+    expect(await synod.kv.get('a')).toBe('late');
+  }),
+);
+
+describe('a deliberate write outside the transaction', () => {
   it.each(['alone', 'in another transaction'])('ends the transaction at its first conflict: %s', (how) =>
     inMemory(async (client) => {
       const [{ synod }, things] = [client, await client.things({}, numbered(1))];
       const work = synod.transaction(async (tx) => {
         await things.in(tx).get(KEY);
-        await (how === 'alone'
-          ? things.update(KEY, add)
-          : synod.transaction((inner) => things.in(inner).update(KEY, add)));
+        await tx.outside(() =>
+          how === 'alone' ? things.update(KEY, add) : synod.transaction((inner) => things.in(inner).update(KEY, add)),
+        );
         tx.put('receipt', '');
       });
       await expect(work).rejects.toThrow(/the record \[0\] of the collection things.*in\(tx\)/);
@@ -25,7 +60,7 @@ describe('a write outside the transaction', () => {
     'is found for a key too',
     inMemory(async ({ synod }) => {
       const work = synod.transaction(async (tx) => {
-        await synod.kv.put('a', `${(await tx.get('a')) ?? ''}x`);
+        await tx.outside(async () => synod.kv.put('a', `${(await tx.get('a')) ?? ''}x`));
         tx.put('b', '');
       });
       await expect(work).rejects.toMatchObject({ kind: 'failed-precondition' });
@@ -38,7 +73,7 @@ describe('a write outside the transaction', () => {
     inMemory(async ({ synod, sleep }) => {
       const work = synod.transaction(async (tx) => {
         tx.put('b', (await tx.get('a')) ?? '');
-        await synod.kv.put('log', '');
+        await tx.outside(() => synod.kv.put('log', ''));
         await sleep(100);
       });
       await Promise.all([work, sleep(50).then(() => synod.kv.put('a', 'new'))]);

@@ -22,8 +22,8 @@ import { type EntriesArguments, entriesOf, type RowSource } from './entries';
 import { copyOneShot } from './one-shot';
 import { asBytes, asJson, asText, entryOf, expiryOf, keyOf, toJson, valueOf, versionedEntryOf } from './values';
 
-/** Transaction of the store. The queues add `enqueue` and `cancel` to it. */
-export type StoreTransaction = Omit<Transaction, 'enqueue' | 'cancel'> & {
+/** Transaction of the store. The queues add `enqueue`, `cancel` and `outside` to it. */
+export type StoreTransaction = Omit<Transaction, 'enqueue' | 'cancel' | 'outside'> & {
   readonly buffered: BufferedTransaction;
   /** Returns the same attempt, as the application sees it in a namespace. */
   within(prefix: KeyPrefix): StoreTransaction;

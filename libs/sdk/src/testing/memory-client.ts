@@ -14,6 +14,7 @@ export class MemoryClient {
   /** Requests that have reached a storage node or a coordinator. */
   readonly requests: StorageRequest[] = [];
   readonly warnings: string[] = [];
+  readonly unhandled: Error[] = [];
   /** Whether the answers of storage nodes and coordinators get lost. */
   losesAnswers = false;
   private readonly timers = new Set<object>();
@@ -47,6 +48,7 @@ export class MemoryClient {
         pageRows,
         namespace,
         warn: (_name, text) => void this.warnings.push(text),
+        unhandled: (error) => void this.unhandled.push(error),
       },
     );
   }

@@ -77,7 +77,7 @@ it(
     const running = synod.transaction(async (tx) => {
       const prefixes = [...range(99).map((at) => `${100 + at}/`), 'z/far/a', 'z/far/c'];
       await Promise.all(prefixes.map((prefix) => tx.entries({ prefix }).toArray()));
-      await synod.kv.increment('z/far/b');
+      await tx.outside(() => synod.kv.increment('z/far/b'));
       tx.put('done', '');
     });
     await expect(running).rejects.toThrow('conflicts with its own function');
