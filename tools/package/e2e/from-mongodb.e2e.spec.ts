@@ -121,7 +121,7 @@ const TRAPS: Record<string, unknown> = {
   "users.find({ city: not(oneOf(['Oslo', null])) })": [CY],
   "users.find({ tags: ['admin'] as never })": 'invalid-argument',
   "users.find({ tags: allOf(gte('az'), lt('b')) })": [],
-  "users.find({ age: oneOf([36n, '36']) as never })": [],
+  "users.find({ age: oneOf([36n, '36']) as never })": 'invalid-argument',
   "users.insert({ email: 'EVE@example.com' }).then(() => users.insert({ email: 'eve@example.com' }))": EVE,
   "users.find({}, { sort: { city: 'asc' } }).first()": DAN,
   "(await users.get({ id, city: 'Rome' })) === undefined": true,

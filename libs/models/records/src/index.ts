@@ -63,6 +63,7 @@ export {
   EVERYTHING,
   isUnclear,
   matches,
+  narrowsNothing,
   testsOf,
   withTests,
 } from './conditions/condition';
@@ -79,6 +80,10 @@ export { parseCondition, parseOperators } from './conditions/condition-json';
 export { type ComparedField, elementsAt, valuesAt } from './conditions/field-values';
 export { doubtAbout } from './conditions/unclear-paths';
 export { restrictionOf } from './conditions/implication';
+
+// Fields and types that a schema allows.
+export { RecordShape } from './shape/record-shape';
+export { ShapeCheck, typesText } from './shape/shape-check';
 
 // Plans.
 export { ALL_RECORDS, type Query, queryOf } from './plans/query';
@@ -130,6 +135,7 @@ export {
   selectionOf,
   withoutRelations,
 } from './relations/relation';
+export { checkSharedScope } from './relations/shared-scope';
 export { type Link, linkCondition, LinkLookup, reachOf, unionOf } from './relations/links';
 export { explainRelations, Inclusion, joinedRecord, type JoinedRow, type Visit } from './inclusion/inclusion';
 export { allEnded } from './all-ended';

@@ -9,6 +9,9 @@ export type Packed = string;
 
 /** First byte of an element. Values of different types sort in this order. */
 const TYPE = { null: '\x01', boolean: 'B', number: 'D', bigint: 'I', date: 'M', string: 'S', bytes: 'Y' } as const;
+/** Type of a value that is not null. */
+export type ValueType = Exclude<keyof typeof TYPE, 'null'>;
+const TYPE_NAMES = new Map<string, string>(Object.entries(TYPE).map(([name, byte]) => [byte, name]));
 export const NULL: Packed = TYPE.null;
 /** Byte above the first byte of every element, and above every byte of a text. */
 export const HIGHEST: Packed = '\xff';
@@ -45,6 +48,11 @@ export function encodeElement(value: unknown, field: string): Packed {
     );
   if (Number.isNaN(value.getTime())) throw new FieldError(field, 'is an invalid Date');
   return TYPE.date + encodeDouble(value.getTime());
+}
+
+/** Returns the type of an element that is not null. */
+export function typeOf(element: Packed): ValueType {
+  return TYPE_NAMES.get(element.charAt(0)) as ValueType;
 }
 
 export function isText(element: Packed): boolean {

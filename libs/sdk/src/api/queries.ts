@@ -9,6 +9,8 @@ export interface FindOptions<T, I = Record<string, unknown>, Selected = never> {
   readonly select?: readonly (Selected extends FieldName<T> ? Selected : FieldName<T>)[];
   /** Whether the query may examine over 10,000 records that do not match, or sort that many in memory. */
   readonly scan?: boolean | undefined;
+  /** Fields that the query may name although the schema lacks them or gives them another type, as in a migration. */
+  readonly unchecked?: readonly string[] | undefined;
   /** Index to read in place of the planner's choice. */
   readonly index?: (keyof I & string) | 'key' | undefined;
 }

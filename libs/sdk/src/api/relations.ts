@@ -50,6 +50,8 @@ export interface RelationOptions<T, Selected = never, Included = never>
   extends FindOptions<T, Record<string, unknown>, Selected>, IncludeOptions<Included> {
   /** Further condition for the related records. It does not filter the parents. */
   readonly where?: RecordCondition<T>;
+  /** Fields that lead the keys of both collections, such as a tenant, and on which the relation does not join, on purpose. */
+  readonly across?: readonly string[] | undefined;
   /** Maximum number of related records of each parent; by default all. */
   readonly limit?: number | undefined;
 }

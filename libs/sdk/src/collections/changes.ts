@@ -6,6 +6,7 @@ import { checkFields } from '../arguments';
 import { relay } from '../iteration';
 import { watchOf } from '../store/watch';
 import type { Context } from './context';
+import { fitCondition } from './schema-fit';
 
 /** Implements `Collection.watch`. */
 export function watchRecords(
@@ -22,6 +23,7 @@ export function watchRecords(
       'invalid-argument',
       `a watch takes values for leading fields of the key (${declared.key.join(', ')}), and then its options`,
     );
+  fitCondition(context, condition);
   // The keys of a collection have their namespace already.
   const stored = prefixOf(context, condition);
   const watch = watchOf(store.watches, calls, pageRows, KeyPrefix.STORED, stored, options);

@@ -12,6 +12,7 @@ import {
 import type { RecordSchema } from '../api/collections';
 import { checkFields, checkFunction, checkObject, invalid, wrong } from '../arguments';
 import { type Context, type Derive, hasKind } from './context';
+import { fitDeclaration } from './schema-fit';
 
 /** Checks the second argument of `Synod.collection`, and returns a copy. */
 export function declarationOf(layout: Layout, given: unknown): Pick<Context, 'declared' | 'schema' | 'derive'> {
@@ -31,6 +32,7 @@ export function declarationOf(layout: Layout, given: unknown): Pick<Context, 'de
     const nested = declared.key.find((field) => field.includes('.'));
     if (nested !== undefined)
       throw invalid(`key names ${JSON.stringify(nested)}: only an index may have nested fields`);
+    fitDeclaration(schema as RecordSchema | undefined, declared);
     return { declared, schema: schema as RecordSchema | undefined, derive: derive as Derive | undefined };
   } catch (error) {
     throw hasKind(error, 'invalid-argument') ? layout.error(error.kind, error.message, error.details) : error;

@@ -15,6 +15,7 @@ import {
 import { childOf, isSame } from '../schema/paths';
 import type { Context } from './context';
 import { isIncluded } from './relations/included';
+import { fitCondition, fitKey } from './schema-fit';
 
 /** Largest values beside a key that an increment sends to a leader. A whole record may exceed the limits of a condition. */
 const SENT_MAX = { fields: 16, characters: 4 << 10 } as const;
@@ -51,7 +52,7 @@ export class KeySelector {
       const missing = names.find((name) => fields[name] === undefined);
       if (missing !== undefined)
         throw new FieldError(missing, 'is undefined beside the key: leave it out, or pass null for a missing value');
-      conditionOf(operators);
+      fitCondition(context, conditionOf(operators));
       return parseStored(stringifyRecord(values));
     });
   }
@@ -61,10 +62,21 @@ export class KeySelector {
     return this.values === undefined;
   }
 
+  /** Refuses a key that has found nothing, if the schema excludes its type. A stored record is reached whatever the type of its key. */
+  checkMiss(): void {
+    fitKey(this.context, this.place);
+  }
+
   /** Returns the first field beside the key that a record does not match. */
   mismatchIn(record: Fields): string | undefined {
-    const holds = ([name, value]: [string, unknown]): boolean =>
-      isSame(value, childOf(record, name)) || (!isCompound(value) && matches(conditionOf({ [name]: value }), record));
+    const holds = ([name, value]: [string, unknown]): boolean => {
+      // A whole record may have stored fields that the schema has lost.
+      if (isSame(value, childOf(record, name))) return true;
+      if (isCompound(value)) return false;
+      const condition = conditionOf({ [name]: value });
+      // Null under a misspelt name would match every record.
+      return matches(value === null ? fitCondition(this.context, condition) : condition, record);
+    };
     const fields = Object.entries({ ...this.values, ...this.operators });
     return naming(this.context.layout.name, () => fields.find((field) => !holds(field))?.[0]);
   }

@@ -3,7 +3,6 @@ import {
   AGGREGATE_OPTIONS,
   checkStored,
   countMatches,
-  EVERYTHING,
   Execution,
   explainQuery,
   type Fields,
@@ -11,6 +10,7 @@ import {
   jsonOf,
   type Match,
   naming,
+  narrowsNothing,
   packed,
   pathsOf,
   type Plan,
@@ -37,6 +37,7 @@ import type { Context } from './context';
 import { begin, beginSteps, PAGE_OPTIONS, flagOf, pageRequestOf } from './options';
 import { type Join, Joiner } from './relations/joiner';
 import type { Target } from './relations/target';
+import { fitPaths, fitSelection } from './schema-fit';
 import type { Scope } from './scope';
 import { handedOut } from './writes/originals';
 
@@ -70,6 +71,7 @@ export class ScopedQuery<S extends Scope = Scope> implements RecordQuery<Fields>
     const { layout } = context;
     if (typeof condition === 'string') throw layout.error('invalid-argument', NOT_A_CONDITION);
     this.selection = selectionOf(layout, condition, options);
+    fitSelection(context, this.selection);
     this.query = this.selection.query;
     this.joiner = new Joiner(context, scope, this.selection);
   }
@@ -139,6 +141,7 @@ export class ScopedQuery<S extends Scope = Scope> implements RecordQuery<Fields>
     return this.read(options, AGGREGATE_OPTIONS, async (view) => {
       const aggregation = naming(this.context.layout.name, () => reportOf({ ...options }));
       checkStored(this.context.layout, this.selection.include, pathsOf(aggregation));
+      fitPaths(this.context, this.selection, pathsOf(aggregation));
       return this.context.reader.run(view, this.unsorted, (scope, plan) =>
         totalsOf(admitStep ? { ...scope, admitStep } : scope, plan, aggregation, admit),
       ) as Promise<never[]>;
@@ -180,7 +183,7 @@ export class ScopedQuery<S extends Scope = Scope> implements RecordQuery<Fields>
 
   /** Refuses a deletion of all records, unless the caller has said so. */
   protected refuseAll(options: object | undefined): void {
-    if (this.query.condition === EVERYTHING && !flagOf(options, 'all'))
+    if (narrowsNothing(this.query.condition) && !flagOf(options, 'all'))
       throw this.context.layout.error(
         'invalid-argument',
         'the query selects all records; pass all: true to delete them',

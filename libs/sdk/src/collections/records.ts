@@ -31,6 +31,7 @@ import { begin, flagOf } from './options';
 import { type Found, recordEntryOf, ScopedQuery } from './query';
 import { checksRecords } from './record-type';
 import { refuseIncluded } from './relations/included';
+import { fitCondition } from './schema-fit';
 import type { Scope } from './scope';
 import { checkKeepsSums } from './writes/derive';
 import { draftOf, draftsOf, updatedDraft } from './writes/draft';
@@ -238,7 +239,9 @@ export class ScopedRecords<S extends Scope = Scope>
         this.checkCondition(place, row, condition);
         return { draft: undefined };
       };
-      return (await this.scope.edit({ place, decide }, call)) !== undefined;
+      const isDeleted = (await this.scope.edit({ place, decide }, call)) !== undefined;
+      if (!isDeleted) selector.checkMiss();
+      return isDeleted;
     });
   }
 
@@ -285,7 +288,11 @@ export class ScopedRecords<S extends Scope = Scope>
   private conditionIn(options: object | undefined): Condition {
     const { layout } = this.context;
     if (options === undefined || !('if' in options)) return EVERYTHING;
-    if (options.if !== undefined) return naming(layout.name, () => conditionOf(options.if));
+    if (options.if !== undefined)
+      return fitCondition(
+        this.context,
+        naming(layout.name, () => conditionOf(options.if)),
+      );
     throw layout.error('invalid-argument', 'the option if is undefined: leave it out to write without a condition');
   }
 
@@ -359,7 +366,10 @@ function selected<T>(
   row: Row | undefined,
   convert: Convert<T>,
 ): T | undefined {
-  if (row === undefined) return undefined;
+  if (row === undefined) {
+    selector.checkMiss();
+    return undefined;
+  }
   const record = handedOut(context, row);
   return selector.isBare || selector.mismatchIn(record) === undefined ? convert(row, record) : undefined;
 }

@@ -169,6 +169,11 @@ describe('bad input', () => {
       await fails(
         // @ts-expect-error no such field
         () => synod.collection('issues', { schema: Issue, key: ['id'] }),
+        'invalid-argument',
+        /issues: the field "id" is not in the schema/,
+      );
+      await fails(
+        () => synod.collection('issues', { schema: Issue, key: ['number'] }),
         'failed-precondition',
         /issues: its key/,
       );

@@ -138,11 +138,12 @@ class RandomRelations {
     const [shape, limit] = [this.shape(levels - 1), this.pick([1, 2, 5, undefined])];
     // No two records share a code, but `one` believes that only of a unique index.
     const isUnique = on['id'] === 'code' || ('code' in on && (kind !== 'one' || table.hasUniqueCode));
-    const options = { where, ...(!isUnique && { sort: sortOption(sort) }), ...shape.options };
+    const across = ['team'];
+    const options = { where, across, ...(!isUnique && { sort: sortOption(sort) }), ...shape.options };
     const relation = {
       one: one(table.collection, on, options),
       many: many(table.collection, on, { ...options, limit }),
-      countOf: countOf(table.collection, on, { where, limit }),
+      countOf: countOf(table.collection, on, { where, across, limit }),
     }[kind];
     const valueFor = (parent: AnyRecord): unknown => {
       const joins = (record: AnyRecord): boolean =>

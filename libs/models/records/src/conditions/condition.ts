@@ -259,6 +259,13 @@ export function withTests(condition: Condition, replace: (test: Test | WordsTest
   return condition.kind === 'all' ? conjunction(parts) : disjunction(parts);
 }
 
+/** Reports whether a condition selects all records, or all that have a text, as `startsWith('')` does. */
+export function narrowsNothing(condition: Condition): boolean {
+  const acceptsAnyText = (test: Test | WordsTest): boolean =>
+    test.kind === 'prefix' ? test.ranges[0]?.start.length === 1 : 'text' in test && test.text === '';
+  return withTests(condition, (test) => (acceptsAnyText(test) ? EVERYTHING : test)) === EVERYTHING;
+}
+
 /** Returns the conditions that must all hold. */
 export function conjunctsOf(condition: Condition): readonly Condition[] {
   return condition.kind === 'all' ? condition.parts : [condition];

@@ -36,7 +36,7 @@ export function queryOf(layout: Layout, where: unknown, options: unknown = {}): 
     const other = Object.keys(options).find((name) => !FIND_OPTIONS.includes(name));
     if (other !== undefined) {
       const advice =
-        'it takes sort, select, include, scan and index; pass a limit or a cursor to the next call, as in page({ limit })';
+        'it takes sort, select, include, scan, index and unchecked; pass a limit or a cursor to the next call, as in page({ limit })';
       throw new QueryError(`find has no option ${JSON.stringify(other)}: ${advice}`);
     }
     if (typeof scan !== 'boolean') throw new QueryError(`scan is ${describe(scan)}: pass true or false`);

@@ -2,6 +2,7 @@
 //   relations/relation     checks the arguments
 //   relations/links        groups the parents by their values
 //   relations/single-match checks that `one` has at most one match
+//   relations/shared-scope checks that no tenant is forgotten
 //   inclusion/inclusion    goes through the relations level by level, and enforces the limits of a result
 //   inclusion/read-links   reads one relation for all parents
 //   queries/link-steps     runs the first steps of many parents in one request
@@ -10,7 +11,7 @@ import { checkFieldName } from '../conditions/operators';
 import { describe, naming, QueryError } from '../field-error';
 import { flatMapped } from '../flat-mapped';
 import type { Layout } from '../layout';
-import { LISTED_FIELDS_MAX, type Query, queryOf } from '../plans/query';
+import { fieldsOf, LISTED_FIELDS_MAX, type Query, queryOf } from '../plans/query';
 import { isPlain } from '../record-json';
 
 /** Largest `include`. Relations count on all levels. A record that several parents include counts for each. */
@@ -23,6 +24,8 @@ export interface Selection<Target = unknown> {
   /** Fields that the caller has selected; undefined for all. */
   readonly select: readonly string[] | undefined;
   readonly include: readonly Relation<Target>[];
+  /** Paths that need not fit the schema. */
+  readonly unchecked?: readonly string[];
 }
 
 /** Checked arguments of `one`, `many` or `countOf`. */
@@ -34,14 +37,16 @@ export interface Relation<Target = unknown> extends Selection<Target> {
   /** Fields of a related record, and the fields of the parent that they must equal. */
   readonly fields: readonly string[];
   readonly parentFields: readonly string[];
+  /** Leading fields of both keys on which the relation does not join, on purpose. */
+  readonly across: readonly string[];
   /** Number of matches for each parent at which the reading stops. */
   readonly limit: number;
 }
 
 const OPTIONS: Readonly<Record<Relation['kind'], readonly string[]>> = {
-  one: ['where', 'sort', 'select', 'include', 'scan', 'index'],
-  many: ['where', 'sort', 'limit', 'select', 'include', 'scan', 'index'],
-  countOf: ['where', 'limit', 'scan', 'index'],
+  one: ['where', 'sort', 'select', 'include', 'scan', 'index', 'unchecked', 'across'],
+  many: ['where', 'sort', 'limit', 'select', 'include', 'scan', 'index', 'unchecked', 'across'],
+  countOf: ['where', 'limit', 'scan', 'index', 'unchecked', 'across'],
 };
 const CALL = 'synod.relation';
 
@@ -56,12 +61,12 @@ export class RelationCall<Target> {
       const other = Object.keys(options).find((name) => !OPTIONS[kind].includes(name));
       if (other !== undefined)
         throw new QueryError(`${kind} has no option ${JSON.stringify(other)}: it takes ${OPTIONS[kind].join(', ')}`);
-      const { where, limit = kind === 'one' ? 1 : Infinity, ...rest } = options;
+      const { where, limit = kind === 'one' ? 1 : Infinity, across = [], ...rest } = options;
       if (typeof limit !== 'number' || limit < 1 || !(limit === Infinity || Number.isSafeInteger(limit)))
         throw new QueryError(`the limit of ${kind} is ${describe(limit)}: pass an integer from 1`);
       // A `where` that is undefined is refused, because it would widen the relation.
       const selection = selectionOf<Target>(layout, 'where' in options ? where : {}, rest);
-      return { ...selection, ...joinedFields(kind, on), kind, target, limit };
+      return { ...selection, ...joinedFields(kind, on), kind, target, limit, across: fieldsOf(across, 'across') };
     });
     this[CALL] = () => relation;
   }
@@ -73,6 +78,13 @@ export class RelationCall<Target> {
 
 /** Checks and encodes the arguments of `find(condition, options)`, with `include`. */
 export function selectionOf<Target>(layout: Layout, where: unknown, options: unknown): Selection<Target> {
+  if (isPlain(options) && 'unchecked' in options) {
+    const { unchecked = [], ...rest } = options;
+    return {
+      ...selectionOf<Target>(layout, where, rest),
+      unchecked: naming(layout.name, () => fieldsOf(unchecked, 'unchecked')),
+    };
+  }
   if (isPlain(options) && 'select' in options && options['select'] === undefined)
     throw layout.error('invalid-argument', 'select is undefined: pass field names, or leave it out for whole records');
   if (!isPlain(options) || !('include' in options)) return withoutRelations(queryOf(layout, where, options));

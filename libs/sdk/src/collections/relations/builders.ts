@@ -66,7 +66,7 @@ export const many: <
 export const countOf: <T, const On extends Readonly<Record<string, string>>>(
   collection: RelatedCollection<T>,
   on: RelationFields<T, On>,
-  options?: Pick<RelationOptions<T>, 'where' | 'limit' | 'scan' | 'index'>,
+  options?: Pick<RelationOptions<T>, 'where' | 'limit' | 'scan' | 'index' | 'unchecked' | 'across'>,
 ) => Relation<number, On[keyof On]> = relation('countOf');
 
 function relation(kind: 'one' | 'many' | 'countOf'): (...args: unknown[]) => never {

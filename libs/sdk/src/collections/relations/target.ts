@@ -1,6 +1,7 @@
 import { allRelations, type Selection } from '@synod/records';
 import { type Call, waitFor } from '@synod/runtime';
 import type { Context } from '../context';
+import { fitRelation } from '../schema-fit';
 
 export const CONTEXT = Symbol.for('synod.collection');
 
@@ -15,7 +16,7 @@ export function isTarget(value: unknown): value is Target {
   return typeof (value as Partial<Target> | undefined)?.[CONTEXT] === 'function';
 }
 
-/** Declares the lazy collections of all relations. It must precede the query's snapshot, which could not read them otherwise. */
+/** Declares the lazy collections of all relations, and checks the joins. It must precede the query's snapshot, which could not read them otherwise. */
 export async function openTargets(parent: Context, selection: Selection<Target>, call: Call): Promise<void> {
   for (const { name, target } of allRelations(selection)) {
     const opening = target[CONTEXT]();
@@ -27,6 +28,15 @@ export async function openTargets(parent: Context, selection: Selection<Target>,
         'invalid-argument',
         `the relation ${JSON.stringify(name)} names a collection of another connection`,
       );
+  }
+  fitRelations(parent, selection);
+}
+
+function fitRelations(parent: Context, selection: Selection<Target>): void {
+  for (const relation of selection.include) {
+    const related = contextOf(relation.target);
+    fitRelation(parent, selection, relation, related);
+    fitRelations(related, relation);
   }
 }
 

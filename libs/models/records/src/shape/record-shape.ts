@@ -1,0 +1,125 @@
+// The fields and types that a JSON Schema allows. Invariant `shape-is-never-narrower`: a keyword that is not understood allows everything,
+// so no record that fits the schema is excluded. A shape is no promise about stored records, which may be older than the schema.
+import { type Fields, isPlain } from '../record-json';
+import type { ValueType } from '../tuple';
+
+/** JSON Schema of draft 2020-12, whose `type` may also be `date`, `bigint` or `bytes`. */
+export type JsonSchema = Fields;
+
+/** Values that a path can have, apart from null. An array counts as its elements. */
+export interface FieldShape {
+  /** Undefined if any type is allowed. */
+  readonly types: ReadonlySet<ValueType | 'object'> | undefined;
+  /** Allowed texts; undefined if the schema does not list them. */
+  readonly texts: readonly string[] | undefined;
+}
+
+const TYPES = new Map<unknown, ValueType | 'object'>([
+  ['integer', 'number'],
+  ...(['boolean', 'number', 'bigint', 'date', 'string', 'bytes', 'object'] as const).map(
+    (type) => [type, type] as const,
+  ),
+]);
+/** Number of paths whose answer is kept. A path may come from a request. */
+const KNOWN_PATHS_MAX = 1_000;
+
+/** Alternative of a schema that has one type, which is not an array. Without a type, it allows everything. */
+interface Member {
+  readonly type?: ValueType | 'object';
+  readonly schema: JsonSchema;
+}
+
+const ANY: Member = { schema: {} };
+
+export class RecordShape {
+  private readonly known = new Map<string, FieldShape>();
+
+  constructor(readonly schema: JsonSchema) {}
+
+  /** Returns undefined if no record that fits the schema has the path. */
+  fieldAt(path: string): FieldShape | undefined {
+    const known = this.known.get(path);
+    if (known !== undefined) return known;
+    const schemas = this.schemasAt(path.split('.'));
+    if (schemas.length === 0) return undefined;
+    const field = fieldShapeOf(this.membersOf(schemas));
+    if (this.known.size < KNOWN_PATHS_MAX) this.known.set(path, field);
+    return field;
+  }
+
+  /** Returns the schemas of a path under all its readings, because the name of a field may have dots. */
+  private schemasAt(steps: readonly string[]): unknown[] {
+    const reached: unknown[][] = [[this.schema], ...steps.map(() => [])];
+    for (let start = 0; start < steps.length; start++) {
+      for (const { type, schema } of this.membersOf(reached[start] ?? [])) {
+        if (type === undefined) return [true];
+        if (type !== 'object') continue;
+        let name = '';
+        for (let end = start; end < steps.length; end++) {
+          name += `${end > start ? '.' : ''}${steps[end]}`;
+          const child = childOf(schema, name);
+          // An undeclared name with dots counts only at the top, as in `valuesAt`.
+          const isRead = end === start || declares(schema, name) || (start === 0 && !declares(schema, steps[0] ?? ''));
+          if (child !== false && isRead) reached[end + 1]?.push(child);
+        }
+      }
+    }
+    return reached[steps.length] ?? [];
+  }
+
+  /** Resolves references, unions and arrays. An intersection counts as the union of its parts, which allows more. */
+  private membersOf(schemas: readonly unknown[]): Member[] {
+    const members: Member[] = [];
+    // A set visits each schema once, also those that are added during the loop.
+    const pending = new Set(schemas);
+    for (const schema of pending) {
+      if (schema === false) continue;
+      if (!isPlain(schema)) return [ANY];
+      const { type, $ref, anyOf, oneOf, allOf, items = true, prefixItems = [] } = schema;
+      if (type === undefined) {
+        const parts = typeof $ref === 'string' ? [this.referredBy($ref)] : (anyOf ?? oneOf ?? allOf);
+        const values = listedIn(schema);
+        if (Array.isArray(parts)) for (const part of parts) pending.add(part);
+        else if (values?.every((value) => typeof value === 'string')) members.push({ type: 'string', schema });
+        else return [ANY];
+        continue;
+      }
+      for (const name of [type].flat()) {
+        const known = TYPES.get(name);
+        if (known !== undefined) members.push({ type: known, schema });
+        else if (name === 'array') for (const element of [items, prefixItems].flat()) pending.add(element);
+        else if (name !== 'null') return [ANY];
+      }
+    }
+    return members;
+  }
+
+  private referredBy(reference: string): unknown {
+    if (reference === '#') return this.schema;
+    const [name, definitions] = [/^#\/\$defs\/(.*)$/.exec(reference)?.[1], this.schema['$defs']];
+    return name !== undefined && isPlain(definitions) && Object.hasOwn(definitions, name) ? definitions[name] : true;
+  }
+}
+
+function declares({ properties }: JsonSchema, name: string): boolean {
+  return isPlain(properties) && Object.hasOwn(properties, name);
+}
+
+function childOf(object: JsonSchema, name: string): unknown {
+  if (declares(object, name)) return (object['properties'] as Fields)[name];
+  return object['patternProperties'] === undefined ? (object['additionalProperties'] ?? true) : true;
+}
+
+function listedIn(schema: JsonSchema): unknown[] | undefined {
+  if ('const' in schema) return [schema['const']];
+  return Array.isArray(schema['enum']) ? schema['enum'] : undefined;
+}
+
+function fieldShapeOf(members: readonly Member[]): FieldShape {
+  if (members.includes(ANY)) return { types: undefined, texts: undefined };
+  const lists = members.filter(({ type }) => type === 'string').map(({ schema }) => listedIn(schema));
+  return {
+    types: new Set(members.flatMap(({ type }) => type ?? [])),
+    texts: lists.includes(undefined) ? undefined : lists.flat().filter((value) => typeof value === 'string'),
+  };
+}
