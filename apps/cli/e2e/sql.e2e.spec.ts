@@ -112,6 +112,10 @@ where(hasDuckDb, '@duckdb/node-api in NODE_PATH', 'SQL on a cluster', () => {
     expect(refused).toMatchObject({ code: 1, err: expect.stringContaining('cast it to BIGNUM') as unknown });
     await printed('SELECT id::BIGNUM AS id, count + 1 AS count FROM stock', ...flags);
     expect(await stock.find({}).toArray()).toEqual([{ id: 5n, count: 2 }]);
+    const keys = 'SELECT id::BIGNUM AS id FROM stock';
+    expect((await sql(keys, ...flags)).err).toContain('would erase its field "count"');
+    await printed(keys, ...flags, '--drop-fields');
+    expect(await stock.find({}).toArray()).toEqual([{ id: 5n }]);
   });
 
   it('a query in a full namespace says that its rows need another way', async () => {

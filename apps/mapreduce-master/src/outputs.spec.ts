@@ -121,3 +121,17 @@ it('a job fails if its lists have a repeated key', async () => {
   await master.runToEnd(id, () => worker.finish());
   expect(await master.job(id)).toMatchObject({ state: 'JOB_STATE_FAILED', reason: 'two results' });
 });
+
+it.each([
+  ['JOB_STATE_FAILED', {}],
+  ['JOB_STATE_SUCCEEDED', { 'map-input-records': 1 }],
+])('a job that has skipped records ends in %s with the counters %j', async (state, counters) => {
+  const worker = await bench.addWorker('w1');
+  const user = { name: 'skips', bundle: Buffer.from('code') };
+  const id = await submit('out/', { builtIn: undefined, user, settings: '{"mapOnly":true,"skippedMax":100}' });
+  const skipped = ['a', 'b'].map((key) => ({ id: key, stage: 'map', message: 'a typo' }));
+  await master.runToEnd(id, () => worker.fail({ finished: { counters, skipped, skippedCount: 2 } }));
+  const reason =
+    state === 'JOB_STATE_FAILED' ? (expect.stringMatching(/every record has failed.*a typo/) as string) : '';
+  expect(await master.job(id)).toMatchObject({ state, reason });
+});

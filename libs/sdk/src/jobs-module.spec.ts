@@ -84,6 +84,12 @@ describe('a submitted program', () => {
     expect(['collection:b', 'store:b/'].map(outputWith)).toEqual([{ collection: 'b', fields: ['k', 'n'] }, undefined]);
   });
 
+  it('passes dropFields on to the workers, also for another collection', async () => {
+    const program = await prepared(`output: { collection: 'a', dropFields: true }`);
+    const { settings = '' } = jobSpec({ program, input: 'in', output: 'collection:b' });
+    expect(parseSettings(settings).outputCollection).toEqual({ collection: 'b', dropFields: true });
+  });
+
   it.each([
     ["input: { collection: 'a', where: undefined }", 'a condition is undefined'],
     ["input: { collection: 'a', where: { n: undefined } }", '"n"'],

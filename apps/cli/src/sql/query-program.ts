@@ -7,7 +7,9 @@ import type { TableInput, Value } from './sql-arguments';
 
 /** Argument of a pipeline's `write`. */
 export type QueryOutput =
-  { readonly collection: string } | { readonly store: string } | { readonly folder: string; readonly format: 'jsonl' };
+  | { readonly collection: string; readonly dropFields?: true }
+  | { readonly store: string }
+  | { readonly folder: string; readonly format: 'jsonl' };
 
 export interface QueryRequest {
   readonly text: string;

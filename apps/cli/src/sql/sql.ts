@@ -21,6 +21,7 @@ interface Options extends EndpointOptions {
   readonly detectNumbers: boolean;
   readonly output?: string;
   readonly merge?: boolean;
+  readonly dropFields?: true;
   readonly via?: string;
   readonly memory?: number;
 }
@@ -47,6 +48,7 @@ export function sqlCommand(): Command {
     .option('--no-detect-numbers', 'read all cells of CSV and all values of folders as text')
     .option('--output <place>', 'a new folder of JSON Lines or collection:NAME, instead of printing the rows')
     .option('--merge', 'write into a collection that has records; rows replace the records with their keys')
+    .option('--drop-fields', 'let rows erase fields of the records that they replace, in a table of the query')
     .addOption(
       new Option(
         '--via <place>',
@@ -58,15 +60,17 @@ export function sqlCommand(): Command {
 }
 
 async function run(text: string, options: Options): Promise<void> {
-  const { table = [], param = [], memory, detectNumbers, merge } = options;
+  const { table = [], param = [], memory, detectNumbers, merge, dropFields } = options;
   const output = options.output === undefined ? newPassage(options.via) : outputOf(options.output);
   if (merge === true && !('collection' in output)) throw new UsageError('--merge is only for --output collection:NAME');
+  if (dropFields === true && !('collection' in output))
+    throw new UsageError('--drop-fields is only for --output collection:NAME');
   const memoryMb = memory === undefined ? undefined : Math.ceil(memory / 2 ** 20);
   const program = await queryProgram({
     text,
     tables: tablesOf(table),
     values: valuesOf(param),
-    output,
+    output: { ...output, ...(dropFields && { dropFields }) },
     memoryMb,
     detectNumbers,
   });

@@ -1,3 +1,4 @@
+import { allSkippedReason } from '@synod/engine';
 import type { Guard } from '@synod/access';
 import { invariant } from '@synod/invariant';
 import {
@@ -350,7 +351,10 @@ export class Leader {
       case 'open':
         return this.perform(effect, (resources) => resources.open());
       case 'commit':
-        return this.perform(effect, (resources) => resources.commit(effect.parts));
+        return this.perform(effect, (resources) => {
+          const failure = this.allSkipped(id);
+          return failure === undefined ? resources.commit(effect.parts) : Promise.resolve(failure);
+        });
       case 'release':
         return this.perform(effect, (resources) => resources.release(this.tokens));
       case 'ended':
@@ -369,6 +373,12 @@ export class Leader {
   ): void {
     const { resources, trace, job: accepted } = this.job(job);
     this.answer(trace?.during(kind, () => work(resources, accepted)) ?? work(resources, accepted));
+  }
+
+  /** Returns the failure of a job that has skipped all its records, or all its keys. */
+  private allSkipped(job: JobId): SchedulerEvent<JobPayloads> | undefined {
+    const reason = allSkippedReason(this.scheduler.view(job)?.counters ?? {}, this.scheduler.skipped(job));
+    return reason === undefined ? undefined : { kind: 'commit-failed', job, cause: 'too-many-skips', reason };
   }
 
   /** Passes the result of slow work to the scheduler. */

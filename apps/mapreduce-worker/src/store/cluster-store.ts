@@ -38,6 +38,13 @@ export function clusterStore(connect: () => Promise<StoreClient>): StorePort {
     openSink: async ({ attempt, settings: { outputCollection, rewrite } }, { prefix }) =>
       outputCollection === undefined
         ? FencedSink.open(await connected(), systemClock, attempt, prefix, rewrite)
-        : CollectionSink.open(await connected(), systemClock, attempt, outputCollection.collection, rewrite),
+        : CollectionSink.open(
+            await connected(),
+            systemClock,
+            attempt,
+            outputCollection.collection,
+            rewrite,
+            outputCollection.dropFields,
+          ),
   };
 }

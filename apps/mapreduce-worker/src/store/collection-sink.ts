@@ -20,6 +20,8 @@ import {
   parseStored,
   type Place,
   planWrite,
+  recordOf,
+  type Replacement,
 } from '@synod/records';
 import { type Clock, SynodError } from '@synod/runtime';
 import { type BufferedTransaction, type StoreClient, TransactionRows } from '@synod/store-client';
@@ -58,6 +60,7 @@ export class CollectionSink implements StoreSink {
     private readonly clock: Pick<Clock, 'monotonicUs'>,
     private readonly collection: OpenCollection & { readonly declared: Definition; readonly store: StoreClient },
     private readonly rewrite: Rewrite | undefined,
+    private readonly keepsFields: boolean,
     readonly resumed: Checkpoint | undefined,
   ) {
     this.savedUs = clock.monotonicUs();
@@ -70,6 +73,7 @@ export class CollectionSink implements StoreSink {
     attempt: AttemptId,
     name: string,
     rewrite?: JobSettings['rewrite'],
+    dropFields = false,
   ): Promise<CollectionSink> {
     const layout = new Layout(name);
     const fence = new TaskFence(client, attempt);
@@ -82,6 +86,7 @@ export class CollectionSink implements StoreSink {
       clock,
       { layout, reader, declared, store: client },
       rewrite && new Rewrite(client.reader, rewrite),
+      rewrite !== undefined && !dropFields,
       resumed,
     );
   }
@@ -221,13 +226,27 @@ export class CollectionSink implements StoreSink {
 
   private async replace(rows: TransactionRows, draft: Draft): Promise<void> {
     const { place } = draft;
+    const decide = (row: Row | undefined): Replacement => {
+      if (this.keepsFields && row !== undefined) refuseErasedFields(recordOf(row), draft.record);
+      return { draft, expiry: { deadline: this.rewrite && row?.deadline } };
+    };
     try {
-      await rows.edit({ place, decide: (row) => ({ draft, expiry: { deadline: this.rewrite && row?.deadline } }) });
+      await rows.edit({ place, decide });
     } catch (cause) {
       if (!isRefusal(cause)) throw cause;
       throw permanent(`cannot write the record ${this.nameOf(place)}`, cause);
     }
   }
+}
+
+/** Refuses a result that lacks a field of the record that it replaces. A field with null holds nothing to lose. */
+function refuseErasedFields(former: Draft['record'], result: Draft['record']): void {
+  const erased = Object.keys(former).find((name) => former[name] !== null && !Object.hasOwn(result, name));
+  if (erased === undefined) return;
+  throw new SynodError(
+    'invalid-argument',
+    `a result replaces the whole record, and would erase its field ${JSON.stringify(erased)}; keep the other fields, as in { ...data, added }, or set dropFields: true in the output (--drop-fields for synod sql)`,
+  );
 }
 
 /** Divides a step that the store has refused. Throws the refusal if the step cannot be divided. */

@@ -32,6 +32,7 @@ export { Executor } from './tasks/executor';
 export type { ExecutorPorts } from './attempt/ports';
 export type * from './attempt/orders';
 export { AttemptError, badRecord, type BadRecord, type Failure, type Place } from './attempt/failure';
+export { allSkippedReason } from './attempt/all-skipped';
 export { describeThrown, userSource } from './values/errors';
 export { PROGRESS_MS } from './attempt/progress';
 export { readPlace } from './attempt/place-file';

@@ -26,12 +26,13 @@ export function outputMessage(
   return { storeOutput: { prefix: storedPrefix(namespace, prefix) } };
 }
 
-/** Converts the submitter's output. Another collection gets the same fields as the program's own. */
+/** Converts the submitter's output. Another collection gets the `fields` and `dropFields` of the program's own. */
 export function outputIn(given: string | CollectionOutput, own: Output | undefined): Output {
   if (typeof given === 'string' && !given.startsWith(COLLECTION)) return storeIn(given) ?? { folder: given };
   const output = typeof given === 'string' ? { collection: given.slice(COLLECTION.length) } : given;
-  const fields = output.fields ?? (own && 'collection' in own ? own.fields : undefined);
-  return { ...output, ...(fields && { fields }) };
+  const defaults = own && 'collection' in own ? own : undefined;
+  const { fields = defaults?.fields, dropFields = defaults?.dropFields } = output;
+  return { ...output, ...(fields && { fields }), ...(dropFields === true && { dropFields }) };
 }
 
 /** Moves a prefix of keys, or the prefix of a collection's records, into a namespace. */

@@ -87,7 +87,7 @@ function specOf(work: Work, namespace: Namespace): mapreduceV1.JobSpec {
   }));
   const outputCollection =
     output && 'collection' in output
-      ? { collection: qualified(namespace, output.collection), fields: output.fields }
+      ? { collection: qualified(namespace, output.collection), fields: output.fields, dropFields: output.dropFields }
       : undefined;
   const merge = work.merge ?? (output && 'merge' in output && output.merge);
   return {

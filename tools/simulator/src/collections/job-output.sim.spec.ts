@@ -178,6 +178,25 @@ it(
 );
 
 it(
+  'a job that rewrites its input erases a field only with dropFields',
+  onCluster(async ({ synod }) => {
+    const out = await prepared(synod, [{ id: 0, note: null, mail: 'mine' }]);
+    const rewrite = { snapshotTs: String(await synod.store.timestamps.next()), prefixes: [] };
+    const results = [{ id: 0, vat: 1 }];
+    await failsTheJob(
+      write(await open(synod, '1.1', rewrite), results),
+      /\{"id":0\}.*erase its field "mail".*dropFields/,
+    );
+    expect(await out.find({}).toArray()).toEqual([{ id: 0, note: null, mail: 'mine' }]);
+    await write(
+      await CollectionSink.open(synod.store, { monotonicUs: () => 0 }, 'job-m00000.1.2', 'out', rewrite, true),
+      results,
+    );
+    expect(await out.find({}).toArray()).toEqual(results);
+  }),
+);
+
+it(
   'results enter and leave a partial index that ignores letter case',
   onCluster(async ({ synod }) => {
     const out = await prepared(synod, [{ id: 0, name: 'Ada' }]);

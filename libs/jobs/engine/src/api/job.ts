@@ -202,6 +202,11 @@ export interface CollectionOutput {
   readonly collection: string;
   /** Fields in which a named reducer stores the key, which must be text, and its result. The default is `['key', 'value']`. */
   readonly fields?: readonly [key: string, result: string];
+  /**
+   * True to let a result lack fields of the record that it replaces, which erases them. Otherwise, such a result fails a job that also
+   * reads the collection.
+   */
+  readonly dropFields?: boolean;
 }
 
 /** Choice for an output in the store. */

@@ -1,5 +1,5 @@
 import type { ParamDeclarations, Params, ParamValues } from './context';
-import type { CollectionInput, JobLimits, ReadingOptions, Merging } from './job';
+import type { CollectionInput, CollectionOutput, JobLimits, ReadingOptions, Merging } from './job';
 import type { ColumnType, TableOutput } from './table';
 
 /** Part of a key. A number equals the bigint of the same value. */
@@ -154,7 +154,7 @@ export type PipelineOutput<T = unknown> =
   | { readonly folder: string; readonly format?: 'jsonl'; readonly gzip?: boolean }
   | (T extends string ? { readonly folder: string; readonly format: 'text'; readonly gzip?: boolean } : never)
   | WithColumns<TableOutput, FieldOf<T>>
-  | ({ readonly collection: string } & Merging)
+  | (Omit<CollectionOutput, 'fields'> & Merging)
   | ([T] extends [{ readonly key: string | number | bigint; readonly value: unknown }]
       ? { readonly store: string } & Merging
       : never);

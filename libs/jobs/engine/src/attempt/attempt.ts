@@ -36,6 +36,7 @@ export class Attempt {
   readonly counters = {
     'map-input-bytes': 0,
     'map-input-records': 0,
+    'map-input-batches': 0,
     'map-output-pairs': 0,
     'map-written-pairs': 0,
     'map-written-bytes': 0,

@@ -2,6 +2,9 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { partitionCount } from '@synod/kernel';
+import { addCounters } from '@synod/mapreduce';
+import { allSkippedReason } from '../attempt/all-skipped';
+import { badInput } from '../attempt/failure';
 import type { Program } from '../programs/program';
 import type { JobSettings } from '../settings/settings';
 import { settingsFor } from '../settings/sources';
@@ -56,12 +59,23 @@ export async function runTasks(
     if (report.run !== undefined) runs.set(attempt, report.run.offsets);
     reports.push(report);
   }
-  if (program.kind === 'map-only') return reports;
+  if (program.kind === 'map-only') return checked(reports);
   const sources = [{ address: 'local', attempts: [...runs.keys()] }];
   for (let start = 0; start < partitionCount(partitions); start++) {
     const task = { kind: 'reduce', partitions: { start, end: start + 1 }, sources, output: outputOf(start) } as const;
     reports.push(await runAttempt({ ...common(`local-r${start}`), ...task }, program, allPorts));
   }
+  return checked(reports);
+}
+
+function checked(reports: Finished[]): Finished[] {
+  const counters = {};
+  for (const report of reports) addCounters(counters, report.counters);
+  const reason = allSkippedReason(
+    counters,
+    reports.flatMap(({ skipped }) => skipped.map(({ place, message }) => ({ ...place, message }))),
+  );
+  if (reason !== undefined) throw badInput(reason);
   return reports;
 }
 

@@ -115,7 +115,7 @@ export const SETTING_RULES: Readonly<Record<keyof JobSettings, Rule>> = {
   outputInS3: aBoolean,
   namespace: (name, path) => void Namespace.of(name, path),
   outputCollection(output, path) {
-    fields({ collection: aString, fields: twoNames })(output, path);
+    fields({ collection: aString, fields: twoNames, dropFields: aBoolean })(output, path);
     checkName(Namespace.split((output as CollectionOutput).collection).name, 'a collection');
   },
   rewrite: fields({ snapshotTs: aString, prefixes: rule('a list', Array.isArray) }),

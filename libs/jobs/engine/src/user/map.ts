@@ -43,7 +43,7 @@ function mapUntilDue(records: Records, run: Run, stage: Stage, results: Results 
 
 /** Calls `mapBatch` for each block. Falls back to batches of one record when a bad record must be found or skipped. */
 export async function mapBatches(map: (batch: BatchCall) => unknown, { input, stage, results }: MapRun): Promise<void> {
-  const { placeFile, skipList } = stage.attempt;
+  const { placeFile, skipList, counters } = stage.attempt;
   const run = (span: RecordSpan, call: Call): unknown => map(batchOf(span, call));
   const singly = placeFile !== undefined || skipList.size > 0;
 
@@ -58,11 +58,11 @@ export async function mapBatches(map: (batch: BatchCall) => unknown, { input, st
         stage.attempt.comparable = false;
         const records = new Records(block);
         for (let span; (span = records.next()) !== undefined;) {
-          if (stage.admits(span)) settleMap(stage, span, stage.call(span, run));
+          if (stage.admits(span) && settleMap(stage, span, stage.call(span, run))) counters['map-input-batches']++;
           if (results?.due) await results.save(String(span.endPosition));
         }
       } else {
-        settleMap(stage, whole, call);
+        if (settleMap(stage, whole, call)) counters['map-input-batches']++;
         if (results?.due) await results.save(String(whole.endPosition));
       }
     }

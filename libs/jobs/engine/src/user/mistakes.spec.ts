@@ -41,6 +41,15 @@ it.each<[string, JobDefinition<Row>, string[] | Record<string, string | Buffer>]
   await expect(runLocal(defineJob(job), records)).rejects.toThrow(new RegExp(`${message}.*mistakes\\.spec\\.ts:\\d+`));
 });
 
+it.each<JobDefinition['map'] & {}>([
+  ({ emit }) => Promise.all([1].map(async (value) => emit('k', value))),
+  () => Promise.reject(new Error('unseen')),
+])('a map that returns a promise is told to be async, and is not skipped (%#)', async (map) => {
+  await expect(runLocal(defineJob({ map, onError: 'skip' }), ['a'])).rejects.toThrow(
+    /map returned a promise.*write `async map/,
+  );
+});
+
 it('a named reducer whose record is refused names the option for its fields', async () => {
   const job = defineJob({ map: ({ emit }) => emit('a', 1), reduce: 'sum' });
   const settings = { ...describeJob(job).settings, outputCollection: { collection: 'totals' } };

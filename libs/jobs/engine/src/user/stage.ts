@@ -50,7 +50,7 @@ export class Stage implements CallContext {
     try {
       const returned = run(subject, call);
       if (returned !== undefined) {
-        refusePromise(returned);
+        refusePromise(returned, subject);
         this.noteReturned(call, returned);
       }
     } catch (error) {
@@ -161,9 +161,12 @@ export class Stage implements CallContext {
   }
 }
 
-function refusePromise(returned: unknown): void {
+function refusePromise(returned: unknown, subject: Subject): void {
   if (typeof (returned as Partial<PromiseLike<unknown>> | null)?.then !== 'function') return;
   // A later rejection must not kill the process before the attempt has reported the real mistake.
   Promise.resolve(returned).catch(() => undefined);
-  throw new TypeError('the function returned a promise, which only an `async map` in defineJob may do');
+  // The master plans other tasks for an asynchronous job, so the job must declare it. No record is to blame, or may be skipped.
+  throw badInput(
+    `${subject.place().stage} returned a promise, but only a map that is declared async may; in defineJob, write \`async map(…) {…}\` or \`map: async (…) => …\``,
+  );
 }

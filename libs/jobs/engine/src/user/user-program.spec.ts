@@ -132,7 +132,6 @@ describe('a job', () => {
     ['a lone surrogate', { map: async ({ emit }) => emit('k', '\udc00') }],
     ['not valid UTF-8', { map: ({ emit }) => emit(Buffer.of(0xff), 1), reduce: max }],
     ['not a range within 4 bytes', { mapBatch: ({ bytes, emitSlice }) => emitSlice(0, bytes.length + 1, 1) }],
-    ['returned a promise', { map: () => Promise.reject(new Error('unseen')) }],
     ['reduce returned 1 and emitted nothing', { map: pass, reduce: (_key, values) => [...values].length }],
     [
       "under the key it was given, not 'x'",

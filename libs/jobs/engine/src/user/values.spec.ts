@@ -232,6 +232,13 @@ describe('the values of a key', () => {
     },
   );
 
+  it.each(['length', 'size', 0])('refuse to give their %s, as an array or a set would', async (name) => {
+    for (const streamOf of [(values: Values) => values, (values: Values) => values.json(), byHand]) {
+      const read = (values: Values): unknown => ({ found: Reflect.get(streamOf(values), name) as unknown });
+      await expect(reducing(read)).rejects.toThrow('a stream, not data; copy them');
+    }
+  });
+
   it.each<(values: Values) => Iterable<unknown>>([(values) => values, (values) => values.json()])(
     'cannot be read during the next key (%#)',
     async (keep) => {

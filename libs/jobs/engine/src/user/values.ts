@@ -35,10 +35,6 @@ export class ReadableOnce implements Values {
   json<T>(): Iterable<T> {
     return new JsonValues(new Cursor(this.#stream, this.#codec.value as Decode<T>));
   }
-
-  toJSON(): never {
-    throw notData();
-  }
 }
 
 /** Iterator that allows one loop, and has the helpers of the runtime, such as `map`. Node 20 has no global `Iterator` to extend. */
@@ -48,10 +44,6 @@ class OneLoop {
   protected beginLoop(): void {
     if (this.#hasLooped) throw new TypeError(ONLY_ONCE);
     this.#hasLooped = true;
-  }
-
-  toJSON(): never {
-    throw notData();
   }
 }
 Object.setPrototypeOf(OneLoop.prototype, Object.getPrototypeOf(Object.getPrototypeOf([].values())) as object);
@@ -100,12 +92,18 @@ class JsonValues<T> extends OneLoop implements IterableIterator<T> {
   }
 }
 
+// Code that takes a stream for an array would get `undefined`, and JSON would have `{}`.
+for (const { prototype } of [ReadableOnce, OneLoop]) {
+  for (const name of ['length', 'size', '0']) Object.defineProperty(prototype, name, { get: refuseAsData });
+  Object.defineProperty(prototype, 'toJSON', { value: refuseAsData });
+}
+
 function refuseLate({ group, call }: Stream): IteratorResult<never> {
   const mistake = `the values of the key ${shown(String(group.key))} were read after its ${group.stage} had returned; ${COPY}`;
   call.attempt.refuseLate(group.place(), mistake);
   return { done: true, value: undefined };
 }
 
-function notData(): TypeError {
-  return new TypeError(`the values of a key are a stream, not data; ${COPY}`);
+function refuseAsData(): never {
+  throw new TypeError(`the values of a key are a stream, not data; ${COPY}`);
 }

@@ -2,7 +2,7 @@
 import { isS3, resolvePlace } from '@synod/files';
 import { isPlain } from '@synod/records';
 import { SynodError } from '@synod/runtime';
-import type { JobInput, Merging } from '../../api/job';
+import type { CollectionOutput, JobInput, Merging } from '../../api/job';
 import type { InputColumnType } from '../../api/pipeline';
 import { anInput, anOutput, placeOf, readingSettings } from '../../settings/definition';
 import { aBoolean, anObject, aString, fields, oneOf, rule } from '../../settings/rules';
@@ -55,8 +55,9 @@ export function writeStep(argument: unknown, time: Date): Parts<WriteStep> {
   const timed = (name: string): string => name.replaceAll('{time}', time.toISOString().replace(/[-:]|\.\d+/g, ''));
   const merging = (output as Merging).merge === true && { merge: true };
   if (collection !== undefined) {
-    fields({ collection: aString, merge: aBoolean })(output, 'output');
-    return { kind: 'write', name: collection, place: { collection, ...merging }, writing: {} };
+    fields({ collection: aString, merge: aBoolean, dropFields: aBoolean })(output, 'output');
+    const dropping = (output as CollectionOutput).dropFields === true && { dropFields: true };
+    return { kind: 'write', name: collection, place: { collection, ...merging, ...dropping }, writing: {} };
   }
   if (store === '') refuse('output.store is empty, so the pipeline could overwrite any key; name a prefix');
   if (store !== undefined)

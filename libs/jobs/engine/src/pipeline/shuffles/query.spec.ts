@@ -144,6 +144,13 @@ whereDuckDbIs('sql in a pipeline', () => {
     expect([rows, skipped.length]).toEqual([[{ s: 4_321 }], 2]);
   });
 
+  it('a query succeeds if all its good rows are in a file that is passed on unread', async () => {
+    await parquet('a.parquet', 'SELECT 1 n');
+    writeFileSync(pathOf('b.jsonl'), 'oops\noops\n');
+    const { rows, skipped } = await over('SELECT sum(n) s FROM t', {}, { onError: 'skip' });
+    expect([rows, skipped.length]).toEqual([[{ s: 1 }], 2]);
+  });
+
   const detecting = async (text: string) =>
     (await run(({ read, sql }) => sql({ t: read({ files: folder() }) }, text, { 'synod.csvNumbers': true }))).rows;
 
@@ -201,6 +208,7 @@ whereDuckDbIs('sql in a pipeline', () => {
       }
       const split = { kind: 'files', folder: Buffer.from(`${folder()}/`), ranges };
       const attempt = {
+        counters: { 'map-input-batches': 0 },
         split,
         settings: { ...DEFAULT_SETTINGS, format: 'auto' },
         progress: new Progress(() => undefined),

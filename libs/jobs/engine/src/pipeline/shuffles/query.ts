@@ -63,6 +63,7 @@ class QueryShuffle implements Shuffle {
       else if (file !== 'passed')
         this.passed.push('header' in file ? headerMessage(file.header.filter(Boolean)) : fileMessage(file));
       if (file === 'rows' || (file !== 'passed' && 'header' in file)) rest.push(range);
+      else attempt.counters['map-input-batches']++;
       attempt.progress.report();
     }
     if (rest.length === 0) return this.passed.map((message) => [String(side), message]);
