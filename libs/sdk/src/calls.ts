@@ -1,7 +1,7 @@
 import { type Call, callWithin, type Clock, SynodError, UNLIMITED, type Warn, type WarningName } from '@synod/runtime';
 import type { CallOptions } from './api/options';
 import { checkObject, wrong } from './arguments';
-import type { OutsideWrites } from './store/outside-writes';
+import type { OutsideWrites } from './outside-writes';
 
 /** Number of different warnings after which they end. An application may send queries of ever new shapes. */
 const WARNINGS_MAX = 200;

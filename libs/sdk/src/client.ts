@@ -17,7 +17,7 @@ import { guard } from './signatures/guard';
 import { COLLECTION, COORDINATION, JOBS, KV, LOCKS, QUEUES, SYNOD } from './signatures/signatures';
 import { openStories } from './stories';
 import { StoredKeyValues } from './store/key-values';
-import { type CallContext, OutsideWrites } from './store/outside-writes';
+import { type CallContext, OutsideWrites } from './outside-writes';
 import { Transactions } from './store/transactions';
 
 /** Ports of a client. `connect` passes real ones, and the simulator its own. */

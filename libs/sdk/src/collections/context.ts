@@ -5,7 +5,7 @@ import { SnapshotView, type StoreClient } from '@synod/store-client';
 import type { RecordSchema } from '../api/collections';
 import type { Calls } from '../calls';
 import type { ConversionCheck } from '../schema/conversions';
-import type { OutsideWrites } from '../store/outside-writes';
+import type { OutsideWrites } from '../outside-writes';
 import type { Shares } from './live/shares';
 import type { IncludedResults } from './relations/included';
 import type { RecordTurns } from './turns/record-turns';

@@ -5,7 +5,7 @@ import type { KeyValues } from '../api/key-values';
 import type { CallOptions } from '../api/options';
 import type { Synod } from '../api/synod';
 import type { TransactionOptions } from '../api/transactions';
-import type { OutsideWrites } from '../store/outside-writes';
+import type { OutsideWrites } from '../outside-writes';
 import type { StoreTransaction } from '../store/transactions';
 import type { Suspects } from './suspects';
 

@@ -1,7 +1,7 @@
 import type { Row } from '@synod/messages';
 import { packed, type Replacement } from '@synod/records';
 import type { Cancel } from '@synod/runtime';
-import type { Written } from '../../store/outside-writes';
+import type { Written } from '../../outside-writes';
 import type { Context } from '../context';
 
 /** Returns the new state of a record; undefined to leave it. */

@@ -2,7 +2,7 @@ import type { AsyncLocalStorage } from 'node:async_hooks';
 import type { Footprint } from '@synod/messages';
 import { rowText } from '@synod/records';
 import { SynodError } from '@synod/runtime';
-import type { OpenTransaction } from './transactions';
+import type { BufferedTransaction } from '@synod/store-client';
 
 /** Keys that one run of a function has written past its transaction. */
 export interface Written {
@@ -14,6 +14,11 @@ export interface Written {
 
 /** Value that follows a function through its promises. */
 export type CallContext = Pick<AsyncLocalStorage<Written | undefined>, 'run' | 'getStore' | 'disable'>;
+
+/** Part of the object that a transaction's function receives. */
+interface OpenTransaction {
+  readonly buffered: Pick<BufferedTransaction, 'footprint'>;
+}
 
 const KEYS_MAX = 10_000;
 
