@@ -23,7 +23,16 @@ export interface QueryRequest {
 /** Value by which a query asks the engine to find the numbers in CSV files. */
 const CSV_NUMBERS = 'synod.csvNumbers';
 /** Step that gives each row a key in the query's order. It runs in the query's own task. */
-const NUMBERING = ".map((value) => ({ key: String(count++).padStart(16, '0'), value }))";
+const NUMBERING = ".map((value) => ({ key: String(count++).padStart(16, '0'), value: printed(value) }))";
+/** Function that gives Dates, bytes and small bigints the form that they have in a file. A key of the store refuses them. */
+const PRINTED = `function printed(value) {
+  if (typeof value === 'bigint') return Number.isSafeInteger(Number(value)) ? Number(value) : value;
+  if (typeof value !== 'object' || value === null) return value;
+  if (Array.isArray(value)) return value.map(printed);
+  if (ArrayBuffer.isView(value)) return Buffer.from(value).toString('base64');
+  if (typeof value.toJSON === 'function') return value.toJSON();
+  return Object.fromEntries(Object.entries(value).map(([name, field]) => [name, printed(field)]));
+}`;
 
 /** Returns a pipeline that runs one query. */
 export async function queryProgram(request: QueryRequest): Promise<JobRequest['program']> {
@@ -49,6 +58,7 @@ function sourceOf({ text, tables, values, output, memoryMb, detectNumbers }: Que
     ([name, value]) => `[${code(name)}]: ${code(value)}`,
   );
   return `import { definePipeline } from 'synod/jobs';
+${PRINTED}
 export default definePipeline(${code({ limits: { memoryMb } })}, ({ read, sql }) => {
   let count = 0;
   sql({ ${reads.join()} }, ${code(text)}, { ${given.join()} })${'store' in output ? NUMBERING : ''}.write(${code(output)});

@@ -71,7 +71,7 @@ export function refusePart(value: unknown, kinds: number, needs: string): never 
 
 /** Returns a text such as `a Date in the field 'at'`, for the first Date, bigint or bytes of a value. */
 export function describePart(value: unknown): string {
-  const { part, field } = firstPart(value, PART.typed | PART.largeBigint);
+  const { part, field } = firstPart(value, partsIn(value) & PART.typed || PART.largeBigint);
   return `${typeof part === 'bigint' ? 'a bigint' : types.isDate(part) ? 'a Date' : 'bytes'} ${placeOf(field)}`;
 }
 
