@@ -21,6 +21,8 @@ export class InstalledPackage {
   tarball = '';
   /** Value of SYNOD_ENDPOINTS for the cluster. */
   endpoints = '';
+  /** Size of `node_modules` before the first start, at which a program saves its compiled code there. */
+  installedMb = Infinity;
   private cluster: LoggedProcess | undefined;
 
   /** Builds and installs the package, and starts the cluster with further environment variables. */
@@ -28,6 +30,7 @@ export class InstalledPackage {
     const { folder } = this;
     await this.pack();
     await this.install(`./${this.tarball}`);
+    this.installedMb = Number.parseInt(await this.run('du', ['-sm', 'node_modules']), 10);
     this.cluster = new LoggedProcess('synod', {
       program: path.join(folder, 'node_modules/synod/bin/synod.cjs'),
       flags: ['up', '--single', '--shards=16', '--json', '--port-base', String(await freeSingleBase())],

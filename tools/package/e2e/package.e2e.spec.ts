@@ -38,9 +38,8 @@ afterAll(async () => {
   await receiver.close();
 });
 
-it('needs at most 35 MB with everything that it installs', async () => {
-  const [size] = (await run('du', ['-sm', 'node_modules'])).split('\t');
-  expect(Number(size)).toBeLessThanOrEqual(SIZE_MAX_MB);
+it('needs at most 35 MB with everything that it installs', () => {
+  expect(installed.installedMb).toBeLessThanOrEqual(SIZE_MAX_MB);
 });
 
 it('has the licences of the libraries in its programs, its SDK and its pages', () => {
