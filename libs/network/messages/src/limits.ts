@@ -170,17 +170,13 @@ export function checkConditional(mutation: ConditionalWrite, field: string): voi
 function checkOrderedWrites(reads: readonly ReadVersion[], writes: readonly Write[], field: string): void {
   let known: Buffer | undefined;
   let definitions: Set<string> | undefined;
-  // Most writes concern one collection. For further ones, a search of all reads each would take quadratic time.
-  const isRead = (definition: Buffer): boolean => {
-    if (known === undefined) return reads.some(({ key }) => key.equals(definition));
-    definitions ??= new Set(reads.flatMap(({ key }) => (isDefinitionKey(key) ? key.toString('latin1') : [])));
-    return definitions.has(definition.toString('latin1'));
-  };
   for (const [index, write] of writes.entries()) {
     if (!isOrderedKey(write.key)) continue;
     if (known === undefined || !startsWith(write.key, known)) {
       const definition = definitionKeyOf(write.key);
-      if (definition === undefined || !isRead(definition)) throw reservedKey(write.key, `${field}[${index}].key`);
+      definitions ??= definitionsIn(reads);
+      if (definition === undefined || !definitions.has(definition.toString('latin1')))
+        throw reservedKey(write.key, `${field}[${index}].key`);
       known = definition;
     }
     if (expires(write) && dependentsOf(write) === undefined)
@@ -188,6 +184,12 @@ function checkOrderedWrites(reads: readonly ReadVersion[], writes: readonly Writ
         `${field}[${index}] expires in a collection, so its value must begin with a list of its dependents`,
       );
   }
+}
+
+function definitionsIn(reads: readonly ReadVersion[]): Set<string> {
+  const definitions = new Set<string>();
+  for (const { key } of reads) if (isDefinitionKey(key)) definitions.add(key.toString('latin1'));
+  return definitions;
 }
 
 /** Returns the keys that expire with a row of a collection; undefined if its value does not begin with a list of valid keys. */

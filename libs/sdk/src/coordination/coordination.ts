@@ -62,10 +62,12 @@ export class CoordinationKeys implements Coordination {
     const ifRevision = revisionOf(options.ifRevision, 'ifRevision');
     const compare = [{ key: put.key, result: 'EQUAL', target: 'MOD', modRevision: String(ifRevision) } as const];
     const body = ifRevision === undefined ? { put } : { txn: { compare, success: [{ requestPut: put }] } };
-    const answer = await this.ports.etcd
-      .send({ body, bytes: 2 * put.key.length + put.value.length }, 'once', call)
-      .catch(explaining(key));
-    return answer.txn?.succeeded === false ? undefined : BigInt((answer.put ?? answer.txn)?.header?.revision ?? 0);
+    try {
+      const answer = await this.ports.etcd.send({ body, bytes: 2 * put.key.length + put.value.length }, 'once', call);
+      return answer.txn?.succeeded === false ? undefined : BigInt((answer.put ?? answer.txn)?.header?.revision ?? 0);
+    } catch (error) {
+      return explaining(key)(error);
+    }
   }
 
   async delete(key: Bytes, options: CallOptions = {}): Promise<boolean> {

@@ -32,8 +32,13 @@ export function collectionPrefix(name: string): Buffer {
 
 /** Returns the prefix of the collection that a key belongs to; undefined if there is none. */
 export function definitionKeyOf(key: Buffer): Buffer | undefined {
+  const length = prefixLengthOf(key);
+  return length === undefined ? undefined : key.subarray(0, length);
+}
+
+function prefixLengthOf(key: Buffer): number | undefined {
   const slash = isOrderedKey(key) ? key.indexOf(SLASH, ORDERED_PREFIX.length) : -1;
-  return slash > ORDERED_PREFIX.length ? key.subarray(0, slash + 1) : undefined;
+  return slash > ORDERED_PREFIX.length ? slash + 1 : undefined;
 }
 
 /** Returns the name of the collection that a key belongs to; undefined if there is none. */
@@ -42,25 +47,25 @@ export function collectionOf(key: Buffer): string | undefined {
 }
 
 export function isDefinitionKey(key: Buffer): boolean {
-  return definitionKeyOf(key)?.length === key.length;
+  return prefixLengthOf(key) === key.length;
 }
 
 /** Reports whether a key holds the definition of a collection, or the progress of a bulk change. */
 export function isUpkeepKey(key: Buffer): boolean {
-  const at = definitionKeyOf(key)?.length;
+  const at = prefixLengthOf(key);
   return at !== undefined && (at === key.length || key[at] === PROGRESS_MARK.charCodeAt(0));
 }
 
 /** Reports whether a key counts among the keys of a transaction. The definitions and index entries that its records bring along do not. */
 export function isCountedKey(key: Buffer): boolean {
-  const at = definitionKeyOf(key)?.length;
+  const at = prefixLengthOf(key);
   return at === undefined || (at < key.length && key[at] !== ENTRY_MARK.charCodeAt(0));
 }
 
 /** Encodes the keys that expire with a row. They are stored without the collection's prefix, so no row can name one of another collection. */
 export function encodeDependents(keys: readonly Buffer[]): Buffer {
   const to = new ByteWriter().varint(keys.length);
-  for (const key of keys) to.blob(key.subarray(definitionKeyOf(key)?.length));
+  for (const key of keys) to.blob(key.subarray(prefixLengthOf(key)));
   return to.finish();
 }
 
