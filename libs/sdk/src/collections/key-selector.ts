@@ -40,9 +40,12 @@ export class KeySelector {
     this.place = layout.recordPlace(declared.key, given);
     const fields = given as Fields;
     // Such an object, as an entity with getters, may inherit its owner too, which would be overlooked.
-    if (!declared.key.every((field) => Object.hasOwn(fields, field)))
-      throw layout.error('invalid-argument', 'the key inherits its fields: copy them into a plain object');
-    const names = Object.keys(fields).filter((name) => !declared.key.includes(name) && !isIncluded(fields, name));
+    for (const field of declared.key)
+      if (!Object.hasOwn(fields, field))
+        throw layout.error('invalid-argument', 'the key inherits its fields: copy them into a plain object');
+    const names: string[] = [];
+    for (const name of Object.keys(fields))
+      if (!declared.key.includes(name) && !isIncluded(fields, name)) names.push(name);
     if (names.length === 0) return;
     const entries = names.map((name) => [name, fields[name]] as const);
     const values = Object.fromEntries(entries.filter(([, value]) => !isOperator(value)));

@@ -1,7 +1,7 @@
 import type { Row } from '@synod/messages';
 import type { Edit, Fields, Replacement, RowView } from '@synod/records';
 import { type Call, SynodError, UNLIMITED, waitFor } from '@synod/runtime';
-import { LateView, readNewest, SnapshotView, TransactionRows } from '@synod/store-client';
+import { type BufferedTransaction, LateView, readNewest, SnapshotView, TransactionRows } from '@synod/store-client';
 import type { ReadOptions } from '../api/transactions';
 import { OpenTransaction } from '../store/transactions';
 import { type Context, hasKind } from './context';
@@ -67,7 +67,7 @@ export function ownScope(context: Context): Scope {
 }
 
 export function transactionScope(context: Context, tx: unknown): TransactionScope {
-  const { layout, store, calls, reader, waits } = context;
+  const { layout, store, calls, reader } = context;
   if (!(tx instanceof OpenTransaction) || tx.calls !== calls)
     throw layout.error(
       'invalid-argument',
@@ -75,13 +75,8 @@ export function transactionScope(context: Context, tx: unknown): TransactionScop
     );
   const { buffered } = tx;
   const rows = new TransactionRows(context, buffered);
-  const rowsWithin = (nextCall: () => Call): TransactionRows =>
-    new TransactionRows(context, buffered, (reading) =>
-      waitFor(waits, nextCall(), reading, 'a read of the transaction'),
-    );
-  const rowsFor = (call: Call): TransactionRows => (call === UNLIMITED ? rows : rowsWithin(() => call));
-  const snapshotCall = ({ deadlineUs, timeoutUs }: Call): Call =>
-    deadlineUs < buffered.call.deadlineUs ? { ...buffered.call, deadlineUs, timeoutUs } : buffered.call;
+  const rowsFor = (call: Call): TransactionRows =>
+    call === UNLIMITED ? rows : rowsWithin(context, buffered, () => call);
   return {
     // The count makes a transaction fail whose function has not awaited the call.
     async run(work) {
@@ -124,8 +119,8 @@ export function transactionScope(context: Context, tx: unknown): TransactionScop
       const isLimited = nextCall() !== UNLIMITED;
       return Promise.resolve({
         view: buffered.isReadOnly
-          ? new SnapshotView(store.reader, buffered.readTs, () => snapshotCall(nextCall()))
-          : (isLimited ? rowsWithin(nextCall) : rows).view(),
+          ? new SnapshotView(store.reader, buffered.readTs, () => earlierOf(buffered.call, nextCall()))
+          : (isLimited ? rowsWithin(context, buffered, nextCall) : rows).view(),
       });
     },
     beside(other, _view, read) {
@@ -134,4 +129,16 @@ export function transactionScope(context: Context, tx: unknown): TransactionScop
     },
     editAll: (edits, call) => rowsFor(call).editAll(edits),
   };
+}
+
+/** Returns the rows of a transaction, whose reads also keep the limits of one call. */
+function rowsWithin(context: Context, buffered: BufferedTransaction, nextCall: () => Call): TransactionRows {
+  return new TransactionRows(context, buffered, (reading) =>
+    waitFor(context.waits, nextCall(), reading, 'a read of the transaction'),
+  );
+}
+
+/** Returns the limits of a snapshot, with the deadline of a call if that is earlier. */
+function earlierOf(snapshot: Call, { deadlineUs, timeoutUs }: Call): Call {
+  return deadlineUs < snapshot.deadlineUs ? { ...snapshot, deadlineUs, timeoutUs } : snapshot;
 }
