@@ -2,6 +2,7 @@ import { defineJob } from '../api/define-job';
 import type { JobDefinition } from '../api/job';
 import { definePipeline } from '../api/pipeline';
 import { runLocal } from '../local/run-local';
+import { allSkippedReason } from './all-skipped';
 
 function check(text: string): undefined {
   if (text.includes('bad')) throw new Error('a typo');
@@ -33,4 +34,21 @@ it('a pipeline gives no total of 0 if every row is skipped', async () => {
       .write({ folder: 'out' }),
   );
   await expect(runLocal(pipeline, { a: ['bad1', 'bad2'] })).rejects.toThrow('every record has failed');
+});
+
+it('a job fails although its function has emitted before each error', async () => {
+  const job = defineJob({
+    onError: 'skip',
+    map({ value, emit }) {
+      emit(value, 1);
+      check(value);
+    },
+  });
+  await expect(runLocal(job, ['bad1', 'bad2'])).rejects.toThrow('every record has failed');
+});
+
+it('a job succeeds if a worker that counts no batches has emitted a pair', () => {
+  const skipped = ['a', 'b'].map((id) => ({ id, stage: 'map', message: 'a typo' }));
+  expect(allSkippedReason({ 'map-output-pairs': 1 }, skipped)).toBeUndefined();
+  expect(allSkippedReason({ 'map-output-pairs': 0 }, skipped)).toContain('every record has failed');
 });

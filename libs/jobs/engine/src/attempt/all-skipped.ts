@@ -16,7 +16,9 @@ export function allSkippedReason(counters: Counters, listed: readonly Skipped[])
   const skippedIn = (stage: string): Skipped[] => listed.filter((it) => it.stage === stage && it.id !== '');
   const { 'map-input-records': records = 0, 'map-input-batches': batches = 0, 'reduce-groups': groups = 0 } = counters;
   const [inMap, inReduce] = [skippedIn('map'), skippedIn('reduce')];
-  if (inMap.length > 1 && records + batches === 0) return reason('record', inMap[0]!);
+  // A worker of 0.5.0 does not count its batches, so its pairs must show that a call has passed.
+  const pairs = counters['map-output-pairs'] ?? 0;
+  if (inMap.length > 1 && records + batches + pairs === 0) return reason('record', inMap[0]!);
   return inReduce.length > 1 && inReduce.length === groups ? reason('key', inReduce[0]!) : undefined;
 }
 

@@ -63,6 +63,14 @@ it.each<[string, JobDefinition]>([
   ['a long promise in an async map', { limits, map: async ({ emit }) => leaving(emit, () => slow(HOUR_MS)) }],
   ['an interval that emits', { map: ({ emit }) => void timers.push(setInterval(() => emit('k', 1), HOUR_MS)) }],
   ['a short timer without a reference', { map: ({ emit }) => void setTimeout(() => emit('k', 1), 20).unref() }],
+  [
+    'a long timer without a reference',
+    { map: ({ emit }) => void timers.push(setTimeout(() => emit('k', 1), HOUR_MS).unref()) },
+  ],
+  [
+    'an interval without a reference that emits',
+    { map: ({ emit }) => void timers.push(setInterval(() => emit('k', 1), HOUR_MS).unref()) },
+  ],
   ['a promise of a top-level client', { limits, map: async ({ emit }) => leaving(emit, ask) }],
   ['a listener of a connection', { limits, map: async ({ emit }) => void open().on('data', () => emit('k', 1)) }],
   [

@@ -24,6 +24,8 @@ interface Resource {
 /** Timer with two fields for which Node.js has no accessor. */
 type Timer = NodeJS.Timeout & { readonly _destroyed: boolean; readonly _repeat: number | null };
 
+type TimerKind = 'single' | 'repeating' | 'unreferenced';
+
 /** Lists of Node.js. `getActiveResourcesInfo` has only the kinds of these objects, which say nothing about their owner. */
 interface ActiveResources {
   _getActiveRequests(): Resource[];
@@ -168,6 +170,7 @@ export class StrayWork {
   private openEndedWork(patienceMs: number | undefined): string | undefined {
     const isAwaited = this.callbacks.size > 0;
     const { mayEmit } = this;
+    if (mayEmit && this.hasTimer('unreferenced')) return 'a timer';
     const hasHandle = this.hasHandle();
     if (!hasHandle && !this.hasTimer('repeating')) return isAwaited && mayEmit ? 'a promise' : undefined;
     const isNeeded = isAwaited || mayEmit || (patienceMs === undefined && hasHandle);
@@ -178,11 +181,8 @@ export class StrayWork {
     return this.weakCallMark.deref() !== undefined;
   }
 
-  private hasTimer(kind: 'single' | 'repeating'): boolean {
-    const repeats = kind === 'repeating';
-    return [...this.timers].some(
-      (timer) => !timer._destroyed && timer.hasRef() && (timer._repeat !== null) === repeats,
-    );
+  private hasTimer(kind: TimerKind): boolean {
+    return [...this.timers].some((timer) => !timer._destroyed && kindOf(timer) === kind);
   }
 
   /** Reports whether user code has a connection or a child process in use. A pool may have opened it during an earlier attempt. */
@@ -192,6 +192,11 @@ export class StrayWork {
     const owners = handles.filter(({ _isStdio }) => _isStdio !== true).map((it) => (it._handle ?? it)[OWNER]);
     return owners.some((owner) => owner === this || (owner !== undefined && this.callbacks.size > 0));
   }
+}
+
+function kindOf(timer: Timer): TimerKind {
+  if (!timer.hasRef()) return 'unreferenced';
+  return timer._repeat === null ? 'single' : 'repeating';
 }
 
 function collectGarbage(): void {
