@@ -10,10 +10,13 @@ import { READ_LIMIT } from './taken-output';
 const HELD_KEYS_MAX = 250_000;
 /** Number of lists in one read. The master does nothing else while it checks them. */
 const PAGE_ROWS = 200;
+/** Number of different marks of the keys in one part. A bit for each takes 32 MiB. */
+const MARKS = 2 ** 32 / KEY_LIST_PARTS;
 
 /**
- * Looks for a repeat in the lists of keys that a job's tasks have written (invariant `one-result-for-each-key`). A part of the lists
- * that exceeds `heldMax` is read several times, each time for another share of its keys.
+ * Looks for a repeat in the lists of keys that a job's tasks have written (invariant `one-result-for-each-key`). If a part of the lists
+ * exceeds `heldMax`, only the keys that share their mark with another are compared. They fit at once up to about 130 million keys of a job.
+ * Beyond that, the part is read once for each share of them.
  * @throws {SynodError} `invalid-argument`; the message names the key
  */
 export async function refuseRepeatedKeys(client: StoreClient, job: JobId, heldMax = HELD_KEYS_MAX): Promise<void> {
@@ -22,9 +25,44 @@ export async function refuseRepeatedKeys(client: StoreClient, job: JobId, heldMa
   for (let part = 0; part < KEY_LIST_PARTS; part++) {
     const prefix = jobRowKey(job, keyListPrefix(part));
     const count = await checkKeys(listsOf(client, prefix), (_, held) => held < heldMax);
-    const shares = count <= heldMax ? 0 : Math.ceil(count / heldMax);
-    for (let share = 0; share < shares; share++)
-      await checkKeys(listsOf(client, prefix), (name) => shareOf(name, shares) === share);
+    if (count <= heldMax) continue;
+    const { shared, repeats } = await sharedMarks(listsOf(client, prefix));
+    const shares = Math.ceil((2 * repeats) / heldMax);
+    for (let share = 0; share < shares; share++) {
+      await checkKeys(listsOf(client, prefix), (name) => {
+        const mark = markOf(name);
+        return mark % shares === share && shared.has(mark);
+      });
+    }
+  }
+}
+
+/** Returns the marks that several keys have, and the number of keys whose mark an earlier key has. */
+async function sharedMarks(lists: AsyncIterable<Buffer>): Promise<{ shared: Marks; repeats: number }> {
+  const seen = new Marks();
+  const shared = new Marks();
+  let repeats = 0;
+  for await (const list of lists) {
+    for (const mark of decodeKeyList(list).map(markOf)) {
+      if (seen.has(mark)) {
+        shared.add(mark);
+        repeats++;
+      }
+      seen.add(mark);
+    }
+  }
+  return { shared, repeats };
+}
+
+class Marks {
+  private readonly bits = new Uint8Array(MARKS / 8);
+
+  add(mark: number): void {
+    this.bits[mark >>> 3]! |= 1 << (mark & 7);
+  }
+
+  has(mark: number): boolean {
+    return (this.bits[mark >>> 3]! & (1 << (mark & 7))) !== 0;
   }
 }
 
@@ -44,9 +82,9 @@ async function checkKeys(
   return count;
 }
 
-/** The lowest bits of the checksum have chosen the part, so they are equal for all its keys. */
-function shareOf(name: string, shares: number): number {
-  return Math.floor(crc32(Buffer.from(name)) / KEY_LIST_PARTS) % shares;
+/** Returns the checksum of a key without its lowest bits. Those have chosen the part, so they are equal for all its keys. */
+function markOf(name: string): number {
+  return Math.floor(crc32(Buffer.from(name)) / KEY_LIST_PARTS);
 }
 
 /** The lists no longer change, so each page may have its own snapshot, and a long check outlives none. */

@@ -170,6 +170,19 @@ it(
 );
 
 it(
+  'two keys with one checksum are no repeat',
+  onCluster(async ({ synod }) => {
+    const job = await aJob(synod, 'prefix', 'merge');
+    await job.open();
+    const sink = await job.attempt('m00000.1.1');
+    await write(sink, ['plumless', 'buckeroo']);
+    await refuseRepeatedKeys(synod.store, 'job', 1);
+    await write(sink, ['buckeroo']);
+    await expect(refuseRepeatedKeys(synod.store, 'job', 1)).rejects.toThrow('two results have the key "buckeroo"');
+  }),
+);
+
+it(
   'the rows of a queue do not make a prefix taken',
   onCluster(async ({ synod }) => {
     const master = clusterStore(synod.store, () => synod.store);
