@@ -1,6 +1,9 @@
 'use strict';
 const { paths } = require('./tsconfig.base.json').compilerOptions;
 
+/** Starts of the names of packages that come only as ES modules. Jest loads those only with an experimental flag of Node. */
+const ES_MODULES = '@?ark|@noble|commander|fast-check|hyparquet|hysnappy|preact|pure-rand';
+
 /** Shared Jest settings. They compile TypeScript with esbuild and resolve the path aliases in tsconfig.base.json. */
 module.exports = {
   testEnvironment: '<rootDir>/tools/build/jest-environment.cjs',
@@ -10,11 +13,10 @@ module.exports = {
   maxWorkers: 2,
   setupFilesAfterEnv: ['<rootDir>/tools/test/equal-buffers.cjs', '<rootDir>/tools/test/property-seed.cjs'],
   transform: {
-    '^.+\\.ts$|/tools/.+\\.mjs$|/node_modules/(hyparquet|hysnappy|@?ark).+\\.js$':
+    [`^.+\\.ts$|/tools/.+\\.mjs$|/node_modules/(${ES_MODULES}).+\\.m?js$`]:
       '<rootDir>/tools/build/jest-transform.cjs',
   },
-  // ArkType and the Parquet libraries come only as ES modules.
-  transformIgnorePatterns: ['/node_modules/(?!hyparquet|hysnappy|@?ark)'],
+  transformIgnorePatterns: [`/node_modules/(?!${ES_MODULES})`],
   moduleNameMapper: Object.fromEntries([
     ...Object.entries(paths).map(([name, [file]]) => [`^${name}$`, file.replace('.', '<rootDir>')]),
     // The playground loads its stages with `import()`, for which TypeScript demands the name of the compiled file.

@@ -27,32 +27,20 @@ install_from_conda() {
 
 # DuckDB runs SQL, and checks Parquet output. It is too large to be a dependency of the workspace.
 install_duckdb() {
-  npm install --silent --no-audit --no-fund --ignore-scripts --prefix "$scratch/duckdb" @duckdb/node-api@1.5.2-r.1 ||
+  npm install --silent --no-audit --no-fund --ignore-scripts --prefix "$scratch/duckdb" @duckdb/node-api@2.0.1-r.2 ||
     echo 'could not install DuckDB'
   export NODE_PATH="$scratch/duckdb/node_modules"
 }
 
-# Node 24 simulates a quarter faster than Node 20. All other tests keep the machine's Node.
-install_simulator_node() {
-  [ "$(node -p 'parseInt(process.versions.node)')" -lt 24 ] || return 0
-  if micromamba create -q -y -p "$scratch/node" -c conda-forge nodejs=24 >/dev/null; then
-    export SYNOD_SIMULATOR_NODE="$scratch/node/bin/node"
-    echo "seeds run on Node $("$SYNOD_SIMULATOR_NODE" --version)"
-  else
-    echo 'could not install Node 24'
-  fi
-}
-
 install_gate_tools() {
-  install_simulator_node
   install_missing curl=curl etcd=etcd-server etcdctl=etcd-client chromium=chromium sqlite3=sqlite3
   install_from_conda grpcurl grpcurl
   /usr/bin/python3 -c 'import grpc, google.protobuf' 2>/dev/null || install_from_debian python3-grpcio python3-protobuf ||
     echo 'could not install grpcio'
   # The libraries that docs/develop/adapters.md covers, and their suites for adapters. They would add 100 MB to the workspace.
   npm install --silent --no-audit --no-fund --ignore-scripts --prefix "$scratch/peers" \
-    better-auth@1.7.30 @better-auth/test-utils@1.7.25 @better-auth/scim@1.7.27 @better-auth/api-key@1.7.29 \
-    keyv@5.6.0 keyv-6@npm:keyv@6.2.0 @keyv/test-suite@2.1.2 vitest@4.1.12 \
+    better-auth@1.7.33 @better-auth/test-utils@1.7.25 @better-auth/scim@1.7.32 @better-auth/api-key@1.7.32 \
+    keyv@5.6.0 keyv-6@npm:keyv@6.3.0 @keyv/test-suite@2.1.2 vitest@5.1.2 \
     express@5.3.0 express-session@1.19.0 express-rate-limit@8.7.6 @types/express@5.0.6 @types/express-session@1.19.0 ||
     echo 'could not install the peers of the adapters'
   export NODE_PATH="$scratch/peers/node_modules:${NODE_PATH:-}"

@@ -37,7 +37,7 @@ export function bundleOptions(overrides) {
     absWorkingDir: WORKSPACE,
     bundle: true,
     platform: 'node',
-    target: 'node20',
+    target: 'node26',
     format: 'cjs',
     // The test harness looks up the file of axe-core, and some tools import the harness.
     external: [...UNBUNDLED, ...Object.keys(SIDE_BUNDLES), 'axe-core'],

@@ -64,7 +64,7 @@ module.exports = {
     const { code, map } = transformSync(withMutant(source, filename), {
       loader: 'ts',
       format: 'cjs',
-      target: 'node20',
+      target: 'node26',
       // Turn `import()` into `require`, because Jest runs `import()` only with an experimental flag.
       supported: { 'dynamic-import': false },
       sourcemap: true,

@@ -82,7 +82,7 @@ async function load(file) {
     tsconfig,
     bundle: true,
     platform: 'node',
-    target: 'node20',
+    target: 'node26',
     packages: 'external',
   });
   return createRequire(outfile)(outfile);

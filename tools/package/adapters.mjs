@@ -44,7 +44,7 @@ export async function addAdapters(folder) {
         outfile: path.join(folder, `${name}.${letter}js`),
         bundle: true,
         platform: 'node',
-        target: 'node20',
+        target: 'node26',
         format,
         external: ['synod', ...Object.keys(PEERS)],
         logLevel: 'warning',

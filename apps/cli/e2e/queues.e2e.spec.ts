@@ -56,7 +56,7 @@ it('a message that kills every process becomes a dead letter, and the others tak
     outfile: program,
     bundle: true,
     platform: 'node',
-    target: 'node20',
+    target: 'node26',
     packages: 'external',
     logLevel: 'error',
   });

@@ -110,7 +110,7 @@ it('every call answers malformed requests, and a rejected request changes nothin
   const ended = new Set<number>();
   for (const [index, path] of PATHS.entries()) {
     let before = await contents();
-    for (const bytes of fc.sample(messages, { numRuns: MESSAGES, seed: SEED + index })) {
+    for (const bytes of await fc.sample(messages, { numRuns: MESSAGES, seed: SEED + index })) {
       const outcome = await send(member.address, path, bytes);
       const after = await contents();
       if (outcome !== undefined) {
@@ -316,7 +316,7 @@ it('an unknown encoding gets the error text of etcd; services of Synod have text
 it('random bytes on any port do not harm a member', async () => {
   const before = await contents();
   const preface = Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n');
-  const noise = fc.sample(fc.uint8Array({ minLength: 1, maxLength: 4_000 }), { numRuns: 20, seed: SEED });
+  const noise = await fc.sample(fc.uint8Array({ minLength: 1, maxLength: 4_000 }), { numRuns: 20, seed: SEED });
   const { client, peer, http } = member.ports;
   for (const port of [client, peer, http]) {
     for (const bytes of noise) {
@@ -335,9 +335,9 @@ it('random messages on the peer port do not harm a member', async () => {
   // Requests to append undecodable commands to the log. If the leader appended them, no member could apply them.
   const propose = (command: Buffer): Buffer =>
     prefixed(1, Buffer.concat([tag(1, 0), Buffer.from([1]), prefixed(2, prefixed(1, command))]));
-  const commands = fc.sample(garbage, { numRuns: MESSAGES, seed: SEED }).map(propose);
+  const commands = (await fc.sample(garbage, { numRuns: MESSAGES, seed: SEED })).map(propose);
   for (const path of paths) {
-    for (const bytes of [...fc.sample(messages, { numRuns: 2 * MESSAGES, seed: SEED }), ...commands]) {
+    for (const bytes of [...await fc.sample(messages, { numRuns: 2 * MESSAGES, seed: SEED }), ...commands]) {
       await send(address, path, bytes);
     }
   }

@@ -77,7 +77,7 @@ async function everything(server: Server, revision?: string): Promise<Everything
 async function writeRandomly(server: Server, seed: number): Promise<void> {
   const keeper = new Keeper(channels, server);
   await keeper.contents(); // Logs in.
-  for (const { key, valueBytes, deletes, lease } of fc.sample(write, { numRuns: WRITES, seed })) {
+  for (const { key, valueBytes, deletes, lease } of await fc.sample(write, { numRuns: WRITES, seed })) {
     const change = (): Promise<unknown> =>
       deletes
         ? keeper.call(KV.DeleteRange, { key })

@@ -240,7 +240,7 @@ whereInstalled('etcd', 'consensus beside etcd, call by call', () => {
     let revision = await commonRevision(ours, theirs);
     let answered = 0;
     let errors = 0;
-    for (const call of fc.sample(calls, { numRuns: CALLS, seed: SEED })) {
+    for (const call of await fc.sample(calls, { numRuns: CALLS, seed: SEED })) {
       const [mine, its] = await Promise.all([answer(ours, call, revision), answer(theirs, call, revision)]);
       if (JSON.stringify(mine) !== JSON.stringify(its)) throw new Error(difference(call, mine, its));
       if (typeof mine === 'string') errors++;

@@ -3,9 +3,9 @@ import { readableText } from '@synod/service-kit';
 import { bytesOf, draftOf, shownValue, valueOfDraft } from './byte-text';
 
 describe('the text of a key', () => {
-  it('restores any bytes', () => {
+  it('restores any bytes', async () => {
     const piece = fc.oneof(fc.uint8Array(), fc.string({ unit: 'binary' }), fc.constantFrom('\\x41', '\\', '\ufeff'));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(piece), (pieces) => {
         const key = Buffer.concat(pieces.map((each) => Buffer.from(each)));
         expect(bytesOf(readableText(key))).toEqual(key);
@@ -22,9 +22,9 @@ it('a long value is cut, and keeps its line breaks', () => {
   expect(shownValue(Buffer.alloc(2 ** 20, 'a\n'), 4)).toEqual({ text: 'a\na\n', bytes: 2 ** 20, cut: true });
 });
 
-it('any value passes through a text field unchanged', () => {
+it('any value passes through a text field unchanged', async () => {
   const parts = fc.array(fc.oneof(fc.uint8Array({ maxLength: 3 }), fc.constantFrom('\r\n', '\\x41', '\\', '键', '\n')));
-  fc.assert(
+  await fc.assert(
     fc.property(parts, (all) => {
       const value = Buffer.concat(all.map((part) => Buffer.from(part)));
       const { text, escaped } = draftOf(value);

@@ -3,9 +3,9 @@ import { indentedJson } from './json-text';
 
 const indented = (text: string) => indentedJson(Buffer.from(text));
 
-it('JSON is indented as JSON.stringify would do it', () => {
+it('JSON is indented as JSON.stringify would do it', async () => {
   const values = fc.array(fc.jsonValue({ maxDepth: 5, stringUnit: 'grapheme-ascii' }));
-  fc.assert(
+  await fc.assert(
     fc.property(values, (value) =>
       expect(indented(JSON.stringify(value, null, '\t'))).toBe(JSON.stringify(value, null, 2)),
     ),

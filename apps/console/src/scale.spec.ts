@@ -3,8 +3,8 @@ import { bytesScale, linearScale, logarithmicScale } from './scale';
 
 it.each([linearScale, bytesScale, logarithmicScale])(
   '%p holds all values, and has its ticks at equal distances',
-  (scaleOf) => {
-    fc.assert(
+  async (scaleOf) => {
+    await fc.assert(
       fc.property(fc.array(fc.double({ min: 0, max: 1e10, noNaN: true })), (values) => {
         const { ticks, share } = scaleOf(values);
         for (const value of values) expect(Math.abs(share(value) - 0.5)).toBeLessThan(0.500001);

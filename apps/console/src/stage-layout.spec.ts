@@ -27,9 +27,9 @@ it('a hundred rounds that all read the first stage stay in one row, and share on
   expect(height).toBe(9);
 });
 
-it('in any graph, lines lead to the right, and neither a line nor a stage covers a stage', () => {
+it('in any graph, lines lead to the right, and neither a line nor a stage covers a stage', async () => {
   const aShape = fc.record({ sources: fc.array(fc.nat(), { maxLength: 3 }), height: fc.integer({ min: 2, max: 9 }) });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(aShape, { minLength: 1, maxLength: 100, size: 'max' }), (shapes) => {
       const stages = shapes.map(({ sources, height }, at) => {
         return { name: String(at), height, after: at === 0 ? [] : sources.map((source) => String(source % at)) };

@@ -37,7 +37,7 @@ it('lists and range deletions act on the keys of their own namespace, as on an a
     fc.boolean(),
     fc.integer({ min: 1, max: 4 }),
   ] as const;
-  const property = fc.asyncProperty(...choices, (stored, chosen, start, end, reverse, pageRows) =>
+  const property = fc.property(...choices, (stored, chosen, start, end, reverse, pageRows) =>
     inMemory(async (memory) => {
       const clients = NAMES.map((name) => (name === undefined ? memory.synod : memory.connect(name)));
       await Promise.all(stored.flatMap((keys, at) => keys.map((key) => clients[at]!.kv.put(key, `${at}`))));

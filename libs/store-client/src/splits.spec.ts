@@ -11,7 +11,7 @@ describe.each([
 ])('while shards of %s keys split and change their leaders,', (_, prefix) => {
   it('a read returns the value of each key', () =>
     fc.assert(
-      fc.asyncProperty(anyEvents, async (events) => {
+      fc.property(anyEvents, async (events) => {
         const { time, router, keys } = shardsWith(prefix, events);
         const found = await time.until(new SnapshotReader(router).read(keys, 1n, {}));
         expect(found.map(({ value }) => String(value))).toEqual(keys.map(String));
@@ -20,7 +20,7 @@ describe.each([
 
   it('a watch starts, and reports each change once, in order', () =>
     fc.assert(
-      fc.asyncProperty(anyEvents, async (events) => {
+      fc.property(anyEvents, async (events) => {
         const { time, router, routing, keys } = shardsWith(prefix, events);
         const selection = {
           roots: routing.map.rootsOf(rangeOf({ prefix })),

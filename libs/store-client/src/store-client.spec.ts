@@ -62,7 +62,7 @@ describe('a store client', () => {
   it('agrees with a sorted list on any range, limit and content', async () => {
     const key = fc.string({ minLength: 1, maxLength: 3, unit: fc.constantFrom('a', 'b', '\xff', '{', '}') });
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.uniqueArray(key, { maxLength: 30 }),
         key,
         key,

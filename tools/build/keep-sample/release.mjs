@@ -173,7 +173,7 @@ export class Release {
       tsconfig: path.join(this.checkout, 'tsconfig.base.json'),
       bundle: true,
       platform: 'node',
-      target: 'node20',
+      target: 'node26',
       packages: 'external',
     });
     /** @type {(file: string) => Sdk} */

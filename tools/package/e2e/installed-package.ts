@@ -99,7 +99,7 @@ export class InstalledPackage {
   /** Compiles a TypeScript file with the copy of esbuild that was installed with the package. */
   readonly compiled = async (file: string): Promise<string> => {
     const target = file.replace(/\.ts$/, '.mjs');
-    const flags = ['--format=esm', '--platform=node', '--target=node20', `--outfile=${target}`, '--log-level=error'];
+    const flags = ['--format=esm', '--platform=node', '--target=node26', `--outfile=${target}`, '--log-level=error'];
     await this.run(path.join(this.folder, 'node_modules/.bin/esbuild'), [file, ...flags]);
     return path.join(this.folder, target);
   };

@@ -288,7 +288,7 @@ describe('a program that is bundled again', () => {
   const WEBPACK = `const [entry, file, mode] = process.argv.slice(1);
     const isModule = file.endsWith('.mjs');
     const output = { path: process.cwd() + '/bundles', filename: file, module: isModule };
-    const config = { mode, entry, output, target: 'node20', devtool: false, experiments: { outputModule: isModule } };
+    const config = { mode, entry, output, target: 'node26', devtool: false, experiments: { outputModule: isModule } };
     require('./bundlers/node_modules/webpack')(config, (error, stats) => {
       if (error || stats.hasErrors() || stats.hasWarnings()) throw error ?? new Error(stats.toString('errors-warnings'));
     });`;

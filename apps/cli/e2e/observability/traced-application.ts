@@ -1,6 +1,6 @@
 import { context, trace } from '@opentelemetry/api';
 import { AsyncLocalStorageContextManager } from '@opentelemetry/context-async-hooks';
-import { BasicTracerProvider, InMemorySpanExporter, SimpleSpanProcessor } from '@opentelemetry/sdk-trace-base';
+import { TracerProvider, InMemorySpanExporter, SimpleSpanProcessor } from '@opentelemetry/sdk-trace';
 import { eventually, succeeds } from '@synod/harness';
 import { type OtlpReceiver, pathsBelow, type SeenSpan } from '@synod/tracing/testing';
 
@@ -15,7 +15,7 @@ export class TracedApplication {
   /** @param receiver collector of the cluster's spans */
   constructor(private readonly receiver: OtlpReceiver) {
     trace.setGlobalTracerProvider(
-      new BasicTracerProvider({ spanProcessors: [new SimpleSpanProcessor(this.exporter)] }),
+      new TracerProvider({ spanProcessors: [new SimpleSpanProcessor({ exporter: this.exporter })] }),
     );
     context.setGlobalContextManager(new AsyncLocalStorageContextManager().enable());
   }

@@ -74,7 +74,7 @@ const commands = fc.array(command, { maxLength: 30 });
 describe('a snapshot in the format of etcd', () => {
   it('restores any state, and the copy continues like the original', async () => {
     await fc.assert(
-      fc.asyncProperty(commands, commands, async (before, after) => {
+      fc.property(commands, commands, async (before, after) => {
         const original = new StateBench();
         for (const each of before) original.apply(each);
         const copy = restored(await saved(original));

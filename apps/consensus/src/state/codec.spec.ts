@@ -168,8 +168,8 @@ const result: fc.Arbitrary<ApplyResult> = fc.oneof(
   }),
 );
 
-it('a decoded command equals the encoded one, with its authority', () => {
-  fc.assert(
+it('a decoded command equals the encoded one, with its authority', async () => {
+  await fc.assert(
     fc.property(command, authority, (each, by) =>
       expect(decodeCommand(encodeCommand(each, by))).toEqual({ command: each, authority: by }),
     ),
@@ -181,12 +181,12 @@ it('the encoding of an anonymous command stays the same', () => {
   expect(encodeCommand({ kind: 'lease-revoke', id: 1n }).toString('hex')).toBe('070000000000000001');
 });
 
-it('a decoded result equals the encoded one', () => {
-  fc.assert(fc.property(result, (each) => expect(decodeResult(encodeResult(each))).toEqual(each)));
+it('a decoded result equals the encoded one', async () => {
+  await fc.assert(fc.property(result, (each) => expect(decodeResult(encodeResult(each))).toEqual(each)));
 });
 
-it('the decoder rejects bytes that are cut short or too long', () => {
-  fc.assert(
+it('the decoder rejects bytes that are cut short or too long', async () => {
+  await fc.assert(
     fc.property(command, authority, (each, by) => {
       const whole = encodeCommand(each, by);
       expect(() => decodeCommand(whole.subarray(0, -1))).toThrow('malformed');

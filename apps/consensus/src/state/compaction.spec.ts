@@ -96,8 +96,8 @@ const STEP = fc.oneof(
   { weight: 2, arbitrary: fc.record({ kind: fc.constant('step' as const), events: fc.integer({ min: 1, max: 4 }) }) },
 );
 
-it('a compacted store returns the same readable states as a model that keeps all states', () => {
-  fc.assert(
+it('a compacted store returns the same readable states as a model that keeps all states', async () => {
+  await fc.assert(
     fc.property(fc.array(STEP, { maxLength: 60 }), (steps) => {
       const bench = new StateBench();
       const model = new Model();
@@ -128,8 +128,8 @@ it('a compacted store returns the same readable states as a model that keeps all
   );
 });
 
-it('a compaction keeps every event from its revision on', () => {
-  fc.assert(
+it('a compaction keeps every event from its revision on', async () => {
+  await fc.assert(
     fc.property(fc.array(STEP, { maxLength: 40 }), fc.nat(3), (steps, back) => {
       const bench = new StateBench();
       for (const step of steps) {

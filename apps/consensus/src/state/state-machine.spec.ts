@@ -330,8 +330,8 @@ const COMMAND: fc.Arbitrary<Command> = fc.oneof(
 );
 
 // Bug etcd#21432: inside a transaction, the result of a read at a past revision depended on the replica's cache.
-it('a replica that restarts before every command, and one that applies all at once, get the same results and state', () => {
-  fc.assert(
+it('a replica that restarts before every command, and one that applies all at once, get the same results and state', async () => {
+  await fc.assert(
     fc.property(fc.array(COMMAND, { maxLength: 40 }), (commands) => {
       const lasting = new StateBench();
       const forgetful = new ForgetfulReplica();

@@ -8,8 +8,8 @@ const spans = fc.oneof(
   keys.map((key) => spanOf(key, prefixRangeEnd(key))),
 );
 
-it('the index finds the same ranges as a test of every range', () => {
-  fc.assert(
+it('the index finds the same ranges as a test of every range', async () => {
+  await fc.assert(
     fc.property(fc.array(spans), fc.nat(5), keys, (all, deletedCount, key) => {
       const index = new SpanIndex<number>();
       all.forEach((span, id) => index.add(span, id));

@@ -53,8 +53,8 @@ it('the extended mutations of store version 6 keep their bytes', () => {
 });
 
 describe('commands', () => {
-  it('come back from their bytes as they were, and always as the same bytes', () => {
-    fc.assert(
+  it('come back from their bytes as they were, and always as the same bytes', async () => {
+    await fc.assert(
       fc.property(command, (original) => {
         const bytes = encodeCommand(original);
         expect(decodeCommand(bytes)).toEqual(original);
@@ -63,8 +63,8 @@ describe('commands', () => {
     );
   });
 
-  it('are refused when cut short or followed by anything', () => {
-    fc.assert(
+  it('are refused when cut short or followed by anything', async () => {
+    await fc.assert(
       fc.property(command, fc.nat(), (original, at) => {
         const bytes = encodeCommand(original);
         expect(() => decodeCommand(bytes.subarray(0, at % bytes.length))).toThrow(/damaged|later release/);

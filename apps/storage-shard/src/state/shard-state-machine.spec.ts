@@ -278,7 +278,7 @@ function textOf(result: ShardResult): string {
 
 it('answers and changes as its naive twin does, under random schedules with late and repeated messages', async () => {
   await fc.assert(
-    fc.asyncProperty(plans, steps, async (plan, schedule) => {
+    fc.property(plans, steps, async (plan, schedule) => {
       const run = new Schedule(plan);
       for (const step of schedule) run.take(step);
       await run.compare();

@@ -33,8 +33,8 @@ const shape = fc.record({
 });
 
 describe('planPlacement', () => {
-  it('places every shard on distinct nodes within their load bounds', () => {
-    fc.assert(
+  it('places every shard on distinct nodes within their load bounds', async () => {
+    await fc.assert(
       fc.property(shape, ({ nodeCount, exponent, wantedReplicas }) => {
         const replicas = Math.min(nodeCount, wantedReplicas);
         const nodes = named(nodeCount);
@@ -47,8 +47,8 @@ describe('planPlacement', () => {
     );
   });
 
-  it('plans no further moves once its plan is complete', () => {
-    fc.assert(
+  it('plans no further moves once its plan is complete', async () => {
+    await fc.assert(
       fc.property(shape, ({ nodeCount, exponent, wantedReplicas }) => {
         const request = {
           shardCount: 2 ** exponent,
@@ -64,8 +64,8 @@ describe('planPlacement', () => {
     );
   });
 
-  it('moves replicas only to a new node, and at most its share', () => {
-    fc.assert(
+  it('moves replicas only to a new node, and at most its share', async () => {
+    await fc.assert(
       fc.property(shape, ({ nodeCount, exponent, wantedReplicas }) => {
         const shardCount = 2 ** exponent;
         const replicas = Math.min(nodeCount, wantedReplicas);
@@ -83,8 +83,8 @@ describe('planPlacement', () => {
     );
   });
 
-  it('moves little more than the replicas of a node that left', () => {
-    fc.assert(
+  it('moves little more than the replicas of a node that left', async () => {
+    await fc.assert(
       fc.property(shape, fc.nat(), ({ nodeCount, exponent, wantedReplicas }, pick) => {
         fc.pre(nodeCount > 1);
         const shardCount = 2 ** exponent;
@@ -103,8 +103,8 @@ describe('planPlacement', () => {
     );
   });
 
-  it('keeps the bounds over any sequence of joins and leaves, and is deterministic', () => {
-    fc.assert(
+  it('keeps the bounds over any sequence of joins and leaves, and is deterministic', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.record({ join: fc.boolean(), pick: fc.nat() }), { maxLength: 8 }), (steps) => {
         let nodes = named(4);
         let nextId = 5;
@@ -180,12 +180,12 @@ describe('spreadLeaders', () => {
     expect(spreadLeaders(replicas, ['a', 'a', 'b', 'a'])).toEqual(['a', 'b', 'c', 'a']);
   });
 
-  it('is as even as the best of all possible choices', () => {
+  it('is as even as the best of all possible choices', async () => {
     const ids = ['a', 'b', 'c', 'd'];
     const imbalance = (leaders: readonly (string | undefined)[]): number =>
       ids.reduce((sum, id) => sum + leaders.filter((leader) => leader === id).length ** 2, 0);
     const shards = fc.array(fc.subarray(ids, { minLength: 1, maxLength: 2 }), { minLength: 4, maxLength: 8 });
-    fc.assert(
+    await fc.assert(
       fc.property(shards, (candidates) => {
         const choices = candidates.reduce<string[][]>(
           (all, nodes) => all.flatMap((start) => nodes.map((id) => [...start, id])),

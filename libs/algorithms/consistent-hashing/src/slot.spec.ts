@@ -31,8 +31,8 @@ it.each([
   expect(text(hashTag(Buffer.from(key)))).toBe(tag);
 });
 
-it('divides all slots into equal ranges for every number of shards', () => {
-  fc.assert(
+it('divides all slots into equal ranges for every number of shards', async () => {
+  await fc.assert(
     fc.property(fc.integer({ min: 0, max: 14 }), fc.integer({ min: 0, max: SLOT_COUNT - 1 }), (exponent, slot) => {
       const count = 2 ** exponent;
       expect(shardOfSlot(slot, count)).toBe(Math.floor(slot / (SLOT_COUNT / count)));

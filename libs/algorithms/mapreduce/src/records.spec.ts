@@ -112,7 +112,7 @@ describe('recordChunks', () => {
   it('finds the same words and lines as a sequential program, wherever the cuts are', async () => {
     const byte = fc.constantFrom(0x61, 0x62, 0x20, 0x0a, 0x0d, 0x09, 0x0b, 0x00, 0xc3, 0xa9);
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.uint8Array({ maxLength: 200 }).chain((any) =>
           fc.oneof(
             fc.constant(any),

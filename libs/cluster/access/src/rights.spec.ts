@@ -23,9 +23,9 @@ it.each([
   expect(rightOf({ permType: 'READWRITE', key: bytes(key), rangeEnd: bytes(end) })).toBeUndefined();
 });
 
-it('an allowed scan contains only readable keys', () => {
+it('an allowed scan contains only readable keys', async () => {
   const aKey = fc.array(fc.constantFrom(0, 1, 0xff), { maxLength: 2 }).map((digits) => Buffer.from(digits));
-  fc.assert(
+  await fc.assert(
     fc.property(aKey, aKey, aKey, aKey, (prefix, start, end, key) => {
       const rights = new Rights([{ kind: 'store', prefix, use: 'read' }]);
       const contained = key.compare(start) >= 0 && (end.length === 0 || key.compare(end) < 0);

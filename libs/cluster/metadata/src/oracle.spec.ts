@@ -318,7 +318,7 @@ describe('two oracles', () => {
     let answered = 0;
     let terms = 0;
     await fc.assert(
-      fc.asyncProperty(steps, delays, fates, async (script, lineDelays, storeFates) => {
+      fc.property(steps, delays, fates, async (script, lineDelays, storeFates) => {
         const bench = new Bench();
         bench.store.fate = () => storeFates.next().value as 'answered';
         const oracles = [0, 1].map(() => bench.oracle(() => lineDelays.next().value as Delays));

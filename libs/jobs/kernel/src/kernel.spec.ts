@@ -66,8 +66,8 @@ function expectKeys(add: (table: Table) => void, keys: string[]): void {
 }
 
 describe('the kernel agrees with its twin', () => {
-  it.each(['pairs', 'keys', 'counts', 'lists'] as const)('on sorted and merged %s', (layout) => {
-    fc.assert(
+  it.each(['pairs', 'keys', 'counts', 'lists'] as const)('on sorted and merged %s', async (layout) => {
+    await fc.assert(
       fc.property(runsOf(pairsOf(bytes)), (runs) => {
         expect(textOf(merged('list', runs), layout)).toBe(twin.text(runs.flat(), layout));
       }),
@@ -78,13 +78,13 @@ describe('the kernel agrees with its twin', () => {
   it.each([
     ['list', (values: string[]) => values],
     ['distinct', (values: string[]) => [...new Set(values)]],
-  ] as const)('on the values of the fold %s', (fold, expected) => {
+  ] as const)('on the values of the fold %s', async (fold, expected) => {
     // Large values make keys span blocks.
     const value = fc.oneof(
       { weight: 15, arbitrary: stringOf(['a', 'b'], 2) },
       { weight: 1, arbitrary: fc.constant('a'.repeat(140_000)) },
     );
-    fc.assert(
+    await fc.assert(
       fc.property(runsOf(pairsOf(value, stringOf(['k'], 3))), (runs) => {
         const groups = twin.groups(runs.flat()).map(([key, values]) => [key, expected(values)]);
         expect(read(merged(fold, runs), fold, (cursor) => [...cursor.texts()])).toEqual(groups);
@@ -100,12 +100,12 @@ describe('the kernel agrees with its twin', () => {
     ['min', (numbers: number[]) => Math.min(...numbers)],
     ['max', (numbers: number[]) => Math.max(...numbers)],
     ['count', (numbers: number[]) => numbers.length],
-  ] as const)('on the exact %s', (fold, expected) => {
+  ] as const)('on the exact %s', async (fold, expected) => {
     const number = fc.oneof(
       fc.integer().map((cents) => cents / 100),
       fc.constantFrom(1, -1, 2 ** 53, -(2 ** 53), 2 ** -60, -(2 ** -60), 1e40, -1e40),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(runsOf(pairsOf(number, stringOf(['k'], 12))), (runs) => {
         const results = twin.groups(runs.flat()).map(([key, numbers]) => [key, expected(numbers)]);
         expect(read(merged(fold, runs), fold, (groups) => Number(groups.number()))).toEqual(results);
@@ -122,9 +122,9 @@ describe('the kernel agrees with its twin', () => {
     expectKeys((table) => table.addLines(bytesOf(`${keys.join('\n')}\n`)), keys);
   });
 
-  it('on hundreds of lines that pass through both tables of a sort', () => {
+  it('on hundreds of lines that pass through both tables of a sort', async () => {
     const line = fc.tuple(stringOf(['\0', 'a', '\xff'], 5), bytes).map((parts) => `${parts.join('')}\n`);
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(line, { minLength: 400 }), (lines) => {
         const text = bytesOf(lines.join('').repeat(2));
         const blocks = withTable('sort', [], (mapped) =>
@@ -144,9 +144,9 @@ describe('the kernel agrees with its twin', () => {
     );
   });
 
-  it('on hash and range partitions', () => {
+  it('on hash and range partitions', async () => {
     const ranges = fc.array(bytes).map((boundaries) => boundaries.sort().map(bytesOf));
-    fc.assert(
+    await fc.assert(
       fc.property(pairsOf(bytes), fc.oneof(fc.integer({ min: 1, max: 9 }), ranges), (pairs, partitioning) =>
         withTable('list', pairs, (table) => {
           const blocksOf = table.partitioned(partitioning);
@@ -161,8 +161,8 @@ describe('the kernel agrees with its twin', () => {
     );
   });
 
-  it('on lines and on words between whitespace', () => {
-    fc.assert(
+  it('on lines and on words between whitespace', async () => {
+    await fc.assert(
       fc.property(stringOf([...'\0\b\t\n\v\f\r\x0e a\xa0\xff', 'b'.repeat(15)], 100).map(bytesOf), (text) => {
         expectKeys((table) => table.addLines(text), twin.lines(text));
         expectKeys((table) => table.addWords(text, 'whitespace'), twin.words(text, 'whitespace'));
@@ -184,11 +184,11 @@ describe('the kernel agrees with its twin', () => {
     }
   });
 
-  it('on Unicode words in mixed text', () => {
+  it('on Unicode words in mixed text', async () => {
     const ascii = [...`aZ09_.,;:'"-@  \n`, 'abcdefghijklmno'];
     const other = ['é', '\u0301', '’', '分布式', '系统', '。', 'мир', 'א', '😀', '\u00a0', '\u200d'];
     const text = fc.oneof(stringOf(ascii, 80), stringOf([...ascii, ...other], 80));
-    fc.assert(
+    await fc.assert(
       fc.property(text, (words) => expectWords(Buffer.from(words))),
       { numRuns: 300 },
     );
@@ -206,8 +206,8 @@ describe('a digest', () => {
   const digestOf = (pairs: Pair<string | number>[], fold: Fold = 'list') =>
     withTable(fold, pairs, (table) => table.digest);
 
-  it('ignores the order of the pairs, and notices any other difference', () => {
-    fc.assert(
+  it('ignores the order of the pairs, and notices any other difference', async () => {
+    await fc.assert(
       fc.property(pairsOf(bytes), bytes, bytes, (pairs, a, b) => {
         expect(digestOf(pairs.toReversed())).toBe(digestOf(pairs));
         expect(digestOf([...pairs, [a, b], [a, b]])).not.toBe(digestOf(pairs));
@@ -252,8 +252,8 @@ describe('a table', () => {
 });
 
 describe('a block writer', () => {
-  it('encodes strings as UTF-8', () => {
-    fc.assert(
+  it('encodes strings as UTF-8', async () => {
+    await fc.assert(
       fc.property(stringOf(['abcdefghij', 'a', 'é', '😀'], 12), fc.string(), (key, value) => {
         const [fromText, fromBytes] = [new BlockWriter(), new BlockWriter()];
         fromText.add(key, value);
@@ -282,9 +282,9 @@ it.each([0, 1, 15, 16, 17, 600_001])('the kernel counts the line feeds in %i byt
   expect(countNewlines(Buffer.alloc(size, '\nab'))).toBe(Math.ceil(size / 3));
 });
 
-it('the marks of CSV are all its delimiters, quotes and line ends', () => {
+it('the marks of CSV are all its delimiters, quotes and line ends', async () => {
   const texts = fc.string({ unit: fc.constantFrom('a', ';', ',', '"', '\n', '\r', 'é'), maxLength: 200, size: 'max' });
-  fc.assert(
+  await fc.assert(
     fc.property(texts, (text) => {
       const bytes = Buffer.from(text);
       const expected = [...bytes.toString('latin1').matchAll(/[;"\n\r]/g)].map(({ index }) => index);

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { parseRecord, parseStored, parseWholeRecord, stringifyRecord } from './record-json';
 
-it('a record comes back as it went in, also with fields that look like tags', () => {
+it('a record comes back as it went in, also with fields that look like tags', async () => {
   const bytes = fc.uint8Array();
   const records = fc.object({
     key: fc.constantFrom('a', '', '"', '$date', '$$date', '$bytes', '$other', '__proto__', 'toJSON'),
@@ -19,7 +19,7 @@ it('a record comes back as it went in, also with fields that look like tags', ()
     const text = Buffer.from(stringifyRecord(record)).toString();
     expect([parseStored(text), parseRecord(text)]).toEqual([record, record]);
   });
-  fc.assert(property, { numRuns: 300 });
+  await fc.assert(property, { numRuns: 300 });
 });
 
 it('a value that would come back changed is refused with its path', () => {

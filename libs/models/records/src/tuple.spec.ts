@@ -4,13 +4,13 @@ import { decodeTuple, encodeElement } from './tuple';
 const sign = <T>(a: T, b: T): number => (a < b ? -1 : a > b ? 1 : 0);
 const byBytes = (a: string | Uint8Array, b: string | Uint8Array): number => Buffer.from(a).compare(Buffer.from(b));
 
-function expectOrder<T>(values: fc.Arbitrary<T>, compare: (a: T, b: T) => number): void {
+async function expectOrder<T>(values: fc.Arbitrary<T>, compare: (a: T, b: T) => number): void {
   const encode = (tuple: T[]): string => tuple.map((value) => encodeElement(value, 'field')).join('');
   const property = fc.property(values, values, values, values, (a, b, c, d) => {
     expect(sign(encode([a, b]), encode([c, d]))).toBe(compare(a, c) || compare(b, d));
     expect(decodeTuple(encode([a, b]))).toEqual([a, b]);
   });
-  fc.assert(property, { numRuns: 300 });
+  await fc.assert(property, { numRuns: 300 });
 }
 
 it('tuples of each type keep their order, and decode to their values', () => {

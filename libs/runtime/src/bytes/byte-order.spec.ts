@@ -11,8 +11,8 @@ it('bytes compare as unsigned numbers, and a key sorts before its extensions', (
   expect(compareBytes(Buffer.from([1, 0]), Buffer.from([1, 0]))).toBe(0);
 });
 
-it('no key sorts between a key and its successor', () => {
-  fc.assert(
+it('no key sorts between a key and its successor', async () => {
+  await fc.assert(
     fc.property(anyBytes, anyBytes, (key, other) => {
       const isAfter = compareBytes(other, key) > 0;
       expect(compareBytes(other, successor(key)) >= 0).toBe(isAfter);
@@ -20,8 +20,8 @@ it('no key sorts between a key and its successor', () => {
   );
 });
 
-it('a prefix range holds exactly the keys that begin with the prefix', () => {
-  fc.assert(
+it('a prefix range holds exactly the keys that begin with the prefix', async () => {
+  await fc.assert(
     fc.property(anyBytes, anyBytes, (prefix, key) => {
       const end = prefixEnd(prefix);
       const inside = compareBytes(key, prefix) >= 0 && (end === undefined || compareBytes(key, end) < 0);

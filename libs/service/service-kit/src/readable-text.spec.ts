@@ -25,12 +25,12 @@ it('invalid UTF-8 is escaped, and the text around it stays', () => {
   expect(readableText(bytes)).toBe(String.raw`\xe5\x9f城\xed\xa0\x80城\xe5`);
 });
 
-it('inert JSON has no control characters, and keeps its meaning', () => {
+it('inert JSON has no control characters, and keeps its meaning', async () => {
   const piece = fc.oneof(
     fc.string({ unit: 'binary' }),
     fc.constantFrom('\\', '\u009b', '\u202e', '\u{e0001}', '\ud800'),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(piece), (pieces) => {
       const json = inertText(JSON.stringify(pieces.join('')));
       expect(json).not.toMatch(/(?![\u200c\u200d])[\p{C}\p{Zl}\p{Zp}]/u);

@@ -1,5 +1,5 @@
 import { trace } from '@opentelemetry/api';
-import { BasicTracerProvider } from '@opentelemetry/sdk-trace-base';
+import { TracerProvider } from '@opentelemetry/sdk-trace';
 import { hasApplicationProvider, openCollector } from './open-collector';
 
 const mockExporting = jest.fn(() => 'tracer');
@@ -51,7 +51,7 @@ describe('openCollector', () => {
 
 it("hasApplicationProvider follows the registration of the application's provider", () => {
   expect(hasApplicationProvider()).toBe(false);
-  trace.setGlobalTracerProvider(new BasicTracerProvider());
+  trace.setGlobalTracerProvider(new TracerProvider());
   expect(hasApplicationProvider()).toBe(true);
   trace.disable();
   expect(hasApplicationProvider()).toBe(false);

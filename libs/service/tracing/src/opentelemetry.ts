@@ -3,7 +3,7 @@ import { trace } from '@opentelemetry/api';
 import { ExportResultCode } from '@opentelemetry/core';
 import { OTLPTraceExporter } from '@opentelemetry/exporter-trace-otlp-proto';
 import { defaultResource, detectResources, envDetector, resourceFromAttributes } from '@opentelemetry/resources';
-import { BasicTracerProvider, BatchSpanProcessor, type SpanExporter } from '@opentelemetry/sdk-trace-base';
+import { TracerProvider, BatchSpanProcessor, type SpanExporter } from '@opentelemetry/sdk-trace';
 import { RELEASE } from '@synod/runtime';
 import { OtelCollector } from './otel-collector';
 import type { SpanCounts, Collector, CollectorOptions } from './collector';
@@ -25,11 +25,11 @@ export function applicationCollector(): Collector {
 export function exportingCollector({ service, instance, log }: CollectorOptions): Collector {
   const counts = { ended: 0, exported: 0 };
   const own = service === undefined ? {} : { 'service.name': service, 'service.version': RELEASE };
-  const provider = new BasicTracerProvider({
+  const provider = new TracerProvider({
     resource: defaultResource()
       .merge(resourceFromAttributes({ ...own, ...(instance && { 'service.instance.id': instance }) }))
       .merge(detectResources({ detectors: [envDetector] })),
-    spanProcessors: [new BatchSpanProcessor(reporting(new OTLPTraceExporter(), counts, log))],
+    spanProcessors: [new BatchSpanProcessor({ exporter: reporting(new OTLPTraceExporter(), counts, log) })],
   });
   return new OtelCollector(provider.getTracer(SCOPE, RELEASE), counts, () => within(CLOSE_MS, provider.shutdown()));
 }

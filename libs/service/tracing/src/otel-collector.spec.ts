@@ -1,4 +1,4 @@
-import { BasicTracerProvider, InMemorySpanExporter, SimpleSpanProcessor } from '@opentelemetry/sdk-trace-base';
+import { TracerProvider, InMemorySpanExporter, SimpleSpanProcessor } from '@opentelemetry/sdk-trace';
 import { silentLog, type Span, SynodError, systemClock, systemRandom } from '@synod/runtime';
 import { OtelCollector } from './otel-collector';
 import { SpanTracer } from './span-tracer';
@@ -16,7 +16,7 @@ const finished = (name: string) => exporter.getFinishedSpans().find((span) => sp
 
 beforeEach(() => {
   exporter = new InMemorySpanExporter();
-  const provider = new BasicTracerProvider({ spanProcessors: [new SimpleSpanProcessor(exporter)] });
+  const provider = new TracerProvider({ spanProcessors: [new SimpleSpanProcessor({ exporter })] });
   const collector = new OtelCollector(provider.getTracer('test'), { ended: 0, exported: 0 }, () => provider.shutdown());
   tracer = new SpanTracer(new StepBook({ clock: systemClock, random: systemRandom, log: silentLog }), collector);
 });

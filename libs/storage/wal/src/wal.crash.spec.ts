@@ -98,7 +98,7 @@ it('a power cut at any byte leaves a prefix that includes all acknowledged appen
 
 it('any surviving pieces of unsynced writes leave a prefix that includes all acknowledged appends', async () => {
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       fc.array(fc.nat(120), { minLength: 1, maxLength: 12 }),
       fc.double({ min: 0, max: 1, noNaN: true }),
       fc.integer({ min: 100, max: 600 }),

@@ -2,9 +2,9 @@ import { contains } from '@synod/messages';
 import fc from 'fast-check';
 import { OwnWrites } from './own-writes';
 
-it('a range has the same own writes before and after they are sorted', () => {
+it('a range has the same own writes before and after they are sorted', async () => {
   const text = fc.stringMatching(/^[abc]{0,3}$/);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.uniqueArray(text), fc.array(fc.tuple(text, text), { minLength: 20 }), (keys, bounds) => {
       const writes = keys.map((key) => ({ key: Buffer.from(key), value: undefined }));
       const own = new OwnWrites([...writes]);

@@ -30,14 +30,14 @@ const GRANTED = [
   ...['notes', 'orders'].map((name) => collectionPrefix(name).toString()),
 ];
 
-it('merged ranges fit a commit, cover all that was read, and need no further right', () => {
+it('merged ranges fit a commit, cover all that was read, and need no further right', async () => {
   const rights = new Rights(GRANTED.map((prefix) => ({ kind: 'store', prefix: Buffer.from(prefix), use: 'read' })));
   const mayScan = ({ start, end }: ScanRange): boolean => rights.allowsScan(start, end);
   const map = new ShardMap(8);
   const range = fc
     .tuple(fc.constantFrom(...GRANTED), fc.integer({ min: 0, max: 3_000 }), fc.constantFrom('', '/', '{t}'))
     .map((parts) => under(parts.join('')));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(range, { minLength: 101, maxLength: 300 }), (ranges) => {
       const merged = mergedRanges(ranges, mayScan);
       const validates = (wide: ScanRange, read: ScanRange): boolean =>

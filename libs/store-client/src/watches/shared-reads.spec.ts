@@ -78,7 +78,7 @@ it.each([
 it('watches at any positions and paces see each later change once, in order', () => {
   const ts = fc.bigInt({ min: 0n, max: 60n });
   return fc.assert(
-    fc.asyncProperty(fc.array(fc.tuple(ts, fc.array(ts)), { minLength: 1 }), async (plans) => {
+    fc.property(fc.array(fc.tuple(ts, fc.array(ts)), { minLength: 1 }), async (plans) => {
       const { watch } = aGroup();
       const checks = plans.map(async ([start, stops]) => {
         const read = watch(start);

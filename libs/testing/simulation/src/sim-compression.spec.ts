@@ -27,7 +27,7 @@ it('gives back each block alone, and all blocks together', () => {
   const streak = fc.tuple(fc.nat(600), fc.constantFrom(0, 1, 255)).map(([size, byte]) => Buffer.alloc(size, byte));
   const block = fc.array(streak).map((streaks) => Buffer.concat(streaks));
   return fc.assert(
-    fc.asyncProperty(fc.array(block), async (blocks) => {
+    fc.property(fc.array(block), async (blocks) => {
       const input = listOf(blocks);
       const { bytes, ends } = await compression.compress(input);
       const parts = ends.map((end, at) => bytes.subarray(ends[at - 1] ?? 0, end));

@@ -1,6 +1,6 @@
 // Stands in for `node:crypto`. The hashes of a browser are asynchronous, so a library computes them.
-import { sha1 } from '@noble/hashes/legacy';
-import { sha256 } from '@noble/hashes/sha2';
+import { sha1 } from '@noble/hashes/legacy.js';
+import { sha256 } from '@noble/hashes/sha2.js';
 
 class Hash {
   private readonly state;

@@ -55,9 +55,9 @@ it.each([
   });
 });
 
-it('any text opens a chapter', () => {
+it('any text opens a chapter', async () => {
   const field = fc.tuple(fc.constantFrom('chapter', 'seed', 'bug', 'do', 'at', '%'), fc.string({ unit: 'binary' }));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(field), fc.boolean(), (fields, named) => {
       const fragment = [...(named ? ['chapter=free'] : []), ...fields.map((pair) => pair.join('='))].join('&');
       expect(CHAPTER_IDS).toContain(parseLink(fragment, 'r1').script.chapter);

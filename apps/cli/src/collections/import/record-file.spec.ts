@@ -45,7 +45,7 @@ it('any export reads back unchanged, also with fields that look like wrappers', 
       fc.uint8Array(),
     ],
   });
-  const records = fc.sample(objects, { numRuns: 500 }).map((fields, id) => ({ ...fields, id }));
+  const records = (await fc.sample(objects, { numRuns: 500 })).map((fields, id) => ({ ...fields, id }));
   const file = records.map((record) => formatRecordLine({ record, expiresAt: undefined })).join('');
   const declared = formatDeclaration({ key: ['id'], indexes: [] }) + file;
   for (const { lines } of [await readFile(declared), await readFile(file, '--no-extended-json')])

@@ -67,7 +67,7 @@ describe('a database file', () => {
       selector: ([key]) => Buffer.from(key).toString('hex'),
     });
     await fc.assert(
-      fc.asyncProperty(entries, async (pairs) => {
+      fc.property(entries, async (pairs) => {
         const records = pairs
           .map(([key, value]) => ({ key: Buffer.from(key), value: Buffer.from(value) }))
           .sort((a, b) => Buffer.compare(a.key, b.key));

@@ -163,8 +163,8 @@ describe('grants', () => {
   }
 
   // Bug GHSA-xg4h-6gfc-h4m8 of etcd: for a range without an end, only the permission for the first key was checked.
-  it('never permit a range with a key that no permission covers', () => {
-    fc.assert(
+  it('never permit a range with a key that no permission covers', async () => {
+    await fc.assert(
       fc.property(fc.array(ranges, { maxLength: 4 }), bytes, bytes, (permissions, key, rangeEnd) => {
         if (!new Grants(false, permissions).allow('read', key, rangeEnd)) return;
         const spans = permissions.map((each) => spanOf(each.key, each.rangeEnd));

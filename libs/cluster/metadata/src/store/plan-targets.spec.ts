@@ -218,7 +218,7 @@ it('fewer wanted replicas need no copy', () => {
   expect([store.copies, Object.values(held(store)).sort()]).toEqual([0, [10, 11, 11]]);
 });
 
-it('the store keeps three voters through any events, and settles once all nodes run', () => {
+it('the store keeps three voters through any events, and settles once all nodes run', async () => {
   const event = fc.record({
     kind: fc.constantFrom('start', 'lose-disk', 'stop', 'gone', 'drain', 'wait'),
     nodeId: fc.constantFrom('s1', 's2', 's3', 's4', 's5', 's6'),
@@ -248,5 +248,5 @@ it('the store keeps three voters through any events, and settles once all nodes 
     expect(members(store).map((member) => roster.canReceive(member) && !member.learner)).toEqual(Array(24).fill(true));
     expect(remainingMoves(store)).toEqual([]);
   });
-  fc.assert(property, { numRuns: 15 });
+  await fc.assert(property, { numRuns: 15 });
 });

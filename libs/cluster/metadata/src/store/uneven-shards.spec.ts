@@ -83,17 +83,17 @@ describe('shards of unequal size', () => {
     return store.copies;
   }
 
-  it('settle with the same numbers of replicas and with distinct zones, in whatever order the moves end', () => {
+  it('settle with the same numbers of replicas and with distinct zones, in whatever order the moves end', async () => {
     let copies = 0;
     const settles = fc.property(stores, (sizes) => void (copies += settle(sizes)));
-    fc.assert(settles, FEW_RUNS);
+    await fc.assert(settles, FEW_RUNS);
     expect(copies).toBeGreaterThan(FEW_RUNS.numRuns);
   });
 
   // The seed is fixed, because no planner keeps this limit for all sizes: see the next test.
-  it('usually settle with fewer copies than there are shards', () => {
+  it('usually settle with fewer copies than there are shards', async () => {
     const isCheap = fc.property(stores, (sizes) => settle(sizes) < 32);
-    fc.assert(isCheap, { ...FEW_RUNS, seed: 1 });
+    await fc.assert(isCheap, { ...FEW_RUNS, seed: 1 });
   });
 
   it('take no needless copy if they need many', () => {
@@ -127,7 +127,7 @@ describe('shards of unequal load', () => {
     expect(leadersOf(store)).toBe(before);
   });
 
-  it('settle without a busier node, and keep their leaders when the load ends', () => {
+  it('settle without a busier node, and keep their leaders when the load ends', async () => {
     const loads = fc.array(fc.constantFrom(0, 0, 0, 200, 1_500, 9_000), { minLength: 64, maxLength: 64 });
     const settles = fc.property(fc.integer({ min: 3, max: 20 }), loads, (nodeCount, rates) => {
       const store = aStore(nodeCount, 64);
@@ -140,6 +140,6 @@ describe('shards of unequal load', () => {
       store.step();
       expect(leadersOf(store)).toBe(leaders);
     });
-    fc.assert(settles, FEW_RUNS);
+    await fc.assert(settles, FEW_RUNS);
   });
 });

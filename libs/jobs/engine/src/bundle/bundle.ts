@@ -68,7 +68,7 @@ export async function bundleProgram(file: string): Promise<Uint8Array> {
       write: false,
       platform: 'node',
       format: 'cjs',
-      target: 'node20',
+      target: 'node26',
       define: { 'import.meta': OWN_PLACE },
       plugins: [jobsModule, importMeta],
       // With a source map, errors show lines of the user's source file.

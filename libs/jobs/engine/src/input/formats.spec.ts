@@ -147,7 +147,7 @@ describe('JSON', () => {
 
   it('yields the elements of any array', async () => {
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.array(fc.oneof(fc.string(), fc.integer(), fc.array(fc.dictionary(fc.string(), fc.string())))),
         fc.nat(2),
         async (array, indent) => {

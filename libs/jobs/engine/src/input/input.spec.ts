@@ -117,9 +117,9 @@ describe('CSV input', () => {
     );
   });
 
-  it('reads back any fields, wherever the stream is cut', () => {
+  it('reads back any fields, wherever the stream is cut', async () => {
     const field = fc.string({ unit: fc.constantFrom('a', '"', ',', '\n') });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(field, { minLength: 1 }), fc.nat(), (fields, cut) => {
         const row = fields.map((text) => (/^"|[,\n]/.test(text) ? `"${text.replaceAll('"', '""')}"` : text)).join(',');
         const at = cut % (row.length + 1);
@@ -131,7 +131,7 @@ describe('CSV input', () => {
     );
   });
 
-  it('has the same row ends from any offset as from the start, even if its quotes are malformed', () => {
+  it('has the same row ends from any offset as from the start, even if its quotes are malformed', async () => {
     const texts = fc.string({ unit: fc.constantFrom(...'aa"",\n\r \\'), maxLength: 40, size: 'max' });
     const dialects = fc.record({
       delimiter: fc.constant(','),
@@ -139,7 +139,7 @@ describe('CSV input', () => {
       trim: fc.boolean(),
     });
     let found = 0;
-    fc.assert(
+    await fc.assert(
       fc.property(texts, dialects, (text, dialect) => {
         const bytes = Buffer.from(text);
         const scanner = new CsvScanner(Buffer.from(text.replace(/\r$/, '')), dialect);

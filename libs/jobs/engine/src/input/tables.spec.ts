@@ -59,7 +59,7 @@ describe('a table has the same records', () => {
     });
     const lineEnd = fc.constantFrom('\n', '\r\n', '\r');
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.array(fc.tuple(field, field)),
         dialect,
         lineEnd,
@@ -186,7 +186,7 @@ describe('the plain reading comes first', () => {
       });
     const field = (text: string): string => (/[",\n]/.test(text) ? `"${text.replaceAll('"', '""')}"` : text);
     await fc.assert(
-      fc.asyncProperty(tables, async (table) => {
+      fc.property(tables, async (table) => {
         const text = table.map((row) => `${row.map(field).join()}\n`).join('');
         const records = await readRecords('f.csv', text).catch((error: Error) => {
           // A number, or a word that recurs below, may be data. Only the job can know.

@@ -29,7 +29,7 @@ it('the next job reads every row of a CSV output, whatever its names and values'
     return fc.tuple(fc.constant(names), fc.array(row, { maxLength: 5 }));
   });
   await fc.assert(
-    fc.asyncProperty(tables, fc.constantFrom(',', ';', '\t', '|'), async ([columns, cells], delimiter) => {
+    fc.property(tables, fc.constantFrom(',', ';', '\t', '|'), async ([columns, cells], delimiter) => {
       const rows = cells.map((row) => Object.fromEntries(columns.map((name, at) => [name, row[at]])));
       const file = await written(rows, { format: 'csv', columns, delimiter, escapeFormulas: false });
       expect(await readRecords('part-00000.csv', file)).toEqual(rows);

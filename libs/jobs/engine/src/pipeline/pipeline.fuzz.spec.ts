@@ -81,7 +81,7 @@ const aDivision = fc.record({
 
 it('a pipeline gives the rows of a plain program, however its stages are divided into tasks', async () => {
   const rows = fc.array(aRow, { maxLength: 25 });
-  const property = fc.asyncProperty(
+  const property = fc.property(
     fc.array(aStep, { minLength: 1, maxLength: 6 }),
     rows,
     rows,

@@ -67,7 +67,7 @@ describe('wordcount', () => {
     const letters = fc.constantFrom(0x61, 0x62, 0x41, 0x20, 0x0a, 0x0d, 0x00, 0xc3, 0xa9, 0xff);
     const document = fc.array(letters, { maxLength: 300 }).map((bytes) => Uint8Array.from(bytes));
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.record({ one: document, two: document }),
         fc.integer({ min: 1, max: 80 }),
         fc.integer({ min: 1, max: 5 }),

@@ -82,7 +82,7 @@ describe('spills', () => {
       const value = fc.nat(9).map((tenths) => (fold === 'sum' ? tenths / 10 : String(tenths)));
       const pairs = fc.array(fc.tuple(fc.constantFrom('', 'a', 'b', 'c'), value), { minLength: 10 });
       await fc.assert(
-        fc.asyncProperty(pairs, async (emitted) => {
+        fc.property(pairs, async (emitted) => {
           const roomy = collect(emitted, { fold });
           const tight = collect(emitted.toReversed(), { fold, memoryBytes: 1 });
           expect(tight).toMatchObject({ digest: roomy.digest, emitted: emitted.length, spills: emitted.length });

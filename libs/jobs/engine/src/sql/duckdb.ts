@@ -4,7 +4,7 @@ import { badPath } from '../attempt/failure';
 
 const PACKAGE = '@duckdb/node-api';
 /** Release that the tests run. The sandbox and the check of a stream's end are not known to work in earlier ones. */
-const RELEASE = '1.5.2-r.1';
+const RELEASE = '2.0.1-r.2';
 const REMEDY = `run "npm install ${PACKAGE}@${RELEASE}" where synod is installed, on every worker`;
 
 export interface DuckDb {

@@ -24,7 +24,7 @@ it('emitColumns gives the results and counters of one emit for each row', async 
     ...kinds.map((value) => fc.array(fc.tuple(fc.nat(2), value), { minLength: 4, maxLength: 40 })),
   );
   await fc.assert(
-    fc.asyncProperty(tables, fc.constantFrom('sum', 'sum', 'count', 'min', 'max', 'distinct'), async (rows, reduce) => {
+    fc.property(tables, fc.constantFrom('sum', 'sum', 'count', 'min', 'max', 'distinct'), async (rows, reduce) => {
       const [keys, values] = [keysOf(rows.map(([code]) => code)), rows.map(([, value]) => value)];
       const column = values.every((it) => Object.is(it, Number(it) | 0)) ? Int32Array.from(values, Number) : values;
       const whole = await runLocal(defineJob({ mapBatch: ({ emitColumns }) => emitColumns(keys, column), reduce }), [

@@ -31,12 +31,12 @@ it.each<[unknown, string]>([
   expect([marked.encode(value), marked.value(text)]).toEqual([text, value]);
 });
 
-it('a mark changes neither a string nor the order of two strings', () => {
+it('a mark changes neither a string nor the order of two strings', async () => {
   const text = fc
     .array(fc.constantFrom('\0', '\x01', '\x7f', '7', 's', 'r'), { maxLength: 4 })
     .map((it) => it.join(''));
   const order = (a: unknown, b: unknown): number => Buffer.from(a as string).compare(Buffer.from(b as string));
-  fc.assert(
+  await fc.assert(
     fc.property(text, text, (a, b) => {
       expect(marked.text(marked.encode(a) as string)).toBe(a);
       expect(order(marked.encode(a), marked.encode(b))).toBe(order(a, b));

@@ -5,8 +5,8 @@ import { runJob } from '../testing/local-engine';
 import { narrowed, parseJson, stringifyJson } from './exact-json';
 
 describe('exact JSON', () => {
-  it('reads back any integer, and leaves strings and fractions alone', () => {
-    fc.assert(
+  it('reads back any integer, and leaves strings and fractions alone', async () => {
+    await fc.assert(
       fc.property(fc.bigInt(), fc.jsonValue(), (integer, other) => {
         const rest = JSON.stringify({ other, text: `a\\": ${integer} `, fraction: 1234567890123456.5 });
         const text = `[${integer},${rest}]`;
@@ -56,7 +56,7 @@ describe('a 64-bit integer', () => {
       { minLength: 1 },
     );
     await fc.assert(
-      fc.asyncProperty(integers, fc.constantFrom(8, 2 ** 24), async (all, memoryBytes) => {
+      fc.property(integers, fc.constantFrom(8, 2 ** 24), async (all, memoryBytes) => {
         const { text } = await runJob(job, { 'f.jsonl': all.join('\n') }, { splitBytes: 70, memoryBytes });
         expect(text).toBe(`k\t${all.reduce(fold)}\n`);
       }),

@@ -80,7 +80,7 @@ it('following the advice is possible, keeps the results, and lowers the work', a
   );
   const seen = { filter: 0, sort: 0, rejectedBefore: 0, rejectedAfter: 0 };
   await fc.assert(
-    fc.asyncProperty(indexes, where, sort, async (declared, condition, order) => {
+    fc.property(indexes, where, sort, async (declared, condition, order) => {
       const things = new ArrayCollection(declared, records);
       const plan = things.plan(condition, { sort: order });
       const sample = records.map((record) => ({ place: things.layout.recordPlace(['id'], record), record }));

@@ -55,9 +55,9 @@ function rowOf(value: Buffer) {
   return { ...row, bytes, start: 2, end: 2 + value.length, keep: () => row };
 }
 
-it('picked fields have the values that JSON.parse gives', () => {
+it('picked fields have the values that JSON.parse gives', async () => {
   const dependents = fc.constantFrom([], ['i{"a":1}']);
-  fc.assert(
+  await fc.assert(
     fc.property(record, fc.array(name), dependents, (fields, paths, places) => {
       const row = rowOf(layout.recordValue(stringifyRecord(fields), places));
       const [picked, whole] = [new FieldPicker(paths).pick(row), recordOf(row)];
@@ -68,8 +68,8 @@ it('picked fields have the values that JSON.parse gives', () => {
   );
 });
 
-it('no other field is parsed, whatever it holds', () => {
-  fc.assert(
+it('no other field is parsed, whatever it holds', async () => {
+  await fc.assert(
     fc.property(record, (fields) => {
       const value = layout.recordValue(stringifyRecord({ ...fields, last: 1 }), []);
       expect(new FieldPicker(['last', 'missing']).pick(rowOf(value))).toEqual({ last: 1 });

@@ -30,7 +30,7 @@ it('a quotient just above the middle of two numbers rounds up', () => {
   expect(sumOf([2 ** 53, 2 ** 53, 2 ** 53, 3, 1e-200]).dividedBy(3)).toBe(2 ** 53 + 2);
 });
 
-it('sums and averages equal those of bigints, however the values are divided', () => {
+it('sums and averages equal those of bigints, however the values are divided', async () => {
   const decimal = fc
     .tuple(fc.oneof(fc.integer(), fc.maxSafeInteger()), fc.nat(12))
     .map(([digits, places]) => Number(`${digits}e-${places}`));
@@ -43,5 +43,5 @@ it('sums and averages equal those of bigints, however the values are divided', (
     expect(Number(sum.text())).toBe(Number(`${exact}e-1200`));
     expect(sum.dividedBy(values.length)).toBe(Number(`${exact / BigInt(values.length)}e-1200`));
   });
-  fc.assert(property, { numRuns: 1_000 });
+  await fc.assert(property, { numRuns: 1_000 });
 });

@@ -33,10 +33,10 @@ it.each([
   expect([count - 1, count].map((max) => exceedsEntries(method, request, max))).toEqual([true, false]);
 });
 
-it('the decoder builds no more entries than were counted, whatever the bytes', () => {
+it('the decoder builds no more entries than were counted, whatever the bytes', async () => {
   const byte = fc.constantFrom(0, 0, 0, 0, 2, 4, 0x08, 0x0a, 0x10, 0x12, 0x15, 0x1a, 0x22, 0x78, 0x80);
   let compared = 0;
-  for (const bytes of fc.sample(fc.array(byte, { minLength: 2, maxLength: 12 }), 20_000)) {
+  for (const bytes of await fc.sample(fc.array(byte, { minLength: 2, maxLength: 12 }), 20_000)) {
     let built: number;
     try {
       built = entriesIn(txn.decode(Buffer.from(bytes)));

@@ -53,7 +53,7 @@ function typesIn(namespace: protobuf.NamespaceBase): protobuf.Type[] {
   return namespace instanceof protobuf.Type ? [namespace, ...nested] : nested;
 }
 
-it('the codec of every message type agrees with plain protobufjs', () => {
+it('the codec of every message type agrees with plain protobufjs', async () => {
   const types = typesIn(protobuf.Root.fromJSON(JSON.parse(SCHEMA_JSON) as protobuf.INamespace));
   expect(types.length).toBeGreaterThan(100);
   for (const type of types) {
@@ -63,7 +63,7 @@ it('the codec of every message type agrees with plain protobufjs', () => {
       expect(codec.encode(message).toString('hex')).toBe(bytes.toString('hex'));
       expect(codec.decode(bytes)).toEqual(type.toObject(type.decode(bytes), CONVERSION));
     });
-    fc.assert(agrees, { numRuns: 5 });
+    await fc.assert(agrees, { numRuns: 5 });
   }
 });
 

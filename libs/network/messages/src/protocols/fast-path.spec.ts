@@ -147,8 +147,8 @@ function agreesWithGeneral<T>(
   general: Codec<T>,
   batches: fc.Arbitrary<NoInfer<T>[]>,
 ): void {
-  it(`the fast path and the general codec read each other's ${name} alike`, () => {
-    fc.assert(
+  it(`the fast path and the general codec read each other's ${name} alike`, async () => {
+    await fc.assert(
       fc.property(batches, (batch) => {
         const expected = general.decode(general.encode(batch));
         expect(general.decode(fast.encode(batch))).toEqual(expected);
@@ -157,8 +157,8 @@ function agreesWithGeneral<T>(
     );
   });
 
-  it(`the fast path reads damaged ${name} as the general codec does, or rejects them`, () => {
-    fc.assert(
+  it(`the fast path reads damaged ${name} as the general codec does, or rejects them`, async () => {
+    await fc.assert(
       fc.property(batches, fc.nat(), fc.nat(255), (batch, at, byte) => {
         const encoded = Buffer.from(fast.encode(batch));
         encoded[at % encoded.length] = byte;

@@ -292,7 +292,7 @@ describe('the connection of a client', () => {
   });
 });
 
-it('survives any bytes: it goes on, or ends with an error', () => {
+it('survives any bytes: it goes on, or ends with an error', async () => {
   const payload = fc.oneof(
     fc.uint8Array({ maxLength: 40 }),
     fc.constant(REQUEST),
@@ -304,7 +304,7 @@ it('survives any bytes: it goes on, or ends with an error', () => {
   const chunks = fc.array(fc.oneof({ arbitrary: sent, weight: 20 }, { arbitrary: fc.uint8Array(), weight: 1 }), {
     maxLength: 60,
   });
-  fc.assert(
+  await fc.assert(
     fc.property(chunks, (bytes) => {
       const session = new Session((opened) => {
         opened.receive({ data: () => undefined, ended: () => opened.end(headerBlock({ ':status': 200 })) });

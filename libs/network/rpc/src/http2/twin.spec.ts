@@ -25,7 +25,7 @@ describe.each(ENDS)(
   'our HTTP/2 $end and that of node:http2',
   ({ end, randomFrames, understoodByOwn, understoodByNode }) => {
     it('accept the same headers and data, and reject the same errors', async () => {
-      const property = fc.asyncProperty(randomFrames, async (frames) => {
+      const property = fc.property(randomFrames, async (frames) => {
         const sent = [SETTINGS, ...frames];
         const [own, node] = [understoodByOwn(sent), await understoodByNode(sent)];
         // An error may end the connection instead of a stream (RFC 9113 §5.4.2).
@@ -38,7 +38,7 @@ describe.each(ENDS)(
     it('understand the same if some bytes are wrong, unless our layer rejects them', async () => {
       const change = fc.tuple(fc.nat(), fc.nat(), fc.nat(255));
       const changes = fc.array(change, { minLength: 1, maxLength: 3 });
-      const property = fc.asyncProperty(randomFrames, changes, async (valid, wrong) => {
+      const property = fc.property(randomFrames, changes, async (valid, wrong) => {
         const frames = valid.map((frame) => ({ ...frame, payload: Buffer.from(frame.payload) }));
         for (const [index, at, byte] of wrong) {
           const payload = frames[index % frames.length]?.payload;

@@ -23,9 +23,9 @@ it('what is no complete object or list remains', () => {
   expect(split('}')).toEqual(['}', '']);
 });
 
-it('any values in any chunks stay whole', () => {
+it('any values in any chunks stay whole', async () => {
   const value = fc.oneof(fc.dictionary(fc.string({ unit: 'grapheme' }), fc.jsonValue()), fc.array(fc.jsonValue()));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(value), fc.array(fc.integer({ min: 1, max: 9 }), { minLength: 1 }), (values, sizes) => {
       const texts = values.map((each) => JSON.stringify(each));
       expect(split(texts.join(' '), sizes)).toEqual([...texts, '']);

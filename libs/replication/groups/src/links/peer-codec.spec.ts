@@ -56,13 +56,13 @@ const rare = fc.oneof(
 );
 
 describe('the codec between peers', () => {
-  it('writes the same bytes as the general codec, and reads them back', () => {
+  it('writes the same bytes as the general codec, and reads them back', async () => {
     const property = fc.property(fc.array(fc.oneof(frequent, rare), { maxLength: 5 }), (batch) => {
       const bytes = general.encode(batch);
       expect(Buffer.compare(codec.encode(batch), bytes)).toBe(0);
       expect(codec.decode(bytes)).toEqual(batch);
     });
-    fc.assert(property);
+    await fc.assert(property);
   });
 
   it('reads many commands into a packed value, whose message and log record equal those of an array', () => {
@@ -82,13 +82,13 @@ describe('the codec between peers', () => {
     expect(encodeGroupRecord({ ...message, kind: 'voted' })).toEqual(encodeGroupRecord({ ...accept, kind: 'voted' }));
   });
 
-  it('reads frequent messages without the general codec, and rejects truncated ones', () => {
+  it('reads frequent messages without the general codec, and rejects truncated ones', async () => {
     const property = fc.property(frequent, (message) => {
       const bytes = general.encode([message]);
       expect(fastPeerMessage.read(WireReader.of(bytes).delimited(1)!, valueWithin)).toEqual(message);
       expect(() => codec.decode(bytes.subarray(0, -1))).toThrow('cut off');
     });
-    fc.assert(property);
+    await fc.assert(property);
   });
 
   it.each(['ballot', 'body', 'group message', 'peer message', 'batch'])('skips an unknown field in the %s', (place) => {

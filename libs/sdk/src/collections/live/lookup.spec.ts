@@ -31,9 +31,9 @@ const { condition } = fc.letrec<{ condition: unknown }>((tie) => ({
   ),
 }));
 
-it('a record finds every condition that it matches, and none that was removed', () => {
+it('a record finds every condition that it matches, and none that was removed', async () => {
   const records = fc.array(fc.record({ a: stored, b: stored }, { requiredKeys: [] }), { minLength: 5 });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(condition.map(conditionOf), { minLength: 20 }), records, (conditions, samples) => {
       const lookup = new ConditionLookup<number>();
       const present = new Map<number, () => void>();

@@ -71,7 +71,7 @@ it('pages in both directions equal a sorted copy of the past, and the last page 
     keysOnly: fc.boolean(),
   });
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       fc.array(write, { maxLength: 40, size: 'max' }),
       options,
       async (writes, { from, to, at, ...rest }) => {
@@ -157,7 +157,7 @@ it('a page finds every old key among many newer ones, whatever their lengths and
   const writes = (maxLength: number) =>
     fc.array(fc.tuple(key, fc.constantFrom('a', 'b', undefined)), { maxLength, size: 'max' });
   await fc.assert(
-    fc.asyncProperty(writes(40), writes(600), fc.boolean(), async (old, newer, reverse) => {
+    fc.property(writes(40), writes(600), fc.boolean(), async (old, newer, reverse) => {
       const options = { ...ALL, limit: 100, reverse, timestamp: BigInt(old.length) };
       const { entries } = await mergedPage(storeWith([...old, ...newer]), SOURCES, options);
       expect(entries).toEqual((await mergedPage(storeWith(old), SOURCES, options)).entries);

@@ -13,7 +13,7 @@ const measureOf = (keys: readonly Buffer[]) => async (from: Buffer, to: Buffer |
 
 it('the pieces of any range ascend within the range, and their sizes add up', async () => {
   const aKey = fc.array(fc.constantFrom(0, 1, 0x80, 0xff), { maxLength: 3 }).map((digits) => Buffer.from(digits));
-  const property = fc.asyncProperty(
+  const property = fc.property(
     aKey,
     fc.option(aKey, { nil: undefined }),
     fc.array(aKey),

@@ -31,7 +31,7 @@ it('pages and cursors over stored rows equal a copy of the past', async () => {
   const { store } = bench;
   let runs = 0;
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       fc.array(write, { maxLength: 60, size: 'max' }),
       reading,
       async (writes, { at, flushed, ...page }) => {

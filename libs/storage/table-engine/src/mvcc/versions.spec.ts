@@ -87,7 +87,7 @@ it('reads and pages equal those of a list of all writes', async () => {
     at: fc.nat(60),
     limit: fc.integer({ min: 1, max: 4 }),
   });
-  const property = fc.asyncProperty(
+  const property = fc.property(
     anyWrites,
     anyRead,
     fc.nat(30),
@@ -121,7 +121,7 @@ it('collection changes no read at or above the floor, and leaves only the rows t
   const keys = ['a', 'ab', 'b'];
   const write = fc.tuple(fc.constantFrom(...keys), fc.constantFrom('small', LARGE, undefined));
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       fc.array(write),
       fc.nat(10),
       fc.integer({ min: 1, max: 4 }),

@@ -10,7 +10,7 @@ describe.each([
 ])('while shards of %s keys split and change their leaders,', (_, prefix) => {
   it('a scan returns each key once, in order', () =>
     fc.assert(
-      fc.asyncProperty(anyEvents, fc.boolean(), fc.integer({ min: 1, max: 12 }), async (events, reverse, limit) => {
+      fc.property(anyEvents, fc.boolean(), fc.integer({ min: 1, max: 12 }), async (events, reverse, limit) => {
         const { time, router, keys } = shardsWith(prefix, events);
         const scan = new MergedScan(router, rangeOf({ prefix }), { limit, reverse, readTs: 1n });
         const found: string[] = [];
@@ -28,7 +28,7 @@ it('a scan returns each key once while ordered shards empty, fill again, split a
   const anyKeys = fc.array(fc.nat(KEY_COUNT - 1), { maxLength: 25, size: 'max' });
   const anyScans = fc.array(fc.tuple(anyKeys, fc.boolean()), { minLength: 3 });
   return fc.assert(
-    fc.asyncProperty(anyKeys, anyEvents, anyScans, async (cuts, events, scans) => {
+    fc.property(anyKeys, anyEvents, anyScans, async (cuts, events, scans) => {
       const prefix = orderedKey('seats/');
       const { time, router, keys, deleted, splitAt } = shardsWith(prefix, events);
       for (const at of cuts) splitAt(keys[at]!);

@@ -85,7 +85,7 @@ it.each([1, 7, 25, 26, 31])('packed values of %i bits are decoded in pieces, up 
 
 describe('the decoder of pages', () => {
   it('agrees with hyparquet on random files', async () => {
-    await fc.assert(fc.asyncProperty(files, expectSameAsLibrary), { numRuns: 150 });
+    await fc.assert(fc.property(files, expectSameAsLibrary), { numRuns: 150 });
   });
 
   it.each(['groups', 'pages', 'snappy', 'gzip', 'lz4'])("agrees with hyparquet on DuckDB's %s.parquet", (name) =>

@@ -1,10 +1,10 @@
 import fc from 'fast-check';
 import { dates, timestamp, timestamps } from './times';
 
-it('the kernel formats a timestamp as bigints and Date do', () => {
+it('the kernel formats a timestamp as bigints and Date do', async () => {
   const units = fc.oneof(...[20n, 42n, 48n, 58n, 63n].map((bits) => fc.bigInt(-(2n ** bits), 2n ** bits - 1n)));
   const many = fc.array(units, { maxLength: 150, size: 'max' });
-  fc.assert(
+  await fc.assert(
     fc.property(many, fc.constantFrom(3, 6, 9), fc.constantFrom('Z', ''), (all, digits, zone) => {
       expect(timestamps(new BigInt64Array(all), digits, zone)).toEqual(all.map((it) => timestamp(it, digits, zone)));
     }),

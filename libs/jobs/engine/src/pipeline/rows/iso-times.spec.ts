@@ -3,7 +3,7 @@ import { parseDay, parseTime } from './iso-times';
 
 const two = (max: number) => fc.nat(max).map((it) => String(it).padStart(2, '0'));
 
-it('a day is parsed as Date parses it, unless the calendar lacks it', () => {
+it('a day is parsed as Date parses it, unless the calendar lacks it', async () => {
   const aYear = fc
     .oneof(fc.nat(9_999), fc.constantFrom(0, 1_900, 2_000, 2_024))
     .map((it) => String(it).padStart(4, '0'));
@@ -17,10 +17,10 @@ it('a day is parsed as Date parses it, unless the calendar lacks it', () => {
       expect(parseDay(text)).toBe(isReal ? Date.parse(text) : NaN);
     },
   );
-  fc.assert(property, { numRuns: 3_000 });
+  await fc.assert(property, { numRuns: 3_000 });
 });
 
-it('a time is parsed as Date parses it', () => {
+it('a time is parsed as Date parses it', async () => {
   const aDate = fc.date({ min: new Date('0000-01-01'), max: new Date('9999-12-31'), noInvalidDate: true });
   const aZone = fc.oneof(
     fc.constant('Z'),
@@ -30,5 +30,5 @@ it('a time is parsed as Date parses it', () => {
     const text = date.toISOString().slice(0, length) + zone;
     expect(parseTime(text, 'invalid')).toBe(Date.parse(text));
   });
-  fc.assert(property, { numRuns: 2_000 });
+  await fc.assert(property, { numRuns: 2_000 });
 });

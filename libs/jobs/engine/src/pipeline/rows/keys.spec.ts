@@ -29,7 +29,7 @@ const aPart = fc.oneof(
 );
 const aKey = fc.oneof(aPart, fc.array(aPart, { maxLength: 3 }));
 
-it('encoded keys sort in UTF-8 as the keys do', () => {
+it('encoded keys sort in UTF-8 as the keys do', async () => {
   const property = fc.property(aKey, aKey, (a, b) => {
     const expected = Math.sign(compareModelKeys(a, b));
     // A row follows a sort key, and must never decide between two different keys.
@@ -37,11 +37,11 @@ it('encoded keys sort in UTF-8 as the keys do', () => {
     const orders = [Buffer.from(first).compare(Buffer.from(second)), compareTexts(first, second), compareKeys(a, b)];
     expect(orders.map(Math.sign)).toEqual([expected, expected, expected]);
   });
-  fc.assert(property, { numRuns: 5_000 });
+  await fc.assert(property, { numRuns: 5_000 });
 });
 
-it('a decoded key equals the original', () => {
-  fc.assert(
+it('a decoded key equals the original', async () => {
+  await fc.assert(
     fc.property(aKey, (key) => compareModelKeys(decodeKey(encodeKey(key)), key) === 0),
     { numRuns: 2_000 },
   );

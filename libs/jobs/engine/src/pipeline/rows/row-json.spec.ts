@@ -3,7 +3,7 @@ import { stringifyValue } from '@synod/records';
 import { FORMATS } from '@synod/runtime';
 import { decodeRow, encodeRow } from './row-json';
 
-it('a row comes back as a record does, and stays unchanged', () => {
+it('a row comes back as a record does, and stays unchanged', async () => {
   const odd = fc.constantFrom(
     { $date: 'x' },
     -0,
@@ -17,7 +17,7 @@ it('a row comes back as a record does, and stays unchanged', () => {
     const text = stringifyValue(row);
     expect([stringifyValue(decodeRow(encodeRow(row))), stringifyValue(row)]).toEqual([text, text]);
   });
-  fc.assert(property, { numRuns: 2_000 });
+  await fc.assert(property, { numRuns: 2_000 });
 });
 
 it('scratch data of format 1 is read', () => {

@@ -13,14 +13,14 @@ function sumOf(...parts: (number | bigint)[][]): unknown {
   return total.result();
 }
 
-it('a sum is the exact sum, rounded once, however its values are divided', () => {
+it('a sum is the exact sum, rounded once, however its values are divided', async () => {
   const aTerm = fc.tuple(fc.maxSafeInteger(), fc.integer({ min: 0, max: 300 }));
   const property = fc.property(fc.array(fc.array(aTerm, { maxLength: 20 }), { maxLength: 5 }), (parts) => {
     const exact = parts.flat().reduce((sum, [digits, shift]) => sum + (BigInt(digits) << BigInt(shift)), 1n);
     const numbers = parts.map((terms) => terms.map(([digits, shift]) => digits * 2 ** (shift - 150)));
     expect(sumOf([2 ** -150], ...numbers)).toBe(Number(exact) * 2 ** -150);
   });
-  fc.assert(property, { numRuns: 1_000 });
+  await fc.assert(property, { numRuns: 1_000 });
 });
 
 it('a sum of integers loses no digit', () => {

@@ -33,7 +33,7 @@ whereDuckDbIs('a table of rows', () => {
       { noNullPrototype: true },
     );
     await fc.assert(
-      fc.asyncProperty(fc.array(row, { minLength: 1, maxLength: 40, size: 'max' }), async (t) => {
+      fc.property(fc.array(row, { minLength: 1, maxLength: 40, size: 'max' }), async (t) => {
         expect(await query('FROM t', { t })).toEqual(t);
       }),
       { numRuns: 30 },
