@@ -2,7 +2,7 @@
 const { paths } = require('./tsconfig.base.json').compilerOptions;
 
 /** Starts of the names of packages that come only as ES modules. Jest loads those only with an experimental flag of Node. */
-const ES_MODULES = '@?ark|@noble|commander|fast-check|hyparquet|hysnappy|preact|pure-rand';
+const ES_MODULES = '@?ark|@noble|@peculiar|commander|fast-check|hyparquet|hysnappy|pure-rand';
 
 /** Shared Jest settings. They compile TypeScript with esbuild and resolve the path aliases in tsconfig.base.json. */
 module.exports = {
@@ -13,8 +13,7 @@ module.exports = {
   maxWorkers: 2,
   setupFilesAfterEnv: ['<rootDir>/tools/test/equal-buffers.cjs', '<rootDir>/tools/test/property-seed.cjs'],
   transform: {
-    [`^.+\\.ts$|/tools/.+\\.mjs$|/node_modules/(${ES_MODULES}).+\\.m?js$`]:
-      '<rootDir>/tools/build/jest-transform.cjs',
+    [`^.+\\.ts$|/tools/.+\\.mjs$|/node_modules/(${ES_MODULES}).+\\.m?js$`]: '<rootDir>/tools/build/jest-transform.cjs',
   },
   transformIgnorePatterns: [`/node_modules/(?!${ES_MODULES})`],
   moduleNameMapper: Object.fromEntries([

@@ -2,7 +2,7 @@ import { connect as connectHttp2, type ClientHttp2Session, type IncomingHttpHead
 import { connect as connectSocket } from 'node:net';
 import { type MessageShape, type MethodDefinition, serviceDefinition } from '@synod/messages';
 import { GrpcChannels } from '@synod/rpc';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { MEMBER_METHODS } from './member-methods';
 import { TestCluster, type TestMember } from './test-cluster';
 
@@ -337,7 +337,7 @@ it('random messages on the peer port do not harm a member', async () => {
     prefixed(1, Buffer.concat([tag(1, 0), Buffer.from([1]), prefixed(2, prefixed(1, command))]));
   const commands = (await fc.sample(garbage, { numRuns: MESSAGES, seed: SEED })).map(propose);
   for (const path of paths) {
-    for (const bytes of [...await fc.sample(messages, { numRuns: 2 * MESSAGES, seed: SEED }), ...commands]) {
+    for (const bytes of [...(await fc.sample(messages, { numRuns: 2 * MESSAGES, seed: SEED })), ...commands]) {
       await send(address, path, bytes);
     }
   }

@@ -1,7 +1,7 @@
 import { serviceDefinition } from '@synod/messages';
 import { eventually, succeeds, whereInstalled } from '@synod/harness';
 import { GrpcChannels, statusOf } from '@synod/rpc';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { EtcdTwin } from './etcd-twin';
 import { authCalls, PRELUDE, type AuthCall } from './random-auth-requests';
 import { TestCluster } from './test-cluster';
@@ -157,7 +157,7 @@ whereInstalled('etcd', 'users and roles of consensus beside etcd, call by call',
   it('every call gets the same answer as from etcd, for any user', async () => {
     const [ours, theirs] = [new Server(cluster.endpoints[0] ?? ''), new Server(twin.address)];
     const counts = new Map<string, number>();
-    const sample = [...PRELUDE, ...await fc.sample(authCalls, { numRuns: CALLS, seed: SEED })];
+    const sample = [...PRELUDE, ...(await fc.sample(authCalls, { numRuns: CALLS, seed: SEED }))];
     for (const [index, call] of sample.entries()) {
       if (ours.isDisputed(call)) continue;
       const [mine, its] = await Promise.all([ours.answer(call), theirs.answer(call)]);

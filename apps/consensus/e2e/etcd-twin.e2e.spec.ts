@@ -3,7 +3,7 @@ import { EtcdCoordination } from '@synod/metadata';
 import { eventually, succeeds, whereInstalled } from '@synod/harness';
 import { GrpcChannels, statusOf } from '@synod/rpc';
 import { systemClock, systemRandom, systemTimers } from '@synod/runtime';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { EtcdTwin } from './etcd-twin';
 import { calls, type Call } from './random-requests';
 import { TestCluster } from './test-cluster';

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 const names = ['root', 'ann', 'bob', 'cy', ''] as const;
 const roleNames = ['root', 'r1', 'r2', ''] as const;

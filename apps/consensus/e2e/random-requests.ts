@@ -1,5 +1,5 @@
 import type { etcdserverpb } from '@synod/messages';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 /** Randomly generated etcd API call. If `back` is set, the call targets the latest revision minus `back`. */
 export type Call =

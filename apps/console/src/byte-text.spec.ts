@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { readableText } from '@synod/service-kit';
 import { bytesOf, draftOf, shownValue, valueOfDraft } from './byte-text';
 

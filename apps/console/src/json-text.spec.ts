@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { indentedJson } from './json-text';
 
 const indented = (text: string) => indentedJson(Buffer.from(text));

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { layOut } from './stage-layout';
 
 const SIZES = { width: 10, columnGap: 4, rowGap: 2, port: 1 };

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { Namespace } from '@synod/messages';
 import { jobKeys } from '@synod/metadata';
 import { SynodError } from '@synod/runtime';

@@ -1,7 +1,7 @@
 import { rangeOf } from '@synod/routing';
 import { anyEvents, orderedKey, shardsWith } from '@synod/routing/testing';
 import { callWithin, UNLIMITED } from '@synod/runtime';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { SnapshotReader } from './transactions/snapshot-reader';
 import { MergedChanges, startRecording } from './watches/merged-changes';
 

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { StorageResponse } from '@synod/messages';
 import { rangeOf } from '@synod/routing';
 import { MemoryCluster } from './testing/memory-cluster';

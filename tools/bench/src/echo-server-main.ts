@@ -1,4 +1,4 @@
-import { createServer } from 'node:http2';
+import { createServer, type ServerHttp2Stream } from 'node:http2';
 import type { AddressInfo } from 'node:net';
 import { GrpcChannels, GrpcServer, grpcTransport } from '@synod/rpc';
 import { silentLog } from '@synod/runtime';
@@ -28,7 +28,7 @@ async function main(): Promise<void> {
   const { port: grpcJsPort } = await new GrpcServer({ log: silentLog, fault, engine: 'grpc-js' }).listen('127.0.0.1:0');
 
   const http2 = createServer();
-  http2.on('stream', (stream) => {
+  http2.on('stream', (stream: ServerHttp2Stream) => {
     stream.respond({ ':status': 200 });
     stream.pipe(stream);
   });

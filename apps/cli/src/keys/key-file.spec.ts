@@ -1,5 +1,5 @@
 import { Readable } from 'node:stream';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { readKeyFile } from './key-file';
 import { type Encoding, formatKeyLine, type KeyLine } from './key-line';
 
@@ -38,9 +38,7 @@ it('an export of any bytes is read as it was written', async () => {
     { nil: undefined },
   );
   const lines = fc.array(fc.record({ key: bytes, value: bytes, expiresAt: time }), { maxLength: 3 });
-  await fc.assert(
-    fc.property(lines, async (all) => expect(await read(all.map(formatKeyLine).join(''))).toEqual(all)),
-  );
+  await fc.assert(fc.property(lines, async (all) => expect(await read(all.map(formatKeyLine).join(''))).toEqual(all)));
 });
 
 it.each<[string, string | Buffer]>([

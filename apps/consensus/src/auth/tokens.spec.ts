@@ -1,4 +1,4 @@
-import { generateKeyPairSync } from 'node:crypto';
+import { generateKeyPairSync, type KeyObject } from 'node:crypto';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
@@ -55,7 +55,7 @@ describe('signed tokens', () => {
   };
   const write = (
     name: string,
-    pair: ReturnType<typeof generateKeyPairSync>,
+    pair: { publicKey: KeyObject; privateKey: KeyObject },
   ): { publicKey: string; privateKey: string } => ({
     publicKey: file(`${name}.pub`, pair.publicKey.export({ type: 'spki', format: 'pem' })),
     privateKey: file(`${name}.key`, pair.privateKey.export({ type: 'pkcs8', format: 'pem' })),

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { Authority } from './auth/authority';
 import type { Command } from './command';
 import { decodeCommand, encodeCommand } from './command-codec';

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { StateBench, get, put, remove, txn, under } from '../testing/state-bench';
 import { compactionPending } from './compaction';
 

@@ -1,5 +1,5 @@
 import { SynodError } from '@synod/runtime';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { PREFIX, StateBench, compare, get, put, remove, txn, under } from '../testing/state-bench';
 import { NOBODY } from './auth/authority';
 import type { Command } from './command';

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { prefixRangeEnd, spanIncludes, spanOf, type Span } from '../state/span';
 import { SpanIndex } from './span-index';
 

@@ -1,5 +1,5 @@
 import { ManualTime } from '@synod/metadata/testing';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { Scheduler, silentLog } from '@synod/runtime';
 import { StateBench, put, remove, txn } from '../testing/state-bench';
 import { spanOf, type Span } from '../state/span';

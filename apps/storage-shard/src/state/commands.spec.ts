@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { decodeCommand, encodeCommand, type ShardCommand } from './commands';
 
 const ts = fc.bigInt({ min: 0n, max: (1n << 63n) - 1n });

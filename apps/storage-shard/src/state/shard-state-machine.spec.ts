@@ -1,5 +1,5 @@
 import { MemoryStore } from '@synod/runtime/testing';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { Decision, TxnHandle, Work } from '@synod/two-phase-commit';
 import { NaiveShard } from '../testing/naive-shard';
 import { aborted, committed, handleOf } from '../testing/requests';

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { spreadLeaders } from './leaders';
 import { loadBounds } from './load';
 import { planPlacement, type PlacementPlan } from './plan';

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { hashTag, isShardCount, shardOf, shardOfSlot, SLOT_COUNT, SLOT_HASH, slotOf } from './slot';
 
 const text = (bytes: Uint8Array): string => Buffer.from(bytes).toString();

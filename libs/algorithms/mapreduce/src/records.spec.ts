@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { recordChunks, RecordTooLongError, type ByteSource, type RecordLimits } from './records';
 import { firstSeparator, LINE_SEPARATORS, WORD_SEPARATORS, type Separators } from './separators';
 import { planSplits } from './splits';

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { permissionOf, type Right, rightOf, Rights } from './rights';
 
 const bytes = (text: string): Buffer => Buffer.from(text, 'latin1');

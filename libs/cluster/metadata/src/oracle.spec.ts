@@ -1,5 +1,5 @@
 import { type Random, silentLog, SynodError } from '@synod/runtime';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { ManualTime } from './testing/manual-time';
 import { MemoryCoordination } from './testing/memory-coordination';
 import { oracleCodec, oracleKey } from './metadata';
@@ -311,9 +311,10 @@ describe('two oracles', () => {
       }),
       { minLength: 40, maxLength: 120 },
     );
-    const delays = fc.infiniteStream(fc.tuple(fc.nat(40_000), fc.nat(40_000)));
-    const fates = fc.infiniteStream(
+    const delays = fc.iterator(fc.tuple(fc.nat(40_000), fc.nat(40_000)), { minLength: Infinity });
+    const fates = fc.iterator(
       fc.constantFrom('answered', 'answered', 'answered', 'answered', 'lost-reply', 'lost-request' as const),
+      { minLength: Infinity },
     );
     let answered = 0;
     let terms = 0;

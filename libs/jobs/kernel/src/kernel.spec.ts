@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { Xxh64 } from './checksum';
 import { csvMarks } from './marks';
 import { countNewlines } from './newlines';

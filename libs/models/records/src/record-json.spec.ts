@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { parseRecord, parseStored, parseWholeRecord, stringifyRecord } from './record-json';
 
 it('a record comes back as it went in, also with fields that look like tags', async () => {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { compareBytes, prefixEnd, successor } from './byte-order';
 
 const anyBytes = fc.uint8Array({ maxLength: 6 });

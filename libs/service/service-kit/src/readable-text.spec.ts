@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { inertText, readableText } from './readable-text';
 
 const SPELLED = ['城市 café', '\u0645\u06cc\u200c\u0631\u0648\u0645', '👩🏽\u200d💻', '❤\ufe0f\u200d🔥'];

@@ -2,11 +2,18 @@
 import { trace } from '@opentelemetry/api';
 import { ExportResultCode } from '@opentelemetry/core';
 import { OTLPTraceExporter } from '@opentelemetry/exporter-trace-otlp-proto';
-import { defaultResource, detectResources, envDetector, resourceFromAttributes } from '@opentelemetry/resources';
-import { TracerProvider, BatchSpanProcessor, type SpanExporter } from '@opentelemetry/sdk-trace';
+import {
+  defaultResource,
+  detectResources,
+  resourceAttributesEnvDetector,
+  resourceFromAttributes,
+  serviceNameEnvDetector,
+} from '@opentelemetry/resources';
+import { BatchSpanProcessor, type SpanExporter, TracerProvider } from '@opentelemetry/sdk-trace';
 import { RELEASE } from '@synod/runtime';
 import { OtelCollector } from './otel-collector';
 import type { SpanCounts, Collector, CollectorOptions } from './collector';
+import { batchingOfVariables, samplerOfVariables, spanLimitsOfVariables } from './trace-variables';
 
 /** Name of the instrumentation scope. */
 const SCOPE = 'synod';
@@ -25,11 +32,14 @@ export function applicationCollector(): Collector {
 export function exportingCollector({ service, instance, log }: CollectorOptions): Collector {
   const counts = { ended: 0, exported: 0 };
   const own = service === undefined ? {} : { 'service.name': service, 'service.version': RELEASE };
+  const exporter = reporting(new OTLPTraceExporter(), counts, log);
   const provider = new TracerProvider({
     resource: defaultResource()
       .merge(resourceFromAttributes({ ...own, ...(instance && { 'service.instance.id': instance }) }))
-      .merge(detectResources({ detectors: [envDetector] })),
-    spanProcessors: [new BatchSpanProcessor({ exporter: reporting(new OTLPTraceExporter(), counts, log) })],
+      .merge(detectResources({ detectors: [resourceAttributesEnvDetector, serviceNameEnvDetector] })),
+    sampler: samplerOfVariables(),
+    spanLimits: spanLimitsOfVariables(),
+    spanProcessors: [new BatchSpanProcessor({ ...batchingOfVariables(), exporter })],
   });
   return new OtelCollector(provider.getTracer(SCOPE, RELEASE), counts, () => within(CLOSE_MS, provider.shutdown()));
 }

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { FaultyDisk, type Survival } from './testing/faulty-disk';
 import { Wal } from '.';
 
@@ -103,7 +103,7 @@ it('any surviving pieces of unsynced writes leave a prefix that includes all ack
       fc.double({ min: 0, max: 1, noNaN: true }),
       fc.integer({ min: 100, max: 600 }),
       fc.integer({ min: 1, max: 5 }),
-      fc.infiniteStream(fc.boolean()),
+      fc.iterator(fc.boolean(), { minLength: Infinity }),
       async (sizes, share, segmentBytes, wave, survival) => {
         const appends = appendsOf(sizes);
         const total = (await play(appends, Infinity, segmentBytes, wave)).disk.bytesWritten;

@@ -1,5 +1,5 @@
 import { contains } from '@synod/messages';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { OwnWrites } from './own-writes';
 
 it('a range has the same own writes before and after they are sorted', async () => {

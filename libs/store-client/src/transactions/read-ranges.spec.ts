@@ -2,7 +2,7 @@ import { Rights } from '@synod/access';
 import { collectionPrefix, Namespace, queuePrefix, type ReadRange, type ScanRange } from '@synod/messages';
 import { ShardMap } from '@synod/routing';
 import { prefixEnd } from '@synod/runtime';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { joinedRange, mergedRanges } from './read-ranges';
 
 const under = (prefix: string): ReadRange => {

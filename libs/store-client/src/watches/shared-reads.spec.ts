@@ -1,6 +1,6 @@
 import { ManualTime } from '@synod/metadata/testing';
 import { type Call, SynodError, UNLIMITED } from '@synod/runtime';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { SharedReads } from './shared-reads';
 
 /** Returns reads over a history with one change at each timestamp. A read covers ten timestamps at most, and fails below `floorTs`. */

@@ -2,7 +2,7 @@ import { randomUUID } from 'node:crypto';
 import type { Synod } from '@synod/sdk';
 import { Queue, Worker } from 'bullmq';
 import { Redis } from 'ioredis';
-import PgBoss from 'pg-boss';
+import { PgBoss } from 'pg-boss';
 
 const HOST = '127.0.0.1';
 /** Shortest interval that pg-boss accepts. */

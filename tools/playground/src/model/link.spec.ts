@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { formatLink, parseLink } from './link';
 import { ACTIONS_MAX, CHAPTER_IDS, emptyScript, type Script } from './script';
 

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import type { Declaration } from '@synod/records';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { formatDeclaration, formatRecordLine } from '../export-lines';
 import { readFile } from './testing/read-file';
 

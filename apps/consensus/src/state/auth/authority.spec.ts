@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { compare, get, put, remove, StateBench, txn, under } from '../../testing/state-bench';
 import type { Command } from '../command';
 import type { OperationRequest } from '../requests';

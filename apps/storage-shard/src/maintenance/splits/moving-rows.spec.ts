@@ -1,7 +1,7 @@
 import { collectionPrefix, spanHolds } from '@synod/messages';
 import { readRange } from '@synod/runtime';
 import { MemoryStore } from '@synod/runtime/testing';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { keyText } from '../../state/rows/key-text';
 import { RowKeys, ROWS } from '../../state/rows/shard-rows';
 import { spanOf } from '../../state/rows/timestamps';

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { aStorageNode, ModelStore } from '../testing/model-store';
 import { COPIES_PER_NODE_MAX, remainingMoves } from './plan-targets';
 import { Roster, votersOf } from './roster';

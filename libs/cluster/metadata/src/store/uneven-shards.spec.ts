@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { ShardReport } from '../store-records';
 import { aStorageNode, ModelStore } from '../testing/model-store';
 

@@ -1,7 +1,7 @@
 import { contains, ORDERED_SPAN, placeOfKey, type RequestOf } from '@synod/messages';
 import { ManualTime } from '@synod/metadata/testing';
 import { SynodError } from '@synod/runtime';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { ShardMap } from '../routing/shard-map';
 import { routerOver } from './split-map';
 

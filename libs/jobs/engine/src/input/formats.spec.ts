@@ -1,5 +1,5 @@
 import { gzipSync } from 'node:zlib';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { defineJob } from '../api/define-job';
 import type { PlainJob, ReadingOptions } from '../api/job';
 import { runLocal } from '../local/run-local';

@@ -1,6 +1,6 @@
 import { truncateSync, writeFileSync } from 'node:fs';
 import { gzipSync } from 'node:zlib';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { localFiles } from '@synod/files';
 import { LINE_SEPARATORS } from '@synod/mapreduce';
 import type { Source } from '@synod/files';

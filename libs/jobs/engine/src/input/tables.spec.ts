@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { ReadingOptions } from '../api/job';
 import { runJob } from '../testing/local-engine';
 import { readRecords } from '../testing/read-records';

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { defineJob } from '../api/define-job';
 import type { ColumnType, TableOutput } from '../api/table';
 import { runJob } from '../testing/local-engine';

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { definePipeline, type PipelineContext, type RowKey, type Rows } from '../api/pipeline';
 import { canonicalRow } from './rows/row-json';
 import { ModelRows } from './testing/model-rows';

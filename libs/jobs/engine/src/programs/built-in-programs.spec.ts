@@ -1,5 +1,5 @@
 import { gzipSync } from 'node:zlib';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { builtInProgram } from './built-in-programs';
 import type { BuiltInName } from '../attempt/orders';
 import { type LocalJob, runLocally } from '../testing/local-engine';

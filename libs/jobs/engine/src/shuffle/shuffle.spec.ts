@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import type { Fold, Layout } from '@synod/kernel';
 import { SynodError } from '@synod/runtime';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { Collector, type CollectorOptions, type Combiner } from './collector';
 import { fetchOutputs } from '../tasks/fetch-outputs';
 import type { FetchedPiece, FetchRequest, ShuffleClient } from './shuffle-client';

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { BlockWriter } from '@synod/kernel';
 import { defineJob } from '../api/define-job';
 import type { Vector } from '../api/job';

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { FORMATS } from '@synod/runtime';
 import { DEFAULT_SETTINGS } from '../settings/settings';
 import { valueCodec } from './shuffled-values';

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { defineJob } from '../api/define-job';
 import { runLocal } from '../local/run-local';
 import { runJob } from '../testing/local-engine';

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { checkName, INDEX_FIELDS_MAX, INDEXES_MAX } from '../definition';
 import { recordOf } from '../layout';
 import { Execution, explainQuery } from '../queries/execution';

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import { fuzz, JSON_TOKENS, ofKind } from '@synod/harness';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { valuesAt } from '../conditions/field-values';
 import { doubtAbout } from '../conditions/unclear-paths';
 import { Layout, recordOf } from '../layout';

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { messageCodec } from '../protobuf/message-codec';
 import { exceedsEntries } from './list-entries';
 
@@ -36,7 +36,7 @@ it.each([
 it('the decoder builds no more entries than were counted, whatever the bytes', async () => {
   const byte = fc.constantFrom(0, 0, 0, 0, 2, 4, 0x08, 0x0a, 0x10, 0x12, 0x15, 0x1a, 0x22, 0x78, 0x80);
   let compared = 0;
-  for (const bytes of await fc.sample(fc.array(byte, { minLength: 2, maxLength: 12 }), 20_000)) {
+  for (const bytes of await fc.sample(fc.array(byte, { minLength: 2, maxLength: 12 }), { numRuns: 20_000 })) {
     let built: number;
     try {
       built = entriesIn(txn.decode(Buffer.from(bytes)));

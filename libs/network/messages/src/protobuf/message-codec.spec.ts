@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import protobuf from 'protobufjs';
 import { SCHEMA_JSON } from '../gen/schema';
 import type { MessageTypes } from '../gen/types';

@@ -1,5 +1,5 @@
 import type { Codec } from '@synod/runtime';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { coordinatorProtocol, generalCoordinatorProtocol } from './coordinator-codec';
 import type * as fastCommits from '../gen/fast/commits';
 import type * as fastOutcomes from '../gen/fast/outcomes';

@@ -15,7 +15,7 @@ let dialler: Http2Dialler;
  * @param answer the server's handler
  */
 async function seen(answer: (stream: ServerHttp2Stream) => void): Promise<CallEnd & { readonly messages: string[] }> {
-  server = createServer().on('stream', (stream) => answer(stream.on('error', () => undefined)));
+  server = createServer().on('stream', (stream: ServerHttp2Stream) => answer(stream.on('error', () => undefined)));
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
   dialler = new Http2Dialler({ ...DEFAULT_RPC_LIMITS, messageBytesMax: 100 });
   const messages: string[] = [];
@@ -110,7 +110,7 @@ it("streams beyond the server's limit use another connection, and closing the di
   const closed: Promise<unknown>[] = [];
   server = createServer({ settings: { maxConcurrentStreams: 2 } })
     .on('session', (session) => closed.push(new Promise((resolve) => session.once('close', resolve))))
-    .on('stream', (stream) => stream.on('error', () => undefined).respond(HEADERS));
+    .on('stream', (stream: ServerHttp2Stream) => stream.on('error', () => undefined).respond(HEADERS));
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
   const address = `127.0.0.1:${(server.address() as AddressInfo).port}`;
   dialler = new Http2Dialler(DEFAULT_RPC_LIMITS);

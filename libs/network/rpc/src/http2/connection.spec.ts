@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { Http2Connection } from './connection';
 import { ACK, ErrorCode, Flag, Frame, headerBlock, PREFACE, Setting } from './frames';
 import type { Http2Stream } from './stream';

@@ -1,6 +1,6 @@
 import { connect, sensitiveHeaders } from 'node:http2';
 import { Duplex } from 'node:stream';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { Http2Connection } from './connection';
 import { headerBlock } from './frames';
 import { HpackDecoder } from './hpack-decoder';

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { type Message, nodeClient, nodeServer, ownClient, ownServer } from '../testing/http2-twin';
 import { clientFrames, differs, type RandomFrame, serverFrames } from '../testing/random-frames';
 import { Frame, headerBlock } from './frames';

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { JsonSplitter } from './json-splitter';
 
 function split(text: string, sizes: readonly number[] = [1_000]): string[] {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { ACK, Flag, Frame } from '../http2/frames';
 import { HUFFMAN_BITS, STATIC_FIELDS } from '../http2/hpack-tables';
 

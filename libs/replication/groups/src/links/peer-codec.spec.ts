@@ -1,7 +1,7 @@
 import { fastPeerMessage, WireReader } from '@synod/messages';
 import { valueWithin } from '@synod/paxos';
 import type { Message } from '@synod/paxos';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { encodeGroupRecord } from '../disk/log-records';
 import { generalCodec, peerProtocol } from './peer-codec';
 import type { PeerMessage } from './peer-messages';

@@ -1,5 +1,5 @@
 import { conditionOf, type Fields, matches } from '@synod/records';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { allOf, anyOf, between, contains, equals, gt, gte, lte, not, oneOf, startsWith } from '../../sdk';
 import { ConditionLookup } from './lookup';
 

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type Entry, type KeyRange, openDisk, type PointStore, systemTimers } from '@synod/runtime';
 import { MemoryStore } from '@synod/runtime/testing';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { DEFAULT_SIZES } from '../tables/sizes';
 import { TableStore } from '../tables/table-store';
 import { mergedPage, type MergedPageOptions } from './merged-page';
@@ -71,31 +71,27 @@ it('pages in both directions equal a sorted copy of the past, and the last page 
     keysOnly: fc.boolean(),
   });
   await fc.assert(
-    fc.property(
-      fc.array(write, { maxLength: 40, size: 'max' }),
-      options,
-      async (writes, { from, to, at, ...rest }) => {
-        const expected = [...new Map(writes.slice(0, at))]
-          .filter(([key, value]) => key >= from && key < to && value !== undefined)
-          .sort(([a], [b]) => (rest.reverse ? b - a : a - b))
-          .map(([key, value]) => `${keyOf(key).toString()}=${rest.keysOnly ? '' : value}`);
-        const store = storeWith(writes);
-        const found: string[] = [];
-        for (let range = { start: keyOf(from), end: keyOf(to) }; ;) {
-          const { entries, resume } = await mergedPage(store, SOURCES, {
-            ...ALL,
-            ...rest,
-            ...range,
-            timestamp: BigInt(at),
-          });
-          found.push(...entries.map(({ key, value }) => `${key.toString()}=${value.toString()}`));
-          expect(resume !== undefined).toBe(found.length < expected.length);
-          if (resume === undefined) break;
-          range = rest.reverse ? { ...range, end: Buffer.concat([resume, Buffer.of(0)]) } : { ...range, start: resume };
-        }
-        expect(found).toEqual(expected);
-      },
-    ),
+    fc.property(fc.array(write, { maxLength: 40, size: 'max' }), options, async (writes, { from, to, at, ...rest }) => {
+      const expected = [...new Map(writes.slice(0, at))]
+        .filter(([key, value]) => key >= from && key < to && value !== undefined)
+        .sort(([a], [b]) => (rest.reverse ? b - a : a - b))
+        .map(([key, value]) => `${keyOf(key).toString()}=${rest.keysOnly ? '' : value}`);
+      const store = storeWith(writes);
+      const found: string[] = [];
+      for (let range = { start: keyOf(from), end: keyOf(to) }; ;) {
+        const { entries, resume } = await mergedPage(store, SOURCES, {
+          ...ALL,
+          ...rest,
+          ...range,
+          timestamp: BigInt(at),
+        });
+        found.push(...entries.map(({ key, value }) => `${key.toString()}=${value.toString()}`));
+        expect(resume !== undefined).toBe(found.length < expected.length);
+        if (resume === undefined) break;
+        range = rest.reverse ? { ...range, end: Buffer.concat([resume, Buffer.of(0)]) } : { ...range, start: resume };
+      }
+      expect(found).toEqual(expected);
+    }),
   );
 });
 

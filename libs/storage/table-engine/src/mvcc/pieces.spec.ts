@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { openDisk, systemTimers } from '@synod/runtime';
 import { TableStore } from '../tables/table-store';
 import { bisect, totalBytes } from './pieces';
@@ -13,20 +13,15 @@ const measureOf = (keys: readonly Buffer[]) => async (from: Buffer, to: Buffer |
 
 it('the pieces of any range ascend within the range, and their sizes add up', async () => {
   const aKey = fc.array(fc.constantFrom(0, 1, 0x80, 0xff), { maxLength: 3 }).map((digits) => Buffer.from(digits));
-  const property = fc.property(
-    aKey,
-    fc.option(aKey, { nil: undefined }),
-    fc.array(aKey),
-    async (start, end, keys) => {
-      const measure = measureOf(keys);
-      const pieces = await bisect(start, end, 2e6, measure);
-      const cuts = pieces.slice(1).map((piece) => piece.start);
-      expect(
-        cuts.every((cut, at) => cut.compare(cuts[at - 1] ?? start) > 0 && (end === undefined || cut.compare(end) < 0)),
-      ).toBe(true);
-      expect(totalBytes(pieces)).toBe(await measure(start, end));
-    },
-  );
+  const property = fc.property(aKey, fc.option(aKey, { nil: undefined }), fc.array(aKey), async (start, end, keys) => {
+    const measure = measureOf(keys);
+    const pieces = await bisect(start, end, 2e6, measure);
+    const cuts = pieces.slice(1).map((piece) => piece.start);
+    expect(
+      cuts.every((cut, at) => cut.compare(cuts[at - 1] ?? start) > 0 && (end === undefined || cut.compare(end) < 0)),
+    ).toBe(true);
+    expect(totalBytes(pieces)).toBe(await measure(start, end));
+  });
   await fc.assert(property, { numRuns: 40 });
 });
 

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { MemoryStore } from '@synod/runtime/testing';
 import { type ScanEntry, Versions } from './versions';
 
@@ -87,33 +87,28 @@ it('reads and pages equal those of a list of all writes', async () => {
     at: fc.nat(60),
     limit: fc.integer({ min: 1, max: 4 }),
   });
-  const property = fc.property(
-    anyWrites,
-    anyRead,
-    fc.nat(30),
-    async (writes, { start, end, at, limit }, earlier) => {
-      const store = storeWith(writes, earlier);
-      const all = writes.map(
-        ([key, text], index) =>
-          [key, { value: text === undefined ? undefined : bytes(text), version: BigInt(index + 1) }] as const,
-      );
-      const visible = new Map(all.slice(0, at));
-      expect(versions.newest(store, bytes(start))).toEqual(new Map(all).get(start));
-      expect(await versions.readAt(store, bytes(start), BigInt(at))).toEqual(visible.get(start));
-      const options = { ...ALL, end: end === null ? undefined : bytes(end), timestamp: BigInt(at), limit };
-      const paged: ScanEntry[] = [];
-      for (let from: Buffer | undefined = bytes(start); from !== undefined;) {
-        const page = await versions.page(store, { ...options, start: from });
-        expect(page.entries.length).toBeLessThanOrEqual(limit);
-        paged.push(...page.entries);
-        from = page.resume;
-      }
-      const expected = [...visible]
-        .filter(([key, { value }]) => value !== undefined && key >= start && (end === null || key < end))
-        .sort(([a], [b]) => (a < b ? -1 : 1));
-      expect(paged).toEqual(expected.map(([key, version]) => ({ key: bytes(key), ...version })));
-    },
-  );
+  const property = fc.property(anyWrites, anyRead, fc.nat(30), async (writes, { start, end, at, limit }, earlier) => {
+    const store = storeWith(writes, earlier);
+    const all = writes.map(
+      ([key, text], index) =>
+        [key, { value: text === undefined ? undefined : bytes(text), version: BigInt(index + 1) }] as const,
+    );
+    const visible = new Map(all.slice(0, at));
+    expect(versions.newest(store, bytes(start))).toEqual(new Map(all).get(start));
+    expect(await versions.readAt(store, bytes(start), BigInt(at))).toEqual(visible.get(start));
+    const options = { ...ALL, end: end === null ? undefined : bytes(end), timestamp: BigInt(at), limit };
+    const paged: ScanEntry[] = [];
+    for (let from: Buffer | undefined = bytes(start); from !== undefined;) {
+      const page = await versions.page(store, { ...options, start: from });
+      expect(page.entries.length).toBeLessThanOrEqual(limit);
+      paged.push(...page.entries);
+      from = page.resume;
+    }
+    const expected = [...visible]
+      .filter(([key, { value }]) => value !== undefined && key >= start && (end === null || key < end))
+      .sort(([a], [b]) => (a < b ? -1 : 1));
+    expect(paged).toEqual(expected.map(([key, version]) => ({ key: bytes(key), ...version })));
+  });
   await fc.assert(property, { numRuns: 200 });
 });
 

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { MergedScan } from '../../key-value/scan';
 import { rangeOf } from '../../key-value/scan-range';
 import { orderedKey } from '../../testing/split-map';

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { dates, timestamp, timestamps } from './times';
 
 it('the kernel formats a timestamp as bigints and Date do', async () => {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { parseDay, parseTime } from './iso-times';
 
 const two = (max: number) => fc.nat(max).map((it) => String(it).padStart(2, '0'));

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { compareModelKeys } from '../testing/model-rows';
 import { compareKeys, compareTexts, decodeKey, encodeKey } from './keys';
 

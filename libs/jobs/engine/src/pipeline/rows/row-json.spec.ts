@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { stringifyValue } from '@synod/records';
 import { FORMATS } from '@synod/runtime';
 import { decodeRow, encodeRow } from './row-json';

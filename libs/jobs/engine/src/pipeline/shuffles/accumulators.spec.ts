@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { decodeRow, encodeRow } from '../rows/row-json';
 import { accumulatorOf } from './accumulators';
 

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { failureOf, query, type TestTable, whereDuckDbIs } from '../testing/query-bench';
 import { prepareRow } from './messages';
 
