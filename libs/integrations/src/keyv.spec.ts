@@ -1,5 +1,5 @@
 import { inMemory, type MemoryCollections } from '@synod/sdk/testing';
-import type { KeyvStoreAdapter } from 'keyv';
+import type { KeyvBridgeStore } from 'keyv';
 import { SynodKeyvStore } from './keyv';
 
 function storeOf({ synod }: MemoryCollections, namespace: string | undefined): SynodKeyvStore {
@@ -74,7 +74,7 @@ it(
 it(
   'a store waits for the promise of a connection, and reports its failure at a call',
   inMemory(async ({ synod }) => {
-    const store = new SynodKeyvStore(Promise.resolve(synod)) satisfies KeyvStoreAdapter;
+    const store = new SynodKeyvStore(Promise.resolve(synod)) satisfies KeyvBridgeStore;
     await store.set('k', 'v');
     expect(await store.get('k')).toBe('v');
     await expect(new SynodKeyvStore(Promise.reject(new Error('planted'))).delete('k')).rejects.toThrow('planted');
