@@ -2,7 +2,7 @@
 const { paths } = require('./tsconfig.base.json').compilerOptions;
 
 /** Starts of the names of packages that come only as ES modules. Jest loads those only with an experimental flag of Node. */
-const ES_MODULES = '@?ark|@noble|@peculiar|asn1js|commander|pvtsutils|pvutils|fast-check|hyparquet|hysnappy|pure-rand';
+const ES_MODULES = '@?ark|@noble|@peculiar|asn1js|commander|fast-check|hyparquet|hysnappy|pure-rand';
 
 /** Shared Jest settings. They compile TypeScript with esbuild and resolve the path aliases in tsconfig.base.json. */
 module.exports = {

@@ -69,9 +69,9 @@ module.exports = {
       supported: { 'dynamic-import': false },
       sourcemap: true,
       sourcefile: filename,
-      // The braces put the file into a block of its own, so that it may declare a variable with one of these names.
-      banner: `'use strict'; const { ${TAKEN_ONCE.join(', ')} } = globalThis; {`,
-      footer: '}',
+      // The file gets a function of its own, so that it may declare a variable with one of these names.
+      banner: `'use strict'; const { ${TAKEN_ONCE.join(', ')} } = globalThis; (() => {`,
+      footer: '})();',
     });
     return { code: isIndex(source) ? withLazyExports(code) : withCopiedImports(code), map };
   },

@@ -20,8 +20,11 @@ const CACHE = `${OWN_BUNDLE}.${cachedDataVersionTag()}.cache`;
  */
 const WARM_UP_MS = 2_000;
 const CHECKSUM_BYTES = 4;
+/** Oldest Node.js that works, as in `engines` of package.json. npm only warns of an older one. */
+const OLDEST_NODE = '26.15';
 
 function main() {
+  refuseOldNode();
   const source = readFileSync(BUNDLE);
   const sourceChecksum = crc32(source);
   const cachedData = readCache(sourceChecksum);
@@ -32,6 +35,15 @@ function main() {
   if (process.sourceMapsEnabled) mapStackTraces();
   // A program recognizes its own stack frames by `__filename`.
   script.runInThisContext()(exports, require, module, BUNDLE, __dirname);
+}
+
+function refuseOldNode() {
+  const { node, bun, deno } = process.versions;
+  const [major, minor] = node.split('.').map(Number);
+  const [oldestMajor, oldestMinor] = OLDEST_NODE.split('.').map(Number);
+  if ((major - oldestMajor || minor - oldestMinor) >= 0 || (bun ?? deno) !== undefined) return;
+  process.stderr.write(`error: Synod needs Node.js ${OLDEST_NODE} or later, but ${process.execPath} is ${node}\n`);
+  process.exit(1);
 }
 
 /**
@@ -73,7 +85,7 @@ function afterWarmUp(action) {
 /** Makes stack traces name source files and lines. Node's own source maps do not cover a `Script`. */
 function mapStackTraces() {
   const format = Error.prepareStackTrace;
-  const position = new RegExp(`${BUNDLE.replaceAll(/\W/g, '\\$&')}:(\\d+):\\d+`, 'g');
+  const position = new RegExp(`${RegExp.escape(BUNDLE)}:(\\d+):\\d+`, 'g');
   let originOf;
   Error.prepareStackTrace = (error, frames) => {
     const stack = format(error, frames);

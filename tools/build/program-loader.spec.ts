@@ -13,6 +13,7 @@ import {
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { buildSync } from 'esbuild';
+import { engines } from '../../package.json';
 import { lineTable } from './line-table.mjs';
 
 let folder: string;
@@ -41,6 +42,17 @@ it('the second start accepts the cache of the first', () => {
   utimesSync(cache, 0, 0);
   expect(run()).toBe('hello');
   expect(statSync(cache).mtimeMs).toBe(0);
+});
+
+it('a program starts on the oldest Node.js of package.json, and refuses the one before', () => {
+  const [major, minor] = engines.node.slice('>='.length).split('.').map(Number) as [number, number];
+  const runAs = (version: string): string => {
+    writeFileSync(at('version.cjs'), `Object.defineProperty(process.versions, 'node', { value: '${version}' });`);
+    return run('--require', at('version.cjs'));
+  };
+  expect(runAs(`${major}.${minor}.0`)).toBe('hello');
+  expect(runAs(`${major + 1}.0.0`)).toBe('hello');
+  expect(() => runAs(`${major}.${minor - 1}.9`)).toThrow(`Synod needs Node.js ${major}.${minor} or later`);
 });
 
 it('a new bundle of the same length does not run the cached code', () => {

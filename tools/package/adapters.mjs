@@ -16,10 +16,10 @@ const ADAPTERS = {
 
 /** Versions of each peer: from those that the tests run, up to the next major one. */
 export const PEERS = {
-  'better-auth': '^1.7.30',
+  'better-auth': '^1.7.33',
   'express-rate-limit': '^8.7.6',
   'express-session': '^1.19.0',
-  keyv: '^5.6.0 || ^6.2.0',
+  keyv: '^5.6.0 || ^6.3.0',
 };
 
 /** Bundle for `require` of each entry point. */

@@ -6,7 +6,7 @@ import { BANNER } from '../build/build.mjs';
 const NAMESPACE = 'built-in';
 
 /**
- * Loads Node's modules without `require`, which an ES module lacks. Node 21 to 22.2 have no `getBuiltinModule`.
+ * Loads Node's modules without `require`, which an ES module lacks.
  * @type {import('esbuild').Plugin}
  */
 const builtInModules = {
@@ -19,7 +19,7 @@ const builtInModules = {
         : { path: path.replace(/^(node:)?/, 'node:'), namespace: NAMESPACE, sideEffects: false };
     });
     build.onLoad({ filter: /./, namespace: NAMESPACE }, ({ path }) => ({
-      contents: `module.exports = process.getBuiltinModule?.('${path}') ?? require('${path}');`,
+      contents: `module.exports = process.getBuiltinModule('${path}');`,
     }));
   },
 };

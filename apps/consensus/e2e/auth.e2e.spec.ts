@@ -144,7 +144,7 @@ function serverStreamOutcome({
   return new Promise<string>((resolve) => {
     const stream = client.makeServerStreamRequest(path, requestSerialize, responseDeserialize, REQUEST);
     stream.on('data', () => resolve('done'));
-    stream.on('error', (error) => resolve((error as { details?: string }).details ?? error.message));
+    stream.on('error', (error: Error) => resolve((error as { details?: string }).details ?? error.message));
     stream.on('end', () => resolve('ended'));
   }).finally(() => client.close());
 }

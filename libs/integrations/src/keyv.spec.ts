@@ -74,7 +74,7 @@ it(
 it(
   'a store waits for the promise of a connection, and reports its failure at a call',
   inMemory(async ({ synod }) => {
-    const store = new SynodKeyvStore(Promise.resolve(synod)) satisfies KeyvBridgeStore;
+    const store = new SynodKeyvStore(Promise.resolve(synod)) satisfies Omit<KeyvBridgeStore, 'namespace'>;
     await store.set('k', 'v');
     expect(await store.get('k')).toBe('v');
     await expect(new SynodKeyvStore(Promise.reject(new Error('planted'))).delete('k')).rejects.toThrow('planted');

@@ -22,7 +22,7 @@ export function bytesOf(given: unknown, name: string, bytesMax = Infinity): Buff
 /** Checks that an argument is a string that UTF-8 can represent. Encoding would turn all lone surrogates into the same character. */
 export function checkText(given: unknown, name: string): asserts given is string {
   if (typeof given !== 'string') throw wrong(given, name, 'a string');
-  if (!(given as string & { isWellFormed(): boolean }).isWellFormed())
+  if (!given.isWellFormed())
     throw invalid(`${name} contains half of a surrogate pair, which UTF-8 cannot represent; see String.toWellFormed`);
 }
 

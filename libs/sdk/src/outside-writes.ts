@@ -68,8 +68,7 @@ export class OutsideWrites {
     if (context === undefined) return work();
     const end = (): void => {
       written.hasEnded = true;
-      // Before Node 24, an enabled context slows every promise of the process.
-      if (--this.running === 0) context.disable();
+      this.running--;
     };
     let result: T | undefined;
     this.running++;

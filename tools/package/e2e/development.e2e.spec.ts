@@ -38,7 +38,9 @@ it('the example in "Namespaces" compiles strictly, and prints what its comment s
 
 it('the files of a run of node:test share one cluster, and no key', async () => {
   for (let at = 1; at < FILE_COUNT; at++) program(`greeting-${at}.test.mjs`, testFile);
-  expect(await runTests(['run-tests.mjs'])).toMatch(new RegExp(`pass ${FILE_COUNT}\\n.*fail 0`));
+  expect(await runTests(['--test', '--test-global-setup=./synod-setup.mjs'])).toMatch(
+    new RegExp(`pass ${FILE_COUNT}\\n.*fail 0`),
+  );
 });
 
 it('the workers of jest share one cluster, and no key', async () => {

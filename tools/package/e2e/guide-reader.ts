@@ -4,7 +4,7 @@ import { finished, LoggedProcess, WORKSPACE } from '@synod/harness';
 
 const GUIDE = readFileSync(path.join(WORKSPACE, 'docs/start/guide.md'), 'utf8');
 /** Versions of the packages that the guide installs. */
-const PINNED = 'zod@4.6.7 tsx@4.23.16 @types/node@20.19.43';
+const PINNED = 'zod@4.7.4 tsx@4.23.18 @types/node@26.6.13';
 /** Output for which a reader waits after starting a command that keeps running. */
 const READY = { 'synod up': '"ready":true', 'server.ts': 'listening', 'backup follow': 'is current to' };
 

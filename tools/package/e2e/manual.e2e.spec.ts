@@ -353,11 +353,4 @@ if (IN_CAMPAIGN) {
     const words = (text: string) => text.match(/\w+/g);
     expect(words(await run(runtime, ['run', ...flags, firstProgram()], { env }))).toEqual(words(FIRST_OUTPUT));
   });
-
-  it('the first program of the README runs on Node 24', async () => {
-    await install('--prefix', path.join(folder, 'node24'), 'node@24');
-    const node = path.join(folder, 'node24/node_modules/node/bin/node');
-    expect(await run(node, ['--version'])).toMatch(/^v24\./);
-    expect(await runProgram(firstProgram(), node)).toContain(FIRST_OUTPUT);
-  });
 }

@@ -5,7 +5,7 @@ import path from 'node:path';
 const REPLACED = /^node:(crypto|util|util\/types|zlib)$/;
 /** Modules that do not work in a browser. Most become empty, because only the code for real sockets, files and passwords calls them. */
 const NODE_ONLY =
-  /^(node:.*|aws4|\.\/aws-providers|bcrypt|fs-native-extensions|fzstd|hyparquet.*|hysnappy|@grpc\/(grpc-js|proto-loader))$/;
+  /^(node:.*|aws4|\.\/aws-providers|bcrypt|fs-native-extensions|hyparquet.*|hysnappy|@grpc\/(grpc-js|proto-loader))$/;
 
 /** Plugin for esbuild. */
 export const nodeStandIns = {

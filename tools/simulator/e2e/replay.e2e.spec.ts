@@ -4,7 +4,6 @@ import { promisify } from 'node:util';
 import { SeedProcess } from '../src/seed-pool';
 
 const BUILT = path.join(__dirname, '../../../dist/tools/simulator');
-const NODE = process.env['SYNOD_SIMULATOR_NODE'] ?? process.execPath;
 /** Seed whose course depends on the size of the errors that its failed messages store. */
 const SEED = 509_715_757;
 
@@ -13,7 +12,7 @@ it('the replay of a seed whose handlers throw is the run that the pool has made'
   try {
     const [{ digest, states }, { stdout }] = await Promise.all([
       pooled.run('queues', SEED),
-      promisify(execFile)(NODE, [path.join(BUILT, 'main.js'), '--area', 'queues', '--seed', String(SEED)]),
+      promisify(execFile)(process.execPath, [path.join(BUILT, 'main.js'), '--area', 'queues', '--seed', String(SEED)]),
     ]);
     expect(states).toHaveProperty('dead-after-errors');
     expect(stdout).toContain(`digest ${digest}\n`);

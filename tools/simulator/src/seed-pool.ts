@@ -15,9 +15,6 @@ const NODE_FLAGS = [
   '--max-semi-space-size=64',
 ];
 
-/** Node executable that runs the seeds. A newer one is faster. */
-const NODE = process.env['SYNOD_SIMULATOR_NODE'] ?? process.execPath;
-
 /** One simulation. */
 export interface Run {
   readonly area: AreaName;
@@ -44,7 +41,6 @@ export class SeedProcess {
   async run(area: AreaName, seed: number, mutant = this.mutant): Promise<SeedResult> {
     this.child ??= fork(this.program, this.mutant === undefined ? [] : [this.mutant], {
       stdio: ['ignore', 'ignore', 'inherit', 'ipc'],
-      execPath: NODE,
       execArgv: NODE_FLAGS,
       detached: isNice(),
     });

@@ -4,7 +4,6 @@ export { addBlock, addedDigest, addedPairs, startTable, useValue } from './fold'
 export { addLines, addUnicodeWords, addWhitespaceWords } from './words';
 export { listMarks } from './marks';
 export { countNewlines } from './newlines';
-export { hashStripes } from './checksum';
 export { drainBlock, orderByKey, orderByPartition } from './drain';
 export { mergeBlock, startMerge } from './merge';
 export { endLines, formatLines, formattedKeys, formattedLines, formattedPairs, openBlock, startLines } from './lines';

@@ -5,7 +5,6 @@ export { Groups } from './groups';
 export { formatLines, type Layout, type Lines } from './lines';
 export { csvMarks } from './marks';
 export { countNewlines } from './newlines';
-export { Xxh64 } from './checksum';
 export { MemoryLimitError } from './instance';
 export { isoDays, isoTimes } from './times';
 export { narrowIntegers, sumByCode } from './columns';

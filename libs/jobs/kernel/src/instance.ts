@@ -23,7 +23,6 @@ interface Exports {
 
   listMarks(delimiter: number, base: number): void;
   countNewlines(): number;
-  hashStripes(): void;
   formatDays(): void;
   formatTimes(digits: number, width: number): void;
   narrowIntegers(): 0 | 1;

@@ -1,5 +1,4 @@
 import * as fc from 'fast-check';
-import { Xxh64 } from './checksum';
 import { csvMarks } from './marks';
 import { countNewlines } from './newlines';
 import {
@@ -292,21 +291,4 @@ it('the marks of CSV are all its delimiters, quotes and line ends', async () => 
     }),
     { examples: [[`${'a'.repeat(262_143)};;a;`]] },
   );
-});
-
-// The expected values are the checksums that the program zstd writes.
-it.each([
-  [0, 0x51d8e999],
-  [3, 0x5a6209ab],
-  [31, 0xb1e722b7],
-  [32, 0x31a8c629],
-  [47, 0x116d175d],
-  [1000, 0x1ff957d5],
-])('XXH64 of %i bytes is right, however they are divided', (length, expected) => {
-  const bytes = Uint8Array.from({ length }, (_, at) => (7 * at) % 251);
-  for (const step of [1, 13, 1_000]) {
-    const hash = new Xxh64();
-    for (let at = 0; at < length; at += step) hash.update(bytes.subarray(at, at + step));
-    expect(Number(BigInt.asUintN(32, hash.digest()))).toBe(expected);
-  }
 });

@@ -3,7 +3,7 @@
  */
 const CACHED_TOKENS_MAX = 200_000;
 const CACHED_LENGTH_MAX = 32;
-/** Number of characters to segment at once. In Node 20, the time of `Intl.Segmenter` grows with the square of the length. */
+/** Number of characters to segment at once. It bounds the work of the dictionaries of `Intl.Segmenter` for one phrase. */
 const WINDOW_LENGTH = 1024;
 /**
  * Number of characters of lookahead. A word boundary this close to the end of a text window is not final, because the text after the window

@@ -13,7 +13,6 @@ describe('crc32', () => {
       expect(crc32(bytes.subarray(cut), crc32(bytes.subarray(0, cut)))).toBe(zlib.crc32(bytes));
   });
 
-  // The `crc32` function of Node 20 returns 0 for some empty buffers.
   it('an empty buffer leaves the checksum unchanged, wherever it lies in memory', () => {
     const view = Buffer.from('abc').subarray(1, 1);
     const looked = Buffer.alloc(0);

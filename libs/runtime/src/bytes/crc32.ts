@@ -1,10 +1,7 @@
 import { crc32 as crc32OfNode } from 'node:zlib';
 import { crc32InJavaScript } from './crc32-table';
 
-/**
- * Minimum input size, in bytes, at which Node's native CRC-32 is faster than a JavaScript loop.
- * Must be positive to keep empty buffers away from the native function: Node 20 may return 0 for them instead of the previous checksum.
- */
+/** Minimum input size, in bytes, at which Node's native CRC-32 is faster than a JavaScript loop. */
 const NATIVE_BYTES_MIN = 64;
 
 /**

@@ -1,7 +1,7 @@
 import { spawnSync } from 'node:child_process';
 import { loadNative } from './native-module';
 
-/** Part of the package fs-native-extensions. Its version 1.6.0 needs Node-API 10, and crashes Node 20 when it is loaded. */
+/** Part of the package fs-native-extensions. */
 interface Addon {
   tryLock(descriptor: number, options: { readonly shared: boolean }): boolean;
 }

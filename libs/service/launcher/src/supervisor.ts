@@ -314,7 +314,7 @@ export class Supervisor {
   }
 }
 
-/** Passes on each line of a stream. The `readline` of Node 24 would also cut at U+2028, which a line of JSON may contain. */
+/** Passes on each line of a stream. Node's `readline` would also cut at U+2028, which a line of JSON may contain. */
 function readLines(stream: Readable, receive: (line: string) => void): void {
   let rest = '';
   stream.setEncoding('utf8').on('data', (chunk: string) => {

@@ -1,17 +1,6 @@
-/** Promise with its `resolve` and `reject` functions. Rejecting it never causes an unhandled rejection. */
-export interface Deferred<T> {
-  readonly promise: Promise<T>;
-  resolve(value: T): void;
-  reject(error: Error): void;
-}
-
-export function deferred<T>(): Deferred<T> {
-  let resolve!: (value: T) => void;
-  let reject!: (error: Error) => void;
-  const promise = new Promise<T>((res, rej) => {
-    resolve = res;
-    reject = rej;
-  });
-  promise.catch(() => undefined);
-  return { promise, resolve, reject };
+/** Returns a promise with its `resolve` and `reject` functions. Rejecting it never causes an unhandled rejection. */
+export function deferred<T>(): PromiseWithResolvers<T> {
+  const parts = Promise.withResolvers<T>();
+  parts.promise.catch(() => undefined);
+  return parts;
 }

@@ -37,7 +37,7 @@ export function singleStream(address: string): OpenEcho {
   return ({ received, broken }) => {
     const call = channels.openBytes(address, SINGLE_MESSAGES);
     call.on('data', () => received(1));
-    call.on('error', (error) => broken(error.message));
+    call.on('error', (error: Error) => broken(error.message));
     return { send: (message) => void call.write(message), close: () => call.end() };
   };
 }

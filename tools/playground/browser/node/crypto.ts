@@ -10,7 +10,7 @@ class Hash {
   }
 
   update(data: string | Uint8Array): this {
-    this.state.update(data);
+    this.state.update(typeof data === 'string' ? Buffer.from(data) : data);
     return this;
   }
 

@@ -1,4 +1,4 @@
-import type { JSX } from 'preact';
+import type { CSSProperties, JSX } from 'preact';
 import { type Flight, type NodeView, type Point, type Scene, shareAt } from '../../src/model/scene';
 import { linkName } from '../../src/model/script';
 import type { Topic } from '../../src/model/topics';
@@ -153,6 +153,6 @@ function positionOf(flight: Flight, from: Point, to: Point, atMs: number): Point
   return { x: from.x + dx * share - dy * aside, y: from.y + dy * share + dx * aside };
 }
 
-function placed({ x, y }: Point): JSX.CSSProperties {
+function placed({ x, y }: Point): CSSProperties {
   return { translate: `calc(${x.toFixed(2)}cqw - 50%) calc(${y.toFixed(2)}cqh - 50%)` };
 }

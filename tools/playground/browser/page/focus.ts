@@ -6,7 +6,7 @@ import { useLayoutEffect, useRef } from 'preact/hooks';
  * the focused button disappears, the focus moves to the row of commands.
  * @returns ref to attach to the stage element
  */
-export function useFocusKeeper(): RefObject<HTMLElement> {
+export function useFocusKeeper(): RefObject<HTMLElement | null> {
   const stage = useRef<HTMLElement>(null);
   const focused = stage.current?.contains(document.activeElement) ? document.activeElement : null;
   useLayoutEffect(() => {

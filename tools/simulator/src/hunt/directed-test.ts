@@ -40,7 +40,7 @@ function outcomeOf(title: string, { testResults }: JestReport): 'passed' | 'fail
 }
 
 function runJest({ file, title }: DirectedTest, mutant?: Mutant): Promise<JestReport> {
-  const pattern = `${title.replaceAll(/[^\w\s]/g, '\\$&')}$`;
+  const pattern = `${RegExp.escape(title)}$`;
   const flags = ['--json', '--forceExit', `--testTimeout=${TEST_MS_MAX}`, `--testNamePattern=${pattern}`];
   const env = { ...process.env, SYNOD_BUILT: 'yes', SYNOD_MUTANT: JSON.stringify(mutant ?? null) };
   const options = { cwd: WORKSPACE, env, timeout: JEST_MS_MAX, killSignal: 'SIGKILL', maxBuffer: Infinity } as const;

@@ -1,4 +1,4 @@
-// Parses the JSON of a file without rounding. Node 20 shows a reviver only the rounded number, so a long number passes the parser as a string.
+// Parses the JSON of a file without rounding. A long number passes the parser of records as a string.
 import { randomUUID } from 'node:crypto';
 import { type Fields, fitsNumber, isPlain, JSON_TOKENS, parseWholeRecord } from '@synod/records';
 import { SynodError } from '@synod/runtime';

@@ -42,7 +42,6 @@ export function transcoder(name: string, encoding: string, { invalidUtf8 }: Read
   let offset = 0;
   return (piece) => {
     try {
-      // Without `stream`, Node 20 decodes Windows-1252 as Latin-1, which has no euro sign.
       const text = decoder.decode(piece, { stream: piece !== undefined });
       offset += piece?.length ?? 0;
       return Buffer.from(text);

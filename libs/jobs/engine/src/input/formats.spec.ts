@@ -192,7 +192,9 @@ describe('first bytes', () => {
     const skippable = bytes('\x5a\x2a\x4d\x18\x01\0\0\0x');
     expect(await builtIn('sort', {}, Buffer.concat([frame, skippable, frame]))).toBe('total 1234\ntotal 1234\n');
     const changed = bytes(frame.toString('latin1').replace('1234', '1235'));
-    await expect(builtIn('sort', {}, Buffer.concat([frame, changed]))).rejects.toThrow('the checksum is wrong');
+    await expect(builtIn('sort', {}, Buffer.concat([frame, changed]))).rejects.toThrow(
+      /cannot read f as zstd.*checksum/,
+    );
   });
 
   it('gzip is read whatever the name', async () => {
@@ -201,8 +203,11 @@ describe('first bytes', () => {
 
   it.each([
     ['cannot read f as zstd', zstd.subarray(0, -9)],
-    ['f has a zstd window above 32 MiB', Buffer.concat([bytes('\x28\xb5\x2f\xfd\x04\x88'), zstd])],
-    ['f has a zstd window above 32 MiB', Buffer.concat([zstd, bytes('\x28\xb5\x2f\xfd\x04\x88')])],
+    ['cannot read f as zstd', Buffer.concat([zstd, zstd.subarray(0, 2)])],
+    ['cannot read f as zstd', Buffer.concat([zstd, bytes('a line that was appended\n')])],
+    ['f needs a zstd dictionary', bytes('\x28\xb5\x2f\xfd\x21\x07\x01\x09\0\0a')],
+    ['f has a zstd window above 128 MiB', Buffer.concat([bytes('\x28\xb5\x2f\xfd\x04\x90'), zstd])],
+    ['f has a zstd window above 128 MiB', Buffer.concat([zstd, bytes('\x28\xb5\x2f\xfd\x04\x90')])],
     ['f is a ZIP archive or an Excel workbook', bytes('PK\x03\x04\x14\0')],
     ['f is compressed with bzip2', bytes('BZh91AY&SY')],
     ['f is compressed with xz', bytes('\xfd7zXZ\0')],

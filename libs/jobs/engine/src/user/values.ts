@@ -37,8 +37,8 @@ export class ReadableOnce implements Values {
   }
 }
 
-/** Iterator that allows one loop, and has the helpers of the runtime, such as `map`. Node 20 has no global `Iterator` to extend. */
-class OneLoop {
+/** Iterator that allows one loop, and has the helpers of the runtime, such as `map`. */
+abstract class OneLoop<T> extends Iterator<T> {
   #hasLooped = false;
 
   protected beginLoop(): void {
@@ -46,10 +46,9 @@ class OneLoop {
     this.#hasLooped = true;
   }
 }
-Object.setPrototypeOf(OneLoop.prototype, Object.getPrototypeOf(Object.getPrototypeOf([].values())) as object);
 
 /** Iterator over the values. Code that takes it by hand may read some values with `next`, and then loop once over the rest. */
-class Cursor<T> extends OneLoop implements IterableIterator<T> {
+class Cursor<T> extends OneLoop<T> {
   readonly #stream: Stream;
   readonly #decode: Decode<T>;
 
@@ -67,14 +66,14 @@ class Cursor<T> extends OneLoop implements IterableIterator<T> {
     return { done, value: done === true ? undefined : this.#decode(value) } as IteratorResult<T>;
   }
 
-  [Symbol.iterator](): this {
+  override [Symbol.iterator](): this {
     this.beginLoop();
     return this;
   }
 }
 
 /** Result of `values.json()`. Like a generator, it is an iterator too. */
-class JsonValues<T> extends OneLoop implements IterableIterator<T> {
+class JsonValues<T> extends OneLoop<T> {
   readonly #cursor: Cursor<T>;
 
   constructor(cursor: Cursor<T>) {
@@ -86,7 +85,7 @@ class JsonValues<T> extends OneLoop implements IterableIterator<T> {
     return this.#cursor.next();
   }
 
-  [Symbol.iterator](): IterableIterator<T> {
+  override [Symbol.iterator](): Cursor<T> {
     this.beginLoop();
     return this.#cursor;
   }

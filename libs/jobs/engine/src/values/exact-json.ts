@@ -1,15 +1,10 @@
-// JSON whose integers stay exact. Node 20 shows a reviver only the rounded number, so large integers pass the native functions as strings.
-import { randomUUID } from 'node:crypto';
+// JSON whose integers stay exact.
 import { types } from 'node:util';
 import { fitsNumber, lossIn } from '@synod/records';
 
-/** Prefix of a string that stands for an integer. It is random, so that no string of the input has it. */
-const MARK = `integer-${randomUUID()}:`;
-const MARKED = new RegExp(`"${MARK}(-?\\d+)"`, 'g');
 /** Start of a number that may be a large integer. The smallest unsafe integer has 16 digits. */
 const LONG_NUMBER = /(?:^|[\s:,[-])\d{16}/;
 const INTEGER = /^-?\d+(\.0+)?$/;
-const STRING_OR_NUMBER = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
 
 /** Returns an integer as a number if it lies within ±(2^53 - 1), where no two integers share a double. */
 export function narrowed(integer: bigint): number | bigint {
@@ -22,17 +17,13 @@ export function narrowed(integer: bigint): number | bigint {
  * @throws {SyntaxError} as `JSON.parse` does
  */
 export function parseJson(text: string): unknown {
-  const rounded: unknown = JSON.parse(text);
-  if (!LONG_NUMBER.test(text)) return rounded;
-  const marked = text.replace(STRING_OR_NUMBER, (token) =>
-    token.length >= 16 && INTEGER.test(token) && !Number.isSafeInteger(Number(token))
-      ? `"${MARK}${token.split('.')[0]}"`
-      : token,
-  );
-  if (marked.length === text.length) return rounded;
-  return JSON.parse(marked, (_name, value: unknown) =>
-    typeof value === 'string' && value.startsWith(MARK) ? BigInt(value.slice(MARK.length)) : value,
-  );
+  // A reviver makes the parser several times slower.
+  return LONG_NUMBER.test(text) ? JSON.parse(text, withExactInteger) : JSON.parse(text);
+}
+
+function withExactInteger(_name: string, value: unknown, { source = '' }: { source?: string }): unknown {
+  const isLong = typeof value === 'number' && !Number.isSafeInteger(value) && INTEGER.test(source);
+  return isLong ? BigInt(source.split('.')[0]!) : value;
 }
 
 /** Describes the first part of valid JSON that `parseJson` loses; undefined if it loses nothing. */
@@ -55,11 +46,10 @@ export function stringifyJson(value: unknown): string | undefined {
     }
   }
   expectsBigints = false;
-  const json = JSON.stringify(value, (_name, part: unknown) => {
+  return JSON.stringify(value, (_name, part: unknown) => {
     if (typeof part === 'object' && types.isUint8Array(part)) return Buffer.from(part).toString('base64');
     if (typeof part !== 'bigint') return part;
     expectsBigints = true;
-    return `${MARK}${part}`;
-  }) as string | undefined;
-  return expectsBigints ? json?.replace(MARKED, '$1') : json;
+    return JSON.rawJSON(String(part));
+  });
 }

@@ -1,5 +1,5 @@
 // The parts of hyparquet that the reader uses. They load on first use, because every executor would pay for them at its start.
-import { brotliDecompressSync, gunzipSync } from 'node:zlib';
+import { brotliDecompressSync, gunzipSync, zstdDecompressSync } from 'node:zlib';
 import type { CompressionCodec } from 'hyparquet' with { 'resolution-mode': 'import' };
 import { EXPANSION_MAX, mayHaveSize } from './page-size';
 
@@ -45,6 +45,7 @@ async function contentOf(stored: Buffer, size: number, codec: CompressionCodec):
   const limits = { maxOutputLength: size, chunkSize: Math.min(size, EXPANSION_MAX.gzip * stored.length) + 64 };
   if (codec === 'GZIP') return gunzipSync(stored, limits);
   if (codec === 'BROTLI') return brotliDecompressSync(stored, limits);
+  if (codec === 'ZSTD') return zstdDecompressSync(stored, { ...limits, rejectGarbageAfterEnd: true });
   if (codec === 'SNAPPY') return (snappy ??= (await import('hysnappy')).snappyUncompressor())(stored, size);
   const decode = (await import('hyparquet-compressors')).compressors[codec];
   if (decode === undefined) throw new Error(`the codec ${codec} is not read; write the file with Snappy or zstd`);

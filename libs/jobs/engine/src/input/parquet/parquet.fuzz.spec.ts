@@ -83,11 +83,16 @@ it('the damaged content of a page with a checksum is never misread', async () =>
 it.each([
   ['SNAPPY', 'less content than its header states', '010061', 5],
   ['LZ4_RAW', 'an impossible size', '1061', 2 ** 28],
-  ['ZSTD', 'a frame of 1 GiB', '28b52ffda00000004009000061', 1],
-  ['ZSTD', 'a window of 1 GiB', '28b52ffd00a009000061', 1],
-  ['ZSTD', 'a skippable frame that points back at itself', '502a4d18f8ffffff', 1],
 ] as const)('a page of %s with %s is rejected before it is unpacked', async (codec, _, stored, size) => {
   await expect(decompress(Buffer.from(stored, 'hex'), size, codec)).rejects.toThrow('does not hold');
+});
+
+it.each([
+  ['a frame of 1 GiB', '28b52ffda00000004009000061', 'too much memory'],
+  ['a window of 1 GiB', '28b52ffd00a009000061', 'too much memory'],
+  ['a skippable frame that points back at itself', '502a4d18f8ffffff', 'unexpected end'],
+])('a page of zstd with %s is rejected', async (_, stored, message) => {
+  await expect(decompress(Buffer.from(stored, 'hex'), 1, 'ZSTD')).rejects.toThrow(message);
 });
 
 it('a page of zstd may have several frames, with and without a size', async () => {

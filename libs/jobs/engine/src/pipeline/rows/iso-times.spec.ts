@@ -11,8 +11,8 @@ it('a day is parsed as Date parses it, unless the calendar lacks it', async () =
     aYear,
     two(13),
     fc.oneof(two(33), fc.constantFrom('28', '29', '30', '31', '1x', '/1')),
-    (...parts) => {
-      const text = parts.join('-');
+    (year, month, day) => {
+      const text = `${year}-${month}-${day}`;
       const isReal = (new Date(text).toJSON() as string | null)?.startsWith(text) === true;
       expect(parseDay(text)).toBe(isReal ? Date.parse(text) : NaN);
     },

@@ -5,10 +5,6 @@ import { isPlain } from '@synod/records';
 /** Name for the column without one, with which a CSV file often begins. */
 const UNNAMED = 'column1';
 
-export function isWellFormed(text: string): boolean {
-  return (text as string & { isWellFormed(): boolean }).isWellFormed();
-}
-
 /** Returns a row as an object with named columns. A row that is no object becomes the column `value`. */
 export function withColumns(row: unknown): object {
   if (!isPlain(row)) return { value: row };
@@ -30,7 +26,7 @@ export function jsonOf(value: unknown): string {
   }
   switch (typeof value) {
     case 'string':
-      return isWellFormed(value) ? JSON.stringify(value) : 'null';
+      return value.isWellFormed() ? JSON.stringify(value) : 'null';
     case 'number':
     case 'bigint':
     case 'boolean':
@@ -59,7 +55,7 @@ function objectJson(value: object): string {
   if (!isPlain(value)) throw new TypeError(`SQL cannot hold an object of the class ${value.constructor.name}`);
   let json = '';
   for (const name in value) {
-    if (!isWellFormed(name))
+    if (!name.isWellFormed())
       throw new TypeError(`SQL cannot hold the name ${JSON.stringify(name)}, which has half of a surrogate pair`);
     json += `${json && ','}${JSON.stringify(name)}:${jsonOf(value[name])}`;
   }

@@ -2,7 +2,6 @@
 // column types, so no type rests on a sample.
 import { types } from 'node:util';
 import { isPlain } from '@synod/records';
-import { isWellFormed } from './row-lines';
 
 /** Kinds of values, as bits. */
 export const KIND = {
@@ -94,7 +93,7 @@ export class Shape {
 }
 
 function kindOf(value: unknown): number {
-  if (typeof value === 'string') return isWellFormed(value) ? KIND.text : KIND.brokenText;
+  if (typeof value === 'string') return value.isWellFormed() ? KIND.text : KIND.brokenText;
   if (typeof value === 'number') return Number.isSafeInteger(value) ? KIND.integer : KIND.float;
   if (typeof value === 'bigint') return integerKind(value);
   if (typeof value === 'boolean') return KIND.boolean;
