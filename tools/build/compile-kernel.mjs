@@ -18,7 +18,7 @@ const QUIET = ['--disableWarning', '112'];
 
 /**
  * Compiler transform that inlines more functions than the default settings do.
- * This matters because the kernel consists of small functions, and Node 20 does not inline WebAssembly calls.
+ * This matters because the kernel consists of small functions, and V8 inlines calls only in code that has already run for a while.
  */
 class Inliner {
   afterCompile(module) {

@@ -147,5 +147,7 @@ function everyCommand(command: Command): Command[] {
 function usageText({ code, message }: CommanderError, [command, word = '']: readonly string[]): string {
   const meant = code === 'commander.unknownCommand' && command === 'kv' ? KV_SYNONYMS.get(word) : undefined;
   if (meant !== undefined) return `unknown command '${word}' (Did you mean ${meant}?); see --help`;
-  return `${message.replace(/^error: /, '')}; see --help`;
+  // The parser repeats the surplus arguments, and one of them may be a password.
+  const text = code === 'commander.excessArguments' ? message.replace(/(?<=but got \d+):.*/s, '') : message;
+  return `${text.replace(/^error: /, '')}; see --help`;
 }

@@ -3,8 +3,6 @@ import { SynodError } from '../errors';
 /** Buffer in which a `ByteWriter` builds a record. It grows if needed. */
 interface Scratch {
   readonly bytes: Buffer;
-  /** Cached length of the buffer. In Node 20, reading this field is several times faster than reading `bytes.length`. */
-  readonly size: number;
   readonly view: DataView;
   /** Cached views of the buffer: element `n` is a view of its first `n` bytes. */
   readonly lent: Buffer[];
@@ -28,7 +26,7 @@ export class ByteWriter {
   }
 
   byte(value: number): this {
-    if (this.length + 1 > this.scratch.size) this.grow(1);
+    if (this.length + 1 > this.scratch.bytes.length) this.grow(1);
     this.scratch.bytes[this.length++] = value;
     return this;
   }
@@ -38,7 +36,7 @@ export class ByteWriter {
    * @param value 0 to 2^32 − 1
    */
   varint(value: number): this {
-    if (this.length + VARINT_BYTES_MAX > this.scratch.size) this.grow(VARINT_BYTES_MAX);
+    if (this.length + VARINT_BYTES_MAX > this.scratch.bytes.length) this.grow(VARINT_BYTES_MAX);
     const { bytes } = this.scratch;
     let rest = value;
     for (; rest >= 0x80; rest >>>= 7) bytes[this.length++] = (rest & 0x7f) | 0x80;
@@ -47,14 +45,14 @@ export class ByteWriter {
   }
 
   uint16(value: number): this {
-    if (this.length + 2 > this.scratch.size) this.grow(2);
+    if (this.length + 2 > this.scratch.bytes.length) this.grow(2);
     this.scratch.view.setUint16(this.length, value);
     this.length += 2;
     return this;
   }
 
   uint32(value: number): this {
-    if (this.length + 4 > this.scratch.size) this.grow(4);
+    if (this.length + 4 > this.scratch.bytes.length) this.grow(4);
     this.scratch.view.setUint32(this.length, value);
     this.length += 4;
     return this;
@@ -65,7 +63,7 @@ export class ByteWriter {
   }
 
   int64(value: bigint): this {
-    if (this.length + 8 > this.scratch.size) this.grow(8);
+    if (this.length + 8 > this.scratch.bytes.length) this.grow(8);
     this.scratch.view.setBigInt64(this.length, value);
     this.length += 8;
     return this;
@@ -74,7 +72,7 @@ export class ByteWriter {
   /** Appends bytes without their length. The reader must know the length. */
   raw(value: Uint8Array): this {
     const { length } = value;
-    if (this.length + length > this.scratch.size) this.grow(length);
+    if (this.length + length > this.scratch.bytes.length) this.grow(length);
     this.scratch.bytes.set(value, this.length);
     this.length += length;
     return this;
@@ -83,7 +81,7 @@ export class ByteWriter {
   /** Appends the length of `value` as a varint, followed by `value`. */
   blob(value: Uint8Array): this {
     const { length } = value;
-    if (length >= 0x80 || this.length + 1 + length > this.scratch.size) return this.varint(length).raw(value);
+    if (length >= 0x80 || this.length + 1 + length > this.scratch.bytes.length) return this.varint(length).raw(value);
     const { bytes } = this.scratch;
     bytes[this.length] = length;
     bytes.set(value, this.length + 1);
@@ -103,8 +101,8 @@ export class ByteWriter {
    * immediately, for example by writing them to a store. This writer cannot be used afterwards.
    */
   lend(): Buffer {
-    const { bytes, size, lent } = this.scratch;
-    if (size <= SCRATCH_BYTES_MAX) spare = this.scratch;
+    const { bytes, lent } = this.scratch;
+    if (bytes.length <= SCRATCH_BYTES_MAX) spare = this.scratch;
     this.scratch = CLOSED;
     if (this.length > SCRATCH_BYTES) return bytes.subarray(0, this.length);
     return (lent[this.length] ??= bytes.subarray(0, this.length));
@@ -121,7 +119,7 @@ export class ByteWriter {
 
 function scratchOf(size: number): Scratch {
   const bytes = Buffer.allocUnsafeSlow(size);
-  return { bytes, size, view: new DataView(bytes.buffer, bytes.byteOffset, size), lent: [] };
+  return { bytes, view: new DataView(bytes.buffer, bytes.byteOffset, size), lent: [] };
 }
 
 const CLOSED = scratchOf(0);

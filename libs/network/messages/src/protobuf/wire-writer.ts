@@ -19,8 +19,6 @@ type Int64 = number | string | protobuf.Long;
  */
 export class WireWriter {
   private buffer = Buffer.alloc(0);
-  /** Cached length of the buffer. In Node 20, reading this field is several times faster than reading `buffer.length`. */
-  private capacity = 0;
   private size = 0;
   /** Offsets of the nested messages that have not ended yet, outermost first. */
   private starts: number[] = [];
@@ -40,7 +38,7 @@ export class WireWriter {
     } finally {
       this.size = 0;
       if (this.starts.length > 0) this.starts = [];
-      if (this.capacity > KEPT_BYTES_MAX) this.resize(FIRST_BYTES);
+      if (this.buffer.length > KEPT_BYTES_MAX) this.resize(FIRST_BYTES);
     }
   }
 
@@ -73,7 +71,7 @@ export class WireWriter {
   }
 
   uint32(value: number): this {
-    if (value >>> 7 !== 0 || this.size === this.capacity) return this.varint(value | 0, 0);
+    if (value >>> 7 !== 0 || this.size === this.buffer.length) return this.varint(value | 0, 0);
     this.buffer[this.size++] = value;
     return this;
   }
@@ -101,7 +99,7 @@ export class WireWriter {
   }
 
   double(value: number): this {
-    if (this.size + Float64Array.BYTES_PER_ELEMENT > this.capacity) this.grow(Float64Array.BYTES_PER_ELEMENT);
+    if (this.size + Float64Array.BYTES_PER_ELEMENT > this.buffer.length) this.grow(Float64Array.BYTES_PER_ELEMENT);
     this.size = this.buffer.writeDoubleLE(value, this.size);
     return this;
   }
@@ -111,7 +109,7 @@ export class WireWriter {
     const bytes = typeof value === 'string' ? Buffer.from(value, 'base64') : value;
     const length = bytes.length >>> 0;
     this.uint32(length);
-    if (this.size + length > this.capacity) this.grow(length);
+    if (this.size + length > this.buffer.length) this.grow(length);
     this.buffer.set(bytes, this.size);
     this.size += length;
     return this;
@@ -121,7 +119,7 @@ export class WireWriter {
     if (value.length <= SHORT_TEXT_MAX && this.ascii(value)) return this;
     const length = Buffer.byteLength(value);
     this.uint32(length);
-    if (this.size + length > this.capacity) this.grow(length);
+    if (this.size + length > this.buffer.length) this.grow(length);
     // The limit is that of protobufjs, whose encoder treats lone surrogates differently.
     if (value.length < 40) protobuf.util.utf8.write(value, this.buffer, this.size);
     else this.buffer.write(value, this.size);
@@ -131,7 +129,7 @@ export class WireWriter {
 
   /** Begins a nested message. Reserves one byte for its length. */
   fork(): this {
-    if (this.size + 1 > this.capacity) this.grow(1);
+    if (this.size + 1 > this.buffer.length) this.grow(1);
     this.starts.push(++this.size);
     return this;
   }
@@ -146,7 +144,7 @@ export class WireWriter {
     }
     let extraBytes = 0;
     for (let rest = length >>> 7; rest > 0; rest >>>= 7) extraBytes++;
-    if (this.size + extraBytes > this.capacity) this.grow(extraBytes);
+    if (this.size + extraBytes > this.buffer.length) this.grow(extraBytes);
     this.buffer.copyWithin(start + extraBytes, start, this.size);
     this.size = writeVarint(this.buffer, start - 1, length, 0) + length;
     return this;
@@ -155,7 +153,7 @@ export class WireWriter {
   /** Writes a short text with its length. Returns false, and writes nothing, unless the text is ASCII. */
   private ascii(text: string): boolean {
     const { length } = text;
-    if (this.size + 1 + length > this.capacity) this.grow(1 + length);
+    if (this.size + 1 + length > this.buffer.length) this.grow(1 + length);
     const { buffer, size } = this;
     for (let index = 0; index < length; index++) {
       const code = text.charCodeAt(index);
@@ -168,7 +166,7 @@ export class WireWriter {
   }
 
   private varint(low: number, high: number): this {
-    if (this.size + VARINT_BYTES_MAX > this.capacity) this.grow(VARINT_BYTES_MAX);
+    if (this.size + VARINT_BYTES_MAX > this.buffer.length) this.grow(VARINT_BYTES_MAX);
     this.size = writeVarint(this.buffer, this.size, low, high);
     return this;
   }
@@ -181,7 +179,6 @@ export class WireWriter {
     const buffer = Buffer.allocUnsafeSlow(capacity);
     this.buffer.copy(buffer, 0, 0, this.size);
     this.buffer = buffer;
-    this.capacity = capacity;
   }
 }
 
