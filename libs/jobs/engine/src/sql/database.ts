@@ -97,7 +97,7 @@ export class Database {
     for (const [file, name] of this.readable) text = text.replaceAll(file, () => name);
     // DuckDB's advice names settings that a query cannot change.
     if (errorClass === 'Out of Memory') text = `${text.split('\n', 1)[0]}; see limits.memoryMb and limits.diskMb`;
-    const line = text.replace(/\n *\^$/, '').replaceAll(/[\s\p{Cc}]+/gu, ' ');
+    const line = text.replace(/\n *\^+$/, '').replaceAll(/[\s\p{Cc}]+/gu, ' ');
     const message = `the query failed: ${line
       .slice(0, MESSAGE_CHARACTERS_MAX)
       .replace(/\p{Surrogate}$/u, '')

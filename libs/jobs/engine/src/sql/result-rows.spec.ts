@@ -43,7 +43,7 @@ whereDuckDbIs('the result of a query', () => {
     ["['NaN'::DOUBLE] AS a", 'has the value NaN'],
     ['1 / 0 AS a', 'has the value Infinity'],
     ['INTERVAL 1 DAY AS a WHERE false', 'has the type INTERVAL'],
-    ['1::VARIANT AS a', 'such as VARIANT'],
+    ['1::VARIANT AS a', 'has the type VARIANT'],
     ['(1, 2) AS a', 'needs names for its fields'],
     ['1 AS __proto__', 'needs another name'],
     ['{__proto__: 1} AS a', 'has a field named __proto__'],
@@ -62,8 +62,8 @@ whereDuckDbIs('the result of a query', () => {
 
   it('an error after the first rows fails the query, with its message', async () => {
     let batches = 0;
-    const text = "SELECT if(n = $bad, error('too late'), n) AS n FROM range(600000) t(n); -- the end";
-    const failure = await failureOf(query(text, {}, { values: { bad: 500_000 }, onRows: () => batches++ }));
+    const text = "SELECT if(n = $bad, error('too late'), n) AS n FROM range(3000000) t(n); -- the end";
+    const failure = await failureOf(query(text, {}, { values: { bad: 2_500_000 }, onRows: () => batches++ }));
     expect(batches).toBeGreaterThan(0);
     expect(failure).toBe('input: the query failed: Invalid Input Error: too late');
   });

@@ -58,7 +58,7 @@ function typeOf(result: Result, column: number, refuse: Refuse): ValueType {
   try {
     return result.columnType(column);
   } catch {
-    return refuse('has a type that JavaScript lacks, such as VARIANT; cast it, for example to VARCHAR');
+    return refuse('has a type that JavaScript lacks; cast it, for example to VARCHAR');
   }
 }
 

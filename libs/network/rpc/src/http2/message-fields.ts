@@ -33,7 +33,7 @@ export function isRequest(fields: readonly Field[]): boolean {
 
 /** Reports whether response headers are well-formed (RFC 9113 §8.3.2). Rejects status 101, which HTTP/2 forbids (§8.6). */
 export function isResponse([first, ...others]: readonly Field[]): boolean {
-  return first?.[0] === ':status' && /^\d{3}$/.test(first[1]) && first[1] !== '101' && areTrailers(others);
+  return first?.[0] === ':status' && /^[1-9]\d\d$/.test(first[1]) && first[1] !== '101' && areTrailers(others);
 }
 
 /**

@@ -96,8 +96,8 @@ it('a DATA frame of mere padding makes a difference only before the final respon
   expect(ownClient(late)).toEqual(await nodeClient(late));
 });
 
-it('both take a status below 100 for the final one, also after an interim response', async () => {
+it('both reject a status below 100, also after an interim response', async () => {
   const sent = [SETTINGS, responseWith('100'), responseWith('099')];
-  expect(ownClient(sent).messages[1]?.headers).toBe(':status: 099\n');
+  expect(ownClient(sent).rejects).toBe(true);
   expect(ownClient(sent)).toEqual(await nodeClient(sent));
 });

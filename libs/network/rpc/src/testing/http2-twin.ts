@@ -146,10 +146,6 @@ function recordNode(stream: NodeStream, first: readonly string[], messages: Map<
   for (const event of ['response', 'trailers']) {
     stream.on(event, (_headers: unknown, _flags: unknown, raw: string[]) => (message.headers += rawHeadersText(raw)));
   }
-  // After an interim response, node:http2 reports a final status below 100 with the event of interim responses.
-  stream.on('headers', (headers: { ':status'?: number }, _flags: unknown, raw: string[]) => {
-    if ((headers[':status'] ?? 0) < 100) message.headers += rawHeadersText(raw);
-  });
   stream.on('data', (chunk: Buffer) => (message.data += chunk.toString('latin1')));
   stream.on('end', () => (message.ended = true));
   stream.on('error', () => undefined);
