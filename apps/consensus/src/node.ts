@@ -16,6 +16,7 @@ import {
   ReplicaHost,
 } from '@synod/groups';
 import { TimestampGuard } from './cluster/timestamp-guard';
+import { Cuts } from './backup/cuts';
 import { BackgroundTasks } from './background-task';
 import { CoordinationHost } from './coordination-host';
 import { STORE_PREFIX, WAL_FOLDER } from './data-format';
@@ -48,6 +49,7 @@ export class ConsensusNode {
   /** In-process coordination client. It may write Synod's internal keys. */
   readonly coordination: LocalCoordination;
   readonly timestamps: TimestampService;
+  readonly cuts: Cuts;
   private readonly links: LeaderLinks;
   readonly linkReport: LinkReport;
   readonly upgrade: UpgradeWatch;
@@ -133,6 +135,7 @@ export class ConsensusNode {
       suspect: (leader) => this.links.suspect(leader),
       peerAddresses: membership.addresses,
     });
+    this.cuts = new Cuts(this.host, options.store, this.timestamps);
     const peerAddress = ownPeerAddress(options);
     const self = { service: 'consensus', nodeId, incarnation, peerAddress, ...options.advertised } as const;
     this.linkReport = new LinkReport(ports.clock, () =>
@@ -166,7 +169,7 @@ export class ConsensusNode {
         },
       },
     );
-    tasks.add(this.timestamps, this.rejoin, leaderZone, this.upgrade);
+    tasks.add(this.timestamps, this.cuts.journal, this.rejoin, leaderZone, this.upgrade);
   }
 
   /**

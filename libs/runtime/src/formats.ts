@@ -68,6 +68,8 @@ export const FORMATS = {
   backup: 3,
   /** Segment with the store's changes, in the folder of `synod backup follow`. */
   backupChanges: 1,
+  /** Field `cut` of a manifest, and the changes in the segments of the coordination service. Release 0.5.0 ignores both. */
+  backupCoordination: 1,
   /** Record of a backup's last restorable moment, in the cluster's metadata. */
   backupRecord: 1,
   /** Quota of a namespace, and the size of its part in each shard, in the cluster's metadata. */

@@ -1,4 +1,4 @@
-import { type Confirmation, type CoordinationEntry, oracleKey, TimestampOracle } from '@synod/metadata';
+import { type Confirmation, type CoordinationEntry, type OracleClock, oracleKey, TimestampOracle } from '@synod/metadata';
 import { type IssuedTimestamps, oracleProtocol, type TimestampRequest, type TimestampResponse } from '@synod/messages';
 import type { NodeId, ReconfigurableGroup } from '@synod/groups';
 import {
@@ -116,6 +116,26 @@ export class TimestampService implements BackgroundTask {
     }
   }
 
+  /** Returns undefined unless this member holds the oracle. */
+  clock(): OracleClock | undefined {
+    return this.oracle.clock();
+  }
+
+  /**
+   * Issues a timestamp and calls `read` in the same turn, so that no change is applied in between. Then confirms the timestamp.
+   * @throws {SynodError} the errors of `TimestampOracle.timestamps`
+   */
+  async atOneInstant<T>(read: (ts: bigint) => T): Promise<T> {
+    // This request extends the reserved range of an idle oracle.
+    await this.confirmed(1);
+    const [termTs, ts] = [this.clock()?.termTs, this.oracle.unconfirmed(1)];
+    if (ts === undefined) throw new SynodError('unavailable', 'the timestamp oracle has no timestamps left; try again');
+    const result = read(ts);
+    await this.confirmed(1);
+    if (this.clock()?.termTs !== termTs) throw new SynodError('not-leader', 'the timestamp oracle was taken over');
+    return result;
+  }
+
   lead(): void {
     this.oracle.start();
   }
@@ -200,7 +220,8 @@ export class TimestampService implements BackgroundTask {
     return first === undefined ? this.confirmed(count) : { kind: 'timestamps', first, count };
   }
 
-  private async confirmed(count: number): Promise<IssuedTimestamps> {
+  /** Issues timestamps that a majority has confirmed. Never forwards the request. */
+  async confirmed(count: number): Promise<IssuedTimestamps> {
     try {
       const { first } = await this.oracle.timestamps(count);
       return { kind: 'timestamps', first, count };

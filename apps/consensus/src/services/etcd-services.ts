@@ -5,6 +5,7 @@ import type { ConsensusNode } from '../node';
 import { accessService } from './access';
 import { guarded } from './guards/access-rules';
 import { authService } from './auth';
+import { backupService } from './backup';
 import { clusterService } from './cluster';
 import { BidAdmission } from './locks/bid-admission';
 import { electionService } from './locks/election';
@@ -87,6 +88,7 @@ export function addEtcdServices(
   const stream = 'synod.consensus.v1.KvStream';
   server.addService(stream, checked(stream, kvStreamService(kv, member, { ...node.ports, served })));
   add('synod.consensus.v1.StoreAdmin', storeAdminService(member, { olderClients, security }), {});
+  add('synod.consensus.v1.Backup', backupService(member), {});
   add('synod.consensus.v1.Watchers', watchersService(member), {});
   add('synod.consensus.v1.Tunnel', tunnelService(tunnelPortsOf(member), relaysMaxFor(openFilesMax)), {});
   if (inside !== undefined) server.addService('synod.node.v1.Node', checked('synod.node.v1.Node', inside));

@@ -19,8 +19,24 @@ export function streamSnapshot(
   member: ServedMember,
   context: CallContext,
 ): AsyncGenerator<etcdserverpb.SnapshotResponse> {
+  return whileRoot(member, context, piecesOf(member, context));
+}
+
+/** Yields the responses of a stream while its caller has the role `root`. */
+export function whileRoot<T>(member: ServedMember, context: CallContext, responses: AsyncIterable<T>): AsyncGenerator<T> {
   const isRoot: AccessCheck = (authorities, store, who) => authorities.refuseAdministration(store, who);
-  return streamWhileAllowed(member, context, isRoot, piecesOf(member, context));
+  return streamWhileAllowed(member, context, isRoot, responses);
+}
+
+export function fileOf(member: ServedMember, snapshot: StateSnapshot, context: CallContext): ReturnType<typeof snapshotFile> {
+  const { cluster, nodeId } = member.node;
+  const instance = member.host.group.status().appliedThrough;
+  const origin = { release: RELEASE, cluster: cluster.clusterId, member: nodeId, instance };
+  return snapshotFile(snapshot, origin, context.signal);
+}
+
+export function* inPieces(bytes: Buffer): Generator<Buffer> {
+  for (let at = 0; at < bytes.length; at += PIECE_BYTES) yield bytes.subarray(at, at + PIECE_BYTES);
 }
 
 async function* piecesOf(member: ServedMember, context: CallContext): AsyncGenerator<etcdserverpb.SnapshotResponse> {
@@ -31,14 +47,10 @@ async function* piecesOf(member: ServedMember, context: CallContext): AsyncGener
     throw asStatus(error);
   }
   try {
-    const { cluster, nodeId } = member.node;
-    const instance = member.host.group.status().appliedThrough;
-    const origin = { release: RELEASE, cluster: cluster.clusterId, member: nodeId, instance };
-    const { size, pieces } = await snapshotFile(snapshot, origin, context.signal);
+    const { size, pieces } = await fileOf(member, snapshot, context);
     let remaining = size;
     for await (const piece of pieces) {
-      for (let at = 0; at < piece.length; at += PIECE_BYTES) {
-        const blob = piece.subarray(at, at + PIECE_BYTES);
+      for (const blob of inPieces(piece)) {
         remaining -= blob.length;
         const { revision } = snapshot.meta;
         yield { header: member.header(revision), remainingBytes: String(remaining), blob, version: ETCD_API_VERSION };

@@ -2,14 +2,13 @@ import { createWriteStream } from 'node:fs';
 import { open } from 'node:fs/promises';
 import { pipeline } from 'node:stream/promises';
 import type { CoordinationRecord } from '@synod/metadata';
+import { roleRecord } from '../state/auth/auth-space';
 import { RESERVED } from '../state/reserved';
 import { spanIncludes } from '../state/span';
 import type { DatabaseReader } from './bbolt/reader';
 import { EtcdFile } from './etcd-file';
 import { valuesOf } from './etcd-import';
 import { BUCKETS, decodeLease, decodeRole, decodeUser, decodeVersion, NAMES, type StoredVersion } from './etcd-records';
-
-const PERMISSION_TYPES = { read: 'READ', write: 'WRITE', readwrite: 'READWRITE' } as const;
 
 /** Writes the users, the roles and the current keys of a snapshot into a new file, as one JSON object for each line. */
 export async function exportSnapshot(file: string, into: string): Promise<object> {
@@ -29,14 +28,7 @@ export async function exportSnapshot(file: string, into: string): Promise<object
 function* recordsOf(database: DatabaseReader): Generator<CoordinationRecord> {
   const all = (bucket: string) => [...database.records(bucket)].flat();
   yield { kind: 'authentication', enabled: valuesOf(database, BUCKETS.auth).get(NAMES.authEnabled)?.[0] === 1 };
-  for (const { name, permissions } of all(BUCKETS.roles).map(decodeRole)) {
-    const encoded = permissions.map(({ access, key, rangeEnd }) => ({
-      permType: PERMISSION_TYPES[access],
-      key: key.toString('base64'),
-      rangeEnd: rangeEnd.toString('base64'),
-    }));
-    yield { kind: 'role', name, permissions: encoded };
-  }
+  yield* all(BUCKETS.roles).map(decodeRole).map(roleRecord);
   for (const user of all(BUCKETS.users).map(decodeUser)) yield { kind: 'user', ...user };
   // Only leases with keys count. The others belong to the nodes of the saved cluster, or guard nothing.
   const leases = new Map(

@@ -27,9 +27,9 @@ export class StateSnapshot {
     return this.pages(this.keySpace.records(this.reader, START), ({ key, value }) => key.length + value.length);
   }
 
-  /** Yields all stored versions of all keys, oldest first. */
-  history(): AsyncGenerator<Version[]> {
-    const everything = this.keySpace.versionsFrom(this.reader, { revision: 0n, sub: 0 });
+  /** Yields all stored versions of all keys, oldest first, from a revision on. */
+  history(revision: bigint = 0n): AsyncGenerator<Version[]> {
+    const everything = this.keySpace.versionsFrom(this.reader, { revision, sub: 0 });
     return this.pages(everything, ({ key, value }) => key.length + value.length);
   }
 

@@ -2,7 +2,7 @@ import type { Position, StateMachine } from '@synod/groups';
 import type { StoreReader, StoreTransaction } from '@synod/runtime';
 import { changeAlarm, refuseAlarmed } from './alarm';
 import { applyAuth, type AuthCommand, type TokenEvent } from './auth/auth-commands';
-import { AuthSpace } from './auth/auth-space';
+import { type AuthNames, AuthSpace } from './auth/auth-space';
 import { Authorities, type Authority } from './auth/authority';
 import type { Command } from './command';
 import { decodeCommand } from './command-codec';
@@ -34,6 +34,8 @@ export interface Applied {
   readonly tokens: readonly TokenEvent[];
   /** Whether a command changed `AuthMeta`. */
   readonly authChanged: boolean;
+  /** Users and roles that were written or removed. */
+  readonly authNames: AuthNames;
 }
 
 /** Partial hash of this member's state at a given log position. */
@@ -116,7 +118,8 @@ export class EtcdStateMachine implements StateMachine<ApplyResult> {
     this.checks = [];
     this.tokens = [];
     this.authChanged = false;
-    this.applied({ changes, clusterChanges, separated, leases, checks, tokens, authChanged }, store);
+    const authNames = this.authSpace.takeWritten();
+    this.applied({ changes, clusterChanges, separated, leases, checks, tokens, authChanged, authNames }, store);
   }
 
   /** Returns an error if an active alarm blocks the command, or if the caller lacks permission for it at this log position. */

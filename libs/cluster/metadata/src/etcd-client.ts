@@ -3,6 +3,7 @@ import { statusOf } from '@synod/rpc';
 import {
   type Call,
   type CallOptions,
+  callWithin,
   type Cancel,
   type Channels,
   type Clock,
@@ -286,6 +287,32 @@ export class EtcdCoordination implements Coordination {
     return this.call(method, request, BLOCKING, call);
   }
 
+  /**
+   * Calls a server-streaming method that changes nothing, and that only the leader serves. Tries other members until the first response.
+   * Disposing of the result cancels the call.
+   */
+  streamFromLeader<Request extends MessageShape, Response extends MessageShape>(
+    method: MethodDefinition<Request, Response>,
+    request: Request['input'],
+  ): Promise<{ readonly first: Response['output']; readonly rest: AsyncIterable<Response['output']> } & Disposable> {
+    const { channels, clock } = this.ports;
+    return this.attempts(READ, UNLIMITED, async (address, deadlineMs) => {
+      const ending = new AbortController();
+      const options = { idempotent: true, metadata: this.session.metadata, signal: ending.signal };
+      const responses = channels.callServerStream(address, method, request, options);
+      const next = (): ReturnType<typeof responses.next> => this.unlessSilent(address, responses.next());
+      try {
+        const first = await waitFor(this.ports, callWithin(clock, Math.ceil(deadlineMs * 1_000)), next(), address);
+        if (first.done === true) throw new SynodError('unavailable', `${address} has sent no response`);
+        const rest = { [Symbol.asyncIterator]: () => ({ next: () => next().catch(throwAsRead) }) };
+        return { first: first.value, rest, [Symbol.dispose]: () => ending.abort() };
+      } catch (error) {
+        ending.abort();
+        throw error;
+      }
+    });
+  }
+
   watch(range: WatchRange, handler: WatchHandler): () => void {
     if (this.failover.closed.aborted) return () => undefined;
     if (!range.key.subarray(0, RESERVED_PREFIX.length).equals(RESERVED_PREFIX))
@@ -429,6 +456,10 @@ export class EtcdCoordination implements Coordination {
       throw new SynodError('unavailable', 'the call ended during a login');
     return ask(address, leftUs / 1_000);
   }
+}
+
+function throwAsRead(error: unknown): never {
+  throw failureOfRead(error);
 }
 
 function revisionOf(header: etcdserverpb.ResponseHeader__Output | null): bigint {

@@ -21,6 +21,14 @@ export interface TimestampRange {
   readonly count: number;
 }
 
+/** Present time of the active oracle. */
+export interface OracleClock {
+  /** Timestamp between those of all earlier terms and those of this one. */
+  readonly termTs: bigint;
+  /** Timestamp above all that were issued. None that is issued later is lower. */
+  readonly nextTs: bigint;
+}
+
 export interface OracleOptions {
   /**
    * Size of the timestamp range that the oracle reserves in advance, in milliseconds. After a crash, the next oracle skips the rest of the
@@ -63,6 +71,8 @@ interface OracleTerm {
    * beyond that wall-clock time.
    */
   readonly baseMs: number;
+  /** See `OracleClock.termTs`. */
+  readonly termTs: bigint;
   /** Exclusive upper bound for issued timestamps, persisted in the coordination store. Invariant `below-logged-bound`. */
   bound: bigint;
   /** Revision of the oracle's record in the coordination store. */
@@ -114,6 +124,12 @@ export class TimestampOracle {
   /** Whether this process believes that it is the active timestamp oracle. Another process may have taken over in the meantime. */
   get holds(): boolean {
     return this.term !== undefined;
+  }
+
+  /** Reads the time without issuing a timestamp. Returns undefined unless this process believes that it is the active oracle. */
+  clock(): OracleClock | undefined {
+    const { term } = this;
+    return term && { termTs: term.termTs, nextTs: this.next(term) };
   }
 
   /** Starts taking over as the cluster's timestamp oracle. Retries on failure until `stop` is called. */
@@ -327,7 +343,7 @@ export class TimestampOracle {
       if (skewMs > LEAD_MAX_MS) log.warn('timestamps run ahead of the wall clock; check its setting', { skewMs });
       const { revision: modRevision } = result;
       const baseMs = Number(base >> LOGICAL_BITS);
-      this.term = { ...record, startedUs, startedWallMs, baseMs, modRevision, last: base };
+      this.term = { ...record, startedUs, startedWallMs, baseMs, termTs: base, modRevision, last: base };
       log.info('took over the timestamp oracle', { holder: record.holder, base });
     } catch (error) {
       if (this.run !== run) return;

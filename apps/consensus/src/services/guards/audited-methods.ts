@@ -44,6 +44,8 @@ const AUDITED: Table = {
     FinalizeUpgrade: () => ({}),
     ForgetBackup: ({ place }) => ({ place }),
   },
+  // A follower reads changes every few seconds, so only its full backups are logged.
+  'synod.consensus.v1.Backup': { TakeCut: () => ({}) },
   'etcdserverpb.Maintenance': {
     Alarm: ({ action, alarm, memberID }) =>
       action === 'GET' ? undefined : { change: action, alarm, ...member(memberID) },

@@ -1,4 +1,5 @@
 import type { EtcdPermission } from '@synod/access';
+import type { CoordinationRecord } from '@synod/metadata';
 import { ByteReader, ByteWriter, prefixEnd, type StoreReader, type StoreTransaction } from '@synod/runtime';
 import { KEY_BYTES_MAX } from '../key-space';
 
@@ -33,6 +34,12 @@ export interface AuthMeta {
   readonly revision: AuthRevision;
 }
 
+export interface AuthNames {
+  readonly users: Set<string>;
+  readonly roles: Set<string>;
+}
+
+const NO_NAMES: AuthNames = { users: new Set(), roles: new Set() };
 const NEW_STORE: AuthMeta = { enabled: false, revision: 1n };
 const AUTH = Buffer.from('u');
 const META = Buffer.from('m');
@@ -54,6 +61,7 @@ const PERMISSION_TYPES = { read: 'READ', write: 'WRITE', readwrite: 'READWRITE' 
  */
 export class AuthSpace {
   private prefix: Buffer;
+  private written: AuthNames | undefined;
 
   constructor(private groupPrefix: Buffer) {
     this.prefix = Buffer.concat([groupPrefix, AUTH]);
@@ -68,6 +76,13 @@ export class AuthSpace {
   moveTo(groupPrefix: Buffer): void {
     this.groupPrefix = groupPrefix;
     this.prefix = Buffer.concat([groupPrefix, AUTH]);
+  }
+
+  /** Returns the users and roles that were written or removed since the last call. */
+  takeWritten(): AuthNames {
+    const { written = NO_NAMES } = this;
+    this.written = undefined;
+    return written;
   }
 
   meta(reader: StoreReader): AuthMeta {
@@ -98,6 +113,7 @@ export class AuthSpace {
   }
 
   putUser(transaction: StoreTransaction, user: User): void {
+    this.note('users', user.name);
     const fields = new ByteWriter().varint(user.passwordHash === undefined ? 0 : 1);
     fields.blob(Buffer.from(user.passwordHash ?? '')).varint(user.roles.length);
     for (const role of user.roles) fields.blob(Buffer.from(role));
@@ -105,6 +121,7 @@ export class AuthSpace {
   }
 
   removeUser(transaction: StoreTransaction, name: string): void {
+    this.note('users', name);
     transaction.remove(this.at(USER, Buffer.from(name)));
   }
 
@@ -119,13 +136,20 @@ export class AuthSpace {
   }
 
   putRole(transaction: StoreTransaction, { name, permissions }: Role): void {
+    this.note('roles', name);
     const fields = new ByteWriter().varint(permissions.length);
     for (const permission of permissions) writePermission(fields, permission);
     transaction.put(this.at(ROLE, Buffer.from(name)), fields.finish());
   }
 
   removeRole(transaction: StoreTransaction, name: string): void {
+    this.note('roles', name);
     transaction.remove(this.at(ROLE, Buffer.from(name)));
+  }
+
+  private note(kind: keyof AuthNames, name: string): void {
+    this.written ??= { users: new Set(), roles: new Set() };
+    this.written[kind].add(name);
   }
 
   private record(reader: StoreReader, kind: Buffer, name: string): Buffer | undefined {
@@ -147,6 +171,16 @@ export class AuthSpace {
 /** Converts a permission to its form in etcd's API. */
 export function encodePermission({ access, key, rangeEnd }: Permission): EtcdPermission {
   return { permType: PERMISSION_TYPES[access], key, rangeEnd };
+}
+
+/** Converts a role to its form in a backup. */
+export function roleRecord({ name, permissions }: Role): Extract<CoordinationRecord, { kind: 'role' }> {
+  const encoded = permissions.map(({ access, key, rangeEnd }) => ({
+    permType: PERMISSION_TYPES[access],
+    key: key.toString('base64'),
+    rangeEnd: rangeEnd.toString('base64'),
+  }));
+  return { kind: 'role', name, permissions: encoded };
 }
 
 export function writePermission(fields: ByteWriter, { access, key, rangeEnd }: Permission): void {

@@ -169,6 +169,10 @@ export const CLIENT_METHODS: {
     ListNodes: row(ROUTERS, 'shared', SMALL, 'user'),
     Relay: row(ROUTERS, 'refused', apart(SMALL), 'user'),
   },
+  'synod.consensus.v1.Backup': {
+    TakeCut: row(ROOT, 'refused', endless(read(SMALL)), 'administrator'),
+    ReadChanges: row(ROOT, 'refused', endless(read(SMALL)), 'administrator'),
+  },
   'synod.consensus.v1.Watchers': { ListWatches: row(ROOT, 'refused', read(SMALL), 'administrator') },
   // A user sees only the steps of their own calls.
   'synod.trace.v1.Trace': { GetStory: row(USERS, 'shared', read(ETCD), 'user') },
