@@ -1,3 +1,4 @@
+import type { CoordinationPosition, LimitRecord } from '@synod/metadata';
 import { FORMATS, OLDEST_FORMATS } from '@synod/runtime';
 import * as z from 'zod';
 import { type BackupFolder, BadFile, MissingFile, readFile, sha256 } from './files';
@@ -14,17 +15,34 @@ export interface Manifest {
   readonly parts: readonly Part[];
   /** Present if the backup has the coordination keys and the users. */
   readonly coordination?: SavedSnapshot | undefined;
+  /** Present if the snapshot shows exactly `timestamp`. Earlier releases took it just before, and saved no settings and quotas. */
+  readonly cut?: SavedCut | undefined;
+}
+
+export interface SavedCut {
+  readonly format: number;
+  readonly position: CoordinationPosition;
+  readonly limits: readonly LimitRecord[];
 }
 
 export const MANIFEST_FILE = 'manifest.json';
 const FORMAT = FORMATS.backup;
 
 const envelopeSchema = z.object({ format: z.int(), sha256: z.string(), backup: z.looseObject({}) });
+const revision = z.string().regex(/^\d+$/);
+const cutSchema = z.object({
+  format: z.literal(FORMATS.backupCoordination),
+  position: z.object({ revision, clusterRevision: revision, authRevision: revision, authEnabled: z.boolean() }),
+  limits: z.array(
+    z.custom<LimitRecord>((limit) => z.object({ kind: z.enum(['settings', 'quota']) }).safeParse(limit).success),
+  ),
+});
 const manifestSchema = z.object({
   clusterId: z.string(),
   timestamp: z.string().regex(/^\d+$/).transform(BigInt),
   fromFolders: z.object({ missingShards: z.array(z.int()) }).optional(),
   coordination: z.object({ bytes: z.int(), sha256: z.string() }).optional(),
+  cut: cutSchema.optional(),
   parts: z.array(
     z.object({ file: z.string().regex(/^\d{6,16}\.rows$/), keyCount: z.int(), bytes: z.int(), sha256: z.string() }),
   ),

@@ -4,6 +4,7 @@ import type { StoreClient } from '@synod/store-client';
 import type { Timestamp } from '@synod/two-phase-commit';
 import type { BackupFolder } from './files';
 import { type Manifest, readManifest } from './manifest';
+import { type CoordinationMoment, savedCoordination } from './moment/coordination-moment';
 import { readPart, type SavedRow } from './part';
 import type { OnProgress } from './progress';
 import { RestoreMarker } from './restore-marker';
@@ -22,8 +23,15 @@ export interface Restored {
   conflicting: number;
 }
 
-/** Reads and checks what a backup has besides the store, without writing. Returns the function that writes. */
-export type RestoreRest = (manifest: Manifest, folder: BackupFolder) => Promise<(() => Promise<void>) | undefined>;
+/**
+ * Reads and checks what a backup has besides the store, without writing. Returns the function that writes.
+ * @param coordination reads the coordination service of the moment; gives undefined for a manifest without `cut`
+ */
+export type RestoreRest = (
+  manifest: Manifest,
+  folder: BackupFolder,
+  coordination: () => Promise<CoordinationMoment | undefined>,
+) => Promise<(() => Promise<void>) | undefined>;
 
 interface RestoreOptions {
   readonly onProgress?: OnProgress | undefined;
@@ -70,7 +78,7 @@ export async function restoreBackup(
   { onProgress, rest, scratch }: RestoreOptions = {},
 ): Promise<Restored> {
   const manifest = await readManifest(folder);
-  const restoreRest = await rest?.(manifest, folder);
+  const restoreRest = await rest?.(manifest, folder, () => Promise.resolve(savedCoordination(manifest)));
   const checked = await fetchParts(folder, manifest, scratch, onProgress);
   const parts = manifest.parts.map((part, index) => ({
     keyCount: part.keyCount,

@@ -1,6 +1,7 @@
 import { isJobRowKey, type Row, type ScanRange } from '@synod/messages';
+import type { CoordinationSource } from '@synod/metadata';
 import { scanRoot, surveyRoot } from '@synod/routing';
-import { successor, SynodError } from '@synod/runtime';
+import { FORMATS, successor, SynodError } from '@synod/runtime';
 import type { StoreClient } from '@synod/store-client';
 import type { ShardId, Timestamp } from '@synod/two-phase-commit';
 import { type BackupFolder, isEmpty } from './files';
@@ -15,8 +16,8 @@ interface SaveOptions {
   readonly onProgress?: OnProgress;
   /** Size in bytes at which the backup finishes one data file and starts the next. */
   readonly partBytes?: number;
-  /** Returns a snapshot of the coordination service. Without it, the backup has the store alone. */
-  readonly snapshot?: (() => AsyncIterable<Buffer> | Iterable<Buffer>) | undefined;
+  /** Coordination service. Without it, the backup has the store alone. */
+  readonly coordination?: Pick<CoordinationSource, 'withCut'> | undefined;
 }
 
 const PART_BYTES = 8 << 20;
@@ -28,8 +29,8 @@ const PAGE_TIMEOUT_US = 60_000_000;
 const ALL_KEYS: ScanRange = { start: Buffer.alloc(0), end: Buffer.alloc(0) };
 
 /**
- * Saves all keys of the store into an empty folder, while other clients continue. Invariant `backup-shows-one-moment`: all shards are read
- * at one timestamp.
+ * Saves a cluster into an empty folder, while other clients continue. Invariant `backup-shows-one-moment`: all shards are read at one
+ * timestamp, which is that of the coordination service's snapshot.
  * @throws {SynodError} `already-exists` if the folder is not empty; `failed-precondition` if the store is only partly restored
  */
 export async function saveBackup(
@@ -40,19 +41,20 @@ export async function saveBackup(
   await checkEmpty(folder);
   const { clusterId } = await client.routing.ready();
   const writer = new PartWriter(folder, options.partBytes ?? PART_BYTES);
-  // The client holds the snapshot, so the backup may take longer than the retention time.
-  const { ts: timestamp } = await client.transactions.read(async (snapshot) => {
+  // The client holds the snapshot, and so all later timestamps. The backup may therefore take longer than the retention time.
+  const { value: moment } = await client.transactions.read(async (snapshot) => {
     // This is a scan, because a node of 0.5.0 refuses a get of the marker if the cluster has collections.
     if ((await snapshot.scan({ start: MARKER_KEY, end: `${MARKER_KEY}\0` })).rows.length > 0)
       throw new SynodError(
         'failed-precondition',
         'the store is only partly restored; finish "synod backup restore" first',
       );
-    await copyShards(client, snapshot.readTs, writer, options);
+    const saved = options.coordination ? await saveCut(options.coordination, folder) : { timestamp: snapshot.readTs };
+    await copyShards(client, saved.timestamp, writer, options);
+    return saved;
   });
   await writer.flush();
-  const coordination = options.snapshot && (await writeSnapshot(folder, options.snapshot()));
-  const manifest = { clusterId, timestamp, parts: writer.parts, ...(coordination && { coordination }) };
+  const manifest = { clusterId, ...moment, parts: writer.parts };
   await writeManifest(folder, manifest);
   return manifest;
 }
@@ -93,6 +95,17 @@ export async function saveRows(
 export async function checkEmpty(folder: BackupFolder): Promise<void> {
   if (!(await isEmpty(folder)))
     throw new SynodError('already-exists', 'the folder is not empty; name a new folder for each backup');
+}
+
+function saveCut(
+  source: Pick<CoordinationSource, 'withCut'>,
+  folder: BackupFolder,
+): Promise<Pick<Manifest, 'timestamp' | 'coordination' | 'cut'>> {
+  return source.withCut(async ({ ts, position, limits, pieces }) => ({
+    timestamp: ts,
+    coordination: await writeSnapshot(folder, pieces),
+    cut: { format: FORMATS.backupCoordination, position, limits },
+  }));
 }
 
 async function copyShards(

@@ -1,8 +1,8 @@
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { isShardCount } from '@synod/consistent-hashing';
 import { checkEmpty, saveBackup } from '@synod/backup';
+import { BackupClient } from '@synod/metadata';
 import { UsageError } from '@synod/service-kit';
-import { inPrivateFolder, takeSnapshot } from './coordination';
 import { createBackupFolder, openFolder, summaryOf, withBar } from './folder';
 import { addFollowCommand } from './follow';
 import { addInspectCommands } from './inspect';
@@ -81,14 +81,17 @@ async function save(folder: string, { dataDir, ...options }: SaveOptions): Promi
       '--allow-missing-shards, --allow-partial-transactions, --allow-disputed-rows, --shards and --json need a --data-dir',
     );
   await checkEmpty(openFolder(folder));
-  const manifest = await withClient(options, (client, target) =>
-    inPrivateFolder(async (scratch) => {
-      const snapshot = options.storeOnly === true ? undefined : await takeSnapshot(target, scratch);
-      const created = await createBackupFolder(folder);
-      const saved = await withBar((onProgress) => saveBackup(client.store, created, { onProgress, snapshot }));
-      return recordSaved(client.etcd, folder, saved);
-    }),
-  );
+  const manifest = await withClient(options, async ({ store, etcd }) => {
+    const coordination = options.storeOnly === true ? undefined : new BackupClient(etcd);
+    // A caller without the role root, or a leader of an earlier release, is refused before the folder exists.
+    await coordination?.changes(undefined, 0n);
+    const created = await createBackupFolder(folder);
+    return recordSaved(
+      etcd,
+      folder,
+      await withBar((onProgress) => saveBackup(store, created, { onProgress, coordination })),
+    );
+  });
   process.stdout.write(`Saved ${summaryOf(manifest)}.\n`);
 }
 

@@ -7,6 +7,7 @@ import { createInterface } from 'node:readline';
 import { pipeline } from 'node:stream/promises';
 import {
   type BackupFolder,
+  type CoordinationMoment,
   CoordinationRestore,
   type Manifest,
   readSnapshot,
@@ -15,8 +16,7 @@ import {
 import type { CoordinationRecord, EtcdCoordination } from '@synod/metadata';
 import { statusOf } from '@synod/rpc';
 import { SynodError } from '@synod/runtime';
-import { downloadCurrent, runTool } from '../commands/snapshot';
-import type { Target } from '../session';
+import { runTool } from '../commands/snapshot';
 import { SYNOD } from '../terminal';
 import { countText } from '../units';
 
@@ -26,24 +26,6 @@ export async function inPrivateFolder<T>(use: (folder: string) => Promise<T>): P
     return await use(folder);
   } finally {
     await rm(folder, { recursive: true, force: true });
-  }
-}
-
-/**
- * Downloads a snapshot, and returns a function that reads it.
- * @throws {SynodError} `permission-denied` without the role `root`
- */
-export async function takeSnapshot(target: Target, scratch: string): Promise<() => AsyncIterable<Buffer>> {
-  const file = path.join(scratch, 'snapshot');
-  try {
-    await downloadCurrent(file, target);
-    return () => createReadStream(file, { highWaterMark: 2 ** 20 });
-  } catch (error) {
-    if (!isDenied(error)) throw error;
-    throw new SynodError(
-      'permission-denied',
-      'saving coordination keys and users needs the role root; or add --store-only',
-    );
   }
 }
 
@@ -58,6 +40,7 @@ export async function prepareCoordination(
   etcd: EtcdCoordination,
   folder: BackupFolder,
   saved: NonNullable<Manifest['coordination']>,
+  moment: CoordinationMoment | undefined,
   scratch: string,
   { allowOpenCluster = false, keepOwn = false }: CoordinationOptions,
 ): Promise<() => Promise<RestoredCoordination>> {
@@ -73,18 +56,19 @@ export async function prepareCoordination(
   await rm(into, { force: true });
   await pipeline(readSnapshot(folder, saved), createWriteStream(file));
   await runTool({ kind: 'export', file, into });
-  if (!allowOpenCluster && (await restore.wouldExpose(recordsIn(into))))
+  const records = (): AsyncIterable<CoordinationRecord> => moment?.records(() => recordsIn(into)) ?? recordsIn(into);
+  if (!allowOpenCluster && (await restore.wouldExpose(records())))
     throw new SynodError(
       'failed-precondition',
       `the saved cluster checked its users, and this one does not; restore into a secure cluster, such as that of "${SYNOD} up --secure", or add --allow-open-cluster`,
     );
-  const lost = keepOwn ? undefined : await restore.firstLeftOut(recordsIn(into));
+  const lost = keepOwn ? undefined : await restore.firstLeftOut(records());
   if (lost !== undefined)
     throw new SynodError(
       'failed-precondition',
       `the cluster has ${lost.kind === 'key' ? 'coordination keys' : 'users or roles'} of its own, so it would not get the backup's ${lost.kind} ${lost.name}; restore into a new cluster, or add --keep-own to leave those of the backup out`,
     );
-  return () => restore.run(recordsIn(into));
+  return () => restore.run(records());
 }
 
 export function reportCoordination({ keys, users, roles }: RestoredCoordination): void {

@@ -34,6 +34,16 @@ export class Reports implements Disposable {
           `GAP: the store has forgotten its changes after ${timeText(event.afterTs)}, so no moment from then until the next full backup ` +
             'can be restored; to bridge longer pauses, raise "synod settings --retention"',
         );
+      case 'coordination-gap':
+        this.isAnnounced = false;
+        return printError(
+          `GAP: the coordination service has forgotten its changes after ${timeText(event.afterTs)}, so only the store can be restored ` +
+            'from then until the next full backup; to bridge longer pauses, compact its history later',
+        );
+      case 'leap':
+        return print(
+          `The consensus leader does not know the times of its changes between ${timeText(event.afterTs)} and ${timeText(event.throughTs)}; a moment in between needs --store-only.`,
+        );
       case 'damage':
         this.isAnnounced = false;
         return printError(damageText(event.error));

@@ -1,21 +1,13 @@
 import { randomUUID } from 'node:crypto';
 import type { Command } from 'commander';
-import {
-  type BackupFolder,
-  followBackup,
-  type FollowEvent,
-  type Manifest,
-  type OnProgress,
-  saveBackup,
-} from '@synod/backup';
+import { followBackup, type FollowEvent } from '@synod/backup';
 import { resolvePlace } from '@synod/files';
-import { listening } from '@synod/rpc';
+import { BackupClient } from '@synod/metadata';
 import { callWithin, pause, SynodError, systemClock, systemTimers, UNLIMITED, waitFor } from '@synod/runtime';
 import { type Client, openClient } from '@synod/sdk';
 import { UsageError } from '@synod/service-kit';
 import { createBackupFolder, millisecondsOf, print } from './folder';
 import { Reports } from './follow-reports';
-import { inPrivateFolder, takeSnapshot } from './coordination';
 import { Heartbeat } from './record/heartbeat';
 import { type Report, sendReport } from './record/record';
 import { printError } from '../failure';
@@ -47,7 +39,7 @@ export function addFollowCommand(backup: Command): void {
     .option('--interval <duration>', 'time after which a change is saved; 5s by default', parseDuration)
     .option('--full-every <duration>', 'time between two full backups; 1d by default', parseDuration)
     .option('--keep <duration>', 'time for which a moment stays restorable; for ever by default', parseDuration)
-    .option('--store-only', 'leave the coordination keys and the users out of the full backups')
+    .option('--store-only', 'leave out the coordination keys, users, quotas and settings')
     .option('--take-turns', 'stand by while another follower with this flag writes to the same place')
     .action(follow);
 }
@@ -66,11 +58,7 @@ async function follow(place: string, options: FollowOptions): Promise<void> {
   const client = await awaitCluster(target, stop);
   if (client === undefined) return;
   const { store, etcd } = client;
-  const saveFull = (into: BackupFolder, onProgress: OnProgress): Promise<Manifest> =>
-    inPrivateFolder(async (scratch) => {
-      const snapshot = options.storeOnly === true ? undefined : await snapshotOf(target, scratch).catch(asOutage);
-      return saveBackup(store, into, { onProgress, snapshot });
-    });
+  const coordination = options.storeOnly === true ? undefined : new BackupClient(etcd);
   const send = (report: Report): Promise<bigint> => sendReport(etcd, place, report);
   const heartbeat = new Heartbeat(
     { ...PORTS, send, print, warn },
@@ -87,7 +75,7 @@ async function follow(place: string, options: FollowOptions): Promise<void> {
         reports.add(event);
       };
       const settings = { intervalMs, fullEveryMs, keepMs: options.keep };
-      await followBackup(store, PORTS, folder, { ...settings, signal, saveFull, report });
+      await followBackup(store, PORTS, folder, { ...settings, signal, coordination, report });
     });
   } finally {
     await client.close();
@@ -129,16 +117,4 @@ async function awaitCluster(target: Target, signal: AbortSignal): Promise<Client
     await pause(PORTS, { ...UNLIMITED, signal }, CONNECT.pauseUs);
   }
   return undefined;
-}
-
-/** Asks only running members for a snapshot. The error of a stopped member would hide that the user may not save one. */
-async function snapshotOf(target: Target, scratch: string): ReturnType<typeof takeSnapshot> {
-  const running = await listening(target.endpoints);
-  return takeSnapshot(running.length === 0 ? target : { ...target, endpoints: running }, scratch);
-}
-
-/** Makes the follower try again after a failed download, instead of ending. Only a missing right ends it. */
-function asOutage(cause: unknown): never {
-  if (cause instanceof SynodError && cause.kind === 'permission-denied') throw cause;
-  throw new SynodError('unavailable', `no snapshot of the coordination keys: ${(cause as Error).message}`, { cause });
 }

@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import { recentCoverage, verifyBackup, verifyFollowed, wholeCoverage } from '@synod/backup';
+import { recentCoverage, storeOnlySpans, verifyBackup, verifyFollowed, wholeCoverage } from '@synod/backup';
 import { SynodError } from '@synod/runtime';
 import { lagMsOf, lagText, print, summaryOf, timeText, withBar } from './folder';
 import { coverageText, damageText, openCatalog } from './moments';
@@ -45,9 +45,15 @@ async function status(place: string, options: StatusOptions): Promise<void> {
     }));
     const uncheckedFrom = uncheckedFromTs === undefined ? null : timeText(uncheckedFromTs);
     const damage = [...catalog.damage.values()].map(damageText);
-    print(JSON.stringify({ windows: spans, lagMs: lagMs ?? null, uncheckedFrom, damage }));
+    const storeOnly = (await storeOnlySpans(catalog, windows)).map(({ afterTs, throughTs }) => ({
+      after: timeText(afterTs),
+      through: timeText(throughTs),
+      afterTimestamp: String(afterTs),
+      throughTimestamp: String(throughTs),
+    }));
+    print(JSON.stringify({ windows: spans, storeOnly, lagMs: lagMs ?? null, uncheckedFrom, damage }));
   } else {
-    print(coverageText(coverage, catalog));
+    print(await coverageText(coverage, catalog));
     if (latestTs !== undefined) print(`Its latest moment was ${lagText(latestTs)} ago.`);
   }
   const advice = 'check that "synod backup follow" runs, and read its warnings';
@@ -58,14 +64,18 @@ async function status(place: string, options: StatusOptions): Promise<void> {
       'failed-precondition',
       `the backup lags by more than ${durationText(options.maxLag)}; ${advice}`,
     );
-  if (endsInGap) throw new SynodError('failed-precondition', `the folder cannot restore its latest changes; ${advice}`);
+  const lacksLatest = (await storeOnlySpans(catalog, windows.slice(-1))).some(
+    ({ throughTs }) => throughTs === latestTs,
+  );
+  if (endsInGap || lacksLatest)
+    throw new SynodError('failed-precondition', `the folder cannot restore its latest changes; ${advice}`);
 }
 
 async function verify(place: string): Promise<void> {
   const catalog = openCatalog(place);
   if (await catalog.isFollowed()) {
     const coverage = await withBar((onProgress) => verifyFollowed(catalog, onProgress));
-    const text = coverageText(coverage, catalog);
+    const text = await coverageText(coverage, catalog);
     if (catalog.damage.size > 0) throw new SynodError('corrupt', `the folder has bad files. ${text}`);
     if (coverage.windows.length === 0) throw new SynodError('failed-precondition', text);
     return print(`The files are intact. ${text}`);

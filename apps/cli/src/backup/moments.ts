@@ -3,6 +3,7 @@ import { InvalidArgumentError } from 'commander';
 import {
   type BadFile,
   Catalog,
+  CoordinationGap,
   type Coverage,
   type Manifest,
   type Moment,
@@ -10,6 +11,7 @@ import {
   openMoment,
   recentCoverage,
   SNAPSHOT_FILE,
+  storeOnlySpans,
   type Window,
 } from '@synod/backup';
 import { LOGICAL_BITS } from '@synod/metadata';
@@ -46,7 +48,11 @@ export function openCatalog(place: string): Catalog {
  */
 export async function readMoment(catalog: Catalog, options: MomentOptions): Promise<Moment | undefined> {
   const { atTs } = options;
-  const moment = await openMoment(catalog, options);
+  const moment = await openMoment(catalog, options).catch(async (error: unknown) => {
+    if (!(error instanceof CoordinationGap)) throw error;
+    const text = await coverageText(await recentCoverage(catalog, atTs), catalog);
+    throw new SynodError(error.kind, `${error.message}. ${text}`);
+  });
   const damage = [...catalog.damage.values()];
   if (moment !== undefined) {
     for (const error of damage) print(`${damageText(error)}; other files stand in for it.`);
@@ -61,7 +67,7 @@ export async function readMoment(catalog: Catalog, options: MomentOptions): Prom
   }
   const wanted = atTs === undefined ? 'its latest changes; choose a time with --at' : timeText(atTs);
   const advice = damage.some(({ file }) => file.endsWith(SNAPSHOT_FILE)) ? ' --store-only needs no snapshot.' : '';
-  const text = coverageText(await recentCoverage(catalog, atTs), catalog);
+  const text = await coverageText(await recentCoverage(catalog, atTs), catalog);
   throw new SynodError(
     damage[0]?.kind ?? 'failed-precondition',
     `the folder cannot restore ${wanted}. ${text}${advice}`,
@@ -82,13 +88,24 @@ export function checkShards(
 }
 
 /** Describes the moments that a folder can restore, the gaps between them and its bad files, in sentences. */
-export function coverageText({ windows, endsInGap, uncheckedFromTs }: Coverage, { damage }: Catalog): string {
+export async function coverageText(
+  { windows, endsInGap, uncheckedFromTs }: Coverage,
+  catalog: Catalog,
+): Promise<string> {
+  const { damage } = catalog;
   const sentences = windows.map((window, index) => {
     const span = spanText(window);
     return index === 0 ? `It has the store ${span}.` : `After a GAP, it has the store ${span}.`;
   });
   if (windows.length === 0) sentences.push(`It has no ${damage.size === 0 ? 'finished' : 'intact'} full backup.`);
   else if (endsInGap) sentences.push('After a GAP, it has changes without a finished full backup.');
+  const storeOnly = await storeOnlySpans(catalog, windows);
+  if (storeOnly.length > DAMAGE_COUNT_MAX)
+    sentences.push(`It has the store alone in ${storeOnly.length} spans; these are the latest.`);
+  for (const { afterTs, throughTs } of storeOnly.slice(-DAMAGE_COUNT_MAX))
+    sentences.push(
+      `From ${timeText(afterTs)} to ${timeText(throughTs)}, it has the store alone, without coordination keys and users.`,
+    );
   if (uncheckedFromTs !== undefined)
     sentences.push(
       `Its files go back to ${timeText(uncheckedFromTs)}; "synod backup status --all" checks the other moments.`,

@@ -22,11 +22,11 @@ export async function restore(place: string, options: RestoreOptions): Promise<v
   let others: RestoredCoordination | undefined;
   const { written, earlier, expired, conflicting } = await withClient(options, ({ store, etcd }) =>
     withScratch(async (scratch, temporary) => {
-      const rest: RestoreRest = async (manifest, folder) => {
+      const rest: RestoreRest = async (manifest, folder, readMomentOf) => {
         checkShards(manifest, options);
         const { coordination } = manifest;
         if (coordination === undefined || options.storeOnly === true) return undefined;
-        const write = await prepareCoordination(etcd, folder, coordination, temporary, options);
+        const write = await prepareCoordination(etcd, folder, coordination, await readMomentOf(), temporary, options);
         return async () => void (others = await write());
       };
       const moment = await withBar((onProgress) =>

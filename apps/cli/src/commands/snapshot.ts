@@ -166,7 +166,7 @@ async function catchUp(channels: GrpcChannels, endpoint: string, target: Target)
 }
 
 /** Saves a snapshot that has all acknowledged writes. Tries one member after another. */
-export function downloadCurrent(file: string, target: Target): Promise<void> {
+function downloadCurrent(file: string, target: Target): Promise<void> {
   return withChannels(target, async (channels) => {
     const failures: unknown[] = [];
     for (const endpoint of target.endpoints) {

@@ -54,7 +54,8 @@ export class Cuts {
     const { first: nowTs } = await this.timestamps.confirmed(1);
     if (this.host.alarms.isDisputed) throw new EtcdError('corrupt');
     if (journal.follow() === undefined) throw new SynodError('not-leader', 'this member no longer leads');
-    if (after === undefined) return { cut: cutAt(nowTs, journal.after(nowTs)[0]?.before ?? journal.position), lines: [] };
+    if (after === undefined)
+      return { cut: cutAt(nowTs, journal.after(nowTs)[0]?.before ?? journal.position), lines: [] };
     if (untilTs > nowTs || untilTs <= after.ts)
       throw new SynodError('invalid-argument', `the timestamp ${untilTs} does not lie between the cut and the present`);
     const [marks, { position }] = [journal.after(after.ts), journal];
@@ -139,7 +140,11 @@ async function linesOf(snapshot: StateSnapshot, marks: readonly Mark[], end: Cut
     for (const change of others) lines.add(ts, change);
     if (revision === before.revision) continue;
     versions ??= versionsAfter(snapshot, before.revision);
-    for (next ??= (await versions.next()).value; next && next.place.revision <= revision; next = (await versions.next()).value) {
+    for (
+      next ??= (await versions.next()).value;
+      next && next.place.revision <= revision;
+      next = (await versions.next()).value
+    ) {
       const change = keyChange(next, ttls?.get(next.lease));
       lines.add(ts, change.kind === 'key' && next.version === 1n ? { ...change, isNew: true } : change);
     }

@@ -1,9 +1,4 @@
-import {
-  type CoordinationChange,
-  type CoordinationPosition,
-  limitChangeOf,
-  type OracleClock,
-} from '@synod/metadata';
+import { type CoordinationChange, type CoordinationPosition, limitChangeOf, type OracleClock } from '@synod/metadata';
 import type { StoreReader } from '@synod/runtime';
 import type { BackgroundTask } from '../background-task';
 import type { LeaseId, Revision } from '../state/requests';
@@ -69,7 +64,8 @@ export class Journal implements BackgroundTask {
     const clock = this.follow();
     if (clock === undefined) return;
     const others = authChanged ? authChanges(this.machine.authSpace, this.store, authNames) : [];
-    for (const { events } of clusterChanges) others.push(...events.flatMap(({ type, entry }) => limitChangeOf(type, entry) ?? []));
+    for (const { events } of clusterChanges)
+      others.push(...events.flatMap(({ type, entry }) => limitChangeOf(type, entry) ?? []));
     if (changes.length === 0 && others.length === 0) return;
     const { revision } = this.position;
     const ttls = this.ttlsOf(changes);
@@ -118,11 +114,19 @@ export class Journal implements BackgroundTask {
   private readPosition(): Position {
     const { keySpaces, authSpace } = this.machine;
     const { revision: authRevision, enabled: authEnabled } = authSpace.meta(this.store);
-    const [revision, clusterRevision] = [keySpaces.clients.meta(this.store).revision, keySpaces.cluster.meta(this.store).revision];
+    const [revision, clusterRevision] = [
+      keySpaces.clients.meta(this.store).revision,
+      keySpaces.cluster.meta(this.store).revision,
+    ];
     return { revision, clusterRevision, authRevision, authEnabled };
   }
 }
 
 export function positionText({ revision, clusterRevision, authRevision, authEnabled }: Position): CoordinationPosition {
-  return { revision: String(revision), clusterRevision: String(clusterRevision), authRevision: String(authRevision), authEnabled };
+  return {
+    revision: String(revision),
+    clusterRevision: String(clusterRevision),
+    authRevision: String(authRevision),
+    authEnabled,
+  };
 }

@@ -31,5 +31,11 @@ export function limitsOf(cluster: KeySpace, reader: StoreReader): CoordinationCh
 export function keyChange({ key, value, version, lease }: Version, ttlSeconds: bigint | undefined): CoordinationChange {
   const name = key.toString('base64');
   if (version === 0n) return { kind: 'removed', of: 'key', name };
-  return { kind: 'key', key: name, value: value.toString('base64'), lease: String(lease), ttlSeconds: ttlSeconds?.toString() };
+  return {
+    kind: 'key',
+    key: name,
+    value: value.toString('base64'),
+    lease: String(lease),
+    ttlSeconds: ttlSeconds?.toString(),
+  };
 }

@@ -1,4 +1,10 @@
-import { type Confirmation, type CoordinationEntry, type OracleClock, oracleKey, TimestampOracle } from '@synod/metadata';
+import {
+  type Confirmation,
+  type CoordinationEntry,
+  type OracleClock,
+  oracleKey,
+  TimestampOracle,
+} from '@synod/metadata';
 import { type IssuedTimestamps, oracleProtocol, type TimestampRequest, type TimestampResponse } from '@synod/messages';
 import type { NodeId, ReconfigurableGroup } from '@synod/groups';
 import {

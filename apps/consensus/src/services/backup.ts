@@ -27,7 +27,9 @@ async function* readChanges(
   { node }: ServedMember,
   { after, untilTimestamp }: consensusV1.ReadChangesRequest__Output,
 ): AsyncGenerator<consensusV1.ReadChangesResponse> {
-  const { cut, lines } = await node.cuts.changes(after ? cutOf(after) : undefined, BigInt(untilTimestamp)).catch(throwAsStatus);
+  const { cut, lines } = await node.cuts
+    .changes(after ? cutOf(after) : undefined, BigInt(untilTimestamp))
+    .catch(throwAsStatus);
   yield { cut: cutToWire(cut) };
   for (const piece of inPieces(Buffer.from(lines.join('')))) yield { piece };
 }

@@ -23,12 +23,20 @@ export function streamSnapshot(
 }
 
 /** Yields the responses of a stream while its caller has the role `root`. */
-export function whileRoot<T>(member: ServedMember, context: CallContext, responses: AsyncIterable<T>): AsyncGenerator<T> {
+export function whileRoot<T>(
+  member: ServedMember,
+  context: CallContext,
+  responses: AsyncIterable<T>,
+): AsyncGenerator<T> {
   const isRoot: AccessCheck = (authorities, store, who) => authorities.refuseAdministration(store, who);
   return streamWhileAllowed(member, context, isRoot, responses);
 }
 
-export function fileOf(member: ServedMember, snapshot: StateSnapshot, context: CallContext): ReturnType<typeof snapshotFile> {
+export function fileOf(
+  member: ServedMember,
+  snapshot: StateSnapshot,
+  context: CallContext,
+): ReturnType<typeof snapshotFile> {
   const { cluster, nodeId } = member.node;
   const instance = member.host.group.status().appliedThrough;
   const origin = { release: RELEASE, cluster: cluster.clusterId, member: nodeId, instance };

@@ -1,7 +1,7 @@
 import type { Timestamp } from '@synod/two-phase-commit';
 import { type BackupFolder, BadFile, type ListedFile, withPrefix } from '../files';
 import { type Manifest, MANIFEST_FILE, readManifest } from '../manifest';
-import { beginningOf, CHANGES, FULL, fullPrefix, type Kind, namesBetween, ticksOf } from './names';
+import { beginningOf, CHANGES, COORDINATION, FULL, fullPrefix, type Kind, namesBetween, ticksOf } from './names';
 import { type ListedSegment, SEGMENT_BYTES_MIN, segmentsIn, SPAN_MAX } from './segment';
 
 /** Files of one full backup in a followed folder. They are those of any backup, after a prefix. */
@@ -41,6 +41,7 @@ const WIDENING = 4n;
 export class Catalog {
   /** Errors of the files that the catalog avoids, by the name of a segment or the prefix of a full backup. */
   readonly damage = new Map<string, BadFile>();
+  private ofCoordination: Catalog | undefined;
 
   /** @param now returns the approximate present, where the search for the latest files begins */
   constructor(
@@ -49,9 +50,21 @@ export class Catalog {
     private readonly onDamage?: (error: BadFile) => void,
   ) {}
 
+  /** Index of the segments of the coordination service. Their damage is noted here too. */
+  get coordination(): Catalog {
+    return (this.ofCoordination ??= new Catalog(
+      withPrefix(this.folder, COORDINATION),
+      this.now,
+      ({ file, problem, kind }) => this.note(new BadFile(COORDINATION + file, problem, kind)),
+    ));
+  }
+
   /** Reports whether the folder was written by `followBackup`. */
   async isFollowed(): Promise<boolean> {
-    return ((await this.firstTs(FULL)) ?? (await this.firstTs(CHANGES))) !== undefined;
+    return (
+      ((await this.firstTs(FULL)) ?? (await this.firstTs(CHANGES)) ?? (await this.coordination.firstTs(CHANGES))) !==
+      undefined
+    );
   }
 
   /** Returns the timestamp in the oldest name of a kind. */

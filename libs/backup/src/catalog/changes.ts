@@ -9,6 +9,8 @@ import { type ListedSegment, readSegment } from './segment';
 export interface WantedChanges extends Pick<Chain, 'afterTs' | 'segments'> {
   readonly clusterId: string;
   readonly untilTs: Timestamp;
+  /** Whether the changes after `untilTs` in the last segment are wanted too. */
+  readonly readsToEnd?: boolean;
 }
 
 /**
@@ -18,7 +20,7 @@ export interface WantedChanges extends Pick<Chain, 'afterTs' | 'segments'> {
  */
 export async function readChanges(
   catalog: Catalog,
-  { clusterId, afterTs, untilTs, segments }: WantedChanges,
+  { clusterId, afterTs, untilTs, segments, readsToEnd = false }: WantedChanges,
   consume?: (changes: Change[], reachedTs: Timestamp) => Promise<void> | void,
 ): Promise<Timestamp> {
   let reachedTs = afterTs;
@@ -29,9 +31,9 @@ export async function readChanges(
       for await (const { segment, clusterId: owner, decode } of readAhead(rest, read)) {
         if (owner !== clusterId) throw new BadFile(segment.name, 'is from another cluster');
         const fromTs = reachedTs;
-        reachedTs = segment.throughTs < untilTs ? segment.throughTs : untilTs;
+        reachedTs = readsToEnd || segment.throughTs < untilTs ? segment.throughTs : untilTs;
         await consume?.(
-          decode().filter(({ version }) => version > fromTs && version <= untilTs),
+          decode().filter(({ version }) => version > fromTs && (readsToEnd || version <= untilTs)),
           reachedTs,
         );
       }

@@ -5,12 +5,14 @@ import type { BackupFolder, ListedFile, NameRange } from '../files';
 
 export const FULL = 'full-';
 export const CHANGES = 'changes-';
+/** Prefix of the files with the changes of the coordination service. After it, their names are those of the store's segments. */
+export const COORDINATION = 'coordination-';
 export type Kind = typeof FULL | typeof CHANGES;
 
 /** Number of names that work on a whole folder takes at a time. It exceeds a day's segments with the defaults. */
 export const SLICE_NAMES = 20_000;
 const SLICE_NAMES_MAX = 320_000;
-const BEGINNING = /^(?:full|changes)-(\d{19})-/;
+const BEGINNING = /^(?:full|changes|coordination-changes|coordination-leap)-(\d{19})-/;
 
 /** Returns a timestamp as text that sorts by time. */
 export function sortable(ts: Timestamp): string {

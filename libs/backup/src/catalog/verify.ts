@@ -26,8 +26,9 @@ export async function verifyFollowed(catalog: Catalog, onProgress?: OnProgress):
     const wasPruned = (await folder.list({ prefix: listed.prefix + MANIFEST_FILE })).length === 0;
     if (wasPruned) catalog.damage.delete(listed.prefix);
   }
-  for await (const files of slicesOf(folder, namesBetween(CHANGES, 0n)))
-    await verifySegments(catalog, segmentsIn(files), onProgress);
+  for (const each of [catalog, catalog.coordination])
+    for await (const files of slicesOf(each.folder, namesBetween(CHANGES, 0n)))
+      await verifySegments(each, segmentsIn(files), onProgress);
   return wholeCoverage(catalog);
 }
 

@@ -1,8 +1,9 @@
 import type { Timestamp } from '@synod/two-phase-commit';
 import { checkSizes } from '../verify';
 import { type Catalog, type Full, fullsIn, type ListedFull } from './catalog';
+import { listLeaps } from './coordination-segments';
 import { CHANGES, FULL, namesBetween, slicesOf } from './names';
-import { segmentsIn } from './segment';
+import { type Segment, segmentsIn } from './segment';
 
 /** Span of time, with both ends, to whose every moment the store can be restored. */
 export interface Window {
@@ -56,6 +57,35 @@ export async function wholeCoverage(catalog: Catalog): Promise<Coverage> {
     windows.push({ fromTs, throughTs: run?.throughTs ?? fromTs });
   }
   return { windows, endsInGap: lastTs > (windows.at(-1)?.throughTs ?? 0n) };
+}
+
+/**
+ * Returns the spans of some windows in which only the store can be restored, oldest first. Full backups of earlier releases and of the
+ * store alone promise no more, so their time is left out.
+ */
+export async function storeOnlySpans(catalog: Catalog, windows: readonly Window[]): Promise<Segment[]> {
+  const spans: Segment[] = [];
+  const leaps = await listLeaps(catalog.coordination.folder);
+  for (const window of windows) {
+    let untilTs = window.throughTs;
+    for await (const listed of catalog.fulls(untilTs)) {
+      const manifest = (await catalog.open(listed))?.manifest;
+      if (manifest === undefined || manifest.timestamp > untilTs) continue;
+      const { cut, timestamp } = manifest;
+      if (cut !== undefined) {
+        const { throughTs: reachedTs } = await catalog.coordination.chain(timestamp, untilTs);
+        if (reachedTs < untilTs) spans.push({ afterTs: reachedTs, throughTs: untilTs });
+        for (const leap of leaps) {
+          const afterTs = leap.afterTs > timestamp ? leap.afterTs : timestamp;
+          const throughTs = leap.throughTs <= untilTs ? leap.throughTs - 1n : untilTs;
+          if (afterTs < throughTs && afterTs < reachedTs) spans.push({ afterTs, throughTs });
+        }
+      }
+      if (timestamp <= window.fromTs) break;
+      untilTs = timestamp - 1n;
+    }
+  }
+  return spans.toSorted((a, b) => Number(a.afterTs - b.afterTs));
 }
 
 /** Returns all finished full backups, oldest first. */

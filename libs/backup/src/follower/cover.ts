@@ -3,6 +3,7 @@ import type { Catalog, Full } from '../catalog/catalog';
 import { readChanges } from '../catalog/changes';
 import { isIntact } from '../catalog/verify';
 import { isComplete } from '../catalog/windows';
+import type { CoordinationWriter } from './coordination-writer';
 import type { FollowContext } from './options';
 import { findPosition } from './resume';
 import type { SegmentWriter } from './segment-writer';
@@ -24,17 +25,20 @@ export class Cover {
     private readonly context: FollowContext,
     private readonly catalog: Catalog,
     private readonly writer: SegmentWriter,
+    private readonly coordination: CoordinationWriter | undefined,
   ) {}
 
   /** Full backup from which the latest moment is restored. */
   get base(): Full | undefined {
     const { full, writer } = this;
+    if (full !== undefined && this.coordination?.continues(full.manifest) === false) return undefined;
     return full !== undefined && full.manifest.timestamp >= writer.unbrokenSinceTs ? full : undefined;
   }
 
   /** Reports whether the folder can restore the end of the saved segments, as far as the last check shows. */
   reaches(savedTs: Timestamp): boolean {
     const fullTs = this.base?.manifest.timestamp;
+    if (this.coordination !== undefined && (this.coordination.savedTs ?? 0n) < savedTs) return false;
     return fullTs !== undefined && savedTs >= fullTs && this.nowUs >= this.trustedFromUs;
   }
 
@@ -72,6 +76,7 @@ export class Cover {
   private async checkFiles(base: Full, untilTs: Timestamp): Promise<void> {
     const { catalog, writer } = this;
     const { clusterId } = this.context;
+    await this.coordination?.check(base);
     const chain = await catalog.chain(base.manifest.timestamp, untilTs);
     let reachedTs = chain.throughTs;
     if (catalog.damage.has(base.prefix) || !(await isComplete(catalog, base))) {

@@ -3,6 +3,7 @@ import { SPAN_MAX } from '../catalog/segment';
 import { restoreMoment } from '../moment/moment';
 import { saveBackup } from '../save';
 import { FollowedFolder, HARMS } from '../testing/followed-folder';
+import { MemoryCuts } from '../testing/memory-cuts';
 import { followBackup } from './follower';
 import type { FollowEvent, FollowOptions } from './options';
 
@@ -34,7 +35,7 @@ function aStore(place = new FollowedFolder('memory')) {
       fullEveryMs: 86_400_000,
       signal: stop.signal,
       report: (event) => events.push(event),
-      saveFull: (into) => saveBackup(client, into, { snapshot: () => [Buffer.from('snapshot')] }),
+      saveFull: (into) => saveBackup(client, into, { coordination: new MemoryCuts(() => client.timestamps.next()) }),
       ...options,
     });
     const worked = reach().then(work).then(reach);

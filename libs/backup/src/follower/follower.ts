@@ -1,5 +1,5 @@
 // A follower runs three tasks, because a full backup may take longer than the store keeps its changes.
-//   - The first writes segments.
+//   - The first writes segments: in each interval one of the coordination service, and then one of the store.
 //   - The second checks that the files of the latest moment exist. Its first check also reads them.
 //   - The third repeats a round. If a step fails, the others still run: on a full volume, only pruning helps.
 //       1. prune  the files that are older than `keepMs`, before a full backup needs their space
@@ -14,6 +14,7 @@ import { type BackupFolder, withPrefix } from '../files';
 import type { Manifest } from '../manifest';
 import { saveBackup } from '../save';
 import { checkSizes } from '../verify';
+import { CoordinationWriter } from './coordination-writer';
 import { Cover } from './cover';
 import { FolderError, guarded, isInterruption } from './failures';
 import { Housekeeping } from './housekeeping';
@@ -27,7 +28,7 @@ const ROUND_INTERVALS = 12;
 const FULL_PAUSE_US_MAX = 900_000_000;
 
 /**
- * Keeps a folder current until the signal aborts: writes the store's changes in segments, and a full backup now and then. Continues
+ * Keeps a folder current until the signal aborts: writes the cluster's changes in segments, and a full backup now and then. Continues
  * where an earlier follower has stopped. Waits through failures of the cluster and of the folder.
  * @throws {SynodError} `already-exists` if the folder has other files; `failed-precondition` if it is that of another cluster; and
  * the folder's error if it refuses the first listing
@@ -50,6 +51,7 @@ export async function followBackup(
 class Follower {
   private readonly catalog: Catalog;
   private readonly writer: SegmentWriter;
+  private readonly coordination: CoordinationWriter | undefined;
   private readonly cover: Cover;
   private startTs: Timestamp = 0n;
   private nextRoundUs: number | undefined;
@@ -69,10 +71,12 @@ class Follower {
       report({ kind: 'damage', error });
     });
     // The last segment is written after the signal.
-    this.writer = new SegmentWriter(context, guarded(folder), (ts, savedTs) => {
+    this.coordination =
+      context.coordination && new CoordinationWriter(context, context.coordination, this.catalog, guarded(folder));
+    this.writer = new SegmentWriter(context, guarded(folder), this.coordination, (ts, savedTs) => {
       if (this.cover.reaches(savedTs)) report({ kind: 'current', ts, savedTs });
     });
-    this.cover = new Cover(context, this.catalog, this.writer);
+    this.cover = new Cover(context, this.catalog, this.writer, this.coordination);
   }
 
   async run(): Promise<void> {
@@ -99,6 +103,7 @@ class Follower {
     const { client, clusterId } = this.context;
     this.startTs = await client.timestamps.next();
     this.catalog.damage.clear();
+    this.catalog.coordination.damage.clear();
     await checkFollowable(this.catalog).catch((error: unknown) => {
       // Wrong keys or a misspelled bucket are mistakes in the command.
       throw error instanceof FolderError && error.kind !== 'unavailable'
@@ -107,6 +112,7 @@ class Follower {
     });
     const { full, lastTs } = await findPosition(this.catalog, clusterId, this.startTs);
     this.cover.setFull(full);
+    this.coordination?.resume(full?.manifest);
     if (lastTs !== undefined) this.writer.advanceTo(lastTs);
   }
 
@@ -127,12 +133,14 @@ class Follower {
   private get isFullDue(): boolean {
     const [{ readTs, rewindTs }, fullTs] = [this.writer, this.cover.base?.manifest.timestamp];
     if (readTs === undefined || rewindTs !== undefined || this.nowUs < this.fullRetry.atUs) return false;
+    // Both kinds of segments must begin before the full backup.
+    if (this.coordination !== undefined && this.coordination.savedTs === undefined) return false;
     return fullTs === undefined || readTs - fullTs >= ticksOf(this.context.fullEveryMs);
   }
 
   private async saveFull(): Promise<void> {
-    const { client, report, signal, intervalMs } = this.context;
-    const { saveFull = (into, onProgress) => saveBackup(client, into, { onProgress }) } = this.context;
+    const { client, coordination, report, signal, intervalMs } = this.context;
+    const { saveFull = (into, onProgress) => saveBackup(client, into, { onProgress, coordination }) } = this.context;
     const prefix = fullPrefix(await client.timestamps.next());
     const folder = withPrefix(this.catalog.folder, prefix);
     report({ kind: 'full-begun' });

@@ -18,7 +18,7 @@ import type { Removals } from './removals';
 
 interface MergeContext extends Pick<FollowContext, 'clusterId' | 'mergeCount'> {
   readonly catalog: Catalog;
-  readonly removals: Removals;
+  readonly removals: Pick<Removals, 'remove'>;
 }
 
 /** Segments that cover a time without a gap, and fit into one. */

@@ -1,3 +1,4 @@
+import type { CoordinationSource } from '@synod/metadata';
 import type { WaitPorts } from '@synod/runtime';
 import type { StoreClient } from '@synod/store-client';
 import type { Timestamp } from '@synod/two-phase-commit';
@@ -6,7 +7,7 @@ import type { Manifest } from '../manifest';
 import type { OnProgress } from '../progress';
 
 export type FollowEvent =
-  /** The folder can restore the moment `savedTs`, and the store has not changed from then until `ts`. */
+  /** The folder can restore the moment `savedTs`, and nothing has changed from then until `ts`. */
   | { readonly kind: 'current'; readonly ts: Timestamp; readonly savedTs: Timestamp }
   | { readonly kind: 'full-begun' }
   | { readonly kind: 'full-saved'; readonly manifest: Manifest }
@@ -16,6 +17,10 @@ export type FollowEvent =
   | { readonly kind: 'rewound'; readonly afterTs: Timestamp }
   /** The store has forgotten the changes after this timestamp. A new full backup follows. */
   | { readonly kind: 'gap'; readonly afterTs: Timestamp }
+  /** The coordination service has forgotten the changes after this timestamp. A new full backup follows. */
+  | { readonly kind: 'coordination-gap'; readonly afterTs: Timestamp }
+  /** The coordination service has changed at unknown times between two timestamps. Only the store can be restored in between. */
+  | { readonly kind: 'leap'; readonly afterTs: Timestamp; readonly throughTs: Timestamp }
   /** The cluster or the folder has failed. The follower tries again. */
   | { readonly kind: 'interrupted'; readonly error: Error };
 
@@ -30,7 +35,9 @@ export interface FollowOptions {
   readonly mergeCount?: number | undefined;
   readonly signal: AbortSignal;
   readonly report: (event: FollowEvent) => void;
-  /** Saves a full backup; by default of the store alone. `onProgress` throws when the follower ends. */
+  /** Coordination service. Without it, the folder has the store alone. */
+  readonly coordination?: CoordinationSource | undefined;
+  /** Saves a full backup; by default with `saveBackup`. `onProgress` throws when the follower ends. */
   readonly saveFull?: (folder: BackupFolder, onProgress: OnProgress) => Promise<Manifest>;
 }
 

@@ -1,9 +1,9 @@
 import type { Timestamp } from '@synod/two-phase-commit';
 import type { Catalog, Full } from '../catalog/catalog';
-import { CHANGES, FULL, namesBetween, SLICE_NAMES, slicesOf } from '../catalog/names';
+import { listLeaps } from '../catalog/coordination-segments';
+import { CHANGES, COORDINATION, FULL, namesBetween, SLICE_NAMES, slicesOf } from '../catalog/names';
 import { segmentsIn } from '../catalog/segment';
 import { isIntact } from '../catalog/verify';
-import type { BackupFolder } from '../files';
 import { MANIFEST_FILE } from '../manifest';
 import type { Removals } from './removals';
 
@@ -25,14 +25,26 @@ export async function oldestNeeded(catalog: Catalog, sinceTs: Timestamp, known?:
 }
 
 /** Removes the files before a full backup; of the segments, at most one slice. */
-export async function prune(folder: BackupFolder, removals: Removals, { prefix, manifest }: Full): Promise<void> {
+export async function prune(
+  { folder, coordination }: Catalog,
+  removals: Removals,
+  { prefix, manifest }: Full,
+): Promise<void> {
   for await (const files of slicesOf(folder, { prefix: FULL, before: prefix })) {
     // Manifests go first, so that a reader finds no backup that claims to be complete.
     await removals.remove(files.filter(({ name }) => name.endsWith(MANIFEST_FILE)));
     await removals.remove(files.filter(({ name }) => !name.endsWith(MANIFEST_FILE)));
   }
-  const files = await folder.list({ ...namesBetween(CHANGES, 0n, manifest.timestamp), limit: SLICE_NAMES });
-  await removals.remove(segmentsIn(files).filter(({ throughTs }) => throughTs <= manifest.timestamp));
+  const range = { ...namesBetween(CHANGES, 0n, manifest.timestamp), limit: SLICE_NAMES };
+  const ofCoordination = [
+    ...segmentsIn(await coordination.folder.list(range)),
+    ...(await listLeaps(coordination.folder)),
+  ];
+  const spans = [
+    ...segmentsIn(await folder.list(range)),
+    ...ofCoordination.map((span) => ({ ...span, name: COORDINATION + span.name })),
+  ];
+  await removals.remove(spans.filter(({ throughTs }) => throughTs <= manifest.timestamp));
 }
 
 /** Removes the unfinished full backups that follow the last finished one. */

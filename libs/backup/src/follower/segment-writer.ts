@@ -4,6 +4,7 @@ import type { Timestamp } from '@synod/two-phase-commit';
 import { ticksOf } from '../catalog/names';
 import { decodeChanges, encodeChanges, SEGMENT_BYTES, SPAN_MAX, writeSegment } from '../catalog/segment';
 import type { BackupFolder } from '../files';
+import type { CoordinationWriter } from './coordination-writer';
 import type { FollowContext } from './options';
 
 /** Span of a segment without changes. It proves that nothing happened, which a missing file could not. */
@@ -32,6 +33,7 @@ export class SegmentWriter {
   constructor(
     private readonly context: FollowContext,
     private readonly folder: BackupFolder,
+    private readonly coordination: CoordinationWriter | undefined,
     private readonly onSaved: (ts: Timestamp, savedTs: Timestamp) => void,
   ) {}
 
@@ -94,7 +96,9 @@ export class SegmentWriter {
     const { client, ports, intervalMs } = this.context;
     const { roots, hasOrderedSpan } = client.routing.map;
     const watch = client.watches.open(ALL_KEYS, { after: this.savedTs, progress: true, roots, signal });
-    let [pages, bytes, isDue] = [[] as Buffer[], 0, false];
+    let [pages, bytes] = [[] as Buffer[], 0];
+    // A full backup waits for the first cut of the coordination service.
+    let isDue = this.coordination !== undefined && this.coordination.savedTs === undefined;
     const tick = (): void => {
       isDue = true;
       watch.askForProgress();
@@ -120,16 +124,23 @@ export class SegmentWriter {
         const page = encodeChanges(changes);
         pages.push(page);
         bytes += page.length;
-        if (stopTs !== undefined && ts >= stopTs) break;
+        const isLast = stopTs !== undefined && ts >= stopTs;
         if (stopTs !== undefined) watch.askForProgress();
-        if (!isDue && bytes < SEGMENT_BYTES) continue;
-        isDue = false;
+        if (!isLast && !isDue && bytes < SEGMENT_BYTES) continue;
         const isWanted = afterTs <= this.wantedTs || afterTs < (this.hold?.ts ?? 0n);
-        if (bytes > 0 || isWanted || ts - afterTs >= ticksOf(IDLE_SEGMENT_MS)) await this.save(afterTs, ts, pages);
+        const isNeeded = isLast || bytes > 0 || isWanted || ts - afterTs >= ticksOf(IDLE_SEGMENT_MS);
+        // Invariant `the-latest-moment-is-whole`: the store's segments end where those of the coordination service do, and not in a leap.
+        await this.coordination?.save(ts, isNeeded ? 'write' : 'skip');
+        const coordinatedTs = this.coordination?.savedTs ?? 0n;
+        if (coordinatedTs > ts && bytes < SEGMENT_BYTES) continue;
+        if (isLast) return await this.save(afterTs, ts, pages);
+        isDue = false;
+        if (isNeeded || coordinatedTs > afterTs) await this.saveWhole(afterTs, ts, pages);
         [pages, bytes] = [[], 0];
         if (this.rewindTs === undefined) this.onSaved(ts, this.savedTs ?? afterTs);
       }
-      if (this.savedTs !== undefined && this.readTs !== undefined) await this.save(this.savedTs, this.readTs, pages);
+      if (this.savedTs !== undefined && this.readTs !== undefined)
+        await this.saveWhole(this.savedTs, this.readTs, pages);
     } finally {
       cancelTick();
       cancelStop();
@@ -141,6 +152,11 @@ export class SegmentWriter {
       if (signal.aborted) return true;
       throw error;
     });
+  }
+
+  private async saveWhole(fromTs: Timestamp, untilTs: Timestamp, pages: readonly Buffer[]): Promise<void> {
+    await this.coordination?.save(untilTs, 'write');
+    await this.save(fromTs, untilTs, pages);
   }
 
   /** Writes one segment; after a long outage, one for each `SPAN_MAX`. */

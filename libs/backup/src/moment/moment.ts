@@ -2,11 +2,13 @@ import type { StoreClient } from '@synod/store-client';
 import type { Timestamp } from '@synod/two-phase-commit';
 import type { Catalog, Full } from '../catalog/catalog';
 import { readChanges } from '../catalog/changes';
+import { CHANGES } from '../catalog/names';
 import type { BackupFolder } from '../files';
 import { readManifest } from '../manifest';
 import type { OnProgress } from '../progress';
 import { type Restored, type RestoreRest, type SourcePart, writeParts } from '../restore';
 import { RestoreMarker } from '../restore-marker';
+import { CoordinationGap, followedCoordination } from './coordination-moment';
 import { RowJoin, type RowOptions, type Rows } from './moment-rows';
 
 /** Contents of the store at one timestamp, from files whose checksums were right. */
@@ -54,13 +56,26 @@ export async function openMoment(catalog: Catalog, options: MomentOptions): Prom
     });
     if (reachedTs < untilTs) return undefined;
     joinedTs = afterTs;
+    const momentTs = timestamp;
+    const coordination = (): ReturnType<typeof followedCoordination> => {
+      // The snapshot of an earlier release must not stand in for a bad one that was exact.
+      const standsIn = listed.beganTs !== newestTs && catalog.damage.size > 0;
+      return full.manifest.cut === undefined && standsIn
+        ? refuseIfPromised(catalog, momentTs)
+        : followedCoordination(catalog, full.manifest, momentTs);
+    };
     const read = await catalog.attempt(full, async () => ({
-      restoreRest: await rest?.(full.manifest, full.folder),
+      restoreRest: await rest?.(full.manifest, full.folder, coordination),
       ...(await join.finish(full)),
     }));
     if (read !== undefined) return { timestamp, full, ...read };
   }
   return undefined;
+}
+
+/** @throws {CoordinationGap} if a follower has saved changes of the coordination service before a moment */
+async function refuseIfPromised({ coordination }: Catalog, atTs: Timestamp): Promise<undefined> {
+  if (((await coordination.firstTs(CHANGES)) ?? atTs) < atTs) throw new CoordinationGap();
 }
 
 /** Reads the only moment of a backup of `saveBackup`. @throws {BadFile} */

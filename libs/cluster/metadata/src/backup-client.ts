@@ -80,7 +80,8 @@ async function* checked(messages: AsyncIterable<{ readonly piece: Buffer }>): As
     held = joined.subarray(-DIGEST_BYTES);
     yield piece;
   }
-  if (!held.equals(digest.digest())) throw new SynodError('unavailable', 'the snapshot was damaged on its way; try again');
+  if (!held.equals(digest.digest()))
+    throw new SynodError('unavailable', 'the snapshot was damaged on its way; try again');
 }
 
 function explain(error: unknown): never {
@@ -88,5 +89,8 @@ function explain(error: unknown): never {
   if (failure?.code === status.UNIMPLEMENTED) throw new OlderLeader();
   const isDenied = error instanceof SynodError && error.kind === 'permission-denied';
   if (!isDenied && failure?.details.includes('permission denied') !== true) throw error;
-  throw new SynodError('permission-denied', 'saving coordination keys and users needs the role root; or add --store-only');
+  throw new SynodError(
+    'permission-denied',
+    'saving coordination keys and users needs the role root; or add --store-only',
+  );
 }

@@ -51,7 +51,8 @@ export {
   deadlineAt,
   LOGICAL_BITS,
   type Confirmation,
-  type OracleClock, TimestampOracle,
+  type OracleClock,
+  TimestampOracle,
   type OracleOptions,
   type TimestampRange,
 } from './oracle';
@@ -127,4 +128,11 @@ export { PULSE } from './silence-detector';
 // Content of a snapshot, as the snapshot tool hands it to a restore.
 export type { CoordinationRecord } from './coordination-record';
 export { BackupClient, type CoordinationSource, cutOf, cutToWire, OlderLeader } from './backup-client';
-export { type CoordinationChange, type CoordinationPosition, type Cut, limitChangeOf, type LimitRecord, type StampedChange } from './coordination-changes';
+export {
+  type CoordinationChange,
+  type CoordinationPosition,
+  type Cut,
+  limitChangeOf,
+  type LimitRecord,
+  type StampedChange,
+} from './coordination-changes';
