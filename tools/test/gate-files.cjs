@@ -5,7 +5,7 @@
 const SUBJECTS = {
   consensus: { 'apps/consensus': ['consensus', 'membership', 'watchers', 'lease-reads', 'etcdctl', 'etcd3-client'] },
   'storage and transactions': { 'apps/cli': ['sdk', 'store', 'collections', 'queues', 'splits'] },
-  backups: { 'apps/cli': ['backup-collection'] },
+  backups: { 'apps/cli': ['backup-moment', 'backup-collection'] },
   jobs: {
     'apps/cli': ['job-collections', 'pipelines', 'sql'],
     'apps/mapreduce-master': ['jobs'],

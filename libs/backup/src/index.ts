@@ -8,12 +8,7 @@ export { Catalog } from './catalog/catalog';
 export { type Coverage, recentCoverage, storeOnlySpans, wholeCoverage, type Window } from './catalog/windows';
 export { verifyFollowed } from './catalog/verify';
 export { type Moment, type MomentOptions, openMoment, openSaved, restoreMoment } from './moment/moment';
-export {
-  CoordinationGap,
-  type CoordinationMoment,
-  followedCoordination,
-  savedCoordination,
-} from './moment/coordination-moment';
+export { CoordinationGap, type CoordinationMoment } from './moment/coordination-moment';
 export { type Manifest, totalsOf } from './manifest';
 export type { OnProgress, Progress } from './progress';
 export { readSnapshot, SNAPSHOT_FILE } from './snapshot-file';

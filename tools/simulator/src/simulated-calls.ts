@@ -66,8 +66,34 @@ export function simulatedChannels({ transport, timers }: Ports, certificate: Cer
         );
         stream.send(request);
       }),
-    callServerStream: (_address, { path }) => {
-      throw new SynodError('unimplemented', `the simulation serves no server-streaming method, such as ${path}`);
+    async *callServerStream(address, method, request, options) {
+      const responses: ReturnType<typeof method.responseDeserialize>[] = [];
+      let end: { readonly error: SynodError | undefined } | undefined;
+      let wake = (): void => undefined;
+      const closed = (error: SynodError | undefined): void => {
+        end ??= { error };
+        wake();
+      };
+      const receive = (response: (typeof responses)[number]): void => {
+        responses.push(response);
+        wake();
+      };
+      const stream = channels.openStream(address, method, { receive, closed }, options);
+      const cancel = onAbort(options.signal, () => {
+        stream.close();
+        closed(new SynodError('unavailable', `the call to ${address} was aborted`));
+      });
+      try {
+        stream.send(request);
+        while (responses.length > 0 || end === undefined) {
+          if (responses.length > 0) yield* responses.splice(0);
+          else await new Promise<void>((resolve) => (wake = resolve));
+        }
+        if (end.error !== undefined) throw end.error;
+      } finally {
+        cancel();
+        stream.close();
+      }
     },
     openStream: (address, method, handler, { metadata = {}, idempotent = false } = {}) => {
       const connection = transport.connect(protocolOf(method.path), address, {
@@ -94,14 +120,14 @@ export function simulatedChannels({ transport, timers }: Ports, certificate: Cer
   return channels;
 }
 
-/** Returns a server that runs the production gRPC handlers on the simulated network. Server-streaming methods are not served. */
+/** Returns a server that runs the production gRPC handlers on the simulated network. */
 export function simulatedServer({ transport, timers }: Ports): Pick<GrpcServer, 'addService'> {
   return {
     addService: (name, handlers) => {
       const methods: Readonly<Record<string, AnyMethod>> = serviceDefinition(name);
       for (const [key, handler] of Object.entries(handlers as Readonly<Record<string, AnyHandler>>)) {
         const method = methods[key];
-        if (method === undefined || (method.responseStream && !method.requestStream)) continue;
+        if (method === undefined) continue;
         transport.serve(protocolOf(method.path), (connection) => {
           const call = new ServedCall(method, handler, timers, connection.caller?.peer ?? '', (answered) =>
             connection.send(answered),
@@ -157,7 +183,7 @@ class ServedCall {
       metadata: (key: string) => metadata[key],
     } as CallContext;
     try {
-      await (this.method.requestStream ? this.stream(context) : this.unary(context));
+      await (this.method.requestStream ? this.stream(context) : this.oneRequest(context));
       await this.answer({});
     } catch (error) {
       const failure = failureOf(error, { idempotent });
@@ -166,9 +192,12 @@ class ServedCall {
     }
   }
 
-  private async unary(context: CallContext): Promise<void> {
+  private async oneRequest(context: CallContext): Promise<void> {
     for await (const request of this.messages()) {
-      return this.answer(this.encoded(await this.handler(request, context)));
+      const result = this.handler(request, context);
+      if (!this.method.responseStream) return this.answer(this.encoded(await result));
+      for await (const response of result as AsyncIterable<unknown>) await this.answer(this.encoded(response));
+      return;
     }
   }
 

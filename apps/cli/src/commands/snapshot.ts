@@ -165,26 +165,6 @@ async function catchUp(channels: GrpcChannels, endpoint: string, target: Target)
   await channels.callUnary(endpoint, Range, { key: Buffer.of(0) }, { metadata, deadlineMs: 10_000 });
 }
 
-/** Saves a snapshot that has all acknowledged writes. Tries one member after another. */
-function downloadCurrent(file: string, target: Target): Promise<void> {
-  return withChannels(target, async (channels) => {
-    const failures: unknown[] = [];
-    for (const endpoint of target.endpoints) {
-      const handle = await open(file, 'w');
-      try {
-        await catchUp(channels, endpoint, target);
-        await download(handle, channels, { ...target, endpoints: [endpoint] });
-        return;
-      } catch (error) {
-        failures.push(error);
-      } finally {
-        await handle.close();
-      }
-    }
-    throw failures.at(-1);
-  });
-}
-
 async function download(handle: FileHandle, channels: GrpcChannels, target: Target): Promise<string> {
   const [endpoint = ''] = target.endpoints;
   const { Snapshot } = serviceDefinition('etcdserverpb.Maintenance');

@@ -25,7 +25,7 @@ export async function exportSnapshot(file: string, into: string): Promise<object
   }
 }
 
-function* recordsOf(database: DatabaseReader): Generator<CoordinationRecord> {
+export function* recordsOf(database: DatabaseReader): Generator<CoordinationRecord> {
   const all = (bucket: string) => [...database.records(bucket)].flat();
   yield { kind: 'authentication', enabled: valuesOf(database, BUCKETS.auth).get(NAMES.authEnabled)?.[0] === 1 };
   yield* all(BUCKETS.roles).map(decodeRole).map(roleRecord);

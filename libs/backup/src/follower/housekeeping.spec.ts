@@ -111,7 +111,8 @@ describe('pruning', () => {
     await Promise.all([place.full(10, { a: '1' }), place.full(25, { a: '1' }), place.full(45, { a: '2' })]);
     await Promise.all([place.segment(10, 20), place.segment(20, 40, { 30: { a: '2' } }), place.segment(40, 50)]);
     const removals = new Removals(place.folder);
-    const keepSince = async (ts: bigint) => prune(place.folder, removals, (await oldestNeeded(place.catalog(), ts))!);
+    const keepSince = async (ts: bigint) =>
+      prune(place.catalog(), removals, (await oldestNeeded(place.catalog(), ts))!);
     return { place, removals, keepSince };
   }
 

@@ -1,5 +1,5 @@
 import { type BackupFolder, DiskFolder, type Manifest, restoreBackup, saveBackup } from '@synod/backup';
-import { StoreAdmin } from '@synod/metadata';
+import { BackupClient, StoreAdmin } from '@synod/metadata';
 import { SynodError } from '@synod/runtime';
 import { drawFaultPlan, Draws, Nemesis, type SimNode, World } from '@synod/simulation';
 import { Broken } from '../broken';
@@ -185,7 +185,10 @@ async function saveUntilDone(host: ClientHost, folder: BackupFolder): Promise<Ma
   for (;;) {
     await pause(host, 200_000);
     try {
-      return await saveBackup(host.client.store, folder, { partBytes: 1 });
+      return await saveBackup(host.client.store, folder, {
+        partBytes: 1,
+        coordination: new BackupClient(host.client.etcd),
+      });
     } catch (error) {
       if (!(error instanceof SynodError) || !['unavailable', 'expired'].includes(error.kind)) throw error;
       for (const { name } of await folder.list({})) await folder.remove(name);

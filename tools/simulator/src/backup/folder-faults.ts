@@ -45,7 +45,7 @@ export class FolderFaults {
   /** Harms any one file. Full backups and the latest files are chosen more often than their number gives. */
   async harmOneFile(disk: Disk): Promise<void> {
     const [folder, { draws }] = [new DiskFolder(disk, 'harm'), this];
-    const kind = draws.pick([/^changes[-\d]+$/, /\.(rows|json)$/]);
+    const kind = draws.pick([/^changes[-\d]+$/, /^coordination-changes[-\d]+$/, /\.(rows|json)$/]);
     const files = (await folder.list({})).filter(({ name }) => kind.test(name));
     const { name } = draws.pick(draws.chance(1, 2) ? files : files.slice(-2));
     this.harmed = name;

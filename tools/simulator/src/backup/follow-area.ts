@@ -1,5 +1,5 @@
 import { followBackup } from '@synod/backup';
-import { StoreAdmin } from '@synod/metadata';
+import { BackupClient, StoreAdmin } from '@synod/metadata';
 import type { Disk } from '@synod/runtime';
 import { drawFaultPlan, Draws, Nemesis, type SimNode, World } from '@synod/simulation';
 import { Broken, textOf } from '../broken';
@@ -11,6 +11,7 @@ import { splitsOf } from '../splits/splits';
 import { SimulatedCluster } from '../simulated-cluster';
 import { Bank } from '../workload/bank';
 import type { ClientHost, Tally } from '../workload/workload';
+import { CoordinationSamples } from './coordination-samples';
 import { ExpiringKeys } from './expiring-keys';
 import { FOLDER_STATES, FolderFaults } from './folder-faults';
 import { PromisedMoments } from './promised-moments';
@@ -23,10 +24,13 @@ export const FOLLOW_STATES = [
   'moment-after-resume-restored',
   'follower-rewound',
   'bad-file-avoided',
+  'follower-met-compaction',
+  'follower-leapt',
+  'moment-in-leap-refused',
   ...FOLDER_STATES,
 ];
 
-const SERVERS = ['consensus-1', 'storage-1', 'storage-2', 'storage-3', 'coordinator-1', 'coordinator-2'];
+const STORE_SERVERS = ['storage-1', 'storage-2', 'storage-3', 'coordinator-1', 'coordinator-2'];
 const WORK_US = 3_000_000;
 /** Absence of the follower that outlasts a retention time of one second, and the lease that protects its position. */
 const LONG_ABSENCE_US = 6_000_000;
@@ -36,7 +40,8 @@ const RESTORED_MIN = 5;
 
 /**
  * Follows the store into a folder while the cluster and the folder have faults, and the follower's machine loses its power. Then rebuilds
- * the moments at which a client has read the whole store. Every third seed has an absence that is too long. At last, one file goes bad,
+ * the moments at which a client has read the whole store. Every third seed has an absence that is too long, and others lose the coordination
+ * service's history or stamps. At last, one file goes bad,
  * and a follower must repair the folder. Never rejects.
  */
 export function runFollowSeed(options: SeedOptions): Promise<SeedResult> {
@@ -51,6 +56,7 @@ class FollowArea {
   private readonly run: SeedRun<ClientHost>;
   private readonly tally: Tally = { acknowledged: 0, unknown: 0, failed: 0 };
   private readonly samples: StoreSamples;
+  private readonly coordination: CoordinationSamples;
   private readonly indexed: IndexedRows;
   /** Machine that runs the follower, and has the folder on its disk. */
   private readonly operator: SimNode<ClientHost>;
@@ -59,13 +65,18 @@ class FollowArea {
 
   constructor(options: SeedOptions) {
     const { seed } = options;
-    const plan = drawFaultPlan(seed, { servers: SERVERS, horizonUs: WORK_US, datagramProtocols: DATAGRAM_PROTOCOLS });
+    const members = seed % 4 === 2 ? ['consensus-1', 'consensus-2', 'consensus-3'] : ['consensus-1'];
+    const plan = drawFaultPlan(seed, {
+      servers: [...members, ...STORE_SERVERS],
+      horizonUs: WORK_US,
+      datagramProtocols: DATAGRAM_PROTOCOLS,
+    });
     this.world = new World({ ...options, shape: plan.shape });
     this.draws = new Draws(seed, 'plan', 'follow');
     this.promised = new PromisedMoments(this.world);
     this.faults = new FolderFaults(this.world);
     this.cluster = new SimulatedCluster(this.world, {
-      consensus: 1,
+      consensus: members.length,
       storage: 3,
       coordinators: 2,
       clients: 3,
@@ -77,12 +88,14 @@ class FollowArea {
     this.nemesis = new Nemesis(this.world, plan, { leader: () => this.cluster.leader() });
     const context = { world: this.world, tally: this.tally };
     this.samples = new StoreSamples(context);
+    this.coordination = new CoordinationSamples(context, () => this.cluster.consensus[0]?.host?.coordination);
     this.indexed = new IndexedRows(context, 1, WORK_US);
     this.run = new SeedRun({
       ...context,
       nemesis: this.nemesis,
       workloads: [
         this.samples,
+        this.coordination,
         new ExpiringKeys(context),
         new Bank(context),
         this.indexed,
@@ -129,6 +142,12 @@ class FollowArea {
       await this.cutPower(LONG_ABSENCE_US);
       this.follow();
     }
+    if (world.seed % 4 === 1) {
+      await this.cutPower(0);
+      await run.finished('history-compacted', () => this.coordination.compact(this.host));
+      this.follow();
+    }
+    if (world.seed % 2 === 0) await this.loseStamps();
     const { currentTs } = this.promised;
     await run.until('backup-becomes-current', () => this.promised.currentTs > currentTs);
     const sampleCount = this.samples.taken.length;
@@ -172,6 +191,7 @@ class FollowArea {
       fullEveryMs: draws.pick([1_500, 3_600_000]),
       mergeCount: draws.pick([2, 8]),
       keepMs,
+      coordination: new BackupClient(host.client.etcd),
       signal: stop.signal,
       report: (event) => this.promised.note(event),
     }).catch((error: unknown) => world.fail(new Broken('crash', 'followed-folder-is-intact', textOf(error))));
@@ -191,13 +211,27 @@ class FollowArea {
       await this.markEnd();
       promised.excuseBefore(promised.currentTs);
       await samples.step(this.host);
+      await this.coordination.sample(this.host);
       await this.markEnd();
     });
     // Otherwise pruning would overtake the check.
     await run.finished('follower-stops', stop);
     await run.finished('followed-folder-is-intact', async () => {
       await promised.check(faults.open(this.disk), samples.taken, faults.harmed);
+      await promised.checkCoordination(faults.open(this.disk), this.coordination.taken);
     });
+  }
+
+  /** Restarts the consensus members while no follower runs, after changes whose stamps only the leader knows. */
+  private async loseStamps(): Promise<void> {
+    const { cluster, run, coordination } = this;
+    await this.cutPower(0);
+    const sampleCount = coordination.taken.length;
+    await run.until('clients-progress', () => coordination.taken.length >= sampleCount + 3);
+    for (const member of cluster.consensus) member.kill('power');
+    for (const member of cluster.consensus) member.start();
+    await run.until('cluster-heals', () => cluster.healthy);
+    this.follow();
   }
 
   private async cutPower(absenceUs: number): Promise<void> {
@@ -217,6 +251,7 @@ class FollowArea {
 
   private async checkMoments(): Promise<void> {
     const restoredCount = await this.promised.check(this.faults.open(this.disk), this.samples.taken);
+    await this.promised.checkCoordination(this.faults.open(this.disk), this.coordination.taken);
     if (restoredCount < RESTORED_MIN)
       throw new Broken('liveness', 'moments-are-restorable', `only ${restoredCount} moments`);
   }

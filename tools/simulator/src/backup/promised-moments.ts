@@ -1,7 +1,19 @@
-import { Catalog, type BackupFolder, type FollowEvent, openMoment, Scratch, verifyFollowed } from '@synod/backup';
+import {
+  Catalog,
+  CoordinationGap,
+  type BackupFolder,
+  type FollowEvent,
+  openMoment,
+  type RestoreRest,
+  Scratch,
+  storeOnlySpans,
+  verifyFollowed,
+  wholeCoverage,
+} from '@synod/backup';
 import { MemoryDisk } from '@synod/backup/testing';
 import type { World } from '@synod/simulation';
 import { Broken } from '../broken';
+import { type CoordinationSample, linesOf } from './coordination-samples';
 import { type Sample, textsOf } from './store-samples';
 
 /** Moments that the followers have promised by their events, and the checks of a folder against them. */
@@ -11,6 +23,8 @@ export class PromisedMoments {
   resumedTs: bigint | undefined;
   /** Spans that the followers have not promised: the time before the first full backup, and the gaps that they reported. */
   private readonly excused: { readonly afterTs: bigint; beforeTs?: bigint }[] = [{ afterTs: 0n }];
+  /** Spans in which the followers have promised the store alone. */
+  private readonly storeOnly: { readonly afterTs: bigint; beforeTs?: bigint }[] = [];
 
   constructor(private readonly world: World) {}
 
@@ -20,9 +34,14 @@ export class PromisedMoments {
       this.world.probes.sometimes('follower-met-gap');
       this.excused.push({ afterTs: event.afterTs });
     }
+    if (event.kind === 'coordination-gap') {
+      this.world.probes.sometimes('follower-met-compaction');
+      this.storeOnly.push({ afterTs: event.afterTs });
+    }
+    if (event.kind === 'leap') this.world.probes.sometimes('follower-leapt');
     if (event.kind !== 'current') return;
     this.currentTs = event.ts;
-    for (const span of this.excused) span.beforeTs ??= event.ts;
+    for (const span of [...this.excused, ...this.storeOnly]) span.beforeTs ??= event.ts;
   }
 
   /** Withdraws the promise for all moments before a timestamp. */
@@ -43,6 +62,37 @@ export class PromisedMoments {
     let restoredCount = 0;
     for (const sample of samples) if (await this.checkMoment(folder, sample)) restoredCount++;
     return restoredCount;
+  }
+
+  /** Compares each sampled moment of the coordination service. A refusal needs a reported gap, or a span that `status` shows. */
+  async checkCoordination(folder: BackupFolder, samples: readonly CoordinationSample[]): Promise<void> {
+    for (const { ts, lines } of samples) {
+      const catalog = new Catalog(folder, () => ts);
+      let restored: string[] | undefined;
+      const rest: RestoreRest = async (manifest, full, coordination) => {
+        const moment = await coordination();
+        restored = moment ? await linesOf(moment, full, manifest) : [];
+        return undefined;
+      };
+      const moment = await openMoment(catalog, { atTs: ts, scratch: new Scratch(new MemoryDisk()), rest }).catch(
+        (error: unknown) => {
+          if (!(error instanceof CoordinationGap)) throw error;
+        },
+      );
+      if (moment === undefined) await this.checkRefusal(catalog, ts);
+      else if (restored?.join() !== lines.join())
+        throw new Broken('history', 'moment-equals-coordination', `at ${ts}: ${restored?.join()}; not ${lines.join()}`);
+    }
+  }
+
+  private async checkRefusal(catalog: Catalog, ts: bigint): Promise<void> {
+    if ([...this.excused, ...this.storeOnly].some(({ afterTs, beforeTs = ts + 1n }) => afterTs < ts && ts < beforeTs))
+      return;
+    const spans = await storeOnlySpans(catalog, (await wholeCoverage(catalog)).windows);
+    // A leap has an end, at which the follower goes on.
+    if (!spans.some(({ afterTs, throughTs }) => afterTs < ts && ts <= throughTs && throughTs < this.currentTs))
+      throw new Broken('history', 'gaps-are-reported', `the folder lacks the coordination service at ${ts}`);
+    this.world.probes.sometimes('moment-in-leap-refused');
   }
 
   /** Returns false if the folder may lack the moment, and does. */
