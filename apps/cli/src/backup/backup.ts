@@ -21,9 +21,11 @@ export function backupCommand(): Command {
     'Save the cluster to a folder or to S3, and restore all of it or one collection.',
   );
   withEndpoints(backup.command('save'))
-    .description('Save the store, the coordination keys and the users. Clients can continue to write.')
+    .description(
+      'Save the store, coordination keys, users, quotas and settings at one moment. Clients can continue to write.',
+    )
     .argument('<folder>', 'a new or empty folder, or s3://BUCKET/FOLDER')
-    .option('--store-only', 'leave out the coordination keys and the users')
+    .option('--store-only', 'leave out the coordination keys, users, quotas and settings')
     .optionsGroup('After a disaster, without a cluster:')
     .addOption(
       new Option('--data-dir <folder>', 'data folder of a stopped storage node; give every folder that is left')

@@ -3,7 +3,6 @@ import { type Store, SynodError } from '@synod/runtime';
 import type { TimestampService } from '../cluster/timestamp-service';
 import type { CoordinationHost } from '../coordination-host';
 import type { StateSnapshot } from '../snapshot/state-snapshot';
-import { EtcdError } from '../state/errors';
 import { entryOf, type Version } from '../state/key-space';
 import type { Revision } from '../state/requests';
 import { Journal, type Mark, type Position, positionText } from './journal';
@@ -11,6 +10,8 @@ import { authChanges, keyChange, limitsOf } from './records';
 
 /** Size at which an answer ends before its time. */
 const ANSWER_BYTES = 8 << 20;
+/** Number of marks that the leader keeps, in about 20 MiB. With a lock a second, they last for half a day. */
+const MARKS_MAX = 100_000;
 /** Largest leap. It cannot be divided, so a longer one needs a full backup. */
 const LEAP_BYTES_MAX = 64 << 20;
 
@@ -32,11 +33,14 @@ export class Cuts {
   readonly journal: Journal;
 
   constructor(
-    private readonly host: Pick<CoordinationHost, 'machine' | 'snapshots' | 'alarms'>,
+    private readonly host: Pick<CoordinationHost, 'machine' | 'snapshots'> & {
+      readonly alarms: { readonly isDisputed: boolean };
+    },
     private readonly store: Store,
     private readonly timestamps: Pick<TimestampService, 'clock' | 'confirmed' | 'atOneInstant'>,
+    marksMax: number = MARKS_MAX,
   ) {
-    this.journal = new Journal(host.machine, store, () => timestamps.clock());
+    this.journal = new Journal(host.machine, store, () => timestamps.clock(), marksMax);
   }
 
   /** Opens a snapshot that has exactly the changes up to a new timestamp, with the settings and quotas. */
@@ -52,7 +56,7 @@ export class Cuts {
     const { journal } = this;
     // Every change that is applied from now on has a later stamp than this timestamp.
     const { first: nowTs } = await this.timestamps.confirmed(1);
-    if (this.host.alarms.isDisputed) throw new EtcdError('corrupt');
+    this.checkUndisputed();
     if (journal.follow() === undefined) throw new SynodError('not-leader', 'this member no longer leads');
     if (after === undefined)
       return { cut: cutAt(nowTs, journal.after(nowTs)[0]?.before ?? journal.position), lines: [] };
@@ -103,10 +107,16 @@ export class Cuts {
     }
   }
 
+  private checkUndisputed(): void {
+    if (this.host.alarms.isDisputed)
+      throw new SynodError('unavailable', 'the consensus members differ in their state; see "synod doctor"');
+  }
+
   private async present<T>(read: () => T): Promise<Present<T>> {
     let opened: StateSnapshot | undefined;
     try {
       return await this.timestamps.atOneInstant((ts) => {
+        this.checkUndisputed();
         opened = this.host.snapshots.open();
         return { cut: cutAt(ts, this.journal.position), snapshot: opened, others: read() };
       });

@@ -5,9 +5,6 @@ import type { LeaseId, Revision } from '../state/requests';
 import type { Applied, EtcdStateMachine } from '../state/state-machine';
 import { authChanges } from './records';
 
-/** Number of marks that the leader keeps, in about 20 MiB. With a lock a second, they last for half a day. */
-export const MARKS_MAX = 100_000;
-
 export interface Position {
   readonly revision: Revision;
   readonly clusterRevision: Revision;
@@ -45,7 +42,7 @@ export class Journal implements BackgroundTask {
     private readonly machine: Pick<EtcdStateMachine, 'keySpaces' | 'authSpace'>,
     private readonly store: StoreReader,
     private readonly clock: () => OracleClock | undefined,
-    private readonly marksMax: number = MARKS_MAX,
+    private readonly marksMax: number,
   ) {
     this.position = this.readPosition();
   }

@@ -16,7 +16,7 @@ import {
   type TxnRequest,
 } from '../state/requests';
 import type { ApplyResult, Change, RangeResult } from '../state/results';
-import { EtcdStateMachine, type LeaseChange, type StateCheck } from '../state/state-machine';
+import { type Applied, EtcdStateMachine, type LeaseChange, type StateCheck } from '../state/state-machine';
 import { prefixRangeEnd } from '../state/span';
 import { allSteps } from '../state/steps';
 
@@ -30,6 +30,7 @@ export class StateBench {
   readonly leases: LeaseChange[] = [];
   readonly checks: StateCheck[] = [];
   readonly tokens: TokenEvent[] = [];
+  onApplied: ((applied: Applied) => void) | undefined;
   private instance = 0;
   readonly machine = new EtcdStateMachine(PREFIX, (applied) => {
     this.changes.push(...applied.changes);
@@ -37,6 +38,7 @@ export class StateBench {
     this.leases.push(...applied.leases);
     this.checks.push(...applied.checks);
     this.tokens.push(...applied.tokens);
+    this.onApplied?.(applied);
   });
 
   apply(command: Command, authority: Authority = NOBODY): ApplyResult {
