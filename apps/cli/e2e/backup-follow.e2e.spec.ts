@@ -148,6 +148,23 @@ it('a followed folder of format 1 is restored', async () => {
   expect(await contents('')).toEqual({ changed: 'new', empty: '', kept: 'old', 'pair/a': '1', 'pair/b': '1' });
 });
 
+it('a followed folder with coordination changes of format 1 is restored before and after its leap, but not inside', async () => {
+  const [early, late] = await Promise.all([aCluster(), aCluster()]);
+  await finished('tar', ['xzf', path.join(WORKSPACE, 'libs/backup/testdata/followed-2.tar.gz')], { cwd: early.folder });
+  const restore = `backup restore ${path.join(early.folder, 'followed')}`;
+  const leapTs = 471700688644079616n;
+  const stateOf = async ({ synod, succeed }: Cluster) => ({
+    keys: (await synod.coordination.list('')).map(({ key, value }) => `${key}=${value}`),
+    users: (await succeed('user list')).match(/ann|leaver/g),
+  });
+  const { code, output } = await early.run(`${restore} --at ${leapTs + 1n}`);
+  expect([code, output]).toEqual([1, expect.stringContaining('it has the store alone')]);
+  await early.succeed(`${restore} --at ${leapTs}`);
+  expect(await stateOf(early)).toEqual({ keys: ['config=new', 'lock=held'], users: ['ann'] });
+  await late.succeed(restore);
+  expect(await stateOf(late)).toEqual({ keys: ['config=last', 'lock=held'], users: null });
+});
+
 whereInstalled('weed', 'a followed folder in S3', () => {
   let server: S3Server;
   beforeAll(async () => void (server = await S3Server.start(['vault'])));

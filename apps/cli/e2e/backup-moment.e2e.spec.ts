@@ -74,7 +74,7 @@ it('a secure cluster is restored to a moment between two changes of a user, a qu
   );
   await fresh.succeed(`backup restore ${vault} --at ${momentTs}`);
   const readAs = (user: string) => fresh.run('kv get step', { SYNOD_USER: user, SYNOD_PASSWORD: 'a secret' });
-  expect(await readAs('ann')).toMatchObject({ code: 0, output: 'at the moment\n' });
+  expect(await readAs('ann')).toMatchObject({ code: 0, output: 'at the moment' });
   for (const user of ['leaver', 'later']) expect(await readAs(user)).toMatchObject({ code: 1 });
   const namesOf = (entries: readonly { key: string }[]) => entries.map(({ key }) => key);
   expect(holders).toHaveLength(1);
