@@ -4,7 +4,7 @@ import type { StoreClient } from '@synod/store-client';
 import type { Timestamp } from '@synod/two-phase-commit';
 import type { BackupFolder } from './files';
 import { type Manifest, readManifest } from './manifest';
-import { type CoordinationMoment, savedCoordination } from './moment/coordination-moment';
+import { type CoordinationMoment, savedCoordination } from './coordination-state';
 import { readPart, type SavedRow } from './part';
 import type { OnProgress } from './progress';
 import { RestoreMarker } from './restore-marker';

@@ -9,7 +9,7 @@ import { sortable } from './names';
 import type { Segment } from './segment';
 
 /** Change in a segment. Each segment ends with the position from which the next follower continues. */
-export type SavedChange = CoordinationChange | { readonly kind: 'position'; readonly position: Cut['position'] };
+type SavedChange = CoordinationChange | { readonly kind: 'position'; readonly position: Cut['position'] };
 
 /** Start of the names that repeat the span of a leap, so that `status` reads no segment. A restore does not depend on them. */
 const LEAP = 'leap-';

@@ -1,26 +1,12 @@
-import type { CoordinationRecord } from '@synod/metadata';
 import { SynodError } from '@synod/runtime';
 import type { Timestamp } from '@synod/two-phase-commit';
 import type { Catalog } from '../catalog/catalog';
 import { readChanges } from '../catalog/changes';
-import { fromSegment, type SavedChange } from '../catalog/coordination-segments';
+import { fromSegment } from '../catalog/coordination-segments';
 import { readSegment } from '../catalog/segment';
+import { ChangedState, type CoordinationMoment } from '../coordination-state';
 import { BadFile } from '../files';
-import type { Manifest, SavedCut } from '../manifest';
-
-/** State of the coordination service at the moment of a restore. */
-export interface CoordinationMoment {
-  /** Revision of the clients' keys at the moment. */
-  readonly revision: bigint;
-  /** Highest revision that the place knows, also from later moments. */
-  readonly highestRevision: bigint;
-  /**
-   * Yields the state: authentication, roles, users, the keys in the order of their last changes with each lease before its first key,
-   * and at last the settings and quotas.
-   * @param ofSnapshot returns the records of the full backup's snapshot
-   */
-  records(ofSnapshot: () => AsyncIterable<CoordinationRecord>): AsyncGenerator<CoordinationRecord>;
-}
+import type { Manifest } from '../manifest';
 
 /** Error for a moment at which the place has the store, but not the coordination service. */
 export class CoordinationGap extends SynodError {
@@ -30,14 +16,6 @@ export class CoordinationGap extends SynodError {
       'the backup lacks the coordination keys and users of that moment; choose another time with --at, or add --store-only',
     );
   }
-}
-
-type KeyChange = Extract<SavedChange, { kind: 'key' }>;
-type Group = 'authentication' | 'role' | 'user' | 'settings' | 'quota';
-
-/** Returns the state at a full backup; undefined if an earlier release has saved it, or if it has the store alone. */
-export function savedCoordination({ cut }: Manifest): CoordinationMoment | undefined {
-  return cut && new ChangedState(cut);
 }
 
 /**
@@ -58,6 +36,7 @@ export async function followedCoordination(
   const reachedTs = await readChanges(catalog.coordination, wanted, (changes) => {
     for (const each of changes) {
       const change = fromSegment(each);
+      if (change.kind === 'position') continue;
       if (each.version <= atTs) state.apply(change);
       else if (change.kind === 'leap' && BigInt(change.afterTs) < atTs) isInLeap = true;
     }
@@ -84,96 +63,4 @@ async function latestRevisions(catalog: Catalog): Promise<bigint[]> {
     return revisions;
   }
   return [];
-}
-
-/** Differences from a snapshot. It keeps the last value of each changed key in memory, and nothing of a key that came and went. */
-class ChangedState implements CoordinationMoment {
-  revision: bigint;
-  highestRevision: bigint;
-  /** Changed keys in the order of their last changes. */
-  private readonly keys = new Map<string, { readonly isNew: boolean; readonly change: KeyChange | undefined }>();
-  /** Changed records of the other kinds, by name. Undefined stands for a removal. */
-  private others = noOthers();
-  /** Whether a leap has listed all users and roles, so that those of the snapshot no longer count. */
-  private hasLeapt = false;
-
-  constructor({ position, limits }: SavedCut) {
-    this.revision = BigInt(position.revision);
-    this.highestRevision = this.revision;
-    for (const limit of limits) this.apply(limit);
-  }
-
-  apply(change: SavedChange): void {
-    switch (change.kind) {
-      case 'key':
-        return this.changeKey(change.key, change);
-      case 'removed':
-        if (change.of === 'key') return this.changeKey(change.name, undefined);
-        return void this.others[change.of].set(change.name, undefined);
-      case 'role':
-      case 'user':
-        return void this.others[change.kind].set(change.name, change);
-      case 'quota':
-        return void this.others.quota.set(change.namespace, change);
-      case 'authentication':
-      case 'settings':
-        return void this.others[change.kind].set('', change);
-      case 'revision':
-        this.revision = BigInt(change.revision);
-        return this.raise(this.revision);
-      case 'leap':
-        this.others = noOthers();
-        this.hasLeapt = true;
-        return;
-      case 'position':
-    }
-  }
-
-  raise(revision: bigint): void {
-    if (revision > this.highestRevision) this.highestRevision = revision;
-  }
-
-  async *records(ofSnapshot: () => AsyncIterable<CoordinationRecord>): AsyncGenerator<CoordinationRecord> {
-    const saved = noOthers();
-    const ttls = new Map<string, string>();
-    const granted = new Set<string>();
-    function* withLease(
-      { key, value, lease }: KeyChange,
-      ttlSeconds: string | undefined,
-    ): Generator<CoordinationRecord> {
-      if (ttlSeconds !== undefined && !granted.has(lease)) yield { kind: 'lease', id: lease, ttlSeconds };
-      granted.add(lease);
-      yield { kind: 'key', key, value, lease };
-    }
-    let hasYieldedUsers = false;
-    for await (const record of ofSnapshot()) {
-      if (record.kind === 'authentication') saved.authentication.set('', record);
-      else if (record.kind === 'role' || record.kind === 'user') saved[record.kind].set(record.name, record);
-      else if (record.kind === 'lease') ttls.set(record.id, record.ttlSeconds);
-      else if (record.kind === 'key') {
-        if (!hasYieldedUsers) yield* this.merged(saved, ['authentication', 'role', 'user']);
-        hasYieldedUsers = true;
-        if (!this.keys.has(record.key)) yield* withLease(record, ttls.get(record.lease));
-      }
-    }
-    if (!hasYieldedUsers) yield* this.merged(saved, ['authentication', 'role', 'user']);
-    for (const { change } of this.keys.values()) if (change !== undefined) yield* withLease(change, change.ttlSeconds);
-    yield* this.merged(saved, ['settings', 'quota']);
-  }
-
-  private *merged(saved: ReturnType<typeof noOthers>, groups: readonly Group[]): Generator<CoordinationRecord> {
-    for (const group of groups)
-      for (const record of new Map([...(this.hasLeapt ? [] : saved[group]), ...this.others[group]]).values())
-        if (record !== undefined) yield record;
-  }
-
-  private changeKey(name: string, change: KeyChange | undefined): void {
-    const isNew = this.keys.get(name)?.isNew ?? change?.isNew === true;
-    this.keys.delete(name);
-    if (change !== undefined || !isNew) this.keys.set(name, { isNew, change });
-  }
-}
-
-function noOthers(): Record<Group, Map<string, CoordinationRecord | undefined>> {
-  return { authentication: new Map(), role: new Map(), user: new Map(), settings: new Map(), quota: new Map() };
 }
