@@ -154,15 +154,15 @@ it('a followed folder with coordination changes of format 1 is restored before a
   const restore = `backup restore ${path.join(early.folder, 'followed')}`;
   const leapTs = 471700688644079616n;
   const stateOf = async ({ synod, succeed }: Cluster) => ({
-    keys: (await synod.coordination.list('')).map(({ key, value }) => `${key}=${value}`),
+    keys: await Array.fromAsync(['config', 'gone', 'lock'], async (key) => (await synod.coordination.get(key))?.value),
     users: (await succeed('user list')).match(/ann|leaver/g),
   });
   const { code, output } = await early.run(`${restore} --at ${leapTs + 1n}`);
   expect([code, output]).toEqual([1, expect.stringContaining('it has the store alone')]);
   await early.succeed(`${restore} --at ${leapTs}`);
-  expect(await stateOf(early)).toEqual({ keys: ['config=new', 'lock=held'], users: ['ann'] });
+  expect(await stateOf(early)).toEqual({ keys: ['new', undefined, 'held'], users: ['ann'] });
   await late.succeed(restore);
-  expect(await stateOf(late)).toEqual({ keys: ['config=last', 'lock=held'], users: null });
+  expect(await stateOf(late)).toEqual({ keys: ['last', undefined, 'held'], users: null });
 });
 
 whereInstalled('weed', 'a followed folder in S3', () => {

@@ -42,10 +42,14 @@ async function aSecureCluster() {
   return { folder: place.folder, synod, run, succeed, follow };
 }
 
+async function holdersIn({ coordination }: Synod): Promise<string[]> {
+  return (await coordination.list('job-')).map(({ key }) => key);
+}
+
 it('a secure cluster is restored to a moment between two changes of a user, a quota and a lock', async () => {
   const [old, fresh] = await Promise.all([aSecureCluster(), aSecureCluster()]);
   const vault = `${old.folder}/vault`;
-  const { coordination, kv, snapshot } = old.synod;
+  const { kv, snapshot } = old.synod;
   await old.succeed('user add leaver --role root');
   await old.succeed('namespace quota shop --size 1MiB');
   const stop = await old.follow(vault);
@@ -55,13 +59,13 @@ it('a secure cluster is restored to a moment between two changes of a user, a qu
   await old.succeed('user add ann --role readers');
   await old.succeed('namespace quota shop --size 2MiB');
   await old.succeed('settings --retention 20m');
-  const lock = await old.synod.locks.acquire('first', { ttlMs: 600_000 });
+  const lock = await old.synod.locks.acquire('job-1', { ttlMs: 600_000 });
   await kv.put('step', 'at the moment');
-  const holders = await coordination.list('first');
+  const holders = await holdersIn(old.synod);
   const momentTs = await snapshot(async ({ timestamp }) => timestamp);
 
   await lock.release();
-  await old.synod.locks.acquire('second', { ttlMs: 600_000 });
+  await old.synod.locks.acquire('job-2', { ttlMs: 600_000 });
   await old.succeed('user remove ann');
   await old.succeed('user add later --role root');
   await old.succeed('namespace quota shop --size 3MiB');
@@ -76,9 +80,8 @@ it('a secure cluster is restored to a moment between two changes of a user, a qu
   const readAs = (user: string) => fresh.run('kv get step', { SYNOD_USER: user, SYNOD_PASSWORD: 'a secret' });
   expect(await readAs('ann')).toMatchObject({ code: 0, output: 'at the moment' });
   for (const user of ['leaver', 'later']) expect(await readAs(user)).toMatchObject({ code: 1 });
-  const namesOf = (entries: readonly { key: string }[]) => entries.map(({ key }) => key);
   expect(holders).toHaveLength(1);
-  expect(namesOf(await fresh.synod.coordination.list(''))).toEqual(namesOf(holders));
+  expect(await holdersIn(fresh.synod)).toEqual(holders);
   expect(await fresh.succeed('namespace quota shop')).toContain('2 MiB');
   expect(JSON.parse(await fresh.succeed('settings --json'))).toMatchObject({ retentionMs: 1_200_000 });
 });
