@@ -28,10 +28,10 @@ export default async function takePictures(browser) {
     const synod = await connect({ endpoints: ready.consensus });
     stop.signal.addEventListener('abort', () => void synod.close());
     applyLoad(synod, stop.signal);
-    const page = await open(browser, ready.console, 'en');
+    const page = await open(browser, ready.consoleLink, 'en');
     await tellStory(page);
     for (const [name, locale] of Object.entries(PICTURES)) {
-      const shown = await open(browser, ready.console, locale);
+      const shown = await open(browser, ready.consoleLink, locale);
       await shown.screenshot({ path: path.join(WORKSPACE, 'docs/operate', name), fullPage: true });
       process.stdout.write(`docs/operate/${name}\n`);
     }

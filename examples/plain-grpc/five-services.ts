@@ -1,9 +1,9 @@
 // Calls all five services without Synod's SDK: with the shipped .proto files, @grpc/proto-loader and @grpc/grpc-js.
 //   npx tsx five-services.ts [PORT-BASE [PROTOS]]      for a cluster of `synod up`, with the same --port-base
-import { randomUUID } from 'node:crypto';
+import { createHmac, randomUUID } from 'node:crypto';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { createRequire } from 'node:module';
-import { tmpdir } from 'node:os';
+import { homedir, tmpdir } from 'node:os';
 import path from 'node:path';
 import * as grpc from '@grpc/grpc-js';
 import { loadSync, type ServiceDefinition } from '@grpc/proto-loader';
@@ -64,12 +64,25 @@ for await (const { missing } of worker.stream<{ missing: boolean }>('Fetch', { s
 
 for (const each of [kv, storage, coordinator, master, worker]) each.close();
 
+/** Signs a request. A cluster without users takes a job on files only from the account that runs it. */
+function proof(target: string, request: Buffer): string {
+  const secret = readFileSync(process.env['SYNOD_SECRET_FILE'] ?? path.join(homedir(), '.synod-secret'), 'utf8').trim();
+  const seconds = Math.floor(Date.now() / 1000);
+  return `${seconds}.${createHmac('sha256', secret).update(`${target}\n${seconds}\n`).update(request).digest('hex')}`;
+}
+
 /** Connects to the first node of a service. @param port default port of that node; `--port-base` moves all ports alike */
 function connect(service: string, port: number) {
   const Client = grpc.makeClientConstructor(definitions[service] as ServiceDefinition, service);
-  const client = new Client(`127.0.0.1:${port + Number(portBase) - 2379}`, grpc.credentials.createInsecure());
-  const invoke = (method: string, request: object, callback?: grpc.requestCallback<never>): unknown =>
-    client[method]?.(request, { deadline: Date.now() + 60_000 }, ...(callback ? [callback] : []));
+  const address = `127.0.0.1:${port + Number(portBase) - 2379}`;
+  const client = new Client(address, grpc.credentials.createInsecure());
+  const invoke = (method: string, request: object, callback?: grpc.requestCallback<never>): unknown => {
+    const metadata = new grpc.Metadata();
+    const definition = (definitions[service] as ServiceDefinition)[method]!;
+    if (service.endsWith('.MapReduce'))
+      metadata.set('synod-proof', proof(address + definition.path, definition.requestSerialize(request)));
+    return client[method]?.(request, metadata, { deadline: Date.now() + 60_000 }, ...(callback ? [callback] : []));
+  };
   return {
     call: <Response>(method: string, request: object): Promise<Response> =>
       new Promise((resolve, reject) => {

@@ -36,6 +36,7 @@ export interface ReadyLine {
   readonly masters: readonly string[];
   readonly workers: readonly string[];
   readonly console: string;
+  readonly consoleLink: string;
   readonly processes: readonly RunningProcess[];
 }
 

@@ -33,6 +33,7 @@ describe('synod up', () => {
       masters: [at(421), at(422)],
       workers: [at(521), at(522), at(523)],
       console: `http://${at(1001)}/`,
+      consoleLink: expect.stringContaining(`http://${at(1001)}/#key=`) as unknown,
       processes: expect.any(Array) as unknown,
     });
     expect(Object.keys(first)).toEqual([
@@ -43,6 +44,7 @@ describe('synod up', () => {
       'masters',
       'workers',
       'console',
+      'consoleLink',
       'processes',
     ]);
     expect(first.processes).toHaveLength(13);

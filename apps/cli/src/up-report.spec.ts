@@ -8,6 +8,7 @@ const CLUSTER: ReadyCluster = {
   masters: ['127.0.0.1:2800'],
   workers: ['127.0.0.1:2900'],
   console: 'http://127.0.0.1:3380/',
+  consoleLink: 'http://127.0.0.1:3380/#key=k',
   processes: [],
 };
 
@@ -15,7 +16,7 @@ describe('the summary of synod up', () => {
   it('names no endpoints for a cluster on the default ports, because commands find it', () => {
     const text = summaryOf(CLUSTER, '/data', {});
     expect(text).toContain('\n  storage-shard     127.0.0.1:2500 127.0.0.1:2501\n');
-    expect(text).toContain('\n  http://127.0.0.1:3380/\n');
+    expect(text).toContain('\n  http://127.0.0.1:3380/#key=k\n');
     expect(text).not.toContain('SYNOD_ENDPOINTS');
   });
 

@@ -14,6 +14,8 @@ export interface ReadyCluster {
   readonly workers: readonly string[];
   /** Address of the web console, for a browser. */
   readonly console: string;
+  /** Same address, with the key that shows the logs and errors of this account's jobs. */
+  readonly consoleLink: string;
   readonly processes: readonly RunningProcess[];
   /** Folder with the certificates. Only a secure cluster has the folder. */
   readonly certsDir?: string;
@@ -57,7 +59,7 @@ export function summaryOf(cluster: ReadyCluster, folder: string, stream: TextStr
   return [
     `${green('Synod is ready.')} Ctrl-C stops it. The next start continues with the same data.\n`,
     indented(table([...rows, ['data', folder], ...copies])),
-    ...section('Watch it in your browser:', [cluster.console]),
+    ...section('Watch it in your browser:', [cluster.consoleLink]),
     ...section('Try in another terminal:', commands),
     ...(certsDir === undefined
       ? []

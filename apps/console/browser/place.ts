@@ -1,4 +1,5 @@
 import { useEffect, useState } from 'preact/hooks';
+import { keepOwnerKey } from './server';
 
 export const PAGES = [
   'overview',
@@ -34,7 +35,10 @@ export function scrollingLinkTo(page: PageName, query: Place['query']): string {
 export function usePlace(): Place {
   const [hash, setHash] = useState(location.hash);
   useEffect(() => {
-    const follow = (): void => setHash(location.hash);
+    const follow = (): void => {
+      keepOwnerKey();
+      setHash(location.hash);
+    };
     addEventListener('hashchange', follow);
     follow();
     return () => removeEventListener('hashchange', follow);

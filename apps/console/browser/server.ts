@@ -3,6 +3,8 @@ import type { Answer, CallName, Failure, RequestOf, ResultOf } from '../src/api'
 
 /** Key of the token in `sessionStorage`. A cookie is unsafe: browsers send it to every port of the host, and a job may listen on one. */
 const TOKEN = 'synod-token';
+/** Key in `localStorage` of the key from the printed link, which all tabs share. */
+const OWNER_KEY = 'synod-owner-key';
 /** Time limit for one call. The server's own limits are shorter. */
 const CALL_MS = 45_000;
 const REFRESH_MS = 1_000;
@@ -14,6 +16,14 @@ const REST_MS_MAX = 10_000;
 
 /** Namespace that this tab shows, as in `/?namespace=staging`; undefined for the default one. */
 export const NAMESPACE = new URLSearchParams(location.search).get('namespace') || undefined;
+
+/** Moves the key of the printed link out of the address, from where it would get into shared links. */
+export function keepOwnerKey(): void {
+  const [, key] = /^#key=(.+)/.exec(location.hash) ?? [];
+  if (key === undefined) return;
+  localStorage.setItem(OWNER_KEY, key);
+  history.replaceState(null, '', location.pathname + location.search);
+}
 
 /** Calls the server. Never rejects: a server that does not answer is a failure of kind `no-console`. */
 export async function call<Name extends CallName>(
@@ -29,7 +39,7 @@ export async function call<Name extends CallName>(
     const response = await fetch(`api/${name}`, {
       method: 'POST',
       headers: { 'content-type': 'application/json', 'x-synod-token': sessionStorage.getItem(TOKEN) ?? '' },
-      body: JSON.stringify({ ...request, namespace: NAMESPACE }),
+      body: JSON.stringify({ ...request, namespace: NAMESPACE, ownerKey: localStorage.getItem(OWNER_KEY) }),
       signal: limit.signal,
     });
     if (!response.ok) return { failure: { kind: 'no-console', message: await response.text() } };

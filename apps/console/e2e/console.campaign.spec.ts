@@ -63,7 +63,7 @@ whereInstalled('chromium', 'the console', () => {
         };
         const flaws: unknown[] = [];
         for (const locale of ['en', 'zh-CN']) {
-          const visitor = await Visitor.arrive(browser, cluster.ready.console, { locale });
+          const visitor = await Visitor.arrive(browser, cluster.ready.consoleLink, { locale });
           for (const [name, view] of Object.entries(views)) {
             await Promise.all(['orders/100', 'orders/101', 'vault/gold'].map((key) => cluster.client.kv.get(key)));
             await visitor.open(view);
@@ -102,7 +102,7 @@ whereInstalled('chromium', 'the console', () => {
       const logs = await reports.collection('logs', { key: ['id'] });
       for (let from = 0; from < 30_000; from += 5_000)
         await logs.insertMany(Array.from({ length: 5_000 }, (_, at) => ({ id: from + at, n: at })));
-      const visitor = await Visitor.arrive(browser, cluster.ready.console);
+      const visitor = await Visitor.arrive(browser, cluster.ready.consoleLink);
       const stop = new AbortController();
       const { signal } = stop;
       // One SDK holds back what the node cannot take, so it takes many to overload the node.
@@ -187,7 +187,7 @@ whereInstalled('chromium', 'the console', () => {
     it(
       'says so while half of the cluster is gone, and can still start the nodes',
       async () => {
-        const visitor = await Visitor.arrive(browser, cluster.ready.console);
+        const visitor = await Visitor.arrive(browser, cluster.ready.consoleLink);
         await visitor.sees('.verdict', 'nodes answer');
         const [well] = /\d+ nodes answer, and all \d+ shards have a leader/.exec(await visitor.text('.verdict'))!;
         const press = async (action: string, node: string, next: string): Promise<void> => {

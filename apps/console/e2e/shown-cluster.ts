@@ -47,6 +47,7 @@ export async function persistently<T>(step: () => Promise<T>): Promise<T> {
 
 interface Ready {
   readonly console: string;
+  readonly consoleLink: string;
   readonly consensus: string[];
   readonly certsDir?: string;
 }

@@ -55,7 +55,7 @@ whereInstalled('chromium', 'the graph of a pipeline', () => {
     writeFileSync(file, PIPELINE);
     for (const key of ['orders/1', 'orders/2', 'names/ada']) await persistently(() => cluster.client.kv.put(key, '7'));
     const { id } = await cluster.client.jobs.run(file);
-    const visitor = await Visitor.arrive(browser, cluster.ready.console);
+    const visitor = await Visitor.arrive(browser, cluster.ready.consoleLink);
     await using page = visitor.page;
     await visitor.open(`jobs?job=${id}`);
     await visitor.sees('.job .tag', 'succeeded');
@@ -74,7 +74,7 @@ whereInstalled('chromium', 'the graph of a pipeline', () => {
     [12, 'dark', 380],
     [100, 'dark', 1400],
   ] as const)('is readable with %i stages, in %s, at a width of %i', async (count, colorScheme, width) => {
-    const visitor = await Visitor.arrive(browser, cluster.ready.console, {
+    const visitor = await Visitor.arrive(browser, cluster.ready.consoleLink, {
       colorScheme,
       viewport: { width, height: 900 },
     });

@@ -23,6 +23,7 @@ import { Observer } from './cluster/observer';
 import type { Target } from './connection';
 import { isKind } from './failure';
 import type { LocalCluster } from './local-cluster';
+import type { OwnerKey } from './owner-key';
 import { Sessions } from './sessions';
 import { countRecords, explainRecords, listRecords, readRecord, saveRecord } from './views/collections';
 import { keyHistory, listKeys, listLeases, listLocks, listWatches } from './views/coordination';
@@ -136,6 +137,8 @@ interface Visitor {
   readonly host: string;
   /** Namespace that the page shows; undefined for the default one. */
   readonly namespace: string | undefined;
+  /** True if the page has the key of the printed link, and so belongs to the account that runs the console. */
+  readonly isOwner: boolean;
 }
 
 type Handlers = {
@@ -154,6 +157,7 @@ export class Calls {
     private readonly target: Target,
     private readonly local: LocalCluster | undefined,
     private readonly doctor: Doctor | undefined,
+    private readonly ownerKey: OwnerKey,
   ) {
     this.material = target.tls && new TlsMaterial(target.tls, silentLog);
     this.channels = new GrpcChannels({}, channelTls(this.material));
@@ -173,10 +177,10 @@ export class Calls {
     const parsed = REQUESTS[name as CallName].safeParse(body);
     if (!parsed.success) throw new SynodError('invalid-argument', z.prettifyError(parsed.error));
     const handle = this.handlers[name as CallName] as (request: unknown, visitor: Visitor) => unknown;
-    const { namespace } = body as { readonly namespace?: string };
+    const { namespace, ownerKey } = body as { readonly namespace?: string; readonly ownerKey?: unknown };
     Namespace.of(namespace);
     try {
-      return await handle(parsed.data, { token, host, namespace });
+      return await handle(parsed.data, { token, host, namespace, isOwner: this.ownerKey.matches(ownerKey) });
     } catch (error) {
       // The user was removed, or has a new password.
       if (name === 'cluster' && isKind(error, 'unauthenticated')) this.sessions.end(token);
@@ -201,7 +205,10 @@ export class Calls {
     const client = ({ token, namespace }: Visitor) => this.observer(token).connection.client(namespace);
     const etcd = async (visitor: Visitor) => (await client(visitor)).etcd;
     const queues = async (visitor: Visitor) => (await client(visitor)).queues;
-    const jobs = async (visitor: Visitor) => (await client(visitor)).masters;
+    const jobs = async (visitor: Visitor) => {
+      const { masters } = await client(visitor);
+      return visitor.isOwner ? masters : masters.asStranger();
+    };
     return {
       hello: () => ({ token: this.sessions.ownToken }),
       signIn: async (credentials, { host }) => ({ token: await this.sessions.signIn(credentials, host) }),

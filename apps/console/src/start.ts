@@ -22,6 +22,7 @@ import type { Target } from './connection';
 import { isKind } from './failure';
 import { consoleListener } from './http/listener';
 import { LocalCluster, type LocalClusterOptions } from './local-cluster';
+import { OwnerKey } from './owner-key';
 
 export type { Doctor };
 
@@ -46,6 +47,8 @@ export interface ConsoleOptions extends Target {
 export interface RunningConsole {
   /** Address for the browser, such as `http://127.0.0.1:3380/`. */
   readonly url: string;
+  /** Address for the account that runs the console. Without TLS, it has a key that shows the logs and errors of that account's jobs. */
+  readonly link: string;
   stop(): Promise<void>;
 }
 
@@ -64,9 +67,11 @@ export async function startConsole(options: ConsoleOptions): Promise<RunningCons
   const local = options.local && new LocalCluster(options.local);
   let files: StaticFiles | undefined;
   let calls: Calls | undefined;
+  const ownerKey = new OwnerKey();
   const listener = consoleListener({
     fileAt: (url) => (files ??= readStaticFiles(path.join(programs, 'console')))(url),
-    answer: (...call) => (calls ??= new Calls({ endpoints, tls, tunnel }, local, options.doctor)).answer(...call),
+    answer: (...call) =>
+      (calls ??= new Calls({ endpoints, tls, tunnel }, local, options.doctor, ownerKey)).answer(...call),
   });
   const material = identity && new TlsMaterial({ identity }, log);
   const { address, servers } = await listenAt(formatAddress(listen), () => httpServer(listener, material)).catch(
@@ -75,8 +80,10 @@ export async function startConsole(options: ConsoleOptions): Promise<RunningCons
       throw error;
     },
   );
+  const url = `${material ? 'https' : 'http'}://${formatAddress(address)}/`;
   return {
-    url: `${material ? 'https' : 'http'}://${formatAddress(address)}/`,
+    url,
+    link: material ? url : `${url}#key=${ownerKey.text}`,
     stop: async () => {
       const closed = Promise.all(servers.map((server) => new Promise((resolve) => server.close(resolve))));
       for (const server of servers) server.closeAllConnections();

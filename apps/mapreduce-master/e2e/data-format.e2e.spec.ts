@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { builtProgram, eventually, freePorts, LoggedProcess } from '@synod/harness';
 import { serviceDefinition } from '@synod/messages';
-import { GrpcChannels } from '@synod/rpc';
+import { GrpcChannels, proveOwner } from '@synod/rpc';
 import { systemTimers } from '@synod/runtime';
 import { FileJournal } from '../src/journal/file-journal';
 
@@ -50,7 +50,12 @@ beforeAll(async () => {
 it('a job that was running under an earlier release finishes with the right output', async () => {
   const job = await eventually('the end of the job', async () => {
     const answer = await channels
-      .callUnary(address, GetJob, { jobId: JOB_ID }, { deadlineMs: 30_000 })
+      .callUnary(
+        address,
+        GetJob,
+        { jobId: JOB_ID },
+        { deadlineMs: 30_000, metadata: proveOwner(address, GetJob, { jobId: JOB_ID }) },
+      )
       .catch(() => undefined);
     return /SUCCEEDED|FAILED/.test(answer?.job?.state ?? '') && answer?.job;
   });
@@ -66,7 +71,9 @@ it('a job that was running under an earlier release finishes with the right outp
 it('a master without a cluster refuses input from the store', async () => {
   await processes[0]?.logged('"message":"ready"');
   const spec = { builtIn: 'BUILT_IN_PROGRAM_WORDCOUNT', store: {}, output: path.join(folder, 'refused') } as const;
-  const submitted = channels.callUnary(address, SubmitJob, { requestId: 'refused', spec }, { deadlineMs: 30_000 });
+  const request = { requestId: 'refused', spec };
+  const metadata = proveOwner(address, SubmitJob, request);
+  const submitted = channels.callUnary(address, SubmitJob, request, { deadlineMs: 30_000, metadata });
   await expect(submitted).rejects.toMatchObject({
     kind: 'failed-precondition',
     message: expect.stringContaining('without --consensus') as string,

@@ -17,11 +17,16 @@ import {
 } from '@synod/launcher';
 import { type mapreduceV1, required, serviceDefinition } from '@synod/messages';
 import { nodeKey, type Service } from '@synod/metadata';
-import { GrpcChannels } from '@synod/rpc';
+import { GrpcChannels, proveOwner } from '@synod/rpc';
+import type { CalledMethod } from '@synod/runtime';
 
 const { SubmitJob, GetJob, CancelJob, GetJobLogs } = serviceDefinition('synod.mapreduce.v1.MapReduce');
 const { Range } = serviceDefinition('etcdserverpb.KV');
 const CALL = { deadlineMs: 30_000 };
+const signed = <Request>(address: string, method: CalledMethod<Request, unknown>, request: Request) => ({
+  ...CALL,
+  metadata: proveOwner(address, method, request),
+});
 /** Cluster as `synod up` plans it, with its two masters and three workers. These jobs need no coordinator, and no replicas. */
 const SHAPE = { ...DEFAULT_SHAPE, consensus: 1, 'storage-shard': 1, 'txn-coordinator': 0 };
 
@@ -117,13 +122,16 @@ type Job = mapreduceV1.Job__Output;
 /** Submits a job whose output folder has the given name, and returns the job's id. */
 async function submit(name: string, change: mapreduceV1.JobSpec): Promise<string> {
   const spec = { files: { glob: pathOf('in/**') }, output: pathOf(name), reducers: 3, splitBytes: 16_384, ...change };
-  return (await channels.callUnary(address, SubmitJob, { requestId: randomUUID(), spec }, CALL)).jobId;
+  const request = { requestId: randomUUID(), spec };
+  return (await channels.callUnary(address, SubmitJob, request, signed(address, SubmitJob, request))).jobId;
 }
 
 function until(jobId: string, holds: (job: Job) => boolean): Promise<Job> {
   return eventually(`${jobId} to fulfil ${String(holds)}`, async () => {
     // The call fails while the master is down, or no master leads.
-    const answer = await channels.callUnary(address, GetJob, { jobId }, CALL).catch(() => undefined);
+    const answer = await channels
+      .callUnary(address, GetJob, { jobId }, signed(address, GetJob, { jobId }))
+      .catch(() => undefined);
     const job = answer && required(answer.job, 'job');
     return job !== undefined && holds(job) && job;
   });
@@ -283,7 +291,12 @@ describe('a program that misbehaves', () => {
       badRecord: { document: 'digits', offset: '4096' },
     });
     const texts: string[] = [];
-    for await (const { log } of channels.callServerStream(address, GetJobLogs, { jobId }, CALL))
+    for await (const { log } of channels.callServerStream(
+      address,
+      GetJobLogs,
+      { jobId },
+      signed(address, GetJobLogs, { jobId }),
+    ))
       texts.push(log?.text ?? '');
     expect(texts).toEqual(['at 4\n', 'at 4\n']);
   });

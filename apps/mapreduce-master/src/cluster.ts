@@ -17,6 +17,8 @@ interface ClusterPorts extends Ports {
 /** Connects a master to a cluster, so that it can become the leader, and jobs can read from the store. */
 export class ClusterMembership {
   readonly store: JobStore;
+  /** Resolves when no master of the previous release can return. */
+  readonly finalized: Promise<void>;
   private readonly client: StoreClient;
   private election: Election | undefined;
 
@@ -30,6 +32,8 @@ export class ClusterMembership {
       const tokens = { token, renewToken: () => Promise.resolve(token) };
       return new StoreClient(this.coordination, () => consensus, { ...ports, tokens });
     });
+    const { store } = this.client.routing;
+    this.finalized = new Promise((resolve) => store.onChange(() => void (store.supports('sealed-jobs') && resolve())));
   }
 
   /** Waits until the cluster is created, and returns its id. */

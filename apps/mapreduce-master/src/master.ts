@@ -1,6 +1,7 @@
 import { SynodError } from '@synod/runtime';
 import { Leader, type LeaderParts } from './leader/leader';
 import type { Candidate, Term } from './leadership/term';
+import { SealedJournal, type SealingParts } from './owner/sealed-journal';
 import { pause, sharedController } from './waiting';
 
 /** Maximum time for which a call waits for a new master to take over as leader. */
@@ -15,13 +16,22 @@ export interface RemoteLeader {
   readonly ended: AbortSignal;
 }
 
+/** Dependencies of a master whose journal lies in the coordination service. */
+export interface SharedJournal extends Pick<SealingParts, 'formerSecrets'> {
+  /** Resolves when no master of the previous release can return. */
+  readonly finalized: Promise<void>;
+}
+
 /** MapReduce master. Tracks which master is the leader, and creates a new `Leader` object each time this master is elected. */
 export class Master implements Candidate {
   private known: Leader | string | undefined;
   private reachable = true;
   private unchanged = sharedController();
 
-  constructor(private readonly parts: LeaderParts) {}
+  constructor(
+    private readonly parts: LeaderParts & Pick<SealingParts, 'owner'>,
+    private readonly shared?: SharedJournal,
+  ) {}
 
   /** `Leader` object that runs all jobs; undefined while this master is not the leader. */
   get leader(): Leader | undefined {
@@ -41,7 +51,7 @@ export class Master implements Candidate {
   lead(term: Term, entries: ReadonlyMap<string, string>): void {
     const { log } = this.parts;
     log.info('this master leads', { event: 'elected', epoch: term.epoch });
-    this.change(new Leader(this.parts, term, entries));
+    this.change(this.leaderOf(term, entries));
     term.ended.addEventListener('abort', () => {
       log.info('this master no longer leads', { event: 'deposed', epoch: term.epoch, error: term.writer?.obstacle });
       this.change(undefined);
@@ -65,6 +75,17 @@ export class Master implements Candidate {
     if (known === undefined)
       throw new SynodError('unavailable', 'no master leads; check that the coordination service has a quorum');
     return known instanceof Leader ? known : { address: known, reachable, ended: this.unchanged.signal };
+  }
+
+  private leaderOf(term: Term, entries: ReadonlyMap<string, string>): Leader {
+    const { parts, shared } = this;
+    if (shared === undefined) return new Leader(parts, term, entries);
+    const journal = new SealedJournal({ ...parts, ...shared }, term.journal);
+    const leader = new Leader(parts, { ...term, journal }, journal.open(entries));
+    shared.finalized
+      .then(() => (term.ended.aborted ? undefined : journal.finishUpgrade()))
+      .catch((error: unknown) => void (term.ended.aborted || parts.fault(error)));
+    return leader;
   }
 
   private change(known: Leader | string | undefined): void {

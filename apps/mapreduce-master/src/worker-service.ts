@@ -1,6 +1,7 @@
 import { type Guard, guardedService } from '@synod/access';
 import type { ServiceHandlers } from '@synod/rpc';
 import { type Connection, type ConnectionHandler, type RefusalLog, SynodError } from '@synod/runtime';
+import type { Owner } from '@synod/service-kit';
 import type { Leader } from './leader/leader';
 import type { Master } from './master';
 import type { MasterMessage, WorkerMessage } from './workers/session-protocol';
@@ -9,7 +10,11 @@ import type { WorkerSessions } from './workers/worker-sessions';
 const PIECE_BYTES = 256 * 1024;
 
 /** Returns the gRPC service that workers and standby masters call. Worker sessions are handled separately. */
-export function masterService(master: Master, guard: Guard): ServiceHandlers<'synod.mapreduce.v1.Master'> {
+export function masterService(
+  master: Master,
+  guard: Guard,
+  owner?: Owner,
+): ServiceHandlers<'synod.mapreduce.v1.Master'> {
   const leader = (): Leader => {
     if (master.leader === undefined) throw new SynodError('unavailable', 'this master does not lead');
     return master.leader;
@@ -22,7 +27,11 @@ export function masterService(master: Master, guard: Guard): ServiceHandlers<'sy
       const hash = sha256.toString('hex');
       const bundle = leader().bundles.get(hash);
       if (bundle === undefined) throw new SynodError('not-found', `no running job has the bundle ${hash}`);
-      for (let at = 0; at < bundle.length; at += PIECE_BYTES) yield { data: bundle.subarray(at, at + PIECE_BYTES) };
+      for (let at = 0; at < bundle.length; at += PIECE_BYTES) {
+        const data = bundle.subarray(at, at + PIECE_BYTES);
+        // A bundle holds the owner's side files, and the keys of the journal show its hash.
+        yield { data: owner?.isRequired === true ? owner.secret.seal(`bundle ${hash}`, data) : data };
+      }
     },
   });
 }

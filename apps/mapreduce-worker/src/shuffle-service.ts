@@ -7,6 +7,7 @@ import { isJobToken } from '@synod/metadata';
 import type { ServiceHandlers } from '@synod/rpc';
 import { type RefusalLog, SynodError } from '@synod/runtime';
 import type { MapOutputs } from './map-outputs';
+import type { PassCheck } from './owner-grants';
 
 const MESSAGE_BYTES = 256 * 1024;
 const SOURCES_MAX = 1_000;
@@ -18,14 +19,17 @@ const MISSING = { data: Buffer.alloc(0), last: true, missing: true };
  * Returns the gRPC service that sends map outputs to reducers. In a secure cluster, outputs that belong to a job other than the caller's
  * are reported as missing, so the caller cannot find out whether they exist.
  * @param refusals log of refused calls in a secure cluster; undefined if calls need no token
+ * @param checkPass check on loopback without users. The outputs for which a caller has no pass count as missing too.
  */
 export function shuffleService(
   outputs: MapOutputs,
   served: (bytes: number) => void,
   refusals?: Pick<RefusalLog, 'note'>,
+  checkPass: PassCheck = () => () => true,
 ): ServiceHandlers<'synod.mapreduce.v1.Shuffle'> {
   return {
-    async *Fetch({ partition, partitionCount, sources, hostName }, { token, peer, method }) {
+    async *Fetch({ partition, partitionCount, sources, hostName }, call) {
+      const { token, peer, method } = call;
       if (refusals !== undefined && !isJobToken(token ?? '')) {
         refusals.note('unauthenticated', { method, peer });
         throw new SynodError('unauthenticated', 'only the tasks of a job may fetch map outputs');
@@ -33,11 +37,12 @@ export function shuffleService(
       if (sources.length > SOURCES_MAX) {
         throw new SynodError('invalid-argument', `${sources.length} sources in one request; at most ${SOURCES_MAX}`);
       }
+      const hasPass = checkPass(call);
       const partitions = { start: partition, end: partition + Math.max(partitionCount, 1) };
       const found = sources.map(({ attempt, offset }) => {
         const output = outputs.find(attempt);
-        const allowed = refusals === undefined || isSameSecret(token, output?.token);
-        if (!allowed && output !== undefined) refusals.note('permission-denied', { method, peer });
+        const allowed = refusals === undefined ? hasPass(attempt) : isSameSecret(token, output?.token);
+        if (!allowed && output !== undefined) refusals?.note('permission-denied', { method, peer });
         return allowed ? outputs.locate(attempt, partitions, Number(offset)) : undefined;
       });
       for (const [sourceIndex, source] of batched(found)) {

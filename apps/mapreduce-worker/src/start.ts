@@ -9,6 +9,7 @@ import {
   commonOptions,
   openNode,
   type OpenNode,
+  openOwner,
   type Running,
   type ServiceContext,
 } from '@synod/service-kit';
@@ -19,12 +20,13 @@ import { MapOutputs } from './map-outputs';
 import { fetchBundle } from './masters/fetch-bundle';
 import { type MasterDirectory, MasterLinks } from './masters/master-links';
 import { mastersOnly } from './masters/masters-only';
+import { passCheck } from './owner-grants';
 import { ExecutorPool } from './pool/executor-pool';
 import { shuffleService } from './shuffle-service';
 import { Worker } from './worker';
 import { exposeWorker } from './worker-metrics';
 
-const FOLDER = { service: 'mapreduce-worker', format: FORMATS.workerFolder } as const;
+const FOLDER = { service: 'mapreduce-worker', format: FORMATS.workerFolder, initialFormat: 1 } as const;
 /** Maximum size of the send queue for one reducer. */
 const SHUFFLE_QUEUE_BYTES = 4 * 1024 * 1024;
 
@@ -39,41 +41,50 @@ export async function startMapReduceWorker(context: ServiceContext): Promise<Run
     // Close the port without delay. The master reassigns this worker's tasks as soon as the port refuses connections.
     const server = node.clientServer({ engine: 'grpc-js', limits: { queueBytesMax: SHUFFLE_QUEUE_BYTES }, drainMs: 0 });
 
+    const link = consensus && new ClusterLink(node, channels, { ...config, consensus });
+    const owner = await openOwner(node, config, link?.coordination);
+    const address = (): string =>
+      node.withBoundPort('clients', config.advertise ?? node.addresses.clients ?? config.listen);
+
     const outputs = new MapOutputs();
     let shuffledBytes = 0;
     const refusals = config.certsDir === undefined ? undefined : node.refusals;
-    const shuffle = shuffleService(outputs, (bytes) => (shuffledBytes += bytes), refusals);
+    const shuffle = shuffleService(
+      outputs,
+      (bytes) => (shuffledBytes += bytes),
+      refusals,
+      owner && passCheck(owner, address),
+    );
     server.addService('synod.mapreduce.v1.Shuffle', shuffle);
     server.addService('synod.node.v1.Node', refusals ? mastersOnly(node.nodeService(), refusals) : node.nodeService());
     node.serveSteps(server, refusals ? 'members' : 'anybody');
     await node.listenForClients(server);
 
     const pool = startPool(node, config, scratch, context);
-    const address = node.withBoundPort('clients', config.advertise ?? node.addresses.clients ?? config.listen);
     const worker = new Worker(
       {
         ...ports,
         pool,
         outputs,
+        owner,
         files: new JobFiles(scratch, node.log),
-        fetchBundle: (master, sha256) => fetchBundle(channels, master, sha256),
+        fetchBundle: (master, sha256) => fetchBundle(channels, master, sha256, owner?.secret),
       },
-      { nodeId, incarnation: randomUUID().slice(0, 8), address, slots },
+      { nodeId, incarnation: randomUUID().slice(0, 8), address: address(), slots },
     );
     node.onStop('resign', () => worker.stop());
     node.readiness.follow(() => (worker.registered ? undefined : 'no master is connected'));
     exposeWorker(node.metrics, { pool, outputs, shuffledBytes: () => shuffledBytes });
 
     let directory: MasterDirectory = { masters: () => masters ?? [], onChange: () => () => undefined };
-    if (consensus !== undefined) {
-      const link = new ClusterLink(node, channels, { ...config, consensus });
+    if (link !== undefined) {
       const cluster = new ClusterView({ ...ports, coordination: link.coordination });
       node.onStop('work', () => cluster.close());
       link.register(cluster.clusterId());
       if (masters === undefined) directory = cluster.directory;
     }
     const transport = node.transport(channels);
-    const links = new MasterLinks({ ...ports, transport, directory }, nodeId, (session, message) =>
+    const links = new MasterLinks({ ...ports, transport, directory, owner }, nodeId, (session, message) =>
       worker.receive(session, message),
     );
     node.onStop('resign', () => links.stop());

@@ -2,6 +2,7 @@ import { isS3 } from '@synod/files';
 import { type AttemptId, type JobId, WorkerLedger } from '@synod/mapreduce';
 import { type mapreduceV1, required } from '@synod/messages';
 import { type Clock, type Log, type Span, Ticker, type Timers, type Tracer } from '@synod/runtime';
+import type { Owner } from '@synod/service-kit';
 import type { JobFiles } from './jobs/job-files';
 import { TaskLogs } from './jobs/task-logs';
 import type { MapOutputs } from './map-outputs';
@@ -9,6 +10,7 @@ import type { Session } from './masters/master-links';
 import { reportOf } from './masters/reports';
 import type { MasterMessage } from './masters/session-protocol';
 import { orderOf, type Task } from './orders-from-master';
+import { withGrants } from './owner-grants';
 import { type AttemptEnd, machineFault, STOPPED } from './pool/assignment';
 import type { ExecutorPool } from './pool/executor-pool';
 
@@ -23,6 +25,7 @@ export interface WorkerParts {
   readonly pool: Pick<ExecutorPool, 'run' | 'stop' | 'recall' | 'release' | 'progress' | 'queued'>;
   readonly outputs: MapOutputs;
   readonly files: JobFiles;
+  readonly owner?: Owner | undefined;
   readonly fetchBundle: (master: string, sha256: Buffer) => Promise<Buffer>;
 }
 
@@ -112,7 +115,7 @@ export class Worker {
   }
 
   private async run(task: Task, master: string): Promise<void> {
-    const { files, pool, outputs, fetchBundle } = this.parts;
+    const { files, pool, outputs, owner, fetchBundle } = this.parts;
     const { attempt, careful } = task;
     const { jobId: job, bundleSha256 } = required(task.program, 'program');
     files.open(job);
@@ -120,7 +123,8 @@ export class Worker {
     if (!this.ledger.isRunning(attempt)) return this.endSpan(attempt, STOPPED);
     if ('sources' in task) this.traceShuffle(task);
     const traceparent = this.spans.get(attempt)?.traceparent;
-    const order = { ...orderOf(task, { bundle, outputs, runFile: files.runFile(job, attempt) }), traceparent };
+    const plain = orderOf(task, { bundle, outputs, runFile: files.runFile(job, attempt) });
+    const order = { ...(owner === undefined ? plain : withGrants(owner, job, plain)), traceparent };
     const end = await pool.run({ job, order, careful, print: (text) => this.logs.append(job, attempt, text) });
     const { output, token } = order;
     if (end.kind !== 'finished' || !this.ledger.isRunning(attempt)) {

@@ -18,9 +18,15 @@ export const FORMATS = {
    */
   consensusFolder: 3,
   coordinatorFolder: 1,
-  /** Data folder of a MapReduce master. The number also covers the job journal, which carries no number of its own. */
-  masterFolder: 1,
-  workerFolder: 1,
+  /**
+   * Data folder of a MapReduce master. The number also covers the job journal, which carries no number of its own.
+   * 2: the node requires proofs of its account. Only a node on loopback without users gets that format; see `openOwner`.
+   */
+  masterFolder: 2,
+  /** Data folder of a MapReduce worker. 2: as for a master. */
+  workerFolder: 2,
+  /** Encrypted entry of the job journal, and encrypted row of a skipped record, in a cluster on loopback without users. */
+  sealedJournal: 1,
   /** File `cluster.json` in the folder of `synod up`. */
   clusterFolder: 1,
   /** File in which a consensus member records how it joined its cluster. */
@@ -115,7 +121,7 @@ export const STORE_VERSIONS = [
   {
     version: 8,
     peerProtocols: { storage: 10, consensus: 4 },
-    features: ['typed-job-values', 'uncounted-entries', 'tagged-messages', 'namespace-fences'],
+    features: ['typed-job-values', 'uncounted-entries', 'tagged-messages', 'namespace-fences', 'sealed-jobs'],
   },
 ] as const;
 

@@ -2,6 +2,7 @@ import { DispatchClient } from '@synod/dispatch';
 import { KeyPrefix, Namespace } from '@synod/messages';
 import { EtcdCoordination, underReplicated } from '@synod/metadata';
 import { type ClientPorts, dialCluster, type DialOptions } from '@synod/routing';
+import { proveOwner } from '@synod/rpc';
 import type { Call, Channels, Warn } from '@synod/runtime';
 import { Executor, StoreClient } from '@synod/store-client';
 import type { Synod } from './api/synod';
@@ -9,7 +10,7 @@ import { Calls, warnProcess } from './calls';
 import { openCollections } from './collections';
 import { openCoordination } from './coordination';
 import { checkJob, ClusterJobs } from './jobs/jobs';
-import { Masters } from './jobs/masters';
+import { Masters, type Prove } from './jobs/masters';
 import { openQueues } from './queues/queues';
 import type { Shared } from './queues/shared';
 import { Suspects } from './queues/suspects';
@@ -23,6 +24,8 @@ import { Transactions } from './store/transactions';
 /** Ports of a client. `connect` passes real ones, and the simulator its own. */
 export interface Ports extends ClientPorts {
   readonly channels: Channels;
+  /** Signer of the calls to masters. Without one, a cluster without users takes no code from this client. */
+  readonly prove?: Prove | undefined;
   /** Context by which the client recognizes the calls that the function of a transaction makes. */
   readonly callContext?: CallContext;
   /** Process that the client names as the holder of its locks; by default the one that runs it. */
@@ -74,7 +77,7 @@ export async function openClient(
   // A wrong name must not leave a connection open.
   Namespace.of(namespace);
   const link = await dialCluster(options, call);
-  return createClient(link.ports, { ...link, cacheBytes, namespace, warn });
+  return createClient({ ...link.ports, prove: proveOwner }, { ...link, cacheBytes, namespace, warn });
 }
 
 /** Assembles a client. Its functions need no `this`, so an application may destructure it. */

@@ -2,7 +2,7 @@ import { AsyncLocalStorage } from 'node:async_hooks';
 import { Namespace } from '@synod/messages';
 import { ZONE_NAME, ZONE_WANTED } from '@synod/metadata';
 import { dialCluster, tunnelWanted } from '@synod/routing';
-import { listening, localAddress } from '@synod/rpc';
+import { listening, localAddress, proveOwner } from '@synod/rpc';
 import { APPLICATION_NAME, APPLICATION_WANTED, SynodError, systemClock, systemTimers } from '@synod/runtime';
 import type { LazySynod } from './api/lazy';
 import type { ConnectOptions, Synod } from './api/synod';
@@ -57,7 +57,7 @@ export async function connect(options: ConnectOptions = {}, ...surplus: unknown[
     await tracer.close();
   };
   const client = createClient(
-    { ...link.ports, zone, callContext: new AsyncLocalStorage() },
+    { ...link.ports, zone, prove: proveOwner, callContext: new AsyncLocalStorage() },
     { ...link, cacheBytes: options.cacheBytes, namespace, release, suspects },
   );
   // The parts are no public interface.

@@ -66,7 +66,7 @@ async function run(report: Report, cluster: DemoCluster, input: string | undefin
     // The console ends with this process. It has no buttons here, because the demo chooses its own faults.
     const { folder, supervisor } = cluster;
     const page = await startLocalConsole(PROGRAMS, { folder, plan: () => supervisor.plan, control: 'none' });
-    report.say(`Watch the cluster in your browser: ${page.url}`);
+    report.say(`Watch the cluster in your browser: ${page.link}`);
     return { processes: running.length };
   });
   await report.phase(COORDINATION, () => showCoordination(report, cluster));

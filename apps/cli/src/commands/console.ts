@@ -61,7 +61,7 @@ async function serveConsole(options: ConsoleOptions): Promise<void> {
     log,
     ...(certsDir !== undefined && secureFiles(certsDir)),
   });
-  process.stdout.write(`The console is at ${running.url}\nPress Ctrl-C to stop.\n`);
+  process.stdout.write(`The console is at ${running.link}\nPress Ctrl-C to stop.\n`);
   await stop;
   await running.stop();
   // A call to a silent node would keep the process alive until its deadline.

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { resolvePlace } from '@synod/files';
-import { startLocalConsole } from '@synod/console';
+import { type RunningConsole, startLocalConsole } from '@synod/console';
 import { DEFAULT_SHARDS, type InitialShards, type Service, SERVICES } from '@synod/metadata';
 import { bareHost, isLoopback } from '@synod/rpc';
 import { type FolderLock, lockFolder, SynodError } from '@synod/runtime';
@@ -139,7 +139,7 @@ async function up(options: UpOptions, command: Command): Promise<void> {
       complete: () => finalizeLocalCluster(plan, stop),
       onReady: () => {
         isStarting = false;
-        announceReady(readyCluster(cluster, plan, page.url), folder, json);
+        announceReady(readyCluster(cluster, plan, page), folder, json);
       },
     }).finally(() => page.stop());
   } finally {
@@ -269,7 +269,7 @@ function freshPlan(options: UpOptions): ClusterPlan {
   return { ...planCluster(shape, fixedPorts(options.portBase ?? DEFAULT_PORT_BASE)), shards };
 }
 
-function readyCluster(cluster: ForegroundCluster, plan: ClusterPlan, consoleUrl: string): ReadyCluster {
+function readyCluster(cluster: ForegroundCluster, plan: ClusterPlan, page: RunningConsole): ReadyCluster {
   const of = (service: Service): string[] => addressesOf(plan, service);
   return {
     ready: true,
@@ -278,7 +278,8 @@ function readyCluster(cluster: ForegroundCluster, plan: ClusterPlan, consoleUrl:
     coordinators: of('txn-coordinator'),
     masters: of('mapreduce-master'),
     workers: of('mapreduce-worker'),
-    console: consoleUrl,
+    console: page.url,
+    consoleLink: page.link,
     processes: cluster.running(),
     ...(plan.security && { certsDir: plan.security.certsDir }),
   };

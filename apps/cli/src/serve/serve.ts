@@ -99,7 +99,7 @@ async function serveConsole(folder: string): Promise<void> {
   const running = await startLocalConsole(PROGRAMS, { folder, plan: () => plan, control: 'signals' }, consoleDoctor);
   const { green } = colorsOf(process.stdout);
   process.stdout.write(
-    `${green(`console: ${running.url} ready`)}\n  open this address in a browser to watch the cluster\n`,
+    `${green(`console: ${running.link} ready`)}\n  open this address in a browser to watch the cluster\n`,
   );
   await stop;
   await running.stop();

@@ -1,7 +1,8 @@
 import { type Guard, guardedService, type Permit } from '@synod/access';
 import { jobRequestIdIn, type mapreduceV1, Namespace, serviceDefinition } from '@synod/messages';
-import type { CallContext, GrpcChannels, ServiceHandlers } from '@synod/rpc';
+import { type CallContext, type GrpcChannels, isProven, proveOwner, type ServiceHandlers } from '@synod/rpc';
 import { type CalledMethod, callWithin, SynodError, Turnstile, type WaitPorts } from '@synod/runtime';
+import type { Owner } from '@synod/service-kit';
 import { Leader } from '../leader/leader';
 import type { Master, RemoteLeader } from '../master';
 import { either } from '../waiting';
@@ -17,20 +18,38 @@ const SUBMISSIONS_MAX = 8;
 export interface ClientServiceParts extends RequestParts, WaitPorts {
   readonly master: Master;
   readonly guard: Guard;
+  readonly owner?: Owner | undefined;
+  /** Returns the address under which this master is registered. */
+  readonly address: () => string;
   readonly channels: Pick<GrpcChannels, 'callUnary' | 'callServerStream'>;
 }
 
 /** Returns the gRPC service for clients. The leader answers each call. A standby master forwards the call to the leader. */
 export function clientService(parts: ClientServiceParts): ServiceHandlers<typeof SERVICE> {
-  const { master, guard, channels } = parts;
+  const { master, guard, owner, channels } = parts;
   const methods = serviceDefinition(SERVICE);
   // Submissions share their writes to the journal, so fewer at a time would be no quicker.
   const submissions = new Turnstile(parts, { fixed: SUBMISSIONS_MAX });
 
-  async function route({ remainingMs, signal }: CallContext, permit: Permit): Promise<JobRequests | RemoteLeader> {
+  const isOwner = (context: CallContext): boolean =>
+    owner !== undefined && isProven(owner.secret, parts.address(), context);
+
+  /** Returns the metadata of a forwarded call. A standby vouches only for a caller who has proven the account. */
+  function vouch<Request>(
+    context: CallContext,
+    { address }: RemoteLeader,
+    method: CalledMethod<Request, unknown>,
+    request: Request,
+  ) {
+    return proveOwner(address, method, request, owner !== undefined && isOwner(context) ? [owner.secret] : []);
+  }
+
+  async function route(context: CallContext, permit: Permit): Promise<JobRequests | RemoteLeader> {
+    const { remainingMs, signal } = context;
+    const strangerTo = owner?.isRequired === true && !isOwner(context) ? owner : undefined;
     const call = { ...callWithin(parts.clock, remainingMs * 1_000), signal };
     const leader = await master.findLeader(signal);
-    if (leader instanceof Leader) return new JobRequests(parts, leader, submissions, permit, call);
+    if (leader instanceof Leader) return new JobRequests(parts, leader, submissions, permit, { ...call, strangerTo });
     if (permit.user === undefined && leader.reachable) return leader;
     // A standby cannot present the user's certificate, so the user must call the leader. So must any client if the link is broken.
     throw new SynodError('not-leader', `the master at ${leader.address} leads`, { hint: leader.address });
@@ -46,7 +65,8 @@ export function clientService(parts: ClientServiceParts): ServiceHandlers<typeof
       if (to instanceof JobRequests) return answer(to, request);
       const { signal, unlink } = either(context.signal, to.ended);
       const deadlineMs = Math.min(FORWARD_MS, context.remainingMs);
-      const response = channels.callUnary(to.address, method, request, { deadlineMs, signal });
+      const metadata = vouch<Request>(context, to, method, request);
+      const response = channels.callUnary(to.address, method, request, { deadlineMs, signal, metadata });
       return forwarded(await response.finally(unlink), to.address);
     };
   }
@@ -60,7 +80,8 @@ export function clientService(parts: ClientServiceParts): ServiceHandlers<typeof
       if (to instanceof JobRequests) return yield* answer(to, request.jobId);
       const { signal, unlink } = either(context.signal, to.ended);
       try {
-        yield* channels.callServerStream(to.address, method, request, { idempotent: true, signal });
+        const metadata = vouch(context, to, method, request);
+        yield* channels.callServerStream(to.address, method, request, { idempotent: true, signal, metadata });
       } finally {
         unlink();
       }

@@ -2,12 +2,14 @@ import type { Permit } from '@synod/access';
 import type { JobId } from '@synod/mapreduce';
 import { collectionPrefix, type mapreduceV1, Namespace } from '@synod/messages';
 import { type Call, prefixEnd, type Random, SynodError, type Turnstile } from '@synod/runtime';
+import type { Owner } from '@synod/service-kit';
 import type { JobFolders } from '../files/job-folders';
 import { bytesOf, inputPrefixes, type Inputs, type JobSpec, type RequestIdentity } from '../job';
 import { deposed } from '../journal/fenced-writer';
 import type { Leader } from '../leader/leader';
 import { digestOf } from '../leader/request-ids';
 import { checkSharedOutputs, GUARDED, merging, storeOutputsOf } from '../outputs';
+import { HIDDEN_RECORD, isPrivate, logsRefused, startRefused, withoutDetails } from '../owner/private-jobs';
 import { isPipeline, type PipelineSpec, type StageSpec, withoutScratch } from '../pipeline';
 import type { WorkerSessions } from '../workers/worker-sessions';
 import { idOf, JobDirectory, jobsOf, parentOf, submittedViews, type View } from './job-directory';
@@ -35,6 +37,12 @@ export interface RequestParts {
   readonly sessions: WorkerSessions;
 }
 
+interface ClientCall extends Call {
+  readonly signal: AbortSignal;
+  /** Account that runs the cluster, if the caller must prove to be that account and has not. */
+  readonly strangerTo: Owner | undefined;
+}
+
 /** Handles one client call on the leading master, and enforces the caller's permissions. */
 export class JobRequests {
   private readonly directory: JobDirectory;
@@ -44,7 +52,7 @@ export class JobRequests {
     private readonly leader: Leader,
     private readonly submissions: Turnstile,
     private readonly permit: Permit,
-    private readonly call: Call & { readonly signal: AbortSignal },
+    private readonly call: ClientCall,
   ) {
     this.directory = new JobDirectory(leader, parts.nodeId);
   }
@@ -95,9 +103,11 @@ export class JobRequests {
     const view = await this.find(jobId);
     const spans = withTimeline ? jobsOf(view).flatMap((job) => timelines.of(job)) : [];
     return {
-      job: this.directory.describe(view),
+      job: this.describe(view),
       tasks: withTasks ? jobsOf(view).flatMap((job) => state.tasks(job).map(taskMessage)) : [],
-      skipped: withSkipped ? this.directory.skipped(view) : [],
+      skipped: withSkipped
+        ? this.directory.skipped(view).map((record) => (this.hides(view) ? HIDDEN_RECORD : record))
+        : [],
       timeline: spans
         .sort((a, b) => a.startedMs - b.startedMs)
         .slice(-TIMELINE_SPANS_MAX)
@@ -115,7 +125,7 @@ export class JobRequests {
     const last = views[limit - 1];
     const page = last === undefined ? views : views.filter((view) => msOf(view) <= msOf(last));
     const next = views[page.length];
-    return { jobs: page.map((view) => this.directory.describe(view)), nextMs: next === undefined ? 0 : msOf(next) };
+    return { jobs: page.map((view) => this.describe(view)), nextMs: next === undefined ? 0 : msOf(next) };
   }
 
   async countRunning(
@@ -139,7 +149,7 @@ export class JobRequests {
     this.leader.cancel(whole, user === undefined ? 'cancelled by a client' : `cancelled by user ${user.name}`);
     await this.leader.awaitEnd(whole, CANCEL_US, this.call.signal);
     const view = await this.find(jobId);
-    if (view.outcome !== undefined || view.phase === 'committing') return { job: this.directory.describe(view) };
+    if (view.outcome !== undefined || view.phase === 'committing') return { job: this.describe(view) };
     throw new SynodError('outcome-unknown', `job ${jobId} has not ended yet; cancel the job again`);
   }
 
@@ -149,7 +159,7 @@ export class JobRequests {
     let shown = '';
     for (let interval = 0; !this.call.signal.aborted; interval++) {
       const view = await this.find(jobId);
-      const job = this.directory.describe(view);
+      const job = this.describe(view);
       const news = JSON.stringify(job, (field, value: unknown) => (field === 'elapsedMs' ? 0 : value));
       if (news !== shown || interval % QUIET_INTERVALS_MAX === 0) yield { job };
       if (view.outcome !== undefined) return;
@@ -161,6 +171,7 @@ export class JobRequests {
   async *logs(jobId: JobId): AsyncGenerator<mapreduceV1.GetJobLogsResponse> {
     const view = await this.find(jobId);
     this.checkViewer(view);
+    if (this.hides(view)) throw logsRefused();
     for (const job of jobsOf(view)) for await (const log of this.parts.sessions.logsOf(job)) yield { log };
     if (this.leader.term.ended.aborted) throw deposed(); // Some workers may not have answered.
   }
@@ -182,6 +193,7 @@ export class JobRequests {
       throw new SynodError('invalid-argument', `request_id is longer than ${REQUEST_ID_LENGTH_MAX} characters`);
     }
     const { permit, parts } = this;
+    if (this.call.strangerTo !== undefined && isPrivate(spec)) throw startRefused(this.call.strangerTo);
     checkSharedOutputs(spec);
     for (const part of partsOf(spec)) this.checkKeys(part);
     // The job reads a new output, to see that it replaces nothing.
@@ -224,6 +236,15 @@ export class JobRequests {
   /** Makes a stream about the job of another user end with the right to operate. */
   private checkViewer({ owner }: View): void {
     if (owner !== this.permit.user?.name) this.permit.checkOperator('see the jobs of other users any more');
+  }
+
+  private describe(view: View): mapreduceV1.Job {
+    const job = this.directory.describe(view);
+    return this.hides(view) ? withoutDetails(job) : job;
+  }
+
+  private hides({ spec }: View): boolean {
+    return this.call.strangerTo !== undefined && isPrivate(spec);
   }
 
   private sees({ owner }: View): boolean {

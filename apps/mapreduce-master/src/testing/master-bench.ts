@@ -192,7 +192,13 @@ export class BenchMaster {
         .get(address)
         ?.service[path.basename(method.path) as keyof typeof this.service](request, callerNamed());
     const channels = { callUnary: call, callServerStream: call } as unknown as ClientServiceParts['channels'];
-    this.service = clientService({ ...parts, master: this.master, nodeId: name, channels }) as typeof this.service;
+    this.service = clientService({
+      ...parts,
+      master: this.master,
+      nodeId: name,
+      address: () => name,
+      channels,
+    }) as typeof this.service;
     const network = { coordination: this.coordination(), followLeader: this.followLeader.bind(this) };
     this.election = new Election(
       { ...ports, ...network },

@@ -3,6 +3,7 @@ import { serviceDefinition } from '@synod/messages';
 import { type GrpcChannels, hostNames } from '@synod/rpc';
 import { SynodError } from '@synod/runtime';
 import type { FetchedPiece, ShuffleClient } from '@synod/engine';
+import { PASS_HEADER } from '../owner-grants';
 
 /** Idle timeout for a reducer's fetch connection. It detects paused or unreachable workers. */
 const SILENCE_MS = 4_000;
@@ -14,10 +15,10 @@ const TICK_MS = 500;
 
 /** Returns the interface for fetching map outputs from other workers over gRPC. A secure cluster requires the job's token. */
 export function grpcShuffle(channels: GrpcChannels, token?: string): ShuffleClient {
-  const metadata = token === undefined ? {} : { token };
   const { Fetch } = serviceDefinition('synod.mapreduce.v1.Shuffle');
   return {
-    async *fetch(address, { partitions, sources, acceptsFiles }, signal): AsyncGenerator<FetchedPiece> {
+    async *fetch(address, { partitions, sources, acceptsFiles, pass }, signal): AsyncGenerator<FetchedPiece> {
+      const metadata = { ...(token !== undefined && { token }), ...(pass !== undefined && { [PASS_HEADER]: pass }) };
       // A slow name lookup is no silence of the worker.
       await hostNames.ready(address);
       const silence = new AbortController();

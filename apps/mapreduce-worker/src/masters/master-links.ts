@@ -1,5 +1,6 @@
-import { workerSessionProtocol } from '@synod/messages';
 import type { Cancel, Log, Random, Timers, Transport } from '@synod/runtime';
+import type { Owner } from '@synod/service-kit';
+import { connectToMaster } from './sealed-sessions';
 import { type MasterMessage, PROTOCOL_VERSION, type WorkerMessage } from './session-protocol';
 
 /** Addresses of all running masters. */
@@ -23,6 +24,7 @@ interface LinkPorts {
   readonly random: Random;
   readonly log: Log;
   readonly directory: MasterDirectory;
+  readonly owner?: Owner | undefined;
 }
 
 /**
@@ -69,7 +71,7 @@ export class MasterLinks {
   }
 
   private dial(master: string): void {
-    const { transport, timers, random, log } = this.ports;
+    const { transport, owner, timers, random, log } = this.ports;
     const close = (): void => {
       session.open = false;
       connection.close();
@@ -79,7 +81,7 @@ export class MasterLinks {
       close();
       this.dialLater(master, delayUs);
     };
-    const connection = transport.connect<WorkerMessage, MasterMessage>(workerSessionProtocol(), master, {
+    const connection = connectToMaster(transport, owner, master, {
       receive: (message) => {
         if (!message.refusal) return this.receive(session, message);
         log.error('a master refuses this worker', { master, reason: message.refusal.reason });

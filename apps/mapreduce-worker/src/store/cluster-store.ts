@@ -35,9 +35,9 @@ export function clusterStore(connect: () => Promise<StoreClient>): StorePort {
       const { hidden } = Namespace.ofKey(prefix).keys;
       return (await connected()).reader.scan(range, LOOKUP_PAGE_ROWS, readTs, { ...READ_LIMIT, hidden });
     },
-    openSink: async ({ attempt, settings: { outputCollection, rewrite } }, { prefix }) =>
+    openSink: async ({ attempt, recordKey, settings: { outputCollection, rewrite } }, { prefix }) =>
       outputCollection === undefined
-        ? FencedSink.open(await connected(), systemClock, attempt, prefix, rewrite)
+        ? FencedSink.open(await connected(), systemClock, attempt, prefix, rewrite, recordKey)
         : CollectionSink.open(
             await connected(),
             systemClock,
@@ -45,6 +45,7 @@ export function clusterStore(connect: () => Promise<StoreClient>): StorePort {
             outputCollection.collection,
             rewrite,
             outputCollection.dropFields,
+            recordKey,
           ),
   };
 }

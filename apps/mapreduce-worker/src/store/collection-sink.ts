@@ -6,6 +6,7 @@ import {
   type JobSettings,
   type LeftAlone,
   type StoreSink,
+  type Order,
 } from '@synod/engine';
 import { invariant } from '@synod/invariant';
 import type { AttemptId } from '@synod/mapreduce';
@@ -74,9 +75,10 @@ export class CollectionSink implements StoreSink {
     name: string,
     rewrite?: JobSettings['rewrite'],
     dropFields = false,
+    recordKey?: Order['recordKey'],
   ): Promise<CollectionSink> {
     const layout = new Layout(name);
-    const fence = new TaskFence(client, attempt);
+    const fence = new TaskFence(client, attempt, recordKey);
     const resumed = await fence.claim();
     const declared = definitionIn(new CollectionReader(layout), await fence.read(layout.prefix));
     // The collection may be dropped during the attempt, and declared again with another key.

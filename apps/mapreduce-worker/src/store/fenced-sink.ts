@@ -6,6 +6,7 @@ import {
   keyName,
   type LeftAlone,
   type StoreSink,
+  type Order,
 } from '@synod/engine';
 import type { AttemptId } from '@synod/mapreduce';
 import { KEY_BYTES_MAX, type KeyPrefix, Namespace, VALUE_BYTES_MAX } from '@synod/messages';
@@ -52,8 +53,9 @@ export class FencedSink implements StoreSink {
     attempt: AttemptId,
     prefix: Uint8Array,
     rewrite?: JobSettings['rewrite'],
+    recordKey?: Order['recordKey'],
   ): Promise<FencedSink> {
-    const fence = new TaskFence(client, attempt);
+    const fence = new TaskFence(client, attempt, recordKey);
     return new FencedSink(fence, clock, prefix, rewrite && new Rewrite(client.reader, rewrite), await fence.claim());
   }
 

@@ -1,10 +1,10 @@
 import { isUtf8 } from 'node:buffer';
 import {
-  type BadRecord,
   type Checkpoint,
   encodeKeyLists,
   keyListPrefix,
   type LeftAlone,
+  type Order,
   OUTPUT_MODES,
 } from '@synod/engine';
 import { invariant } from '@synod/invariant';
@@ -21,6 +21,7 @@ import {
 import { jobRowKey, type Row } from '@synod/messages';
 import { type ErrorKind, SynodError } from '@synod/runtime';
 import type { BufferedTransaction, StoreClient } from '@synod/store-client';
+import { decodeSkipped, encodeSkipped } from './skipped-rows';
 
 /**
  * Stored form of a checkpoint. It is kept in the task's fence row, the row that names the only attempt that may write. The list of skipped
@@ -67,6 +68,7 @@ export class TaskFence {
   constructor(
     private readonly client: Pick<StoreClient, 'transactions'>,
     id: AttemptId,
+    private readonly recordKey?: Order['recordKey'],
   ) {
     const attempt = parseAttemptId(id);
     if (attempt === undefined) throw new SynodError('invalid-argument', `${id} is not the id of an attempt`);
@@ -103,7 +105,7 @@ export class TaskFence {
     return {
       cursor,
       ...progressIn(row.checkpoint),
-      skipped: skipped.map((json) => JSON.parse(String(json)) as BadRecord),
+      skipped: skipped.map((json) => decodeSkipped(String(json), this.recordKey)),
     };
   }
 
@@ -130,7 +132,7 @@ export class TaskFence {
       const leftAlone = left && withKeys(this.leftAlone, left);
       const row = { ...verdict.row, checkpoint: { ...saved, leftAlone } };
       for (let index = last.checkpoint?.skippedCount ?? 0; index < skipped.length; index++)
-        transaction.put(this.key(`/${index}`), JSON.stringify(skipped[index]));
+        transaction.put(this.key(`/${index}`), encodeSkipped(skipped[index]!, this.recordKey));
       transaction.put(this.key(), JSON.stringify(row));
       return row;
     });

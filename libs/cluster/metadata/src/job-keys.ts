@@ -17,6 +17,8 @@ export const jobKeys = {
   journal: reserved('jobs/journal/'),
   /** Prefix of the journal's entries about unfinished jobs. Each unfinished pipeline has a mark there too. */
   running: reserved('jobs/journal/scheduler/running/'),
+  /** Mark of a journal whose entries have the seal of the cluster's account. */
+  sealed: reserved('jobs/journal/sealed'),
 } as const;
 
 /** Identity of the leading MapReduce master. */

@@ -31,3 +31,8 @@ export { failureOf, StatusError, statusOf, type RequestFailure } from './error-t
 export { status } from '@grpc/grpc-js';
 export type { RpcObserver } from './observer';
 export { currentTraceId } from './trace';
+// The account that runs a cluster without users.
+export { OwnerSecret } from './owner/owner-secret';
+export { ensureSecret, existingSecrets } from './owner/secret-file';
+export { isProven, PROOF_HEADER, proveOwner } from './owner/proof';
+export { drawChallenge, SealedStream } from './owner/sealed-stream';

@@ -57,6 +57,13 @@ const SUSPECT_US = 1_000_000;
 /** Pause before a stream that has broken is opened again. */
 const REOPEN_US = 100_000;
 
+/** Returns the metadata by which a master without users recognizes a call of its own account. */
+export type Prove = <Request>(
+  address: string,
+  method: CalledMethod<Request, unknown>,
+  request: Request,
+) => Readonly<Record<string, string>>;
+
 /** Calls the MapReduce masters. Every call finds the leading master, and survives a change of leader. */
 export class Masters {
   static {
@@ -66,10 +73,15 @@ export class Masters {
   private readonly methods = serviceDefinition('synod.mapreduce.v1.MapReduce');
   private readonly failover: Failover;
   private readonly target: Target;
+  private stranger: Masters | undefined;
 
   /** @param addresses returns the addresses of the running masters */
   constructor(
-    private readonly ports: FailoverPorts & { readonly channels: Channels; readonly routes?: Routes },
+    private readonly ports: FailoverPorts & {
+      readonly channels: Channels;
+      readonly routes?: Routes;
+      readonly prove?: Prove | undefined;
+    },
     addresses: () => readonly string[],
     private readonly namespace: Namespace = Namespace.DEFAULT,
   ) {
@@ -80,6 +92,12 @@ export class Masters {
   /** Ends all watches, and stops repeating calls. The jobs keep running. */
   close(): void {
     this.failover.close();
+    this.stranger?.close();
+  }
+
+  /** Returns a client whose calls do not prove this process's account, for a program that calls on behalf of others. */
+  asStranger(): Masters {
+    return (this.stranger ??= new Masters({ ...this.ports, prove: undefined }, this.target.candidates, this.namespace));
   }
 
   /**
@@ -216,7 +234,7 @@ export class Masters {
       const options = {
         deadlineMs,
         idempotent: rules.effect === 'read',
-        metadata: this.metadata(),
+        metadata: this.metadata(address, method, request),
         signal: call.signal,
       };
       return this.ports.channels.callUnary(address, method, request, options);
@@ -240,7 +258,7 @@ export class Masters {
         const { first, next, token } = await this.search(rules, call, async (address) => {
           end.abort();
           end = new AbortController();
-          const metadata = this.metadata();
+          const metadata = this.metadata(address, method, { jobId });
           const options = { idempotent: true, metadata, signal: end.signal };
           const messages = channels.callServerStream(address, method, { jobId }, options);
           const next = () => waitFor(waiting, this.tryOf(rules, call), messages.next(), address);
@@ -318,9 +336,14 @@ export class Masters {
     return callWithin(clock, Math.max(0, Math.min(tryTimeoutUs, deadlineUs - clock.monotonicUs())), signal);
   }
 
-  private metadata(): Readonly<Record<string, string>> {
+  private metadata<Request>(
+    route: string,
+    method: CalledMethod<Request, unknown>,
+    request: Request,
+  ): Readonly<Record<string, string>> {
     const token = this.ports.tokens?.token;
-    return token === undefined ? {} : { token };
+    const proof = this.ports.prove?.(parseRelayed(route)?.node ?? route, method, request);
+    return { ...proof, ...(token !== undefined && { token }) };
   }
 }
 

@@ -34,6 +34,7 @@ export { commonOptions, type NodeOptions } from './node/node-options';
 export { openNode } from './node/open-node';
 export type { OpenNode } from './node/node';
 export { ClusterLink } from './node/cluster-link';
+export { openOwner, type Owner, SAME_OWNER_ADVICE } from './node/owner';
 // Parts of a running service.
 export {
   createFolder,

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { addressesOf, type Supervisor } from '@synod/launcher';
-import type { GrpcChannels } from '@synod/rpc';
+import { type GrpcChannels, proveOwner } from '@synod/rpc';
 import { systemClock, systemRandom, systemTimers } from '@synod/runtime';
 import { type JobRequest, type JobStatus, lastOf, Masters } from '@synod/sdk';
 import { READY_MS } from '../store/synod-cluster';
@@ -23,7 +23,7 @@ export class SynodJobs {
     channels: GrpcChannels,
     private readonly say: (text: string) => void,
   ) {
-    const ports = { clock: systemClock, timers: systemTimers, random: systemRandom, channels };
+    const ports = { clock: systemClock, timers: systemTimers, random: systemRandom, channels, prove: proveOwner };
     this.masters = new Masters(ports, () => addressesOf(supervisor.plan, 'mapreduce-master'));
   }
 

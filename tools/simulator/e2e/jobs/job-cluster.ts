@@ -6,7 +6,7 @@ import { type PreparedProgram, prepareProgram } from '@synod/engine';
 import { eventually } from '@synod/harness';
 import type { ClusterShape } from '@synod/launcher';
 import { jobRowKey, type mapreduceV1, serviceDefinition } from '@synod/messages';
-import { GrpcChannels } from '@synod/rpc';
+import { GrpcChannels, proveOwner } from '@synod/rpc';
 import { type CalledMethod, mayResend, SynodError } from '@synod/runtime';
 import { type Client, openClient } from '@synod/sdk';
 import { ProcessCluster } from '../process-cluster';
@@ -203,10 +203,10 @@ export class JobCluster {
   ): Promise<Response> {
     return eventually('the answer of a master', async () => {
       const masters = this.processes.all('mapreduce-master');
+      const { address } = masters[this.failures % masters.length]!;
+      const metadata = proveOwner(address, method, request);
       try {
-        return await this.channels.callUnary(masters[this.failures % masters.length]!.address, method, request, {
-          deadlineMs: 3_000,
-        });
+        return await this.channels.callUnary(address, method, request, { deadlineMs: 3_000, metadata });
       } catch (error) {
         if (!(error instanceof SynodError) || !mayResend(error, { idempotent: true })) throw error;
         this.failures++;

@@ -50,6 +50,8 @@ export type SplitOrder =
 export interface SourceOrder {
   readonly address: string;
   readonly attempts: readonly AttemptId[];
+  /** Proof for that worker that the reducer runs under the cluster's account. */
+  readonly pass?: string | undefined;
   /** File location or bytes of each map output on the reducer's own worker. The reducer reads these outputs without a request. */
   readonly held?: readonly (LocalFile | Uint8Array | undefined)[];
 }
@@ -83,6 +85,8 @@ interface AttemptOrder {
   readonly placeFile?: string | undefined;
   /** Secret token of the job in a secure cluster. All attempts on one executor have the same token. */
   readonly token?: string | undefined;
+  /** Key for the skipped records in the store, which other accounts can read. During an upgrade, it only opens records. */
+  readonly recordKey?: { readonly text: string; readonly seals: boolean } | undefined;
 }
 
 export interface MapOrder extends AttemptOrder {

@@ -13,6 +13,8 @@ export interface FetchRequest {
   readonly sources: readonly { readonly attempt: AttemptId; readonly offset: number }[];
   /** Whether a worker on the reducer's machine may answer with a file location instead of the data. */
   readonly acceptsFiles: boolean;
+  /** See `SourceOrder.pass`. */
+  readonly pass?: string | undefined;
 }
 
 /** Location of a map output on the reducer's own machine. */

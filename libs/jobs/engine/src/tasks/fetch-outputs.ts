@@ -113,9 +113,9 @@ class WorkerFetch {
   }
 
   private async request(attempts: readonly AttemptId[]): Promise<void> {
-    const { address } = this.source;
+    const { address, pass } = this.source;
     const sources = attempts.map((attempt, index) => ({ attempt, offset: index === 0 ? this.offset : 0 }));
-    const request = { partitions: this.partitions, sources, acceptsFiles: this.acceptsFiles };
+    const request = { partitions: this.partitions, sources, acceptsFiles: this.acceptsFiles, pass };
     let decoder: BlockDecoder | undefined;
     for await (const { index, data, file, last, missing } of this.options.shuffle.fetch(
       address,

@@ -6,6 +6,8 @@ import type { IncomingCall } from './incoming-call';
 export class CallContext {
   /** Budget in which a unary handler reserves the data that it collects, while it can still fail without an effect. */
   memory: Pick<CallMemory, 'reserveNow'> | undefined;
+  /** Request as it has arrived, for a handler that checks its signature. Absent if the client sends a stream. */
+  requestBytes: Buffer | undefined;
   /** See `Caller.user`. */
   user: string | undefined;
   private readonly deadlineAtMs: number;

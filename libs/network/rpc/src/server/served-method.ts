@@ -78,6 +78,7 @@ export class ServedMethod {
         const memory = new CallMemory(this.memory, call, request.length);
         void this.gate
           .run(call, this.policy, async (context) => {
+            context.requestBytes = request;
             if (this.identify && request.length > UNIDENTIFIED_BYTES_MAX) await this.identify(context);
             const sink = new CountedSink(this.memory.answers, call);
             const responses = this.responses(sink, context);
@@ -117,6 +118,7 @@ export class ServedMethod {
   ): Promise<Buffer> {
     const { reservedBytes, isReadOnly } = this.policy;
     context.memory = memory;
+    context.requestBytes = request;
     if (this.identify && request.length > UNIDENTIFIED_BYTES_MAX) await this.identify(context);
     if (reservedBytes !== undefined) return this.answerWithin(reservedBytes, request, handler, context, memory);
     // A read that was refused halfway does not know its size, and waits for the largest part that a call can get.

@@ -1,0 +1,41 @@
+// A job with code or files acts with the rights of the cluster's account. Only that account may start it, and see what it has read.
+import type { mapreduceV1 } from '@synod/messages';
+import { SynodError } from '@synod/runtime';
+import type { Owner } from '@synod/service-kit';
+import { NO_COUNTS } from '../clients/job-view';
+import { type JobSpec, sourcesOf } from '../job';
+import { isPipeline, type PipelineSpec } from '../pipeline';
+
+const HIDDEN =
+  'only the account that runs the cluster sees the details; as that account, use "synod mr", or the address of the console that was printed at its start';
+
+/** Reports whether a job is more than a built-in program from the store into the store. */
+export function isPrivate(spec: JobSpec | PipelineSpec): boolean {
+  if (isPipeline(spec) || spec.program.kind === 'user' || spec.settings.stage !== undefined) return true;
+  return spec.output.kind !== 'store' || sourcesOf(spec).some(({ input }) => input.kind !== 'store');
+}
+
+export function startRefused({ secret }: Owner): SynodError {
+  return new SynodError(
+    'permission-denied',
+    `a cluster without users takes code, and jobs on files, only from the account that runs it; submit as that account with "synod mr" or an SDK of release 0.6.0 or later, or set SYNOD_SECRET_FILE to a copy of ${secret.file}; other clients sign the call, see "Jobs" in docs/develop/grpc.md`,
+  );
+}
+
+export function logsRefused(): SynodError {
+  return new SynodError('permission-denied', HIDDEN);
+}
+
+/** Returns the state of a job without the texts that may quote its input. */
+export function withoutDetails(job: mapreduceV1.Job): mapreduceV1.Job {
+  const counters = Object.entries(job.counters ?? {}).filter(([name]) => Object.hasOwn(NO_COUNTS, name));
+  return {
+    ...job,
+    counters: Object.fromEntries(counters),
+    badRecord: null,
+    ...(job.state === 'JOB_STATE_FAILED' && { reason: HIDDEN }),
+    ...(job.lastFault && { lastFault: HIDDEN }),
+  };
+}
+
+export const HIDDEN_RECORD: mapreduceV1.BadRecord = { message: HIDDEN };
