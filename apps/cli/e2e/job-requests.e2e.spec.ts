@@ -2,7 +2,8 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { builtProgram, eventually, synod as command } from '@synod/harness';
-import { connect, type Synod } from '@synod/sdk';
+import { jobKeys, prefixRange } from '@synod/metadata';
+import { connect, openClient, type Synod } from '@synod/sdk';
 import { startCluster, type TestCluster } from '../src/start-cluster';
 
 let folder: string;
@@ -110,4 +111,33 @@ it('a repeat of a pipeline gets the same job, although its default time is later
   const first = await submit();
   await first.done();
   expect((await submit()).id).toBe(first.id);
+});
+
+it('a client without the secret of the account starts no code or job on files, and sees nothing that they have read', async () => {
+  const input = path.join(folder, 'private.txt');
+  writeFileSync(input, 'a-private-value');
+  const file = program('reads.ts', `defineJob({ map({ value }) { console.log(value); throw new Error(value); } })`);
+  const job = await synod.jobs.run(file, { input, output: 'store:read/' });
+  await expect(job.done()).rejects.toThrow('a-private-value');
+  expect((await mr('logs', job.id)).output).toContain('a-private-value');
+
+  const env = { SYNOD_ENDPOINTS: cluster.endpoints.join(), SYNOD_SECRET_FILE: path.join(folder, 'no-secret') };
+  const stranger = async (...args: string[]) => (await command(['mr', ...args], { env })).output;
+  const refused = await Promise.all([
+    stranger('submit', aJob('x'), '--param', 'day=x', '--output', 'store:x/'),
+    stranger('submit', 'wordcount', '--input', input, '--output', 'store:x/'),
+    stranger('submit', 'wordcount', '--input', 'store:in/', '--output', path.join(folder, 'x')),
+    stranger('retry', job.id),
+  ]);
+  for (const output of refused) expect(output).toContain('only from the account that runs it');
+  expect(await stranger('logs', job.id)).toContain('only the account that runs the cluster');
+
+  await using client = await openClient({ endpoints: cluster.endpoints });
+  const masters = client.masters.asStranger();
+  const { entries } = await client.etcd.range(jobKeys.journal, prefixRange(jobKeys.journal).rangeEnd);
+  expect(entries.length).toBeGreaterThan(1);
+  const seen = [await masters.details(job.id), await masters.list(), entries.map(({ value }) => String(value))];
+  expect(JSON.stringify(seen)).not.toContain('a-private-value');
+  const counted = await masters.submit({ program: 'wordcount', input: 'store:in/', output: 'store:free/' });
+  await (await synod.jobs.get(counted)).done();
 });

@@ -18,7 +18,7 @@ export function isPrivate(spec: JobSpec | PipelineSpec): boolean {
 export function startRefused({ secret }: Owner): SynodError {
   return new SynodError(
     'permission-denied',
-    `a cluster without users takes code, and jobs on files, only from the account that runs it; submit as that account with "synod mr" or an SDK of release 0.6.0 or later, or set SYNOD_SECRET_FILE to a copy of ${secret.file}; other clients sign the call, see "Jobs" in docs/develop/grpc.md`,
+    `a cluster without users takes code, and jobs on files, only from the account that runs it; submit as that account with "synod mr" or an SDK of release 0.6.0 or later, or set SYNOD_SECRET_FILE to a copy of ${secret.file}; other clients sign the call, see "Code and files" in docs/develop/grpc.md`,
   );
 }
 
