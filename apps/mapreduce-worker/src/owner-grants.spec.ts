@@ -17,7 +17,9 @@ it('a pass opens the map outputs of one job at one worker', () => {
     passCheck(owner, () => address)({ metadata: () => pass })(`${job}-m00000.1.1`);
   const { pass } = granted.sources[0]!;
   expect(mayFetch('w:1', 'job-1', pass)).toBe(true);
-  expect([mayFetch('w:2', 'job-1', pass), mayFetch('w:1', 'job-2', pass), mayFetch('w:1', 'job-1')]).not.toContain(true);
+  expect([mayFetch('w:2', 'job-1', pass), mayFetch('w:1', 'job-2', pass), mayFetch('w:1', 'job-1')]).not.toContain(
+    true,
+  );
 });
 
 it('the row of a skipped record shows nothing of the record', () => {

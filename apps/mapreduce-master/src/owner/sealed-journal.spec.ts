@@ -16,7 +16,8 @@ function journalOf(owner: Owner | undefined): SealedJournal {
     {
       load: () => Promise.resolve(new Map(stored)),
       put: (key, value) => void stored.set(key, value),
-      erase: (prefix) => [...stored.keys()].filter((key) => key.startsWith(prefix)).forEach((key) => stored.delete(key)),
+      erase: (prefix) =>
+        [...stored.keys()].filter((key) => key.startsWith(prefix)).forEach((key) => stored.delete(key)),
       flush: () => Promise.resolve(),
     },
   );

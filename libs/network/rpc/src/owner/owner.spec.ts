@@ -1,4 +1,14 @@
-import { chmodSync, chownSync, mkdirSync, mkdtempSync, readdirSync, rmSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
+import {
+  chmodSync,
+  chownSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { where } from '@synod/harness';
@@ -27,7 +37,9 @@ describe('the file of the secret', () => {
     expect(existingSecrets([home, temporary])).toEqual([]);
     const secret = ensureSecret([home, temporary]);
     expect([readdirSync(path.dirname(home.file)), statSync(home.file).mode & 0o777]).toEqual([['secret'], 0o600]);
-    expect([ensureSecret([home]), ...existingSecrets([home, temporary])].map(markOf)).toEqual([secret, secret].map(markOf));
+    expect([ensureSecret([home]), ...existingSecrets([home, temporary])].map(markOf)).toEqual(
+      [secret, secret].map(markOf),
+    );
   });
 
   it('lies in the temporary folder if the home folder is missing', () => {
