@@ -65,7 +65,7 @@ it('a secure cluster is restored to a moment between two changes of a user, a qu
   const momentTs = await snapshot(async ({ timestamp }) => timestamp);
 
   await lock.release();
-  await old.synod.locks.acquire('job-2', { ttlMs: 600_000 });
+  const last = await old.synod.locks.acquire('job-2', { ttlMs: 600_000 });
   await old.succeed('user remove ann');
   await old.succeed('user add later --role root');
   await old.succeed('namespace quota shop --size 3MiB');
@@ -84,4 +84,6 @@ it('a secure cluster is restored to a moment between two changes of a user, a qu
   expect(await holdersIn(fresh.synod)).toEqual(holders);
   expect(await fresh.succeed('namespace quota shop')).toContain('2 MiB');
   expect(JSON.parse(await fresh.succeed('settings --json'))).toMatchObject({ retentionMs: 1_200_000 });
+  const next = await fresh.synod.locks.acquire('job-2', { ttlMs: 600_000 });
+  expect(next.fencingToken).toBeGreaterThan(last.fencingToken);
 });

@@ -39,7 +39,9 @@ async function withTls(): Promise<Setting> {
     certChain: readFileSync(client.cert),
     privateKey: readFileSync(client.key),
   };
-  return { cluster, options: { hosts, credentials }, start: (member) => secured.run(member) };
+  // grpc-js would send the IP address as the server's name, which Node refuses.
+  const grpcOptions = { 'grpc.ssl_target_name_override': 'localhost' };
+  return { cluster, options: { hosts, credentials, grpcOptions }, start: (member) => secured.run(member) };
 }
 
 describe.each([

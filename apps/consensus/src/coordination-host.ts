@@ -342,6 +342,11 @@ export class CoordinationHost {
     return result.revision;
   }
 
+  /** Raises the revision, and compacts all history. All members must support the command. */
+  async raiseRevision(revision: Revision, caller: Caller = 'client'): Promise<void> {
+    resultOf('compacted', await this.proposals.propose({ kind: 'raise-revision', revision }, caller));
+  }
+
   /**
    * Changes users or roles.
    * @returns the store's current revision

@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import { RESTORE_MARKERS, serviceDefinition } from '@synod/messages';
-import { type CoordinationRecord, type EtcdCoordination, RESERVED_PREFIX } from '@synod/metadata';
+import { type CoordinationRecord, type EtcdCoordination, RESERVED_PREFIX, type StoreSettings } from '@synod/metadata';
 import { statusOf } from '@synod/rpc';
 import { prefixEnd, SynodError } from '@synod/runtime';
 
@@ -21,12 +21,16 @@ export interface RestoredCoordination {
   /** Users other than `root`, which every secure cluster has. */
   readonly users: RestoredKind;
   readonly roles: RestoredKind;
+  quotaCount: number;
+  hasSettings: boolean;
 }
 
 const { AuthStatus, RoleAdd, RoleGrantPermission, RoleList, RoleGet, UserAdd, UserGet, UserGrantRole, UserList } =
   serviceDefinition('etcdserverpb.Auth');
 const { Put, DeleteRange, Txn } = serviceDefinition('etcdserverpb.KV');
 const { LeaseGrant } = serviceDefinition('etcdserverpb.Lease');
+const { RaiseRevision } = serviceDefinition('synod.consensus.v1.Backup');
+const { ChangeSettings, SetQuota } = serviceDefinition('synod.consensus.v1.StoreAdmin');
 
 const ROOT = 'root';
 /** Key that exists while a restore is unfinished. Its value lists the kinds that were empty at the start. */
@@ -36,7 +40,7 @@ const ZERO = Buffer.of(0);
 const BATCH = { keys: 100, bytes: 512 * 1024 } as const;
 
 /**
- * Writes the keys, users and roles of a backup into a running cluster, through etcd's API. Never mixes them with those that the cluster has:
+ * Writes the keys, users, roles, quotas and settings of a backup into a running cluster. Never mixes keys or users with the cluster's own:
  * an old backup would bring back deleted keys and revoked rights. Every step may be repeated.
  */
 export class CoordinationRestore {
@@ -80,12 +84,20 @@ export class CoordinationRestore {
     return this.firstLacking(batch);
   }
 
-  async run(records: AsyncIterable<CoordinationRecord>): Promise<RestoredCoordination> {
+  /** @param revision revision from which the cluster goes on */
+  async run(records: AsyncIterable<CoordinationRecord>, revision: bigint): Promise<RestoredCoordination> {
     const { etcd, empty } = this;
     const kind = (name: string): RestoredKind => ({ count: 0, leftOut: !empty.includes(name) });
-    const restored = { keys: kind('keys'), users: kind('users'), roles: kind('users') };
+    const restored = {
+      keys: kind('keys'),
+      users: kind('users'),
+      roles: kind('users'),
+      quotaCount: 0,
+      hasSettings: false,
+    };
     const { keys, users, roles } = restored;
     await etcd.write(Put, { key: MARKER, value: Buffer.from(empty.join(' ')) });
+    await etcd.write(RaiseRevision, { revision: String(revision) });
     const batch = new KeyBatch(etcd);
     for await (const record of records) {
       switch (record.kind) {
@@ -102,6 +114,14 @@ export class CoordinationRestore {
         case 'lease':
           if (!keys.leftOut)
             await etcd.write(LeaseGrant, { ID: record.id, TTL: record.ttlSeconds }).catch(unless('already exists'));
+          break;
+        case 'settings':
+          await etcd.write(ChangeSettings, portable(record.settings));
+          restored.hasSettings = true;
+          break;
+        case 'quota':
+          await etcd.write(SetQuota, { namespace: record.namespace, bytes: record.bytes });
+          restored.quotaCount++;
           break;
         case 'key':
           keys.count++;
@@ -186,6 +206,19 @@ class KeyBatch {
     });
     if (!succeeded && records.length > 1) for (const record of records) await this.insert([record]);
   }
+}
+
+/** Returns the settings that hold on any machines. The number of replicas, the leader zone and a pause belong to the saved ones. */
+function portable({
+  moveBytesPerSecond,
+  graceMs,
+  retentionMs,
+  splitBytes,
+  splitLoad,
+  slowQueryMs,
+}: StoreSettings): object {
+  const all = { moveBytesPerSecond, graceMs, retentionMs, splitBytes, splitLoad, slowQueryMs };
+  return Object.fromEntries(Object.entries(all).filter(([, value]) => value !== undefined));
 }
 
 function haveSameItems(some: readonly string[], others: readonly string[]): boolean {

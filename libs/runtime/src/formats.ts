@@ -121,7 +121,14 @@ export const STORE_VERSIONS = [
   {
     version: 8,
     peerProtocols: { storage: 10, consensus: 4 },
-    features: ['typed-job-values', 'uncounted-entries', 'tagged-messages', 'namespace-fences', 'sealed-jobs'],
+    features: [
+      'typed-job-values',
+      'uncounted-entries',
+      'tagged-messages',
+      'namespace-fences',
+      'sealed-jobs',
+      'raised-revisions',
+    ],
   },
 ] as const;
 

@@ -163,7 +163,7 @@ function coordinationProbes() {
       },
     },
     'synod.consensus.v1.Tunnel': { at, methods: { ListNodes: only(ROUTERS, {}), Relay: only(ROUTERS, { node: {} }) } },
-    'synod.consensus.v1.Backup': { at, methods: { TakeCut: root({}), ReadChanges: root({}) } },
+    'synod.consensus.v1.Backup': { at, methods: { TakeCut: root({}), ReadChanges: root({}), RaiseRevision: root({}) } },
     'synod.consensus.v1.Watchers': { at, methods: { ListWatches: root({}) } },
     'synod.consensus.v1.Access': { at, methods: { Resolve: only(TRUSTED_NODES, { certifiedUser: 'ann' }) } },
   } satisfies Partial<ProbeTable>;

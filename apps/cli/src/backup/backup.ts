@@ -51,8 +51,9 @@ export function backupCommand(): Command {
       'moment of a followed folder, such as 2027-01-31T14:05:00Z; by default the latest',
       parseMoment,
     )
-    .option('--store-only', 'leave out the coordination keys and the users')
+    .option('--store-only', 'leave out the coordination keys, users, quotas and settings')
     .option('--keep-own', "if the cluster has coordination keys or users of its own, leave out the backup's")
+    .option('--allow-older-users', 'in a folder that 0.5.0 has followed, take the users of the last full backup')
     .option('--allow-open-cluster', 'restore the backup of a secure cluster into one that checks no users')
     .option('--allow-missing-shards', 'restore a backup that was saved without some shards')
     .option('--collection <name>', 'restore only this collection, with its indexes; never overwrites one')

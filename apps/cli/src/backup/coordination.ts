@@ -13,9 +13,15 @@ import {
   readSnapshot,
   type RestoredCoordination,
 } from '@synod/backup';
-import type { CoordinationRecord, EtcdCoordination } from '@synod/metadata';
+import {
+  checkMayRaiseRevision,
+  type CoordinationRecord,
+  type EtcdCoordination,
+  revisionAfterRestore,
+} from '@synod/metadata';
 import { statusOf } from '@synod/rpc';
 import { SynodError } from '@synod/runtime';
+import { print } from './folder';
 import { runTool } from '../commands/snapshot';
 import { SYNOD } from '../terminal';
 import { countText } from '../units';
@@ -33,16 +39,25 @@ export async function inPrivateFolder<T>(use: (folder: string) => Promise<T>): P
 export interface CoordinationOptions {
   readonly allowOpenCluster?: boolean;
   readonly keepOwn?: boolean;
+  readonly allowOlderUsers?: boolean;
+}
+
+/** Coordination service's part of a backup. */
+export interface SavedPart {
+  readonly folder: BackupFolder;
+  readonly snapshot: NonNullable<Manifest['coordination']>;
+  /** Undefined if an earlier release has saved the snapshot. */
+  readonly moment: CoordinationMoment | undefined;
+  /** Whether the store gets changes from after its full backup. */
+  readonly isFollowed: boolean;
 }
 
 /** Reads a backup's snapshot, and checks the caller's rights and the cluster. Returns the function that writes to the cluster. */
 export async function prepareCoordination(
   etcd: EtcdCoordination,
-  folder: BackupFolder,
-  saved: NonNullable<Manifest['coordination']>,
-  moment: CoordinationMoment | undefined,
+  { folder, snapshot, moment, isFollowed }: SavedPart,
   scratch: string,
-  { allowOpenCluster = false, keepOwn = false }: CoordinationOptions,
+  { allowOpenCluster = false, keepOwn = false, allowOlderUsers = false }: CoordinationOptions,
 ): Promise<() => Promise<RestoredCoordination>> {
   const restore = await CoordinationRestore.plan(etcd).catch((error: unknown) => {
     if (!isDenied(error)) throw error;
@@ -51,10 +66,11 @@ export async function prepareCoordination(
       'restoring coordination keys and users needs the role root; or add --store-only',
     );
   });
+  await checkMayRaiseRevision(etcd);
   const [file, into] = [path.join(scratch, 'snapshot'), path.join(scratch, 'records')];
   // The snapshot of a full backup that turned out bad may have been here before.
   await rm(into, { force: true });
-  await pipeline(readSnapshot(folder, saved), createWriteStream(file));
+  await pipeline(readSnapshot(folder, snapshot), createWriteStream(file));
   await runTool({ kind: 'export', file, into });
   const records = (): AsyncIterable<CoordinationRecord> => moment?.records(() => recordsIn(into)) ?? recordsIn(into);
   if (!allowOpenCluster && (await restore.wouldExpose(records())))
@@ -62,33 +78,46 @@ export async function prepareCoordination(
       'failed-precondition',
       `the saved cluster checked its users, and this one does not; restore into a secure cluster, such as that of "${SYNOD} up --secure", or add --allow-open-cluster`,
     );
+  if (moment === undefined && isFollowed && !allowOlderUsers && (await hasUsers(records())))
+    throw new SynodError(
+      'failed-precondition',
+      'an earlier release has saved the users only with each full backup, so one that was removed since would come back; add --allow-older-users and check the users afterwards, or add --store-only',
+    );
   const lost = keepOwn ? undefined : await restore.firstLeftOut(records());
   if (lost !== undefined)
     throw new SynodError(
       'failed-precondition',
       `the cluster has ${lost.kind === 'key' ? 'coordination keys' : 'users or roles'} of its own, so it would not get the backup's ${lost.kind} ${lost.name}; restore into a new cluster, or add --keep-own to leave those of the backup out`,
     );
-  return () => restore.run(records());
+  return () => restore.run(records(), revisionAfterRestore(moment?.highestRevision ?? 0n, Date.now()));
 }
 
-export function reportCoordination({ keys, users, roles }: RestoredCoordination): void {
+async function hasUsers(records: AsyncIterable<CoordinationRecord>): Promise<boolean> {
+  for await (const record of records) if (record.kind === 'user' && record.name !== 'root') return true;
+  return false;
+}
+
+/** Prints what a restore has written besides the store, and what its backup lacks. @param restored undefined if it has only the store */
+export function reportCoordination(restored: RestoredCoordination | undefined): void {
+  if (restored === undefined)
+    return print('The backup has only the store: no users, roles, coordination keys, quotas or settings.');
+  const { keys, users, roles, quotaCount, hasSettings } = restored;
   const kinds = [
-    {
-      ...keys,
-      text: countText(keys.count, 'coordination key'),
-      note: ' Their revisions, and so fencing tokens, start anew.',
-    },
+    { ...keys, text: countText(keys.count, 'coordination key') },
     {
       ...users,
       count: users.count + roles.count,
       text: `${countText(users.count, 'user')} and ${countText(roles.count, 'role')}`,
-      note: '',
     },
   ];
-  for (const { leftOut, text, note } of kinds.filter(({ count }) => count > 0))
-    process.stdout.write(
-      leftOut ? `Left out ${text}, because the cluster has its own.\n` : `Restored ${text}.${note}\n`,
-    );
+  for (const { leftOut, text } of kinds.filter(({ count }) => count > 0))
+    print(leftOut ? `Left out ${text}, because the cluster has its own.` : `Restored ${text}.`);
+  if (quotaCount > 0) print(`Restored ${countText(quotaCount, 'quota')}.`);
+  print(
+    hasSettings
+      ? 'Restored the settings. The cluster keeps its own number of replicas and its leader zone.'
+      : 'The backup is from an earlier release: it has no quotas or settings, and its users and coordination keys are those from just before its full backup.',
+  );
 }
 
 async function* recordsIn(file: string): AsyncGenerator<CoordinationRecord> {

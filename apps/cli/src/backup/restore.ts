@@ -22,18 +22,23 @@ export async function restore(place: string, options: RestoreOptions): Promise<v
   let others: RestoredCoordination | undefined;
   const { written, earlier, expired, conflicting } = await withClient(options, ({ store, etcd }) =>
     withScratch(async (scratch, temporary) => {
-      const rest: RestoreRest = async (manifest, folder, readMomentOf) => {
-        checkShards(manifest, options);
-        const { coordination } = manifest;
-        if (coordination === undefined || options.storeOnly === true) return undefined;
-        const write = await prepareCoordination(etcd, folder, coordination, await readMomentOf(), temporary, options);
-        return async () => void (others = await write());
-      };
+      const restOf =
+        (isFollowed: boolean): RestoreRest =>
+        async (manifest, folder, readMomentOf) => {
+          checkShards(manifest, options);
+          const { coordination } = manifest;
+          if (coordination === undefined || options.storeOnly === true) return undefined;
+          const saved = { folder, snapshot: coordination, moment: await readMomentOf(), isFollowed };
+          const write = await prepareCoordination(etcd, saved, temporary, options);
+          return async () => void (others = await write());
+        };
       const moment = await withBar((onProgress) =>
-        readMoment(catalog, { atTs: options.at, scratch, rest, onProgress }),
+        readMoment(catalog, { atTs: options.at, scratch, rest: restOf(true), onProgress }),
       );
       if (moment === undefined)
-        return withBar((onProgress) => restoreBackup(store, catalog.folder, { onProgress, rest, scratch }));
+        return withBar((onProgress) =>
+          restoreBackup(store, catalog.folder, { onProgress, rest: restOf(false), scratch }),
+        );
       const [time, fullTime] = [moment.timestamp, moment.full.manifest.timestamp].map(timeText);
       print(`Restoring the store as of ${time}, from the full backup of ${fullTime} and later changes.`);
       return withBar((onProgress) => restoreMoment(store, moment, onProgress));
@@ -42,7 +47,7 @@ export async function restore(place: string, options: RestoreOptions): Promise<v
   if (earlier > 0) process.stdout.write(`Continued an interrupted restore after ${countText(earlier, 'key')}.\n`);
   process.stdout.write(`Restored ${countText(written, 'key')}.\n`);
   if (expired > 0) process.stdout.write(`Left out ${countText(expired, 'expired key')}.\n`);
-  if (others !== undefined) reportCoordination(others);
+  if (options.storeOnly !== true) reportCoordination(others);
   if (conflicting === 0) return;
   throw new SynodError(
     'conflict',

@@ -47,7 +47,7 @@ interface RestoreOptions {
   readonly data: string;
   readonly consensus: string;
   readonly members?: string;
-  readonly bumpRevision: string;
+  readonly bumpRevision?: string;
   readonly markCompacted?: boolean;
   readonly skipHashCheck?: boolean;
 }
@@ -92,9 +92,8 @@ export function snapshotCommand(): Command {
       .option('--members <names>', 'names of the members instead, for example n1,n2,n3')
       .option(
         '--bump-revision <count>',
-        'add this number to the revision, so that clients never see it decrease',
+        'add only this number to the revision, and keep the history; by default it rises above all earlier ones',
         count,
-        '0',
       )
       .option(
         '--mark-compacted',
@@ -222,7 +221,8 @@ async function status(file: string, json: boolean): Promise<void> {
 
 async function restore(file: string, options: RestoreOptions): Promise<void> {
   const { bumpRevision, markCompacted = false, skipHashCheck = false } = options;
-  if (markCompacted && bumpRevision === '0') throw new UsageError('--mark-compacted needs a --bump-revision above 0');
+  if (markCompacted && (bumpRevision ?? '0') === '0')
+    throw new UsageError('--mark-compacted needs a --bump-revision above 0');
   const members = membersOf(options);
   const flags = { bumpRevision, markCompacted, skipHashCheck };
   const outcome = await runTool({ kind: 'restore', file, folder: options.data, members, ...flags });

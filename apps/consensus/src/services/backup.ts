@@ -1,6 +1,7 @@
-import type { consensusV1 } from '@synod/messages';
-import { cutOf, cutToWire } from '@synod/metadata';
+import { type consensusV1, integerFromWire } from '@synod/messages';
+import { checkMayRaiseRevision, cutOf, cutToWire } from '@synod/metadata';
 import type { CallContext, ServiceHandlers } from '@synod/rpc';
+import { callerOf } from './guards/caller-of';
 import { asStatus, type ServedMember } from './member';
 import { fileOf, inPieces, whileRoot } from './snapshot-stream';
 
@@ -9,6 +10,13 @@ export function backupService(member: ServedMember): ServiceHandlers<'synod.cons
   return {
     TakeCut: (_, context) => whileRoot(member, context, takeCut(member, context)),
     ReadChanges: (request, context) => whileRoot(member, context, readChanges(member, request)),
+    RaiseRevision: ({ revision }, context) =>
+      member.answer(context, async () => {
+        const wanted = BigInt(integerFromWire(revision, 'revision', 0));
+        await checkMayRaiseRevision(member.node.coordination);
+        await member.host.raiseRevision(wanted, callerOf(context));
+        return {};
+      }),
   };
 }
 

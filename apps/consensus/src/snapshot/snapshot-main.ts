@@ -13,7 +13,7 @@ const jobSchema = z.discriminatedUnion('kind', [
     file: z.string(),
     folder: z.string(),
     members: z.array(z.string()).min(1),
-    bumpRevision: z.string().regex(/^\d+$/),
+    bumpRevision: z.string().regex(/^\d+$/).transform(BigInt).optional(),
     markCompacted: z.boolean(),
     skipHashCheck: z.boolean(),
   }),
@@ -35,7 +35,7 @@ function run(job: z.output<typeof jobSchema>): Promise<unknown> {
     case 'save-folder':
       return snapshotOfFolder(job);
     case 'restore':
-      return restoreSnapshot({ ...job, bumpRevision: BigInt(job.bumpRevision) });
+      return restoreSnapshot(job);
   }
 }
 

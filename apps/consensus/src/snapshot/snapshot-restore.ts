@@ -1,3 +1,4 @@
+import { revisionAfterRestore } from '@synod/metadata';
 import { randomBytes } from 'node:crypto';
 import { copyFile, mkdir, mkdtemp, open, readdir, rename, rm, stat } from 'node:fs/promises';
 import path from 'node:path';
@@ -24,7 +25,7 @@ export interface RestoreOptions {
   /**
    * Number to add to the snapshot's revision during the restore. The sum should exceed every revision that clients saw in the old cluster.
    */
-  readonly bumpRevision: bigint;
+  readonly bumpRevision?: bigint | undefined;
   /**
    * Whether to mark all revisions of the old cluster as compacted. A client that resumes a watch from the old cluster then gets an error,
    * instead of silently missing changes.
@@ -127,15 +128,16 @@ async function load(
 
 /**
  * Adjusts the restored metadata: adds `bumpRevision` to the revision and clears the old cluster's alarms. With `markCompacted`, also marks
- * all earlier revisions as compacted.
+ * all earlier revisions as compacted. Without `bumpRevision`, the revision rises above all that the old cluster can have issued.
  * @returns the new revision
  */
-function adaptMeta(store: Store, bumpRevision: bigint, markCompacted: boolean): bigint {
+function adaptMeta(store: Store, bumpRevision: bigint | undefined, markCompacted: boolean): bigint {
   const keySpaces = new KeySpaces(STORE_PREFIX);
   const { clients, cluster } = keySpaces;
   const meta = clients.meta(store);
-  const revision = meta.revision + bumpRevision;
-  const compacted = markCompacted ? revision : meta.compacted;
+  const revision =
+    bumpRevision === undefined ? revisionAfterRestore(meta.revision, Date.now()) : meta.revision + bumpRevision;
+  const compacted = markCompacted || bumpRevision === undefined ? revision : meta.compacted;
   store.transaction((transaction) => {
     clients.setMeta(transaction, { ...meta, revision, compacted, alarms: [], separated: true });
     // A snapshot does not contain the revision of the cluster's own keys. The time in milliseconds is higher than any revision that the old

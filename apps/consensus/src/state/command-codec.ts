@@ -40,6 +40,7 @@ const KIND = {
   'lease-checkpoint': 41,
   'check-state': 42,
   separate: 43,
+  'raise-revision': 47,
   ...AUTH_KIND,
 } as const satisfies Record<Command['kind'] | OperationRequest['kind'], number>;
 
@@ -71,7 +72,8 @@ export function encodeCommand(command: Command, authority: Authority = NOBODY): 
       writeOperation(fields, command);
       break;
     case 'compact':
-      fields.byte(KIND.compact).int64(command.revision);
+    case 'raise-revision':
+      fields.byte(KIND[command.kind]).int64(command.revision);
       break;
     case 'compact-step':
       fields.byte(KIND['compact-step']).varint(command.events);
@@ -119,6 +121,8 @@ function readCommand(fields: ByteReader, kind: number): Command {
   switch (kind) {
     case KIND.compact:
       return { kind: 'compact', revision: fields.int64() };
+    case KIND['raise-revision']:
+      return { kind: 'raise-revision', revision: fields.int64() };
     case KIND['compact-step']:
       return { kind: 'compact-step', events: fields.varint() };
     case KIND['lease-grant']:

@@ -17,6 +17,8 @@ export type Command =
   | TxnRequest
   /** Starts a compaction: makes all states before `revision` unreadable. `compact-step` commands remove the records later. */
   | { readonly kind: 'compact'; readonly revision: Revision }
+  /** Raises the revision, and compacts all history. A member may propose this command only when all members support it. */
+  | { readonly kind: 'raise-revision'; readonly revision: Revision }
   /** Runs one step of a compaction: examines at most `events` changes in the history and removes obsolete key versions. */
   | { readonly kind: 'compact-step'; readonly events: number }
   | LeaseGrant

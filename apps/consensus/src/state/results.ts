@@ -76,7 +76,7 @@ export interface ChangeEvent {
   readonly previous: VersionPlace | undefined;
 }
 
-/** All changes with the same revision, in order. */
+/** All changes with the same revision, in order. Only the command `raise-revision` gives a change without events. */
 export interface Change {
   readonly revision: Revision;
   readonly events: readonly ChangeEvent[];

@@ -12,7 +12,7 @@ import type { KeySpace } from './key-space';
 import { KeySpaces } from './key-spaces';
 import { checkpointLeases, grantLease, revokeLease } from './lease';
 import { put, refusePut } from './put';
-import type { DeleteRangeRequest, LeaseId, OperationRequest, PutRequest, TxnRequest } from './requests';
+import type { DeleteRangeRequest, LeaseId, OperationRequest, PutRequest, Revision, TxnRequest } from './requests';
 import type { ApplyResult, Change } from './results';
 import { RevisionWriter } from './revision-writer';
 import { separate } from './separation';
@@ -21,7 +21,7 @@ import { choosePath, refusePath, runPath } from './txn';
 
 /** Effects of all commands in one store transaction. */
 export interface Applied {
-  /** Changes of clients' keys, grouped by revision. The revisions are consecutive. */
+  /** Changes of clients' keys, grouped by revision. The revisions are consecutive, except before a change without events. */
   readonly changes: readonly Change[];
   /** Changes to Synod's internal key space. Empty while internal keys still share the client key space. */
   readonly clusterChanges: readonly Change[];
@@ -143,6 +143,8 @@ export class EtcdStateMachine implements StateMachine<ApplyResult> {
         return this.recordLease(grantLease(this.keySpaces, transaction, command), command.id);
       case 'compact':
         return compact(this.keySpace, transaction, command.revision);
+      case 'raise-revision':
+        return this.raiseRevision(transaction, command.revision);
       case 'compact-step':
         return compactStep(this.keySpace, transaction, command.events);
       case 'alarm':
@@ -188,6 +190,14 @@ export class EtcdStateMachine implements StateMachine<ApplyResult> {
     const result = this.write(transaction, first, (writer) => revokeLease(writer, id));
     for (const keySpace of others) this.write(transaction, keySpace, (writer) => revokeLease(writer, id));
     return result;
+  }
+
+  private raiseRevision(transaction: StoreTransaction, revision: Revision): ApplyResult {
+    const meta = this.keySpace.meta(transaction);
+    if (revision <= meta.revision) return { kind: 'compacted', revision: meta.revision };
+    this.keySpace.setMeta(transaction, { ...meta, revision, compacted: revision });
+    this.changes.push({ revision, events: [] });
+    return { kind: 'compacted', revision };
   }
 
   private separate(transaction: StoreTransaction): ApplyResult {

@@ -166,6 +166,17 @@ it('the hub stores nothing for a client without room, and continues from the his
   expect(slow.lines).toEqual(quick.lines);
 });
 
+it('a raised revision ends the watches of earlier ones, open or new, and never lowers the revision', async () => {
+  const bench = new Bench();
+  const resumed = new Client(bench, { startRevision: 500n });
+  bench.apply({ kind: 'raise-revision', revision: 1_000n });
+  bench.apply({ kind: 'raise-revision', revision: 900n });
+  const [late, fresh] = [new Client(bench, { startRevision: 500n }), new Client(bench)];
+  bench.put('a', '1');
+  await bench.time.settle();
+  expect([resumed.lines, late.lines, fresh.lines]).toEqual([['compacted 1000'], ['compacted 1000'], ['1001: put a']]);
+});
+
 it('a watch ends, with a reason, if its history is compacted', async () => {
   const bench = new Bench();
   for (const value of ['1', '2', '3', '4']) bench.put('a', value);

@@ -171,8 +171,11 @@ export class WatchHub implements BackgroundTask {
   applied({ changes }: Pick<Applied, 'changes'>): void {
     let responses = LIVE_RESPONSES.base;
     for (const { revision, events } of changes) {
-      invariant(revision === this.now + 1n, 'watch-loses-nothing', () => `${revision} after ${this.now}`);
+      const isRaised = events.length === 0;
+      invariant(isRaised || revision === this.now + 1n, 'watch-loses-nothing', () => `${revision} after ${this.now}`);
       this.now = revision;
+      // A watch may have resumed at a revision of the saved cluster, whose events never come.
+      if (isRaised) this.endAsCompacted(() => true, revision);
       if (this.watchers.size === 0) continue;
       responses += LIVE_RESPONSES.perEvent * events.length;
       for (const [{ live }, batch] of this.select(events, (selection) => selection.live.size > 0)) {

@@ -136,3 +136,4 @@ export {
   type LimitRecord,
   type StampedChange,
 } from './coordination-changes';
+export { checkMayRaiseRevision, revisionAfterRestore } from './store/restored-revision';

@@ -45,7 +45,7 @@ const AUDITED: Table = {
     ForgetBackup: ({ place }) => ({ place }),
   },
   // A follower reads changes every few seconds, so only its full backups are logged.
-  'synod.consensus.v1.Backup': { TakeCut: () => ({}) },
+  'synod.consensus.v1.Backup': { TakeCut: () => ({}), RaiseRevision: () => ({}) },
   'etcdserverpb.Maintenance': {
     Alarm: ({ action, alarm, memberID }) =>
       action === 'GET' ? undefined : { change: action, alarm, ...member(memberID) },

@@ -101,6 +101,7 @@ export class Authorities {
       case 'auth-disable':
         return this.refuseAdministration(reader, authority) ?? (isSecure(authority) ? 'auth-required' : undefined);
       case 'compact':
+      case 'raise-revision':
       case 'alarm':
       case 'auth-enable':
       case 'user-add':

@@ -172,6 +172,7 @@ export const CLIENT_METHODS: {
   'synod.consensus.v1.Backup': {
     TakeCut: row(ROOT, 'refused', endless(read(SMALL)), 'administrator'),
     ReadChanges: row(ROOT, 'refused', endless(read(SMALL)), 'administrator'),
+    RaiseRevision: row(ROOT, 'refused', ETCD, 'administrator'),
   },
   'synod.consensus.v1.Watchers': { ListWatches: row(ROOT, 'refused', read(SMALL), 'administrator') },
   // A user sees only the steps of their own calls.
