@@ -5,7 +5,6 @@ import { SynodError } from '@synod/runtime';
 import type { CoordinationChange, Cut, LimitRecord, StampedChange } from './coordination-changes';
 import type { EtcdCoordination } from './etcd-client';
 
-const { TakeCut, ReadChanges } = serviceDefinition('synod.consensus.v1.Backup');
 const DIGEST_BYTES = 32;
 const NEWLINE = 0x0a;
 
@@ -39,17 +38,19 @@ export class OlderLeader extends SynodError {
 
 /** Client of the service `Backup`. Its calls fail with `permission-denied` without the role `root`, or with `OlderLeader`. */
 export class BackupClient implements CoordinationSource {
+  private readonly methods = serviceDefinition('synod.consensus.v1.Backup');
+
   constructor(private readonly etcd: Pick<EtcdCoordination, 'streamFromLeader'>) {}
 
   async withCut<T>(use: (cut: TakenCut) => Promise<T>): Promise<T> {
-    using stream = await this.etcd.streamFromLeader(TakeCut, {}).catch(explain);
+    using stream = await this.etcd.streamFromLeader(this.methods.TakeCut, {}).catch(explain);
     const { first, rest } = stream;
     return await use({ ...cutOf(first.cut), limits: JSON.parse(first.limits) as LimitRecord[], pieces: checked(rest) });
   }
 
   async changes(after: Cut | undefined, untilTs: bigint): Promise<{ cut: Cut; changes: StampedChange[] }> {
     const request = { ...(after && { after: cutToWire(after) }), untilTimestamp: String(untilTs) };
-    using stream = await this.etcd.streamFromLeader(ReadChanges, request).catch(explain);
+    using stream = await this.etcd.streamFromLeader(this.methods.ReadChanges, request).catch(explain);
     const lines = Buffer.concat(await Array.fromAsync(stream.rest, ({ piece }) => piece));
     const changes: StampedChange[] = [];
     for (let at = 0, end; (end = lines.indexOf(NEWLINE, at)) >= 0; at = end + 1) {
