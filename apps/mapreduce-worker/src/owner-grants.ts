@@ -2,9 +2,8 @@
 import { type AttemptId, type JobId, parseAttemptId } from '@synod/mapreduce';
 import type { CallContext } from '@synod/rpc';
 import type { Owner } from '@synod/service-kit';
+import { PASS_HEADER } from './executor/grpc-shuffle';
 import type { TaskOrder } from './pool/assignment';
-
-export const PASS_HEADER = 'synod-pass';
 
 const NOTHING = Buffer.alloc(0);
 

@@ -9,7 +9,7 @@ import { deposed } from '../journal/fenced-writer';
 import type { Leader } from '../leader/leader';
 import { digestOf } from '../leader/request-ids';
 import { checkSharedOutputs, GUARDED, merging, storeOutputsOf } from '../outputs';
-import { HIDDEN_RECORD, isPrivate, logsRefused, startRefused, withoutDetails } from '../owner/private-jobs';
+import { HIDDEN_RECORD, isPrivate, logsRefused, startRefused, withoutDetails } from './private-jobs';
 import { isPipeline, type PipelineSpec, type StageSpec, withoutScratch } from '../pipeline';
 import type { WorkerSessions } from '../workers/worker-sessions';
 import { idOf, JobDirectory, jobsOf, parentOf, submittedViews, type View } from './job-directory';

@@ -3,8 +3,9 @@ import { serviceDefinition } from '@synod/messages';
 import { type GrpcChannels, hostNames } from '@synod/rpc';
 import { SynodError } from '@synod/runtime';
 import type { FetchedPiece, ShuffleClient } from '@synod/engine';
-import { PASS_HEADER } from '../owner-grants';
 
+/** Metadata with the pass of a reducer. */
+export const PASS_HEADER = 'synod-pass';
 /** Idle timeout for a reducer's fetch connection. It detects paused or unreachable workers. */
 const SILENCE_MS = 4_000;
 /**

@@ -97,7 +97,11 @@ export class Masters {
 
   /** Returns a client whose calls do not prove this process's account, for a program that calls on behalf of others. */
   asStranger(): Masters {
-    return (this.stranger ??= new Masters({ ...this.ports, prove: undefined }, this.target.candidates, this.namespace));
+    return (this.stranger ??= new Masters(
+      { ...this.ports, prove: undefined },
+      () => this.target.candidates(),
+      this.namespace,
+    ));
   }
 
   /**

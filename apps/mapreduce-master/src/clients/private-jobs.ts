@@ -2,7 +2,7 @@
 import type { mapreduceV1 } from '@synod/messages';
 import { SynodError } from '@synod/runtime';
 import type { Owner } from '@synod/service-kit';
-import { NO_COUNTS } from '../clients/job-view';
+import { NO_COUNTS } from './job-view';
 import { type JobSpec, sourcesOf } from '../job';
 import { isPipeline, type PipelineSpec } from '../pipeline';
 
