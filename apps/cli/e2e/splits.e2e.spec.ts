@@ -86,7 +86,7 @@ describe('splits in a secure cluster', () => {
       });
     });
     expect(count).toBe(ORDERS.length);
-    expect(await succeed('shards')).toMatch(/^16 +… – orders byName \["n1\d+/m);
+    expect(await succeed('shards')).toMatch(/^16 +… – orders byName \["n1\d*"\]…/m);
   });
 
   it('a record expires together with an index entry on another shard', async () => {

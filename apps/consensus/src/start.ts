@@ -3,6 +3,7 @@ import { formatUrl } from '@synod/rpc';
 import { type Disk, type Log, openDisk, type Store } from '@synod/runtime';
 import {
   type NodeOptions,
+  hostNamesOf,
   openNode,
   type OpenNode,
   type Running,
@@ -96,6 +97,9 @@ export async function startConsensus(context: ServiceContext): Promise<Running> 
 
 function nodeOptions(config: ConsensusConfig, outputs: readonly NodeJS.WritableStream[]): NodeOptions {
   const { clients, peers, http } = config;
+  const own = [...clients.advertised, ...clients.listeners, ...config.clientHttp, ...http].map(
+    ({ address }) => address,
+  );
   const createCertificates = async (): Promise<void> => {
     for (const served of [clients, peers]) await createCertificate(served);
   };
@@ -105,6 +109,7 @@ function nodeOptions(config: ConsensusConfig, outputs: readonly NodeJS.WritableS
     config,
     log: { ...config.log, outputs, addresses: 'url' },
     listeners: { clients: clients.listeners, peers: peers.listeners, http, pages: config.clientHttp },
+    hostNames: hostNamesOf([...own, ...(config.httpAccess.hosts ?? [])]),
     tls: { clients: clients.tls, peers: peers.tls, calls: config.peerDialTls },
     createCertificates: (clients.ownCertificateYears ?? peers.ownCertificateYears) ? createCertificates : undefined,
   };

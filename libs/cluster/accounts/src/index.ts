@@ -1,4 +1,4 @@
-export { Account, clipped, type Labels } from './account';
+export { Account, clipped, type Labels, merged } from './account';
 export { Ledger, type Window } from './ledger';
 export { REPEATED_CONFLICTS, SLOW_QUERY, SlowLog, type SlowQuery } from './slow-log';
 export { ACCOUNTS_SERVICE, type ClusterReport, type NodeReport, readAccounts, reportToWire } from './report';

@@ -10,11 +10,13 @@ export interface Bound {
   readonly collection: string;
   /** Name of the index; `#ID` if the name is unknown; `key` among the records; null elsewhere. */
   readonly index: string | null;
-  /** Values of the index's fields and of the key, as a JSON array; hexadecimal bytes if the place lies inside a value. */
+  /** Values of the index's fields and of the key, as a JSON array. `…` follows if the place has only the beginning of the last value. */
   readonly key: string;
 }
 
 const KEY_CHARACTERS_MAX = 32;
+/** Bytes that complete the beginning of a value: the end of a text in either direction, or the rest of a number. */
+const ENDINGS = ['', '\0', '\xff', ...[2, 3, 4, 5, 6, 7].map((count) => '\0'.repeat(count))];
 
 /** Describes a place. Returns null for a hash slot, and for the two ends of all collections. */
 export function boundAt(place: Packed, definitions?: ReadonlyMap<string, Definition>): Bound | null {
@@ -59,13 +61,23 @@ function boundText(bound: Bound | null): string {
 
 function tupleText(tuple: Packed): string {
   if (tuple === '') return '';
+  for (const ending of ENDINGS) {
+    const text = valuesText(tuple + ending);
+    if (text !== undefined && ending === '') return text;
+    if (text?.includes('\ufffd') === false) return `${text}…`;
+  }
+  // A cut for load may come from the bound of a query, which can be any bytes.
+  return `0x${unpacked(tuple).toString('hex')}`;
+}
+
+/** Formats a whole tuple; undefined for other bytes. */
+function valuesText(tuple: Packed): string | undefined {
   try {
     const values = decodeTuple(splitTuple(tuple).map(undirected).join('')).map((value) =>
       value instanceof Date ? value.toISOString() : value,
     );
     return stringifyRecord({ values }).slice('{"values":'.length, -1);
   } catch {
-    // A cut for load may be the bound of a query, which can be any bytes.
-    return `0x${unpacked(tuple).toString('hex')}`;
+    return undefined;
   }
 }

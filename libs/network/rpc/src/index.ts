@@ -8,7 +8,7 @@ export type { Health } from './server/health';
 export { listenAt } from './server/listen';
 export { acceptedConnections, type Callers } from './accepted/accepted-connections';
 export { Http1Exchange } from './http/http-exchange';
-export type { HttpAccess } from './http/http-access';
+export { type HttpAccess, isOwnHost, restricted } from './http/http-access';
 export { Pages, type PageAnswer, type PageHandler, type PageRequest } from './http/pages';
 // Clients.
 export { GrpcChannels } from './channels';

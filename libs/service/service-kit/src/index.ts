@@ -30,7 +30,7 @@ export { MEMORY_VARIABLE, readMemory } from './machine/machine-memory';
 export { cacheScale, memoryShareMb, nodeMemoryMb, storeCacheBytes } from './machine/memory-shares';
 // Start and stop of a node.
 export { runService, RestartRequested, type Running, type ServiceContext } from './run-service';
-export { commonOptions, type NodeOptions } from './node/node-options';
+export { commonOptions, hostNamesOf, type NodeOptions } from './node/node-options';
 export { openNode } from './node/open-node';
 export type { OpenNode } from './node/node';
 export { ClusterLink } from './node/cluster-link';

@@ -1,3 +1,5 @@
+import { once } from 'node:events';
+import { get as getPlain, type IncomingMessage } from 'node:http';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { request, type RequestOptions } from 'node:https';
 import { tmpdir } from 'node:os';
@@ -39,6 +41,16 @@ function getSecure(options: RequestOptions): Promise<{ status: number; text: str
 }
 
 describe('StatusServer', () => {
+  it("refuses another site's host name without TLS", () =>
+    withStatus(
+      () => undefined,
+      async (url) => {
+        const sent = getPlain(`${url}/metrics`, { headers: { host: 'other.example' }, agent: false });
+        const [response] = (await once(sent, 'response')) as [IncomingMessage];
+        expect(response.resume().statusCode).toBe(421);
+      },
+    ));
+
   it('keeps the connection of a probe that comes once a minute', () =>
     withStatus(
       () => undefined,

@@ -8,6 +8,7 @@ import {
   type PageHandler,
   type PageRequest,
   Pages,
+  restricted,
   type TlsMaterial,
 } from '@synod/rpc';
 import type { Metrics } from './metrics';
@@ -34,8 +35,14 @@ export class StatusServer {
    * Creates the HTTP server for metrics and health checks.
    * @param ready returns the reason why the service is not ready, or undefined if it is ready
    * @param tls certificates of the node; in a secure cluster, `/metrics` requires a client certificate
+   * @param hosts names that a request without TLS may use, besides `localhost` and IP addresses
    */
-  constructor(metrics: Metrics, ready: () => string | undefined, tls: TlsMaterial | undefined) {
+  constructor(
+    metrics: Metrics,
+    ready: () => string | undefined,
+    tls: TlsMaterial | undefined,
+    hosts?: ReadonlySet<string>,
+  ) {
     metrics.gauge('synod_ready', 'Whether the node can work. If not, /readyz names the reason.', [], () => [
       { labels: {}, value: Number(ready() === undefined) },
     ]);
@@ -65,7 +72,8 @@ export class StatusServer {
       }
     };
     const served = new Pages(this.answer);
-    this.listener = (request, response) => void served.serve(new Http1Exchange(request, response));
+    const serve = restricted((exchange) => void served.serve(exchange), { hosts });
+    this.listener = (request, response) => serve(new Http1Exchange(request, response));
   }
 
   /** Adds handlers by URL path. Each handler must check the HTTP method itself. */

@@ -94,6 +94,6 @@ export const CLIENT_SETTINGS = {
   ),
 
   enableGrpcGateway: etcd('enableGrpcGateway', switchSetting('serve the JSON gateway', { default: true })),
-  hostWhitelist: etcd('hostWhitelist', namesSetting('host names for HTTP requests without TLS; *: all')),
+  hostWhitelist: etcd('hostWhitelist', namesSetting('further host names for HTTP requests without TLS; *: all')),
   cors: etcd('cors', namesSetting('web sites whose pages may use the JSON gateway; *: all; default: none')),
 };

@@ -1,4 +1,5 @@
-import { ORDERED_PREFIX, ORDERED_SPAN } from '@synod/messages';
+import { hash } from 'node:crypto';
+import { ORDERED_PREFIX, ORDERED_SPAN, placeOfSlot } from '@synod/messages';
 import { indexPlace } from '@synod/records';
 import { cutByLoad, cutBySize } from './cuts';
 
@@ -12,7 +13,7 @@ it.each([
   ['a shard within its size stays whole', stretches(10, (at) => at), undefined],
   ['a shard with writes all over is cut in the middle', stretches(12, (at) => at % 3), '006'],
   ['a shard that grows at its end keeps nine tenths of the size', stretches(12, (at) => at), '009'],
-  ['a very large shard is halved, so that no row is copied for each part', stretches(100, (at) => at), '050'],
+  ['a very large shard is halved, so that no row is copied for each part', stretches(100, (at) => at), '05'],
   ['a single large key stays whole', [{ start: 'k', bytes: 1_000, writtenTs: 1n }], undefined],
 ])('%s', (_name, given, cut) => {
   expect(cutBySize(given, 100)).toBe(cut);
@@ -40,11 +41,11 @@ it.each<[string, Record<string, number>, string | undefined]>([
   ['small collections are cut apart near the middle', { 'a/r': 20, 'b/r': 30, 'c/r': 40, 'd/r': 20 }, 'c/'],
   ['a collection that just fits stays whole', { [FIRST]: 50, 'a/r': 50, 'b/r': 10 }, 'b/'],
   ['a tiny collection gets no shard of its own', { 'a/r': 3, 'b/r': 99, 'c/r': 3 }, undefined],
-  ['only the collection that is too large is cut', { 'a/r': 90, 'b/r': 90, 'c/r': 110 }, 'c/r090'],
+  ['only the collection that is too large is cut', { 'a/r': 90, 'b/r': 90, 'c/r': 110 }, 'c/r09'],
   ['indexes that fit a shard stay together', { [FIRST]: 40, [SECOND]: 40, 'a/r': 30 }, 'a/r'],
-  ['indexes that fit no shard are cut', { [FIRST]: 60, [SECOND]: 60, 'a/r': 20 }, `${SECOND}010`],
-  ['growing keys leave room for their index', { [FIRST]: 20, 'a/r': 90 }, 'a/r035'],
-  ['a growing index alone leaves a nearly full shard', { [FIRST]: 110 }, `${FIRST}090`],
+  ['indexes that fit no shard are cut', { [FIRST]: 60, [SECOND]: 60, 'a/r': 20 }, `${SECOND}01`],
+  ['growing keys leave room for their index', { [FIRST]: 20, 'a/r': 90 }, 'a/r03'],
+  ['a growing index alone leaves a nearly full shard', { [FIRST]: 110 }, `${FIRST}09`],
 ])('%s', (_name, sizes, cut) => {
   const given = Object.entries(sizes).flatMap(([path, length]) =>
     Array.from({ length }, (_, at) => ({ start: ORDERED_PREFIX + path + key(at), bytes: 1, writtenTs: BigInt(at) })),
@@ -69,4 +70,47 @@ it.each([
   const keys = Array.from({ length: 192 }, (_, at) => ORDERED_PREFIX + paths[at % paths.length]!);
   const given = keys.map((first) => ({ first, last: first }));
   expect(cutByLoad(given, ORDERED_PREFIX + end)).toBe(cut && ORDERED_PREFIX + cut);
+});
+
+it('the load of a hashed shard is cut at a whole slot', () => {
+  const given = Array.from({ length: 192 }, (_, at) => placeOfSlot(at % 2 === 0 ? 17 : 4_321));
+  expect(
+    cutByLoad(
+      given.map((first) => ({ first, last: first })),
+      placeOfSlot(8_192),
+    ),
+  ).toBe(placeOfSlot(4_321));
+});
+
+describe('a cut among secrets', () => {
+  const records = `${ORDERED_PREFIX}a/r`;
+  const tokens = Array.from({ length: 400 }, (_, at) => `${records}sess_${hash('sha1', String(at))}`).sort();
+  const shownOf = (cut: string | undefined) => cut?.slice(`${records}sess_`.length);
+
+  it('for size shows one character beyond their common beginning, and halves the shard', () => {
+    const cut = cutBySize(
+      tokens.map((start, at) => ({ start, bytes: 1, writtenTs: BigInt(at % 3) })),
+      150,
+    );
+    expect(shownOf(cut)).toHaveLength(1);
+    expect(Math.abs(tokens.filter((token) => token < cut!).length - 200)).toBeLessThanOrEqual(20);
+  });
+
+  it('for load shows one character of two hot keys', () => {
+    const given = Array.from({ length: 192 }, (_, at) => tokens[at % 2 === 0 ? 10 : 390]!);
+    const cut = cutByLoad(
+      given.map((first) => ({ first, last: first })),
+      ORDERED_SPAN.end,
+    );
+    expect(shownOf(cut)).toHaveLength(1);
+  });
+
+  it('for load does not follow the bound of a query', () => {
+    const given = Array.from({ length: 192 }, (_, at) => `${tokens[0]}${at % 2 === 0 ? '' : 'id'}`);
+    const cut = cutByLoad(
+      given.map((first) => ({ first, last: first })),
+      ORDERED_SPAN.end,
+    );
+    expect(cut).toBeUndefined();
+  });
 });

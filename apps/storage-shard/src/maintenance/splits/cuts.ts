@@ -1,4 +1,6 @@
-import { definitionKeyOf } from '@synod/messages';
+// Every user can read where shards begin, because clients route by that. Invariant `cuts-are-short`: a cut inside a collection is no
+// whole key, but the shortest beginning of one that divides the shard well enough.
+import { definitionKeyOf, ORDERED_SPAN } from '@synod/messages';
 import { ENTRIES, indexPlace, RECORDS } from '@synod/records';
 import type { Key, Timestamp } from '@synod/two-phase-commit';
 import type { Extent } from '../../leader/shard-load';
@@ -19,6 +21,8 @@ const FULL_SHARE = 0.9;
 const SHARD_SHARE_MIN = 1 / 16;
 /** Number of parts whose latest writes tell whether keys were written in their order. Concurrent writers mix the order within a part. */
 const AGE_PARTS = 16;
+/** Share of the rows, or of the operations, by which a cut may miss its best place in order to be shorter. */
+const LEEWAY = 0.05;
 const SAMPLES_MIN = 64;
 /** Share of the operations that each side of a cut must get. */
 const SIDE_SHARE_MIN = 0.25;
@@ -62,7 +66,24 @@ function cutInside(prefix: Key, stretches: readonly Stretch[], splitBytes: numbe
   if (indexBytes > half && indexBytes <= full && indexBytes < 2 * half) return prefix + RECORDS;
   let room = Math.max(half, growsAtEnd(prefix, rows) ? full : 0);
   const at = rows.findIndex(({ bytes }) => (room -= bytes) < 0);
-  return rows[Math.max(1, at)]?.start;
+  const best = Math.max(1, at);
+  const leeway = Math.floor(LEEWAY * rows.length);
+  const near = Array.from({ length: 2 * leeway + 1 }, (_, index) => best - leeway + index)
+    .filter((index) => index >= 1 && index < rows.length)
+    .sort((a, b) => Math.abs(a - best) - Math.abs(b - best));
+  return shortest(near.map((index) => separator(rows[index - 1]!.start, rows[index]!.start)));
+}
+
+/** Returns the shortest beginning of `upper` that lies above `lower`. Source: `FindShortestSeparator` of LevelDB. */
+function separator(lower: Key, upper: Key): Key {
+  let shared = 0;
+  while (shared < lower.length && lower[shared] === upper[shared]) shared++;
+  return upper.slice(0, shared + 1);
+}
+
+/** Returns the first of the shortest cuts. */
+function shortest(cuts: readonly Key[]): Key | undefined {
+  return cuts.toSorted((a, b) => a.length - b.length)[0];
 }
 
 /** Reports whether the upper half was written in the order of its keys, and no index grows below it. */
@@ -90,7 +111,15 @@ export function cutByLoad(sampled: readonly Extent[], end: Key): Key | undefined
   if (sampled.length < SAMPLES_MIN) return undefined;
   const samples = sampled.map((sample) => withRecords(sample, end));
   const keys = samples.map(({ first }) => first);
-  return evenestCut(samples, new Set(keys.map(prefixOf))) ?? evenestCut(samples, keys);
+  const [between] = evenCuts(samples, new Set(keys.map(prefixOf)));
+  // The places in a hashed shard are slots, which show nothing.
+  if (between !== undefined || end > ORDERED_SPAN.end) return between ?? evenCuts(samples, keys)[0];
+  const places = [...new Set([...keys, ...samples.map(({ last }) => last)])].sort();
+  // A bound of a query may be the beginning of the next place, and a cut between them would show all of it.
+  const cuts = places
+    .slice(1)
+    .flatMap((upper, at) => (upper.startsWith(places[at]!) ? [] : separator(places[at]!, upper)));
+  return shortest(evenCuts(samples, cuts));
 }
 
 /** Extends an operation on an index to the records in the same shard. A query reads those next, with requests that are sampled apart. */
@@ -100,15 +129,16 @@ function withRecords({ first, last }: Extent, end: Key): Extent {
   return { first, last: leadsToRecords ? `${prefix}\xff` : last };
 }
 
-function evenestCut(samples: readonly Extent[], cuts: Iterable<Key>): Key | undefined {
+/** Returns the cuts that divide the operations nearly as evenly as the best one, which comes first. */
+function evenCuts(samples: readonly Extent[], cuts: Iterable<Key>): Key[] {
   // A load that wanders through the keys, such as that of growing keys, is divided in hindsight only. So the newest samples must agree.
   const newest = samples.slice(-samples.length / 4);
-  let best: { cut: Key; share: number } | undefined;
-  for (const cut of cuts) {
-    const share = Math.min(smallerSide(samples, cut), smallerSide(newest, cut));
-    if (share >= (best?.share ?? SIDE_SHARE_MIN)) best = { cut, share };
-  }
-  return best?.cut;
+  const rated = [...cuts]
+    .map((cut) => ({ cut, share: Math.min(smallerSide(samples, cut), smallerSide(newest, cut)) }))
+    .reverse()
+    .sort((a, b) => b.share - a.share);
+  const shareMin = Math.max(SIDE_SHARE_MIN, (rated[0]?.share ?? 0) - LEEWAY);
+  return rated.filter(({ share }) => share >= shareMin).map(({ cut }) => cut);
 }
 
 /** Returns the share of the operations on the quieter side of a cut; 0 if too many cross it. */

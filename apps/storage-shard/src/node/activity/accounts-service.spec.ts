@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Rights, type User } from '@synod/access';
 import { guardOf, tenant } from '@synod/access/testing';
-import { USAGE_SHARDS_MAX } from '@synod/accounts';
+import { Account, USAGE_SHARDS_MAX } from '@synod/accounts';
 import { rangesOfNamespace, type storageV1 } from '@synod/messages';
 import type { CallContext } from '@synod/rpc';
 import { openDisk, systemTimers } from '@synod/runtime';
@@ -19,7 +19,16 @@ const readerOf = (name: string, prefixes: readonly Buffer[]): User => ({
 });
 const SHOP = rangesOfNamespace('shop').map(({ start }) => start);
 const USERS: readonly User[] = [
-  { kind: 'user', name: 'operator', rights: new Rights([{ kind: 'operate' }]) },
+  {
+    kind: 'user',
+    name: 'operator',
+    rights: new Rights([{ kind: 'operate' }, { kind: 'store', prefix: Buffer.alloc(0), use: 'read' }]),
+  },
+  {
+    kind: 'user',
+    name: 'blind',
+    rights: new Rights([{ kind: 'operate' }, { kind: 'store', prefix: Buffer.from('r/'), use: 'read' }]),
+  },
   tenant('tenant'),
   readerOf('shop', SHOP),
   readerOf('part of shop', SHOP.slice(0, 1)),
@@ -31,7 +40,7 @@ let service: Required<ReturnType<typeof accountsService>>;
 /** Replicas of the node. It has only shard 0. */
 let hosts: Map<number, object>;
 let pause: () => Promise<void> | undefined;
-const report = jest.fn(() => ({ accounts: [], slowQueries: [], coveredMs: 0, ownOnly: false }));
+const report = jest.fn(() => ({ accounts: [] as Account[], slowQueries: [], coveredMs: 0, ownOnly: false }));
 
 beforeEach(async () => {
   root = mkdtempSync(join(tmpdir(), 'synod-accounts-'));
@@ -83,6 +92,17 @@ it.each([
 ])('the user %s, who asks for the namespace "%s", gets the sizes of %j', async (user, namespace, names) => {
   const { lines = [], ownOnly } = await usage(user, namespace);
   expect([lines.map(({ name }) => name).sort(), ownOnly]).toEqual([names, user !== 'operator']);
+});
+
+it('an operator sees the first part of keys only with the right to read them', async () => {
+  const labels = { user: 'tenant', application: '', namespace: '', kind: 'keys', shape: 'get' } as const;
+  const accounts = ['r/', 'secret/'].map((name) => new Account({ ...labels, name }));
+  report.mockReturnValueOnce({ accounts, slowQueries: [], coveredMs: 0, ownOnly: false });
+  const answer = await service.GetAccounts({ hour: false }, as('blind'));
+  expect(answer.accounts?.map((account) => account.labels?.name)).toEqual(['r/', undefined]);
+  const { lines = [] } = await usage('blind');
+  expect(lines.flatMap(({ name }) => name ?? [])).toEqual(['r/']);
+  expect(lines.reduce((sum, { rows }) => sum + Number(rows), 0)).toBe(4);
 });
 
 it('a quota shows only to those who may read all of its namespace', async () => {

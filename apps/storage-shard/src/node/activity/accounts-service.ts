@@ -2,7 +2,9 @@ import { type Guard, guardedService, type User } from '@synod/access';
 import {
   ACCOUNTS_SERVICE,
   foldedLines,
+  type Labels,
   lineToWire,
+  merged,
   reportToWire,
   USAGE_SHARDS_MAX,
   type UsageLine,
@@ -26,8 +28,15 @@ export function accountsService(node: Node, guard: Guard): ServiceHandlers<typeo
   const { accounts, quotas, options } = node;
   const inTurn = oneAtATime();
   return guardedService(guard, ACCOUNTS_SERVICE, {
-    GetAccounts: ({ hour }, _context, { user }) =>
-      reportToWire(accounts.report(hour ? 'hour' : 'minute', user?.rights.operate === false ? user.name : undefined)),
+    GetAccounts: ({ hour }, _context, { user }) => {
+      const report = accounts.report(hour ? 'hour' : 'minute', user?.rights.operate === false ? user.name : undefined);
+      const shown = (labels: Labels): Labels => (labels.user === user?.name ? labels : withReadableName(user, labels));
+      return reportToWire({
+        ...report,
+        accounts: merged(report.accounts, shown),
+        slowQueries: report.slowQueries.map((query) => ({ ...query, labels: shown(query.labels) })),
+      });
+    },
     GetUsage: ({ shards, namespace }, context, { user }) => {
       if (shards.length > USAGE_SHARDS_MAX)
         throw new SynodError(
@@ -79,7 +88,7 @@ async function measure(
     // A replica that is removed meanwhile loses its rows.
     if (replicas.hosts.get(shard) !== host) continue;
     measured.push(shard);
-    for (const line of usage.lines) lines.push(line);
+    for (const line of usage.lines) lines.push(withReadableName(user, line));
     for (const [collection, definition] of usage.definitions) {
       if (definition === undefined || !maySee(user, collectionPrefix(collection))) continue;
       for (const { id, name, unique, state } of definition.indexes)
@@ -112,6 +121,15 @@ function prefixesFor(user: User | undefined, namespace: string): Buffer[] {
 /** Reports whether a user may know the size of the keys with a prefix. */
 function maySee(user: User | undefined, prefix: Buffer): boolean {
   return user === undefined || user.rights.operate || user.rights.allows('read', prefix);
+}
+
+/** Drops the first part of some keys unless the user may read them. It may be a secret, as in `TOKEN/cart`. */
+function withReadableName<T extends Pick<Labels, 'namespace' | 'kind' | 'name'>>(user: User | undefined, labels: T): T {
+  const { namespace, kind, name } = labels;
+  if (user === undefined || kind !== 'keys' || name === null) return labels;
+  const keys = namespace === null || namespace === '' ? undefined : Namespace.of(namespace).keys;
+  const prefix = Buffer.from(name);
+  return user.rights.allows('read', keys?.add(prefix) ?? prefix) ? labels : { ...labels, name: null };
 }
 
 function namesOf(stored: string): { readonly namespace: string; readonly collection: string } {

@@ -26,11 +26,17 @@ async function ask(access: HttpAccess, headers: Record<string, string>, method =
   }
 }
 
-it('a request needs a permitted host name', async () => {
-  const hosts = new Set(['localhost']);
-  expect(await ask({ hosts }, { host: 'localhost:2379' })).toMatchObject({ status: 203 });
-  expect(await ask({ hosts }, { host: 'evil.example' })).toMatchObject({ status: 421 });
-  expect(await ask({ hosts: new Set('*') }, { host: 'evil.example' })).toMatchObject({ status: 203 });
+it.each([
+  ['localhost:2379', [], 203],
+  ['10.0.0.2', [], 203],
+  ['[::1]:2379', [], 203],
+  ['evil.example:2379', [], 421],
+  ['127.0.0.1.evil.example', [], 421],
+  ['DB:2379', ['db'], 203],
+  ['evil.example', ['db'], 421],
+  ['evil.example', ['*'], 203],
+])('a request for the host %s, beside the names %j, gets the status %i', async (host, names, status) => {
+  expect(await ask(names.length === 0 ? {} : { hosts: new Set(names) }, { host })).toMatchObject({ status });
 });
 
 it('a web page can send requests only if its site is permitted or serves the page from here', async () => {
@@ -41,7 +47,7 @@ it('a web page can send requests only if its site is permitted or serves the pag
   expect(await statusFor({ origins: new Set(['https://b.example']) }, { origin })).toBe(403);
   expect(await statusFor({ origins: new Set([origin]) }, { origin })).toBe(203);
   expect(await statusFor({ origins: new Set('*') }, { origin })).toBe(203);
-  expect(await statusFor({}, { origin, host: 'a.example' })).toBe(203);
+  expect(await statusFor({ hosts: new Set(['a.example']) }, { origin, host: 'a.example' })).toBe(203);
   expect(await statusFor({}, {})).toBe(203);
 });
 

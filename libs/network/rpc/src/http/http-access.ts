@@ -1,3 +1,4 @@
+import { isIP } from 'node:net';
 import { answerText, type HttpExchange, type ServeHttp } from './http-exchange';
 
 /** Allowlist of host names or origins; `*` allows any name. */
@@ -5,19 +6,20 @@ type Names = ReadonlySet<string>;
 
 /** Access restrictions for non-gRPC HTTP requests, modelled on etcd's. */
 export interface HttpAccess {
-  /** Host names allowed in unencrypted requests. Protects against DNS rebinding attacks. */
-  readonly hosts?: Names;
+  /** Host names allowed in unencrypted requests, besides `localhost` and IP addresses. */
+  readonly hosts?: Names | undefined;
   /** Origins that may make cross-origin (CORS) requests; none by default. */
-  readonly origins?: Names;
+  readonly origins?: Names | undefined;
 }
+
+const FOREIGN_HOST =
+  'without TLS, this port takes only localhost, IP addresses and the names that the node advertises\n';
 
 /** Wraps an HTTP handler with checks for allowed host names and CORS origins. Source: etcd, `accessController` in embed/serve.go. */
 export function restricted(serve: ServeHttp, { hosts, origins }: HttpAccess): ServeHttp {
   return (exchange) => {
-    const host = (exchange.header('host') ?? '').replace(/:\d+$/, '');
-    if (hosts !== undefined && !exchange.peer.encrypted && !includes(hosts, host)) {
-      return answerText(exchange, 421, `the host name ${host} is not permitted; use another name, or TLS\n`);
-    }
+    if (!exchange.peer.encrypted && !isOwnHost(exchange.header('host'), hosts))
+      return answerText(exchange, 421, FOREIGN_HOST);
     const origin = origins?.has('*') === true ? '*' : exchange.header('origin');
     if (origin !== undefined && origins?.has(origin) === true) {
       exchange.addHeader('access-control-allow-methods', 'POST, GET, OPTIONS, PUT, DELETE');
@@ -40,6 +42,16 @@ function isForeign(exchange: HttpExchange, origin: string | undefined): boolean 
   return origin !== undefined && origin.replace(/^https?:\/\//, '') !== exchange.header('host');
 }
 
-function includes(names: Names, name: string): boolean {
-  return names.has('*') || names.has(name);
+/**
+ * Reports whether a request without TLS may name this host. The owner of any other name can point it at this machine, and a page of
+ * that site would then count as the server's own (DNS rebinding).
+ * @param header value of `Host`; only a client that is no browser leaves it out
+ */
+export function isOwnHost(header: string | undefined, names: Names = new Set()): boolean {
+  if (header === undefined || names.has('*')) return true;
+  const name = header
+    .toLowerCase()
+    .replace(/:\d+$/, '')
+    .replace(/^\[(.*)\]$/, '$1');
+  return name === 'localhost' || isIP(name) !== 0 || names.has(name);
 }

@@ -39,6 +39,8 @@ export interface NodeOptions extends FolderFormats {
     readonly addresses?: 'host:port' | 'url';
   };
   readonly listeners: Listeners;
+  /** Names by which HTTP requests without TLS may address the node, besides `localhost` and IP addresses; `*` allows all. */
+  readonly hostNames?: ReadonlySet<string>;
   readonly tls: NodeTlsFiles;
   /** Writes certificate files of `tls` into the locked data folder. Only for a node that signs its own certificates. */
   readonly createCertificates?: (() => Promise<void>) | undefined;
@@ -48,18 +50,22 @@ export interface NodeOptions extends FolderFormats {
 interface CommonConfig extends NodeConfig {
   readonly logLevel: string;
   readonly listen: string;
+  readonly advertise?: string | undefined;
   readonly peerListen?: string;
   readonly httpListen?: string | undefined;
   readonly tls: NodeTlsFiles;
 }
 
 /** Returns the options of a node that has the common settings. */
-export function commonOptions(config: CommonConfig): Pick<NodeOptions, 'config' | 'log' | 'listeners' | 'tls'> {
+export function commonOptions(
+  config: CommonConfig,
+): Pick<NodeOptions, 'config' | 'log' | 'listeners' | 'hostNames' | 'tls'> {
   const { tls } = config;
   const at = (address: string | undefined, files: object | undefined): Listener[] =>
     address === undefined ? [] : [{ address, tls: files !== undefined }];
   return {
     config,
+    hostNames: hostNamesOf([config.advertise, config.listen, config.httpListen]),
     tls,
     log: { level: config.logLevel },
     listeners: {
@@ -68,4 +74,9 @@ export function commonOptions(config: CommonConfig): Pick<NodeOptions, 'config' 
       http: at(config.httpListen, tls.clients),
     },
   };
+}
+
+/** Returns the hosts of some addresses, in lower case. */
+export function hostNamesOf(addresses: readonly (string | undefined)[]): Set<string> {
+  return new Set(addresses.flatMap((address) => address?.replace(/:\d+$/, '').toLowerCase() ?? []));
 }

@@ -122,7 +122,7 @@ export class OpenNode {
     this.onStop('process', () => scheduler.shedding.stop());
     this.ports = { ...system, log, scheduler, probes: noProbes, tracer, requests: metrics.requests };
     this.readiness = new Readiness(log, () => shutdown.hasBegun);
-    this.status = new StatusServer(metrics, () => this.readiness.check(), this.tls.clients);
+    this.status = new StatusServer(metrics, () => this.readiness.check(), this.tls.clients, options.hostNames);
     this.vitals = new Vitals(this.data.folder);
     this.vitals.loop.onSample(metrics.loopDelayed);
     // Use the timer of the vitals, so that an idle node does not wake more often.
@@ -180,6 +180,7 @@ export class OpenNode {
     const shareBytes = nodeMemoryMb(this.options.service, this.context.env) * 2 ** 20;
     const server = this.server({
       ...options,
+      access: { ...options.access, hosts: this.options.hostNames },
       limits,
       ...(limitsGarbage && { onLargeMessage: garbageLimit(shareBytes) }),
     });
