@@ -1,6 +1,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
+import { inspect } from 'node:util';
 import { builtProgram, eventually, synod as command } from '@synod/harness';
 import { jobKeys, prefixRange } from '@synod/metadata';
 import { connect, openClient, type Synod } from '@synod/sdk';
@@ -137,7 +138,7 @@ it('a client without the secret of the account starts no code or job on files, a
   const { entries } = await client.etcd.range(jobKeys.journal, prefixRange(jobKeys.journal).rangeEnd);
   expect(entries.length).toBeGreaterThan(1);
   const seen = [await masters.details(job.id), await masters.list(), entries.map(({ value }) => String(value))];
-  expect(JSON.stringify(seen)).not.toContain('a-private-value');
+  expect(inspect(seen, { depth: null, maxArrayLength: null, maxStringLength: null })).not.toContain('a-private-value');
   const counted = await masters.submit({ program: 'wordcount', input: 'store:in/', output: 'store:free/' });
   await (await synod.jobs.get(counted)).done();
 });

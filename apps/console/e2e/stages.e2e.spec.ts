@@ -68,6 +68,25 @@ whereInstalled('chromium', 'the graph of a pipeline', () => {
     expect(visitor.complaints).toEqual([]);
   });
 
+  it("shows a job's error only to a browser that has opened the printed link", async () => {
+    const file = path.join(cluster.folder, 'fails.mjs');
+    writeFileSync(
+      file,
+      `import { defineJob } from 'synod/jobs'; export default defineJob({ map() { throw new Error('a-private-value'); } });`,
+    );
+    const job = await cluster.client.jobs.run(file, { input: file, output: 'store:never/' });
+    await expect(job.done()).rejects.toThrow('a-private-value');
+    const visitor = await Visitor.arrive(browser, cluster.ready.console);
+    await using page = visitor.page;
+    await visitor.open(`jobs?job=${job.id}`);
+    await visitor.sees('main', 'only the account that runs the cluster');
+    expect(await page.content()).not.toContain('a-private-value');
+    await page.goto(cluster.ready.consoleLink);
+    await page.waitForURL(cluster.ready.console);
+    await visitor.open(`jobs?job=${job.id}`);
+    await visitor.sees('main', 'a-private-value');
+  });
+
   it.each([
     [1, 'light', 1400],
     [12, 'light', 1400],

@@ -6,7 +6,7 @@ export class Visitor extends BrowserTab {
   static async arrive(browser: Browser, address: string, options: BrowserContextOptions = {}): Promise<Visitor> {
     // The browser does not know the authority of a test cluster.
     const settings = { viewport: { width: 1400, height: 900 }, locale: 'en', ignoreHTTPSErrors: true, ...options };
-    const visitor = new Visitor(await browser.newPage(settings), address);
+    const visitor = new Visitor(await browser.newPage(settings), address.replace(/#.*/, ''));
     await visitor.page.goto(address);
     return visitor;
   }
