@@ -12,6 +12,7 @@ import {
   defaultHttpAddress,
   loadConfig,
   readSecurity,
+  switchSetting,
   UsageError,
 } from '@synod/service-kit';
 
@@ -27,6 +28,9 @@ const SETTINGS = {
     .transform((given) => (typeof given === 'string' ? given.split(',') : given).filter((folder) => folder !== ''))
     .optional()
     .describe('folders and s3:// buckets for the input and output of jobs; {user} stands for the submitter'),
+  codeFromUsers: switchSetting(
+    "take code from all users with --jobs, not only from root; it can read what the workers' account can",
+  ),
   scratch: z
     .string({ error: 'a folder or an s3:// URL is wanted' })
     .optional()

@@ -65,7 +65,7 @@ export async function startMapReduceMaster(context: ServiceContext): Promise<Run
       node.withBoundPort('clients', config.advertise ?? node.addresses.clients ?? config.listen);
     server.addService(
       'synod.mapreduce.v1.MapReduce',
-      clientService({ ...parts, master, nodeId, address, channels }),
+      clientService({ ...parts, codeFromUsers: config.codeFromUsers, master, nodeId, address, channels }),
       guarded,
     );
     server.addService('synod.mapreduce.v1.Master', masterService(master, guard, owner), guarded);

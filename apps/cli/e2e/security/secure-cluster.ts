@@ -86,7 +86,7 @@ export class SecureCluster {
 
   static async start(place: Place): Promise<SecureCluster> {
     const up = place.up(['--single', '--shards=16', '--secure', '--job-folders', place.folder], {
-      env: { ETCD_BCRYPT_COST: '4' },
+      env: { ETCD_BCRYPT_COST: '4', SYNOD_CODE_FROM_USERS: 'true' },
     });
     const { certsDir = '' } = await up.ready();
     return new SecureCluster(place, up, new CertsFolder(certsDir));

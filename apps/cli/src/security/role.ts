@@ -52,7 +52,10 @@ function withRights(command: Command): Command {
       'use all of a namespace, or with the options above only those parts of it (default for parts: SYNOD_NAMESPACE)',
       namespaceName,
     )
-    .option('--jobs', "run jobs, and so any code, on the workers; see and cancel one's own jobs")
+    .option(
+      '--jobs',
+      "run built-in programs on the workers, and code if the masters allow it; see and cancel one's own jobs",
+    )
     .option(
       '--operate',
       "see the status of nodes; manage everybody's jobs, the store's nodes and shards, and the list of backups",

@@ -9,7 +9,15 @@ import { deposed } from '../journal/fenced-writer';
 import type { Leader } from '../leader/leader';
 import { digestOf } from '../leader/request-ids';
 import { checkSharedOutputs, GUARDED, merging, storeOutputsOf } from '../outputs';
-import { HIDDEN_RECORD, isPrivate, logsRefused, startRefused, withoutDetails } from './private-jobs';
+import {
+  checkRoot,
+  hasCode,
+  HIDDEN_RECORD,
+  isPrivate,
+  logsRefused,
+  startRefused,
+  withoutDetails,
+} from './private-jobs';
 import { isPipeline, type PipelineSpec, type StageSpec, withoutScratch } from '../pipeline';
 import type { WorkerSessions } from '../workers/worker-sessions';
 import { idOf, JobDirectory, jobsOf, parentOf, submittedViews, type View } from './job-directory';
@@ -35,6 +43,8 @@ export interface RequestParts {
   readonly random: Random;
   readonly folders: JobFolders;
   readonly sessions: WorkerSessions;
+  /** Value of `--code-from-users`. */
+  readonly codeFromUsers: boolean;
 }
 
 interface ClientCall extends Call {
@@ -194,6 +204,7 @@ export class JobRequests {
     }
     const { permit, parts } = this;
     if (this.call.strangerTo !== undefined && isPrivate(spec)) throw startRefused(this.call.strangerTo);
+    if (hasCode(spec) && !parts.codeFromUsers) checkRoot(permit);
     checkSharedOutputs(spec);
     for (const part of partsOf(spec)) this.checkKeys(part);
     // The job reads a new output, to see that it replaces nothing.

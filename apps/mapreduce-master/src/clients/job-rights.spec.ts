@@ -27,6 +27,7 @@ let leader: BenchMaster;
 let users: Map<string, Right[]>;
 
 function userNamed(name: string, job?: string): User | undefined {
+  if (name === 'root') return { kind: 'user', name, rights: Rights.ALL, job };
   const rights = users.get(name);
   return rights && { kind: 'user', name, rights: new Rights(rights), job };
 }
@@ -302,4 +303,22 @@ describe('a pipeline in a secure cluster', () => {
       0,
     ]);
   });
+});
+
+it('without --code-from-users, only root runs code and pipelines, and others run built-in programs', async () => {
+  await bench.close();
+  const { guard } = bench;
+  bench = Object.assign(new MasterBench(), { guard, codeFromUsers: false });
+  leader = await bench.addMaster('master1');
+  const code = { user: { name: 'job', bundle: Buffer.from('code') } };
+  await expect(submit('olga', code)).rejects.toThrow(/may not run code.*--code-from-users/);
+  await expect(
+    submitPipeline(leader, [aStage('a', [{ store: { prefix } }], { output: bench.at('out') })], { user: 'ann' }),
+  ).rejects.toThrow('may not run code');
+  expect(await bench.journalKeys()).toEqual([]);
+  for (const [user, change] of [
+    ['root', code],
+    ['ann', {}],
+  ] as const)
+    expect(await leader.job(await submit(user, change), user)).toMatchObject({ owner: user });
 });

@@ -1,4 +1,6 @@
 // A job with code or files acts with the rights of the cluster's account. Only that account may start it, and see what it has read.
+// In a secure cluster, the job folders confine the files, and only root may send code.
+import { type Permit, Rights } from '@synod/access';
 import type { mapreduceV1 } from '@synod/messages';
 import { SynodError } from '@synod/runtime';
 import type { Owner } from '@synod/service-kit';
@@ -9,9 +11,22 @@ import { isPipeline, type PipelineSpec } from '../pipeline';
 const HIDDEN =
   'only the account that runs the cluster sees the details; as that account, use "synod mr", or the address of the console that was printed at its start';
 
+export function hasCode(spec: JobSpec | PipelineSpec): boolean {
+  return isPipeline(spec) || spec.program.kind === 'user' || spec.settings.stage !== undefined;
+}
+
+/** Refuses the code of a user without the role root. It could read the keys and data of the nodes that share the worker's account. */
+export function checkRoot(permit: Permit): void {
+  if (permit.user === undefined || permit.user.rights === Rights.ALL) return;
+  permit.deny(
+    'run code, a pipeline or SQL on the workers',
+    'only users with the role root may, because code can read the files of its worker; to admit all users with --jobs, give the workers an account of their own, and start the masters with --code-from-users (SYNOD_CODE_FROM_USERS=true)',
+  );
+}
+
 /** Reports whether a job is more than a built-in program from the store into the store. */
 export function isPrivate(spec: JobSpec | PipelineSpec): boolean {
-  if (isPipeline(spec) || spec.program.kind === 'user' || spec.settings.stage !== undefined) return true;
+  if (isPipeline(spec) || hasCode(spec)) return true;
   return spec.output.kind !== 'store' || sourcesOf(spec).some(({ input }) => input.kind !== 'store');
 }
 

@@ -49,6 +49,8 @@ export class MasterBench {
   connectsHang = false;
   readonly holds = new Set<{ ts: bigint }>();
   guard: Guard = openGuard;
+  /** Value of `--code-from-users` for the masters that are added from now on. */
+  codeFromUsers = true;
   /** Value of `--scratch` for the masters that are added from now on. */
   scratch: string | undefined = this.at('scratch');
   readonly store: JobStore = {
@@ -194,6 +196,7 @@ export class BenchMaster {
     const channels = { callUnary: call, callServerStream: call } as unknown as ClientServiceParts['channels'];
     this.service = clientService({
       ...parts,
+      codeFromUsers: bench.codeFromUsers,
       master: this.master,
       nodeId: name,
       address: () => name,

@@ -49,7 +49,11 @@ export class Cluster {
             path.join(PROGRAMS, node.service, 'main.js'),
             ...Object.entries(this.settingsOf(node)).flatMap(([name, value]) => [`--${name}`, String(value)]),
           ],
-          environment: { PATH: process.env['PATH'], ...this.machines[node.machine].clock.environment },
+          environment: {
+            PATH: process.env['PATH'],
+            SYNOD_CODE_FROM_USERS: 'true',
+            ...this.machines[node.machine].clock.environment,
+          },
           logFile: path.join(folder, 'logs', `${node.id}.log`),
         }),
     );
