@@ -7,7 +7,7 @@ type Limits = readonly [number, number, number, number, number, number, number];
 const KINDS = ['wakeUps', 'turns', 'batches', 'messages', 'syncs', 'promises', 'buffers'] as const;
 
 /**
- * Work that one operation may cost, in the order of `KINDS`. Each limit lies about a tenth above the count that `npm run counts` prints.
+ * Work that one operation may cost, in the order of `KINDS`. Each limit lies at most about a tenth above the count that `npm run counts` prints.
  * Lower a limit when the count falls.
  */
 const LIMITS: Readonly<Record<string, Partial<Record<keyof Counts['services'], Limits>> & Counts['code']>> = {
@@ -15,73 +15,73 @@ const LIMITS: Readonly<Record<string, Partial<Record<keyof Counts['services'], L
     client: [1.2, 2.2, 1.1, 1.1, 0, 24, 4.5],
     storage: [12, 20, 8.4, 11, 3.3, 110, 70],
     consensus: [2.5, 2.5, 2.4, 2.4, 0.046, 7.3, 11],
-    calls: 4900,
-    closures: 200,
+    calls: 4740,
+    closures: 229,
   },
   'put, 16 in flight': {
     client: [0.23, 0.3, 0.22, 0.72, 0, 19, 2.7],
     storage: [2, 3.5, 1.5, 4.1, 0.48, 24, 33],
     consensus: [0.47, 0.46, 0.46, 0.46, 0.033, 1.3, 1.4],
-    calls: 1900,
-    closures: 63,
+    calls: 2460,
+    closures: 99.1,
   },
   'put, 16 in flight, 8 processes': {
     client: [1.1, 2.2, 1.1, 1.1, 0, 23, 4.4],
     storage: [4.5, 7.1, 3.4, 5.5, 0.9, 41, 45],
     consensus: [0.88, 0.9, 0.87, 0.87, 0.037, 2.8, 3.6],
-    calls: 2500,
-    closures: 94,
+    calls: 3350,
+    closures: 141,
   },
   'put, 256 in flight': {
     client: [0.043, 0.082, 0.042, 0.093, 0, 7.8, 2.3],
     storage: [0.13, 0.22, 0.095, 0.37, 0.054, 1.9, 15],
     consensus: [0.066, 0.12, 0.067, 0.067, 0.031, 0.21, 0.13],
-    calls: 540,
-    closures: 7.2,
+    calls: 722,
+    closures: 14.7,
   },
   'get, 16 in flight': {
     client: [0.23, 0.34, 0.22, 0.91, 0, 21, 1.8],
     storage: [0.23, 0.23, 0.22, 0.92, 0.03, 5.6, 2.1],
     consensus: [0.036, 0.038, 0.036, 0.037, 0.031, 0.058, 0.13],
-    calls: 320,
-    closures: 19,
+    calls: 460,
+    closures: 23.2,
   },
   'transfer, 1 in flight': {
     client: [6.3, 6.6, 5.5, 7.3, 0, 130, 29],
     storage: [27, 39, 18, 27, 6.9, 270, 310],
     consensus: [5.9, 6.4, 5.8, 5.9, 0.2, 20, 39],
     coordinator: [3.7, 6.4, 4.3, 4.3, 0, 45, 15],
-    calls: 13000,
-    closures: 550,
+    calls: 15800,
+    closures: 708,
   },
   'transfer, 32 in flight': {
     client: [0.37, 0.46, 0.29, 3.4, 0, 110, 11],
     storage: [2.7, 4.3, 2, 11, 0.59, 99, 230],
     consensus: [0.52, 0.54, 0.52, 0.52, 0.036, 1.6, 2],
     coordinator: [0.31, 0.49, 0.41, 4.2, 0, 42, 6.9],
-    calls: 7100,
-    closures: 290,
+    calls: 9390,
+    closures: 391,
   },
   'transfer among 10 accounts, 32 in flight': {
     client: [6.5, 7.3, 5.2, 11, 0, 250, 43],
     storage: [27, 42, 20, 30, 6.6, 320, 410],
     consensus: [3.6, 3.9, 3.6, 3.6, 0.11, 12, 17],
     coordinator: [3.3, 4.1, 3.2, 5.4, 0, 54, 16],
-    calls: 18000,
-    closures: 680,
+    calls: 19700,
+    closures: 962,
   },
   'coordination.put, 16 in flight': {
     client: [0.11, 0.17, 0.093, 0.093, 0, 11, 2.6],
     consensus: [0.97, 1.7, 0.77, 0.8, 0.23, 6.8, 58],
-    calls: 880,
-    closures: 41,
+    calls: 1260,
+    closures: 53.6,
   },
   'order after splits, 16 in flight': {
     client: [1.6, 2.2, 1.5, 5.7, 0, 440, 140],
     storage: [6.5, 9.8, 4.5, 16, 1.6, 240, 1000],
     coordinator: [0.85, 1.5, 1.1, 9.2, 0, 93, 59],
-    calls: 17000,
-    closures: 880,
+    calls: 28400,
+    closures: 1190,
   },
 };
 

@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { type Profiler, Session } from 'node:inspector';
 import { pathToFileURL } from 'node:url';
+import { setFlagsFromString } from 'node:v8';
 
 /** Work of the JavaScript of one source file. */
 export interface CodeWork {
@@ -17,8 +18,8 @@ export function isProduct(file: string): boolean {
 }
 
 /**
- * Counts the calls and closures of a running bundle, by source file. The counts come from V8's block coverage. It misses some calls in
- * optimized code, so two runs can differ by 2 %.
+ * Counts the calls and closures of a running bundle, by source file. The counts come from V8's block coverage. It would miss calls in
+ * optimized code, up to 40 % of all, so the optimizers are off.
  */
 export class CodeCounts {
   private readonly session = new Session();
@@ -35,6 +36,8 @@ export class CodeCounts {
   ) {
     const comments = readFileSync(bundle, 'utf8').matchAll(FILE_COMMENT);
     this.files = [...comments].map(({ index, 1: name = '' }) => ({ offset: index, name }));
+    setFlagsFromString('--no-maglev');
+    setFlagsFromString('--no-turbofan');
     this.session.connect();
     this.session.post('Profiler.enable');
     this.session.post('Profiler.startPreciseCoverage', { callCount: true, detailed: unit === 'blocks' });
