@@ -24,7 +24,7 @@ it('a second campaign runs only the new round, and counts both', async () => {
 });
 
 it('a failure prints its replay command, and stays a failure', async () => {
-  const bug = { file: 'tools/test/property-seed.spec.ts', find: 'expect(seed)', replace: 'expect(1)' };
+  const bug = { file: 'tools/test/property-seed.spec.ts', find: 'seed: ${seed},', replace: 'seed: 1,' };
   await campaign([SELECTOR], { SYNOD_MUTANT: JSON.stringify(bug) });
   const { code, text } = await campaign([SELECTOR]);
   expect(text).toMatch(/^replay: SYNOD_FUZZ_SEED=\d{7,} npx jest tools\/test\/property-seed\.spec\.ts$/m);
