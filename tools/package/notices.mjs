@@ -9,7 +9,7 @@ const NOTICE_FILE = /^(licen[cs]e|copying|notice|copyrightnotice)([-.].*)?$/i;
 /** Licences that ask for nothing but their notices. A package with any other one needs a decision, and so fails the build. */
 const PERMISSIVE = ['0BSD', 'Apache-2.0', 'BSD-2-Clause', 'BSD-3-Clause', 'ISC', 'MIT'];
 /** Packages without a licence file, and a package of the same makers and the same licence that has one. */
-const BORROWED = /** @type {const} */ ([[/^@aws-sdk\//, 'node_modules/@aws-sdk/credential-provider-node']]);
+const BORROWED = /** @type {const} */ ([[/^@aws-sdk\//, 'node_modules/@aws-sdk/credential-provider-ini']]);
 const RULE = '='.repeat(100);
 
 /**

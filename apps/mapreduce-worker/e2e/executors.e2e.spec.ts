@@ -216,10 +216,14 @@ describe('the pool of executors', () => {
   });
 });
 
-it('keys for S3 that are renewed reach a running attempt', async () => {
+it.each([
+  ['reads on with keys for S3 that the worker has renewed', 'by itself', { counters: { 'map-input-records': 1 } }],
+  ['has its worker renew keys that S3 refuses', 'on demand', { counters: { 'map-input-records': 1 } }],
+  ['learns why its worker gets no new keys', 'never', { failure: { message: containing('provider is down') } }],
+])('a running attempt %s', async (_, renews, expected) => {
   let sessionToken = 'first';
   const server = createServer(({ headers }, response) => {
-    sessionToken = 'second';
+    if (renews === 'by itself') sessionToken = 'second';
     if (headers['x-amz-security-token'] === 'second')
       response.writeHead(200, { etag: 'v', 'content-length': 4 }).end('fine');
     else response.writeHead(400).end('<Error><Code>ExpiredToken</Code></Error>');
@@ -227,19 +231,16 @@ it('keys for S3 that are renewed reach a running attempt', async () => {
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
   const endpoint = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
   open({
-    s3Access: () => ({
-      endpoint,
-      region: 'r',
-      virtualHosts: false,
-      accessKeyId: 'i',
-      secretAccessKey: 's',
-      sessionToken,
-    }),
+    s3Access: (refused) => {
+      if (refused !== undefined && renews === 'never') throw new Error('the provider is down');
+      if (refused?.sessionToken === 'first') sessionToken = 'second';
+      return { endpoint, region: 'r', virtualHosts: false, accessKeyId: 'i', secretAccessKey: 's', sessionToken };
+    },
   });
   const ranges = [{ document: Buffer.from('key'), start: 0, end: 4, stamp: '4 v' }];
   const end = await run([], { split: { kind: 'files', folder: Buffer.from('s3://bucket/'), ranges } });
   server.close().closeAllConnections();
-  expect(end).toMatchObject({ kind: 'finished', counters: { 'map-input-records': 1 } });
+  expect(end).toMatchObject(expected);
 });
 
 describe('a worker with little memory', () => {

@@ -8,7 +8,7 @@ import { Executor, type ExecutorReport, type Order } from '@synod/engine';
 import { type ExecutorMessage, MESSAGES_FD } from './executor/channels';
 import type { ClusterAccess, ClusterPorts } from './executor/cluster-ports';
 import { containUserCode } from './executor/containment';
-import { grantedFiles, type Renewal, type S3Grant } from './executor/s3-grant';
+import { GrantedKeys, type KeysRefused, type Renewal, type S3Grant } from './executor/s3-grant';
 import { TraceRelay } from './executor/trace-relay';
 import type { TracedOrder } from './pool/assignment';
 
@@ -23,16 +23,15 @@ function main(): void {
   const watchdog = new Worker(path.join(__dirname, 'watchdog-main.js'), { execArgv: [], workerData: pulse });
   const watched = once(watchdog, 'message');
   const tracer = new TraceRelay();
-  let grant: S3Grant['s3'];
-  const fileSystem = grantedFiles(() => grant);
+  const keys = new GrantedKeys(send);
   let executor: Executor | undefined;
   process.on('message', ({ s3, ...order }: (Order & TracedOrder & S3Grant) | Renewal) => {
-    grant = s3;
+    keys.receive(s3, order.kind === 'keys');
     if (order.kind === 'keys') return;
     if (order.program.kind === 'user') bundle = order.program.path;
     if (order.settings.timeZone !== undefined) process.env['TZ'] = order.settings.timeZone;
     tracer.follow(order.traceparent);
-    executor ??= createExecutor(order.token, tracer, fileSystem, pulse);
+    executor ??= createExecutor(order.token, tracer, keys.files, pulse);
     if (order.placeFile === undefined) void executor.run(order);
     // A careful attempt must not fail before the watchdog can say where.
     else void watched.then(() => executor?.run(order));
@@ -89,7 +88,7 @@ function report(message: ExecutorReport): void {
   setImmediate(send, message);
 }
 
-function send(message: ExecutorMessage): void {
+function send(message: ExecutorMessage | KeysRefused): void {
   try {
     writeFileSync(MESSAGES_FD, `${JSON.stringify(message)}\n`);
   } catch (error) {

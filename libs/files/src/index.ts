@@ -7,6 +7,7 @@ export { isDiskFault, isSystemError, isTransient } from './transient';
 // Object storage.
 export { type S3Access, s3AccessOf, type S3AccessSource, withoutKeys } from './s3/access';
 export { LASTING } from './s3/requests';
+export { areSameKeys, type S3Keys } from './s3/role-keys';
 export { S3Error } from './s3/s3-error';
 export { S3Files } from './s3/s3-files';
 // Both together.

@@ -16,7 +16,7 @@ import {
   WATCHDOG_FD,
 } from '../executor/channels';
 import { FAMILY_VARIABLE, ProcessFamily } from '../executor/process-family';
-import { grantOf, type Renewal, type S3Grant, usesS3 } from '../executor/s3-grant';
+import { grantOf, type KeysRefused, type Renewal, type S3Grant, usesS3 } from '../executor/s3-grant';
 import { removeInBackground } from '../jobs/scratch';
 import type { Death } from './supervisor';
 
@@ -116,12 +116,16 @@ export class ExecutorProcess {
     });
   }
 
-  /** Sends the worker's keys for S3 to the running attempt if they have changed. While the worker gets none, the old keys stay. */
-  async renewKeys(): Promise<void> {
+  /**
+   * Sends the worker's keys for S3 to the running attempt if they have changed. While the worker gets none, the old keys stay.
+   * @param refused keys that S3 has refused. The attempt then waits for an answer, and gets one in any case.
+   */
+  async renewKeys(refused?: S3Access): Promise<void> {
     const order = this.s3Order;
     if (order === undefined) return;
-    const grant = await grantOf(this.s3Access);
-    if (this.s3Order === order && this.remember(grant)) this.post({ kind: 'keys', ...grant });
+    const grant = await grantOf(this.s3Access, refused);
+    if (this.s3Order === order && (this.remember(grant) || refused !== undefined))
+      this.post({ kind: 'keys', ...grant });
   }
 
   /**
@@ -150,7 +154,11 @@ export class ExecutorProcess {
   }
 
   private listen(listener: ProcessListener): void {
-    this.readLines(MESSAGES_FD, (message) => listener.receive(message as ExecutorMessage));
+    this.readLines(MESSAGES_FD, (value) => {
+      const message = value as ExecutorMessage | KeysRefused;
+      if (message.kind === 'keys-refused') void this.renewKeys(this.granted.at(-1));
+      else listener.receive(message);
+    });
     this.readLines(WATCHDOG_FD, (answer) => {
       const [name, value] = answer as [ProbeName, never];
       this.probes.get(name)?.(value);

@@ -1,6 +1,8 @@
 import { existsSync } from 'node:fs';
 import { homedir } from 'node:os';
 import path from 'node:path';
+import { ENCRYPTION_HEADER, KMS_KEY_HEADER } from './encryption';
+import { CONTAINER_VARIABLES, type KeySource, keySourceOf } from './key-source';
 import { type Profile, readProfile } from './profiles';
 import { RoleKeys, type S3Keys } from './role-keys';
 import { S3Error } from './s3-error';
@@ -16,16 +18,17 @@ export interface S3Access extends S3Keys {
   readonly encryption?: Readonly<Record<string, string>> | undefined;
 }
 
-/** Returns the present settings. Called for each request, so that renewed keys take effect. */
-export type S3AccessSource = () => S3Access | Promise<S3Access>;
+/**
+ * Returns the present settings. Called for each request, so that renewed keys take effect.
+ * @param refused keys that the server has refused. The source asks for new ones if it can.
+ */
+export type S3AccessSource = (refused?: S3Keys) => S3Access | Promise<S3Access>;
 
+type S3Server = Omit<S3Access, keyof S3Keys>;
 type Environment = Readonly<Record<string, string | undefined>>;
 type Variables = (name: string) => string | undefined;
 
-export const ENCRYPTION_HEADER = 'x-amz-server-side-encryption';
 const ENCRYPTIONS = ['AES256', 'aws:kms', 'aws:kms:dsse'];
-/** Variables by which AWS gives a container or a pod its role. */
-const ROLE_VARIABLES = ['AWS_CONTAINER_CREDENTIALS_FULL_URI', 'AWS_CONTAINER_CREDENTIALS_RELATIVE_URI'];
 const USE_ROLES = 'set SYNOD_S3_ROLES=true';
 /** Settings of a profile by which the AWS tools get other keys than the profile's own. */
 const OTHER_KEYS = ['role_arn', 'web_identity_token_file', 'sso_session', 'sso_start_url'];
@@ -33,17 +36,22 @@ const OTHER_KEYS = ['role_arn', 'web_identity_token_file', 'sso_session', 'sso_s
 const OTHER_SERVERS = ['use_fips_endpoint', 'use_dualstack_endpoint', 'use_accelerate_endpoint'];
 
 /**
- * Returns the settings of a process. Only with SYNOD_S3_ROLES do the keys come from AWS's chain of providers, which may ask a metadata service.
+ * Returns the settings of a process. Only with SYNOD_S3_ROLES do the keys come from one of AWS's providers, which may ask a metadata service.
  * The source throws the errors of `readS3Access` and of `RoleKeys`.
  */
-export function s3AccessOf(env: Environment, roles = new RoleKeys()): S3AccessSource {
+export function s3AccessOf(env: Environment, roles = new RoleKeys<S3Server>()): S3AccessSource {
   const given = variablesOf(env);
-  return () => {
+  const settings = (): [KeySource, S3Server] => {
+    const files = profileOf(given);
+    const server = serverOf(given, files);
+    const source = keySourceOf(given, files.profile, files.named);
+    return [{ ...source, profile: files.named ?? 'default', region: server.region }, server];
+  };
+  return (refused) => {
     const wanted = given('SYNOD_S3_ROLES') ?? 'false';
     if (/^(false|0)$/i.test(wanted)) return readS3Access(env);
     if (!/^(true|1)$/i.test(wanted)) throw unusable('SYNOD_S3_ROLES must be true or false');
-    const server = serverOf(given, profileOf(given));
-    return roles.get(server.region).then((keys) => ({ ...server, ...printable(keys) }));
+    return roles.get(settings, refused).then(printable);
   };
 }
 
@@ -62,17 +70,23 @@ function variablesOf(env: Environment): Variables {
   return (name) => env[name]?.trim() || undefined;
 }
 
-/** Returns the profile, and the path of the file `config`. */
-function profileOf(given: Variables): { readonly profile: Profile; readonly config: string } {
-  const name = given('AWS_PROFILE') ?? given('AWS_DEFAULT_PROFILE') ?? 'default';
+/** Returns the profile, its name if a variable selects it, and the path of the file `config`. */
+function profileOf(given: Variables): {
+  readonly profile: Profile;
+  readonly named: string | undefined;
+  readonly config: string;
+} {
+  const variable = given('AWS_PROFILE') === undefined ? 'AWS_DEFAULT_PROFILE' : 'AWS_PROFILE';
+  const named = given(variable);
+  const name = named ?? 'default';
   const home = given('HOME') ?? homedir();
   const fileOf = (variable: string, usual: string): string =>
     given(variable)?.replace(/^~(?=\/)/, () => home) ?? path.join(home, '.aws', usual);
   const config = fileOf('AWS_CONFIG_FILE', 'config');
   const parts = [config, fileOf('AWS_SHARED_CREDENTIALS_FILE', 'credentials')].map((file) => readProfile(file, name));
   if (name !== 'default' && parts.every((part) => part === undefined))
-    throw unusable(`the AWS files have no profile ${JSON.stringify(name)}; correct AWS_PROFILE or unset it`);
-  return { profile: new Map(parts.flatMap((part) => [...(part ?? [])])), config };
+    throw unusable(`the AWS files have no profile ${JSON.stringify(name)}; correct ${variable} or unset it`);
+  return { profile: new Map(parts.flatMap((part) => [...(part ?? [])])), named, config };
 }
 
 function keysOf(given: Variables, profile: Profile): S3Keys {
@@ -82,24 +96,24 @@ function keysOf(given: Variables, profile: Profile): S3Keys {
     (key) => (fromVariables ? given(`AWS_${key.toUpperCase()}`) : profile.get(`aws_${key}`)),
   );
   // Keys in variables win over the profile in the AWS tools too.
-  const source = [...OTHER_KEYS, ...(accessKeyId === undefined ? ['credential_process'] : [])].find((it) =>
-    profile.has(it),
+  const source = [...OTHER_KEYS, ...(accessKeyId === undefined ? ['credential_process', 'login_session'] : [])].find(
+    (it) => profile.has(it),
   );
   if (!fromVariables && (source ?? given('AWS_WEB_IDENTITY_TOKEN_FILE')) !== undefined)
     throw unfollowed(source ?? 'AWS_WEB_IDENTITY_TOKEN_FILE', `to get keys as the AWS tools do, ${USE_ROLES}`);
   if (accessKeyId !== undefined && secretAccessKey !== undefined) return { accessKeyId, secretAccessKey, sessionToken };
-  const role = ROLE_VARIABLES.find((name) => given(name) !== undefined);
+  const role = CONTAINER_VARIABLES.find((name) => given(name) !== undefined);
   if (role !== undefined) throw unfollowed(role, `to use that role, ${USE_ROLES}`);
   const remedy = `set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or AWS_SHARED_CREDENTIALS_FILE; for a role, ${USE_ROLES}`;
   throw unusable(`there are no keys for S3; ${remedy}`);
 }
 
-function printable(keys: S3Keys): S3Keys {
+function printable<Keys extends S3Keys>(keys: Keys): Keys {
   if (/^[ -~]+$/.test(keys.accessKeyId + (keys.sessionToken ?? ''))) return keys;
   throw unusable('the keys for S3 are not printable ASCII');
 }
 
-function serverOf(given: Variables, { profile, config }: ReturnType<typeof profileOf>): Omit<S3Access, keyof S3Keys> {
+function serverOf(given: Variables, { profile, config }: ReturnType<typeof profileOf>): S3Server {
   const region = given('AWS_REGION') ?? given('AWS_DEFAULT_REGION') ?? profile.get('region') ?? 'us-east-1';
   if (!/^[\w-]+$/.test(region)) throw unusable('AWS_REGION is not the name of a region');
   const named = given('AWS_ENDPOINT_URL_S3') ?? given('AWS_ENDPOINT_URL');
@@ -124,7 +138,7 @@ function encryptionOf(given: Variables): S3Access['encryption'] {
     throw unusable('SYNOD_S3_KMS_KEY_ID must be the id of a key, and needs SYNOD_S3_ENCRYPTION=aws:kms');
   if (kind === undefined) return undefined;
   if (!ENCRYPTIONS.includes(kind)) throw unusable(`SYNOD_S3_ENCRYPTION must be one of ${ENCRYPTIONS.join(', ')}`);
-  return { [ENCRYPTION_HEADER]: kind, ...(keyId && { [`${ENCRYPTION_HEADER}-aws-kms-key-id`]: keyId }) };
+  return { [ENCRYPTION_HEADER]: kind, ...(keyId && { [KMS_KEY_HEADER]: keyId }) };
 }
 
 /** Replaces the keys in a text that goes to a log or a client. */

@@ -80,7 +80,9 @@ export class ObjectSource implements Source {
     const headers = { range: `bytes=${start}-${end - 1}`, 'if-match': `"${this.etag}"` };
     const request: S3Request = { ...this.name, method: 'GET', headers };
     const response = await this.requests.send(request).catch((error: unknown) => {
-      throw error instanceof S3Error && [404, 412, 416].includes(error.status) ? this.changed() : error;
+      throw error instanceof S3Error && (error.kind === 'not-found' || [412, 416].includes(error.status))
+        ? this.changed()
+        : error;
     });
     // A server or a proxy may ignore either header.
     const { etag = '', 'content-range': range, 'content-length': length } = response.headers;

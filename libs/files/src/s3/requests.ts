@@ -4,8 +4,10 @@ import https from 'node:https';
 import aws4, { type Credentials } from 'aws4';
 import { Backoff, systemClock, systemRandom, systemTimers, UNLIMITED } from '@synod/runtime';
 import type { ObjectName } from '../places';
-import { ENCRYPTION_HEADER, type S3Access, type S3AccessSource } from './access';
-import { refusal, S3Error, STALE_KEYS } from './s3-error';
+import type { S3Access, S3AccessSource } from './access';
+import { encryptionProblem } from './encryption';
+import { areSameKeys } from './role-keys';
+import { DOUBTFUL_KEYS, refusal, S3Error, STALE_KEYS } from './s3-error';
 import { textOf } from './xml';
 
 export interface S3Request extends ObjectName {
@@ -36,8 +38,10 @@ export const BRIEF: Patience = { tries: 6, pauseUs: 200_000, silenceMs: 20_000 }
 export const LASTING: Patience = { ...BRIEF, tries: 16 };
 
 const PAUSE_US_MAX = 5_000_000;
-/** Wait for renewed keys after the server has refused the old ones, in first pauses. An executor gets them from its worker. */
+/** Wait for renewed keys after the server has refused the old ones, in first pauses. Another program may be about to write them. */
 const RENEWAL_PAUSES = 5;
+/** Least time between two renewals after refusals that mostly have other causes than the keys. */
+const DOUBT_PAUSE_US = 60_000_000;
 const SLOW_SILENCE_MS = 600_000;
 /** Maximum size of an answer that is read whole. A page of 1,000 escaped keys has at most 4 MB. */
 const ANSWER_BYTES_MAX = 16 * 2 ** 20;
@@ -48,6 +52,10 @@ const VERBS = { GET: 'read', HEAD: 'read', PUT: 'write', POST: 'write', DELETE: 
 
 /** Sends signed requests to an S3 server. Follows no redirect, so the keys reach no other host. */
 export class S3Requests {
+  /** Latest renewal after a refusal that may be due to the keys, and the time from which another may follow. */
+  private doubt: Promise<unknown> | undefined;
+  private doubtsAtUs = -Infinity;
+
   constructor(
     private readonly access: S3AccessSource,
     private readonly patience: Patience,
@@ -60,10 +68,9 @@ export class S3Requests {
       const text = await bodyOf(response, request);
       if (request.answer === undefined ? !text.includes('</Error>') : text.includes(`</${request.answer}>`))
         return { headers: response.headers, text };
-      const code = textOf(text, 'Code');
-      throw code === undefined
+      throw textOf(text, 'Code') === undefined
         ? broken(request, 'the answer is not that of S3, or incomplete')
-        : refusal(actionOf(request), 200, code);
+        : refusal(actionOf(request), 200, text);
     }, request.signal);
   }
 
@@ -97,16 +104,30 @@ export class S3Requests {
   /** Sends a request, and returns a successful response whose body is still to be read. Sends it again only with renewed keys. */
   async send(request: S3Request): Promise<IncomingMessage> {
     const used = await this.access();
-    const isRenewed = async (): Promise<boolean> => JSON.stringify(await this.access()) !== JSON.stringify(used);
     try {
       return await this.sendWith(used, request);
     } catch (error) {
-      if (!(error instanceof S3Error) || !STALE_KEYS.includes(error.s3Code)) throw error;
-      if (!(await isRenewed()))
-        await new Promise<void>((wake) => systemTimers.after(RENEWAL_PAUSES * this.patience.pauseUs, wake));
-      if (!(await isRenewed())) throw error;
-      return this.sendWith(await this.access(), request);
+      const renewed = error instanceof S3Error ? await this.renewedAfter(error, used) : used;
+      if (areSameKeys(renewed, used)) throw error;
+      return this.sendWith(renewed, request);
     }
+  }
+
+  /** Returns new keys if they may cure a refusal, and otherwise the used ones. */
+  private async renewedAfter({ s3Code }: S3Error, used: S3Access): Promise<S3Access> {
+    if (STALE_KEYS.includes(s3Code)) {
+      const renewed = await this.access(used);
+      if (!areSameKeys(renewed, used)) return renewed;
+      await new Promise<void>((wake) => systemTimers.after(RENEWAL_PAUSES * this.patience.pauseUs, wake));
+      return this.access(used);
+    }
+    if (!DOUBTFUL_KEYS.includes(s3Code)) return used;
+    if (systemClock.monotonicUs() >= this.doubtsAtUs) {
+      this.doubtsAtUs = systemClock.monotonicUs() + DOUBT_PAUSE_US;
+      this.doubt = Promise.try(this.access, used).catch(() => undefined);
+    }
+    await this.doubt;
+    return this.access();
   }
 
   private async sendWith(access: S3Access, request: S3Request): Promise<IncomingMessage> {
@@ -142,12 +163,13 @@ export class S3Requests {
     });
     const { statusCode = 0 } = response;
     if (statusCode >= 200 && statusCode < 300) {
-      if (encryption === undefined || response.headers[ENCRYPTION_HEADER] !== undefined) return response;
+      const wanted = VERBS[method] === 'write' ? access.encryption : undefined;
+      const problem = wanted && encryptionProblem(wanted, response.headers, beginsObject(request));
+      if (problem === undefined) return response;
       // An error may follow status 200.
-      const code = textOf(await bodyOf(response, request), 'Code');
-      if (code !== undefined) throw refusal(actionOf(request), statusCode, code);
-      const problem = 'the server has not confirmed the encryption, and may have stored the object without it';
-      throw new S3Error('failed-precondition', `cannot ${actionOf(request)}: ${problem}; check SYNOD_S3_ENCRYPTION`);
+      const text = await bodyOf(response, request);
+      if (textOf(text, 'Code') !== undefined) throw refusal(actionOf(request), statusCode, text);
+      throw new S3Error('failed-precondition', `cannot ${actionOf(request)}: ${problem}`);
     }
     const text = await bodyOf(response, request);
     if (method === 'HEAD' && [301, 400, 403].includes(statusCode)) {
@@ -155,7 +177,7 @@ export class S3Requests {
       (await this.sendWith(access, { ...request, method: 'GET', headers: { range: 'bytes=0-0' } })).destroy();
     }
     const region = response.headers['x-amz-bucket-region']?.toString() ?? textOf(text, 'Region');
-    throw refusal(actionOf(request), statusCode, textOf(text, 'Code'), region);
+    throw refusal(actionOf(request), statusCode, text, region);
   }
 }
 

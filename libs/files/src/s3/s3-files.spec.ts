@@ -147,6 +147,26 @@ describe('a refusal', () => {
     await expect(s3.stat('s3://bucket/key')).rejects.toThrow(`${code}; ${advice}`);
   });
 
+  it.each([
+    [400, error('KMS.DisabledException'), /KMS.DisabledException; .*SYNOD_S3_KMS_KEY_ID/],
+    [404, error('kms:KeyNotFound'), /kms:KeyNotFound; .*KMS key/],
+    [
+      403,
+      '<Error><Code>AccessDenied</Code><Message>hidden may not kms:Decrypt</Message></Error>',
+      /^(?!.*hidden).*right kms:Decrypt/,
+    ],
+  ])('by KMS with status %i names the cause, and is no missing object', async (status, body, cause) => {
+    answers = [say(status, body), say(status, body)];
+    await expect(s3.get('s3://bucket/key')).rejects.toThrow(cause);
+    await expect(read()).rejects.toThrow(cause);
+  });
+
+  it('by a busy KMS is retried', async () => {
+    answers = [say(400, error('KMS.ThrottlingException')), say(200)];
+    await s3.put('s3://bucket/key', Buffer.of(1));
+    expect(seen).toHaveLength(2);
+  });
+
   it('of an object does not hide a folder or an absence that a listing shows', async () => {
     answers = [
       ...denied,

@@ -214,5 +214,5 @@ function returnDenial(error: unknown): S3Error {
 }
 
 function ignoreAbsence(error: unknown): undefined {
-  if (!(error instanceof S3Error) || error.status !== 404) throw error;
+  if (!(error instanceof S3Error) || error.kind !== 'not-found') throw error;
 }
