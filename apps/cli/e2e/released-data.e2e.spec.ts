@@ -46,6 +46,12 @@ async function textsBelow({ kv }: Synod, prefix: string): Promise<Record<string,
   return Object.fromEntries((await kv.entries(prefix).toArray()).map(({ key, value }) => [key, value]));
 }
 
+/** Reports whether the cursors of a collection have format 2. */
+async function sealsCursors(synod: Synod, name: string): Promise<boolean> {
+  const { cursor = '' } = await (await synod.collection(name)).find({}).page({ limit: 1 });
+  return Buffer.from(cursor, 'base64url')[0] === 0x82;
+}
+
 it('each release has a sample', () => {
   const releases = ['0.1.0', '0.2.0', '0.2.1', '0.3.0', '0.4.0', '0.5.0'];
   expect(SAMPLES.map(({ release }) => release)).toEqual(expect.arrayContaining(releases));
@@ -73,6 +79,7 @@ describe.each(SAMPLES)('the data of release $release', (sample) => {
       cluster.withNewCluster('empty', async (clients) => {
         await clients.synod('backup', 'restore', cluster.file('backup'));
         await expectSpaces(clients, sample);
+        if (users !== undefined) expect(await sealsCursors(await clients.connection(), 'users')).toBe(true);
         if (schedules === undefined) return; // The backups of 0.2.0 have no coordination keys either.
         expect(await (await clients.connection()).queues.schedules()).toMatchObject(schedules);
         const restored = Object.entries(await coordinationOf(clients));
@@ -279,6 +286,7 @@ describe.each(SAMPLES)('the data of release $release', (sample) => {
       await cluster.start([LATE_NODE]);
       await eventually('a healthy cluster', () => succeeds(cluster.clients.synod('status', '--check')));
       await cluster.clients.synod('upgrade', 'finalize');
+      if (users !== undefined) await eventually('encrypted cursors', () => sealsCursors(synod, 'users'));
       // Each shard now needs the vote of the late node.
       await cluster.stop('storage-shard-1');
       const accounts = Object.entries(main.keys.values).filter(([key]) => key.startsWith('account/'));

@@ -10,8 +10,10 @@ import {
   type Running,
   type ServiceContext,
 } from '@synod/service-kit';
+import { StoreClient } from '@synod/store-client';
 import { readConfig } from './config';
 import { CoordinatorNode } from './node';
+import { sealOlderCollections } from './older-collections';
 import { coordinatorService } from './service';
 import { STORE_SERVICE, StoreHost, storeService } from './store';
 
@@ -50,6 +52,10 @@ export async function startTxnCoordinator(context: ServiceContext): Promise<Runn
       endpoints,
       coordination: () => new EtcdCoordination({ ...ports, channels }, { endpoints, identity: 'service', credentials }),
     });
+    const stopping = new AbortController();
+    let sealed: Promise<void> | undefined;
+    node.onStop('resign', () => stopping.abort());
+    node.onStop('work', () => sealed);
     // The calls of `Store` commit through a coordinator, which may be this one.
     node.onStop('resign', () => store.drain(DRAIN_US).then(() => coordinator.drain(DRAIN_US)));
     node.onStop('work', () => store.stop());
@@ -68,7 +74,13 @@ export async function startTxnCoordinator(context: ServiceContext): Promise<Runn
     // Accept requests before registering, because clients can find the coordinator as soon as it is registered.
     coordinator.serve();
     await node.listenForClients(server);
-    cluster.join(coordinator.bootstrapped(), () => coordinator.register(cluster.self.address));
+    cluster.join(coordinator.bootstrapped(), () => {
+      coordinator.register(cluster.self.address);
+      const client = new StoreClient(coordination, () => endpoints, { ...ports, channels });
+      sealed = sealOlderCollections(client, ports, stopping.signal)
+        .catch(node.end)
+        .finally(() => client.close());
+    });
   });
 }
 

@@ -1,6 +1,6 @@
 import { isOrderedKey, TTL_MS_MAX } from '@synod/messages';
 import { LOGICAL_BITS } from '@synod/metadata';
-import type { StoreClient } from '@synod/store-client';
+import { addCursorSecrets, type StoreClient } from '@synod/store-client';
 import type { Timestamp } from '@synod/two-phase-commit';
 import type { BackupFolder } from './files';
 import { type Manifest, readManifest } from './manifest';
@@ -119,6 +119,7 @@ export async function writeParts(
     await marker.advance(index + 1);
   }
   if (hasDeferred || finishedParts > 0) await writeDeferred(target, source, finishedParts, counts);
+  await addCursorSecrets(client);
   // The marker stays until the end, so that the same command also continues this step.
   await restoreRest?.();
   await marker.remove();

@@ -57,8 +57,11 @@ export const FORMATS = {
   namespaceKeys: 1,
   /** Cursor of a list, which applications keep. 2: stays valid when a bound moves. A list without bounds keeps format 1. */
   listCursor: 2,
-  /** Cursor of a query. A query also reads the cursor of a list of its index; see `stored-range.ts` in @synod/records. */
-  queryCursor: 1,
+  /**
+   * Cursor of a query. 2: encrypted with the `cursorSecret` of its collection, which needs store version 8. A query also reads the cursor
+   * of a list of its index; see `stored-range.ts` in @synod/records.
+   */
+  queryCursor: 2,
   /**
    * Export of a collection that begins with its declaration. An export without that line carries no number.
    * 2: an index may have `where` or `ignoreCase`. 3: also the options of `collectionRows` 4.
@@ -108,6 +111,7 @@ export const OLDEST_FORMATS = {
   collectionRows: 1,
   collectionExport: 1,
   listCursor: 1,
+  queryCursor: 1,
   table: 1,
 } as const;
 
@@ -128,6 +132,7 @@ export const STORE_VERSIONS = [
       'namespace-fences',
       'sealed-jobs',
       'raised-revisions',
+      'sealed-cursors',
     ],
   },
 ] as const;

@@ -26,6 +26,7 @@ export { type OpenWatch, StoreWatches, type WatchOptions } from './watches/store
 export { LateView, readNewest } from './collections/present-views';
 export { SnapshotView } from './collections/row-view';
 export { TransactionRows } from './collections/transaction-rows';
+export { addCursorSecrets, allowsCursorSecrets, withCursorSecret } from './collections/cursor-secrets';
 export { definitionsAt } from './collections/span-definitions';
 
 // Reads and writes of queues.

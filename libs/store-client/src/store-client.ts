@@ -26,7 +26,7 @@ import {
   SnapshotHolds,
   TimestampClient,
 } from '@synod/routing';
-import { type Call, callWithin, conceal, onAbort, SynodError, UNLIMITED } from '@synod/runtime';
+import { type Call, callWithin, conceal, onAbort, type Random, SynodError, UNLIMITED } from '@synod/runtime';
 import type { ShardId, Timestamp } from '@synod/two-phase-commit';
 import { Committer } from './transactions/committer';
 import { SpreadWrites } from './spread/spread-writes';
@@ -104,6 +104,7 @@ export class StoreClient<C extends Coordination = Coordination> {
   readonly transactions: TransactionClient;
   readonly watches: StoreWatches;
   readonly spans: OrderedSpan;
+  readonly random: Random;
   private readonly committer: Committer;
 
   /**
@@ -117,6 +118,7 @@ export class StoreClient<C extends Coordination = Coordination> {
     private readonly ports: ClientPorts,
     private readonly options: CacheOptions & { readonly release?: () => void } = {},
   ) {
+    this.random = ports.random;
     this.routing = new Routing({ ...ports, coordination });
     this.router = new ShardRouter(ports, this.routing);
     this.timestamps = new TimestampClient(ports, oracle, this.routing);

@@ -1,5 +1,6 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
+import { eventually } from '@synod/harness';
 import type { Synod } from '@synod/sdk';
 import { STORE_VERSION } from '@synod/runtime';
 import { type OperatedCluster, operating, type Release } from './operated-cluster';
@@ -64,8 +65,18 @@ export function rollingUpgrade(mode: 'plain' | 'secure', ballastCount: number): 
     await olderLoad.verify();
     await olderOrders.verify();
     expect([orders.handledCount, olderOrders.handledCount]).not.toContain(0);
+    const people = await client.collection('people', { key: ['id'] });
+    await people.insertMany([1, 2, 3].map((id) => ({ id: `private-${id}` })));
+    const firstCursor = async (): Promise<string> => (await people.find({}).page({ limit: 1 })).cursor ?? '';
+    const after = await firstCursor();
+    expect((await (await older.collection('people')).find({}).page({ after })).records).toHaveLength(2);
     await older.close();
     expect(await finalize()).toContain(`store version ${STORE_VERSION}`);
+    await eventually(
+      'encrypted cursors',
+      async () => !Buffer.from(await firstCursor(), 'base64url').includes('private'),
+    );
+    expect((await people.find({}).page({ after })).records).toHaveLength(2);
     await load.progress();
     await using late = await cluster.previous.sdk().connect(cluster.connectOptions);
     const calls = [

@@ -7,7 +7,7 @@
 import { isDefinitionKey, type Write } from '@synod/messages';
 import { type Definition, jsonOf, type Layout, parseStored, planWrite, RECORDS } from '@synod/records';
 import { SynodError } from '@synod/runtime';
-import type { StoreClient } from '@synod/store-client';
+import { allowsCursorSecrets, type StoreClient, withCursorSecret } from '@synod/store-client';
 import type { SavedRow } from '../part';
 import type { OnProgress } from '../progress';
 import { bytesOf, checkFree, Reservation, storedDefinition } from './reservation';
@@ -52,13 +52,15 @@ export async function restoreCollection(store: StoreClient, restore: CollectionR
   // The reservation checks this again, but reading the backup may take long.
   checkFree(to, await storedDefinition(store, to));
   const source = await restore.open((key) => isContent(from, key) || isDefinitionKey(key));
-  const definition = await savedDefinition(source, from);
+  const saved = await savedDefinition(source, from);
+  // A copy under another name may have other readers, who must not open the cursors of the original.
+  const definition = to.prefix.equals(from.prefix) ? saved : { ...saved, cursorSecret: undefined };
   const copy = { ...restore, source, definition };
   if (to.prefix.length > from.prefix.length) await checkKeySizes(copy);
 
   const reservation = await Reservation.take(store, to, definition);
   const counts = await fill(store, reservation, copy);
-  await reservation.publish(definition);
+  await reservation.publish((await allowsCursorSecrets(store)) ? withCursorSecret(store, definition) : definition);
   return { ...counts, timestamp: source.timestamp, definition, tookOver: reservation.tookOver };
 }
 

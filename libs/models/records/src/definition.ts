@@ -43,6 +43,11 @@ export interface Index extends DeclaredIndex {
 export interface Definition extends Declaration {
   readonly indexes: readonly Index[];
   readonly nextId: number;
+  /**
+   * Key that encrypts the cursors of queries, in base64. It never changes, and no description or export of the collection may contain it.
+   * Old data: absent until the upgrade from release 0.5.0 is finalized, because that release cannot read such cursors.
+   */
+  readonly cursorSecret?: string | undefined;
   /** Whether the collection's rows are being deleted. */
   readonly dropping?: true;
   /** Whether a restore has begun to write the collection's rows, and has not finished. */

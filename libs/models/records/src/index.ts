@@ -110,6 +110,7 @@ export {
   storedRowOf,
 } from './step-view';
 export { CollectionReader, type OpenCollection, readDefinitions } from './collection-reader';
+export { newCursorSecret } from './queries/cursor-seal';
 export { type FoundPage, PAGE_RECORDS, type PageRequest, readFirst, readPage } from './queries/page';
 export { countMatches, Execution, explainQuery, type QueryScope, rehearse, WASTE } from './queries/execution';
 export type { Match } from './queries/step';

@@ -1,4 +1,9 @@
-import { allOf, type FieldCondition, gte, lt } from '@synod/sdk';
+import { Namespace } from '@synod/messages';
+import { StoreAdmin } from '@synod/metadata';
+import { decodeDefinition, Layout } from '@synod/records';
+import { OLDEST_STORE_VERSION } from '@synod/runtime';
+import { allOf, type Client, type FieldCondition, gte, lt } from '@synod/sdk';
+import { addCursorSecrets } from '@synod/store-client';
 import { onCluster } from './quiet-cluster';
 
 type Bounds = FieldCondition<number>;
@@ -41,4 +46,68 @@ it(
     await synod.transaction(async (tx) => tx.putJson('rest', await tx.entries(...rest).toArray()));
     expect(await synod.kv.getJson('rest')).toEqual([]);
   }),
+);
+
+const PEOPLE = { key: ['id'], indexes: { byTeam: ['team', 'mail'] } };
+const showsMail = (cursor = ''): boolean => Buffer.from(cursor, 'base64url').includes('private');
+
+async function namesIn(synod: Client) {
+  const people = await synod.collection('people', PEOPLE);
+  for (const id of [1, 2, 3]) await people.put({ id, team: 'red', name: `n${id}`, mail: `private-${id}` });
+  return people.find({ team: 'red' }, { select: ['name'] });
+}
+
+async function secretOf({ store }: Client, name: string): Promise<string | undefined> {
+  const { value } = await store.direct.get(new Layout(name).prefix);
+  return decodeDefinition(name, value as Buffer).cursorSecret;
+}
+
+it(
+  'an encrypted cursor costs no request, and outlives its process, its record and changes of the indexes',
+  onCluster(async ({ synod, other, requests }) => {
+    const names = await namesIn(synod);
+    requests.length = 0;
+    const { cursor: after } = await names.page({ limit: 1 });
+    await names.page({ after });
+    expect([showsMail(after), requests.filter((kind) => kind !== 'timestamps')]).toEqual([false, ['query', 'query']]);
+
+    const people = await other.collection('people', { key: ['id'], indexes: { byName: ['name'] } });
+    await people.dropIndex('byName');
+    await people.delete({ id: 1 });
+    const { records } = await people.find({ team: 'red' }, { select: ['name'] }).page({ after });
+    expect(records).toEqual([{ name: 'n2' }, { name: 'n3' }]);
+    expect(JSON.stringify([await other.collections(), await names.explain()])).not.toContain(
+      await secretOf(synod, 'people'),
+    );
+  }),
+);
+
+it(
+  'cursors keep format 1 until the upgrade is finalized, and then every collection gets its own secret, once',
+  onCluster(
+    async ({ synod, other, asOperator }) => {
+      const names = await namesIn(synod);
+      const inShop = Namespace.of('shop').qualify('people');
+      const { value } = await synod.store.direct.get(new Layout('people').prefix);
+      await synod.store.transactions.run(async (tx) => {
+        const [key, broken] = [new Layout(inShop).prefix, new Layout('broken').prefix];
+        await Promise.all([tx.get(key), tx.get(broken)]);
+        tx.write({ key, value });
+        tx.put(broken, 'no definition');
+      });
+      await addCursorSecrets(other.store);
+      const { cursor: older } = await names.page({ limit: 1 });
+      expect(showsMail(older)).toBe(true);
+
+      await new StoreAdmin(asOperator()).finalizeUpgrade();
+      await addCursorSecrets(other.store);
+      const { records, cursor } = await names.page({ limit: 1, after: older });
+      expect([records, showsMail(cursor)]).toEqual([[{ name: 'n2' }], false]);
+      expect(new Set([undefined, await secretOf(synod, 'people'), await secretOf(synod, inShop)]).size).toBe(3);
+
+      await addCursorSecrets(other.store);
+      expect((await names.page({ after: cursor })).records).toEqual([{ name: 'n3' }]);
+    },
+    { initialStoreVersion: OLDEST_STORE_VERSION },
+  ),
 );

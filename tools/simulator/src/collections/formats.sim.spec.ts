@@ -3,6 +3,7 @@ import path from 'node:path';
 import { Layout } from '@synod/records';
 import { type AnyRecord, type Collection, lt } from '@synod/sdk';
 import { onCluster } from './quiet-cluster';
+import { hexRowsOf } from './stored-rows';
 
 const SAMPLE = path.resolve(__dirname, '../../../../libs/models/records/testdata/collection-rows-1.json');
 const { prefix } = new Layout('sample');
@@ -57,9 +58,7 @@ it(
     for (const record of RECORDS) await sample.insert(record, record.id === 2 ? { ttlMs: 1e9 } : {});
     await synod.collection('sample', DECLARATION);
     await expect(migrate(sample, 6)).rejects.toThrow('stopped');
-    const rows = (await synod.stored.kv.entries(prefix).toArray()).map(({ keyBytes, bytes }) =>
-      [keyBytes, bytes].map((each) => Buffer.from(each).toString('hex')),
-    );
+    const rows = await hexRowsOf(synod, prefix);
     const timeless = (row: string[]): string[] =>
       row.map((hex) =>
         Buffer.from(hex, 'hex')

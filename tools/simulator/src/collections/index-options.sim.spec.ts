@@ -14,6 +14,7 @@ import {
   startsWith,
 } from '@synod/sdk';
 import { onCluster } from './quiet-cluster';
+import { hexRowsOf } from './stored-rows';
 
 const { prefix } = new Layout('users');
 const BY_MAIL = { fields: ['mail'], unique: true, where: { deletedAt: null }, ignoreCase: true };
@@ -158,9 +159,7 @@ describe('the rows of format 3', () => {
     onCluster(async ({ synod }) => {
       const users = await synod.collection('users', declaration);
       for (const record of records) await users.insert(record);
-      const rows = (await synod.stored.kv.entries(prefix).toArray()).map(({ keyBytes, bytes }) =>
-        [keyBytes, bytes].map((each) => Buffer.from(each).toString('hex')),
-      );
+      const rows = await hexRowsOf(synod, prefix);
       const [three, four] = [3, 4].map((format) => Buffer.from(`{"format":${format},`).toString('hex')) as [
         string,
         string,

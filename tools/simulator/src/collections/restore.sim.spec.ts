@@ -7,6 +7,7 @@ import { decodeDefinition, type Definition, encodeDefinition, Layout } from '@sy
 import { rangeOf } from '@synod/routing';
 import { type AnyRecord, type Client, type Collection, desc, hasWords } from '@synod/sdk';
 import { onCluster } from './quiet-cluster';
+import { withoutSecret } from './stored-rows';
 
 interface Saved {
   readonly timestamp: bigint;
@@ -46,11 +47,15 @@ async function save({ store }: Client, prefix: Buffer | string = ORDERED_PREFIX)
   return { timestamp, rows };
 }
 
-/** Returns all rows of a collection, without its name. */
+/** Returns all rows of a collection, without its name and the secret of its cursors. */
 async function rowsOf(synod: Client, name: string): Promise<unknown[]> {
   const layout = new Layout(name);
   const { rows } = await save(synod, layout.prefix);
-  return rows.map(({ key, value, deadline }) => [layout.placeOf(key), value.toString('latin1'), deadline]);
+  return rows.map(({ key, value, deadline }) => [
+    layout.placeOf(key),
+    withoutSecret(value).toString('latin1'),
+    deadline,
+  ]);
 }
 
 function withDefinition(saved: Saved, change: (definition: Definition) => Definition): Saved {
@@ -341,3 +346,18 @@ describe('an unfinished restore', () => {
     }),
   );
 });
+
+it(
+  'a collection keeps its cursors under its own name, and a copy gets another secret',
+  onCluster(async ({ synod }) => {
+    const users = await filled(synod);
+    const { cursor: after } = await users.find({}).page({ limit: 19 });
+    const saved = await save(synod);
+    await users.drop();
+    await restore(synod, saved, { to: 'users' });
+    await restore(synod, saved);
+    expect((await (await synod.collection('users')).find({}).page({ after })).records).toEqual(USERS.slice(19));
+    const secrets = (await save(synod)).rows.flatMap(({ value }) => /"cursorSecret":"[^"]+"/.exec(String(value)) ?? []);
+    expect(new Set(secrets).size).toBe(2);
+  }),
+);

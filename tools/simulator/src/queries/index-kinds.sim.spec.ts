@@ -5,6 +5,7 @@ import { UNLIMITED } from '@synod/runtime';
 import { asc, type Client, type Collection, desc, hasWords, some } from '@synod/sdk';
 import { SnapshotView } from '@synod/store-client';
 import { onCluster } from '../collections/quiet-cluster';
+import { hexRowsOf } from '../collections/stored-rows';
 
 const layout = new Layout('posts');
 const byText = { words: ['title', 'body'] };
@@ -226,9 +227,7 @@ describe('the rows of format 4', () => {
     'are those that the SDK writes',
     onCluster(async ({ synod }) => {
       await (await declare(synod, indexes)).insertMany(POSTS);
-      const rows = (await synod.stored.kv.entries(layout.prefix).toArray()).map(({ keyBytes, bytes }) =>
-        [keyBytes, bytes].map((each) => Buffer.from(each).toString('hex')),
-      );
+      const rows = await hexRowsOf(synod, layout.prefix);
       expect(rows).toEqual(frozenRows());
     }),
   );

@@ -1,8 +1,11 @@
-// A cursor of `FORMATS.queryCursor` is base64url of: the format byte, a checksum, the planner's choice, and a position.
-// The checksum covers the collection, the order, and the condition without its bounds. It detects mistakes, and is no signature.
+// A cursor is base64url of a format byte and a body. The body is the planner's choice and a position, which holds fields of one record.
+//   format   after the format byte                        written
+//   2        a tag, and the padded body, encrypted        if the collection has a `cursorSecret`
+//   1        a checksum, and the body as it is            old data: until the upgrade from release 0.5.0 is finalized
+// The tag and the checksum also cover the query's identity: the collection, the order, and the condition without its bounds.
 // With `sort`, a position means the same under any index, and the choice is empty. Otherwise the cursor keeps its pages on one plan.
 import { keyOfCursor, type ScanRange } from '@synod/messages';
-import { ByteReader, ByteWriter, crc32, FORMATS, SynodError } from '@synod/runtime';
+import { ByteReader, ByteWriter, crc32, FORMATS, OLDEST_FORMATS, SynodError } from '@synod/runtime';
 import { type Condition, conditionText, conjunctsOf } from '../conditions/condition';
 import type { Layout } from '../layout';
 import { isPlainOrder, orderText } from '../ordering';
@@ -10,10 +13,11 @@ import { chosenPlan, type Plan } from '../plans/planner';
 import type { Position } from '../plans/positions';
 import { storedRangeOf } from '../plans/stored-range';
 import { packed, unpacked } from '../tuple';
+import { seal, unseal } from './cursor-seal';
 
-/** First byte of the cursor. Its high bit tells it from the cursor of a list. */
-const FORMAT_BYTE = 0x80 | FORMATS.queryCursor;
-const HEADER_BYTES = 5;
+/** First bytes of the formats. Their high bit tells them from the cursor of a list. */
+const [PLAIN, SEALED] = [0x80 | OLDEST_FORMATS.queryCursor, 0x80 | FORMATS.queryCursor];
+const PLAIN_HEADER_BYTES = 5;
 const CURSOR_LENGTH_MAX = 32 << 10;
 
 interface Direction {
@@ -29,7 +33,11 @@ export function cursorAt(layout: Layout, plan: Plan, direction: Direction, posit
   const choice = plan.order.length > 0 ? [] : plan.choice;
   const body = new ByteWriter().varint(choice.length);
   for (const number of choice) body.varint(number);
-  return encode(layout, plan, direction, body.blob(unpacked(position)).finish());
+  const bytes = body.blob(unpacked(position)).finish();
+  const identity = identityOf(layout, plan, direction);
+  const { cursorSecret } = plan.definition;
+  if (cursorSecret === undefined) return plainCursor(identity, bytes).toString('base64url');
+  return Buffer.concat([Buffer.of(SEALED), seal(cursorSecret, identity, bytes)]).toString('base64url');
 }
 
 /**
@@ -55,7 +63,7 @@ export function readCursor(
   const position = found.position || undefined;
   if (best.order.length > 0 || found.choice.join() === best.choice.join()) return { plan: best, position };
   const plan = best.query.index === undefined ? chosenPlan(best.definition, best.query, found.choice) : undefined;
-  // The next cursor shows the fields of the index, so a made-up one must not lead to an index that the query would never read.
+  // Anyone can make up a cursor of format 1. It must not lead to an index that the query would never read, whose order shows its fields.
   if (plan?.sources.every(({ index, depth }) => index === undefined || index.where !== undefined || depth > 0))
     return { plan, position };
   throw layout.error(
@@ -68,9 +76,9 @@ export function readCursor(
 function decode(layout: Layout, plan: Plan, direction: Direction, cursor: string): Decoded | undefined {
   const bytes = Buffer.from(cursor, 'base64url');
   try {
-    if (bytes[0] !== FORMAT_BYTE) return decodeListCursor(layout, plan, direction, cursor);
-    const body = bytes.subarray(HEADER_BYTES);
-    if (encode(layout, plan, direction, body) !== cursor) return undefined;
+    if (bytes[0] !== SEALED && bytes[0] !== PLAIN) return decodeListCursor(layout, plan, direction, cursor);
+    const body = bodyOf(bytes, identityOf(layout, plan, direction), plan.definition.cursorSecret);
+    if (body === undefined || bytes.toString('base64url') !== cursor) return undefined;
     const from = new ByteReader(body, 'cursor');
     const choice: number[] = [];
     for (let left = from.varint(); left > 0; left--) choice.push(from.varint());
@@ -81,11 +89,21 @@ function decode(layout: Layout, plan: Plan, direction: Direction, cursor: string
   }
 }
 
-function encode(layout: Layout, { query, order }: Plan, { reverse }: Direction, body: Buffer): string {
+/** Returns the body of a cursor; undefined if the cursor was changed, or belongs to another query. */
+function bodyOf(cursor: Buffer, identity: Buffer, secret: string | undefined): Buffer | undefined {
+  if (cursor[0] === SEALED) return secret === undefined ? undefined : unseal(secret, identity, cursor.subarray(1));
+  const body = cursor.subarray(PLAIN_HEADER_BYTES);
+  return plainCursor(identity, body).equals(cursor) ? body : undefined;
+}
+
+function plainCursor(identity: Buffer, body: Buffer): Buffer {
+  const checksum = crc32(Buffer.concat([identity, body]));
+  return new ByteWriter().byte(PLAIN).uint32(checksum).raw(body).finish();
+}
+
+function identityOf(layout: Layout, { query, order }: Plan, { reverse }: Direction): Buffer {
   const fields = order.map((each) => [each.field, isPlainOrder(each) ? each.isDescending : orderText(each)]);
-  const identity = JSON.stringify([layout.name, fields, reverse, conditionText(withoutBounds(query.condition))]);
-  const checksum = crc32(Buffer.concat([Buffer.from(identity), body]));
-  return new ByteWriter().byte(FORMAT_BYTE).uint32(checksum).raw(body).finish().toString('base64url');
+  return Buffer.from(JSON.stringify([layout.name, fields, reverse, conditionText(withoutBounds(query.condition))]));
 }
 
 function withoutBounds(condition: Condition): Condition {

@@ -198,8 +198,48 @@ describe('a cursor', () => {
     ]);
   });
 
-  it('of format 1 still opens', async () => {
-    const frozen = readFileSync(path.join(__dirname, '../../testdata/query-cursors-1.txt'), 'utf8').split('\n');
+  const frozenIn = (format: number): string[] =>
+    readFileSync(path.join(__dirname, `../../testdata/query-cursors-${format}.txt`), 'utf8').split('\n');
+  const withSecret = (cursorSecret: string | undefined): ArrayCollection => {
+    const things = new ArrayCollection({ one: ['a', 'n'] }, all);
+    Object.assign(things.definition, { cursorSecret });
+    return things;
+  };
+
+  it('has format 2 in a collection with a secret, and format 1 without', async () => {
+    for (const [at, options] of FORMS.entries()) {
+      expect((await page(older, where, options)).cursor).toBe(frozenIn(2)[at]);
+      expect((await page(withSecret(undefined), where, options)).cursor).toBe(frozenIn(1)[at]);
+    }
+  });
+
+  it('shows no field, key or condition, and not their exact length', async () => {
+    const cursorsOf = async (mail: string, options: object): Promise<Buffer[]> => {
+      const people = records(6, (id) => ({ id: `private-${id}`, team: 'private', mail: mail + id }));
+      const things = new ArrayCollection({ byTeam: ['team', 'mail'] }, people);
+      const { cursor = '' } = await page(things, { team: 'private' }, options);
+      const { previous = '' } = await page(things, { team: 'private' }, options, { after: cursor });
+      return [cursor, previous].map((each) => Buffer.from(each, 'base64url'));
+    };
+    for (const options of [{ select: ['n'] }, { select: ['n'], sort: { mail: 'asc' } }]) {
+      const [short, long] = [await cursorsOf('private', options), await cursorsOf('private-x', options)];
+      expect(Buffer.concat(short).includes('private')).toBe(false);
+      expect(short.map(({ length }) => length)).toEqual(long.map(({ length }) => length));
+    }
+  });
+
+  it('is refused after any change, and with another secret or none', async () => {
+    const { cursor = '' } = await page(older, where);
+    const bytes = Buffer.from(cursor, 'base64url');
+    const changed = [...bytes].flatMap((byte, at) => [bytes.with(at, byte ^ 1), bytes.subarray(0, at || 1)]);
+    for (const after of [...changed.map((each) => Buffer.from(each).toString('base64url')), `${cursor}=`])
+      await expect(page(older, where, {}, { after })).rejects.toThrow('not a cursor');
+    for (const secret of [undefined, Buffer.alloc(64).toString('base64')])
+      await expect(page(withSecret(secret), where, {}, { after: cursor })).rejects.toThrow('not a cursor');
+  });
+
+  it.each([1, 2])('of format %d still opens', async (format) => {
+    const frozen = frozenIn(format);
     for (const [at, options] of FORMS.entries())
       expect((await page(newer, where, options, { after: frozen[at] })).ids).toEqual([2, 1, 0]);
   });

@@ -15,6 +15,9 @@ import { packed, unpacked } from '../tuple';
 
 export type Indexes = Readonly<Record<string, string[] | (Pick<DeclaredIndex, 'fields'> & Partial<DeclaredIndex>)>>;
 
+/** Frozen, because `query-cursors-2.txt` needs it. */
+const cursorSecret = Buffer.alloc(64, 'the secret of the things').toString('base64');
+
 /** Collection with the key `id` whose rows lie in an array. Its steps pass through the encodings of a node. */
 export class ArrayCollection implements QueryScope {
   readonly layout = new Layout('things');
@@ -33,7 +36,7 @@ export class ArrayCollection implements QueryScope {
       unique: false,
       ...(Array.isArray(index) ? { fields: index } : index),
     }));
-    this.definition = withDeclaration(layout.name, undefined, { key: ['id'], indexes: declared });
+    this.definition = { ...withDeclaration(layout.name, undefined, { key: ['id'], indexes: declared }), cursorSecret };
     const rows = this.rowsOf(records);
     const keys = [...rows.keys()].sort();
     const numberOf = (bound: string): number => partitionPoint(keys.length, (at) => (keys[at] as string) < bound);

@@ -26,6 +26,13 @@ it.each([
   expect([cursorAfter(order, KEY), keyOf(order, cursor)]).toEqual([cursor, 'a/3']);
 });
 
+it('a cursor keeps of each bound only the first byte that differs from its key', () => {
+  const order = list('a/1-private', 'a/6-private');
+  expect([cursorAfter(order, KEY), keyOf(order, SAMPLES.bounds)]).toEqual([SAMPLES.bounds, 'a/3']);
+  expect(keyOf(list('b', 'a/6-private'), SAMPLES.bounds)).toBe('a/3');
+  expect(keyOf(PREFIX, cursorAfter(list('a/', 'a0'), KEY))).toBe('a/3');
+});
+
 it('a cursor of release 0.3.0 works with its bounds', () => {
   for (const scope of [ALL_KEYS, PREFIX]) expect(keyOf(list('a/1', 'a/7', scope), SAMPLES.releasedBounds)).toBe('a/3');
 });

@@ -1,11 +1,12 @@
-import { ByteReader, ByteWriter, crc32, FORMATS, OLDEST_FORMATS, SynodError } from '@synod/runtime';
+import { ByteReader, ByteWriter, crc32, FORMATS, OLDEST_FORMATS, prefixEnd, SynodError } from '@synod/runtime';
 import { bounded, contains, type ScanRange } from './scan-range';
 
 // A cursor is a format byte, a checksum and a body, in base64url. The checksum detects mistakes, and is no signature.
 //   format   written for                 body              checksum also covers
 //   1        a list without bounds       key               range, direction
 //   2        a list whose bounds move    start, end, key   scope, direction
-// Old data: releases up to 0.3.0 wrote format 1 for every list.
+// A cursor shows its key, which its page has shown too. Of `start` and `end`, it shows only one byte more than that key does.
+// Old data: releases up to 0.3.0 wrote format 1 for every list, and those up to 0.5.0 wrote the exact bounds.
 
 /** Range and direction of a list. */
 export interface ListOrder extends ScanRange {
@@ -24,7 +25,7 @@ export function cursorAfter(order: ListOrder, key: Buffer): string {
   const { scope = order, reverse } = order;
   if (isSame(scope, order)) return encode(FIXED, order, key);
   // A narrower scope identifies the list. In the whole store, only the bounds tell one list from another.
-  const { start, end } = isSame(scope, ALL_KEYS) ? order : ALL_KEYS;
+  const { start, end } = isSame(scope, ALL_KEYS) ? widened(order, key) : ALL_KEYS;
   return encode(MOVING, { ...scope, reverse }, new ByteWriter().blob(start).blob(end).blob(key).finish());
 }
 
@@ -47,6 +48,17 @@ export function keyOfCursor(order: ListOrder, cursor: string, field: string): Bu
   );
 }
 
+/** Returns a range around `range`, whose bounds end with their first byte that differs from `key`. */
+function widened({ start, end }: ScanRange, key: Buffer): ScanRange {
+  const shortened = (bound: Buffer): Buffer => {
+    let shared = 0;
+    while (shared < key.length && key[shared] === bound[shared]) shared++;
+    return bound.subarray(0, shared + 1);
+  };
+  const last = shortened(end);
+  return { start: shortened(start), end: last.equals(end) ? end : (prefixEnd(last) ?? ALL_KEYS.end) };
+}
+
 /** Returns the key of a cursor of format 2; undefined if it is no such cursor of this list. */
 function movingKey(order: ListOrder, cursor: string, body: Buffer): Buffer | undefined {
   const { scope, reverse } = order;
@@ -61,10 +73,10 @@ function movingKey(order: ListOrder, cursor: string, body: Buffer): Buffer | und
   }
 }
 
-/** Reports whether two ranges share a key or a bound. A start that has moved past an unchanged end thus gives an empty last page. */
+/** Reports whether two ranges share a key, or the second is empty. A start that has moved past its end thus gives an empty last page. */
 function overlap(first: ScanRange, second: ScanRange): boolean {
   const [a, b] = [bounded(first), bounded(second)];
-  return a.start.equals(b.start) || a.end.equals(b.end) || (a.start.compare(b.end) < 0 && b.start.compare(a.end) < 0);
+  return b.start.compare(b.end) >= 0 || (a.start.compare(b.end) < 0 && b.start.compare(a.end) < 0);
 }
 
 function isSame(a: ScanRange, b: ScanRange): boolean {

@@ -14,7 +14,7 @@ import {
 } from '@synod/records';
 import { noSpace } from '@synod/routing';
 import type { Call } from '@synod/runtime';
-import { writeConditionally } from '@synod/store-client';
+import { allowsCursorSecrets, withCursorSecret, writeConditionally } from '@synod/store-client';
 import type { Context } from '../context';
 import { newestRow } from '../writes/single-write';
 
@@ -22,14 +22,23 @@ import { newestRow } from '../writes/single-write';
 export async function declare(context: Context, call: Call): Promise<void> {
   const { store, layout, reader, declared } = context;
   await store.spans.found(layout.prefix, call);
-  const row = await changeDefinition(context, call, (stored) => {
+  let lacksSecret = false;
+  let row = await changeDefinition(context, call, (stored) => {
+    lacksSecret = false;
     const changed = stored?.dropping ? stored : withDeclaration(layout.name, stored, declared);
+    if (changed === stored) return stored;
     // A full node accepts a definition, so that a drop works. A new index would then stay half built.
     const shard = store.routing.shardOf(layout.prefix);
-    const fullNode = changed === stored ? undefined : store.routing.fullNodeOf(shard);
+    const fullNode = store.routing.fullNodeOf(shard);
     if (fullNode !== undefined) throw noSpace(shard, fullNode);
-    return changed;
+    lacksSecret = !store.routing.store.supports('sealed-cursors');
+    return lacksSecret ? changed : withCursorSecret(store, changed);
   });
+  // If the upgrade was finalized meanwhile, the coordinators may have looked for collections before this one existed.
+  if (lacksSecret && (await allowsCursorSecrets(store, call)))
+    row = await changeDefinition(context, call, (stored) =>
+      stored === undefined || stored.dropping ? stored : withCursorSecret(store, stored),
+    );
   reader.definitionIn(row);
 }
 
