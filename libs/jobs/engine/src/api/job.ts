@@ -58,7 +58,7 @@ export interface JobBatch extends Pick<JobRecord, 'bytes' | 'key' | 'document' |
 
 /**
  * Column of a batch in its compact form. The cell of a row is `values[codes === undefined ? row : codes[row]]`. From Parquet, numbers
- * without nulls are a typed array, and text keeps the file's dictionary. Do not change the arrays, because calls share them.
+ * without nulls are a typed array, and text may have a dictionary. Each call gets arrays of its own.
  */
 export interface Vector<Cell = unknown> {
   /** Number of rows. */

@@ -47,12 +47,17 @@ class LazyColumns {
   get columns(): Columns {
     const span = this.#span;
     return (this.#columns ??=
-      span.block.rows === undefined ? csvColumns(span, this.#call) : mapValues(this.vectors, cellsOf));
+      span.block.rows === undefined ? csvColumns(span, this.#call) : mapValues(this.#shared(), cellsOf));
   }
 
   get vectors(): Record<string, Vector> {
+    return (this.#vectors ??= mapValues(this.#shared(), copyOf));
+  }
+
+  /** Returns the arrays of the reader, which later batches and a repeat of this one use too. */
+  #shared(): Record<string, Vector> {
     const { block, offset, start, next } = this.#span;
-    return (this.#vectors ??= block.rows?.vectors(offset, offset + next - start) ?? mapValues(this.columns, vectorOf));
+    return block.rows?.vectors(offset, offset + next - start) ?? mapValues(this.columns, vectorOf);
   }
 }
 
@@ -63,6 +68,14 @@ class ParquetBatch extends LazyColumns {
   get bytes(): never {
     throw badInput(`${this.document} is Parquet and has no bytes; use columns`);
   }
+}
+
+/** Returns a vector that user code may change. The cost grows with its rows, whatever the size of its dictionary. */
+function copyOf(vector: Vector): Vector {
+  const { length, values, codes } = vector;
+  if (codes === undefined || values.length <= length)
+    return { length, values: (values as unknown[]).slice(), codes: codes?.slice() };
+  return { length, values: cellsOf(vector), codes: codes.map((_code, row) => row) };
 }
 
 function cellsOf(vector: Vector): unknown[] {

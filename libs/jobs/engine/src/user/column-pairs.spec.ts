@@ -78,3 +78,21 @@ it('Parquet gives typed arrays and dictionary codes, and CSV gives plain vectors
   expect(pairs).toEqual([0, 1, 2].map((city) => [`city ${city}`, '1667']));
   expect([...forms]).toEqual(['Int32Array Int32Array', 'Array undefined']);
 });
+
+it('a function that changes its vectors changes neither its columns nor a later batch', async () => {
+  const job = defineJob<{ id: number; city: string }>({
+    mapBatch(batch) {
+      const { id, city } = batch.vectors;
+      const cities = city.values as string[];
+      for (const [code, name] of cities.entries()) cities[code] = `${name}!`;
+      batch.emitColumns(city, 1);
+      city.codes?.fill(0);
+      (id.values as Int32Array).fill(-1);
+      batch.emitColumns(batch.columns.city, 1);
+      if (batch.columns.id.includes(-1)) batch.emit('changed', 1);
+    },
+    reduce: 'sum',
+  });
+  const { pairs } = await runLocal(job, { f: sample('groups.parquet'), 'g.csv': 'id,city\n1,city 2\n' });
+  expect(pairs).toEqual([0, 1, 2].flatMap((city) => [`city ${city}`, `city ${city}!`].map((key) => [key, '1667'])));
+});
