@@ -81,7 +81,7 @@ it('the doctor warns of dead letters and of many queues, until its advice is fol
   }
   expect(await warnings()).toEqual(['dead-letters', 'many-queues']);
   await place.synod(['queue', 'configure', 'mail', '--dead-letter-ttl', '30d']);
-  await place.synod(['queue', 'purge', 'tenant-7', '--all']);
+  await place.synod(['queue', 'purge', 'tenant-7', '--all', '--yes']);
   expect(await warnings()).toEqual([]);
 });
 

@@ -99,8 +99,10 @@ it('the command line lists, shows, retries and purges messages', async () => {
   expect((await cli('queue retry --id a', name)).output).toBe('Enqueued 1 message again.\n');
   expect(await cli('queue retry --id a', name)).toMatchObject({ code: 1 });
   expect(await cli('queue purge', name)).toMatchObject({ code: 2 });
-  expect((await cli('queue purge --state dead', name)).output).toBe('Deleted 1 message.\n');
-  expect((await cli('queue purge --all', name)).output).toBe('Deleted 2 messages.\n');
+  for (const choice of ['--state dead', '--all', '--results'])
+    expect((await cli(`queue purge ${choice}`, name)).output).toContain('confirm with --yes');
+  expect((await cli('queue purge --yes --state dead', name)).output).toBe('Deleted 1 message.\n');
+  expect((await cli('queue purge --yes --all', name)).output).toBe('Deleted 2 messages.\n');
 });
 
 it('the command line enqueues, replaces, shows and cancels a message by its id', async () => {

@@ -157,7 +157,9 @@ it('workers empty a queue, with retries, groups, results and a dead letter', asy
     return done.size === MESSAGES - 1 && waiting + delayed + running === 0 && dead === 1;
   });
   await worker.close();
-  expect(await printed('queue purge resize --results --namespace photos')).toBe(`Deleted ${MESSAGES / 3} results.\n`);
+  expect(await printed('queue purge resize --results --yes --namespace photos')).toBe(
+    `Deleted ${MESSAGES / 3} results.\n`,
+  );
   const coordinator = await addressOf('txn-coordinator');
   const { messages } = await channels.callUnary(
     coordinator,

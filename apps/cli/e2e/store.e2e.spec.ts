@@ -393,7 +393,10 @@ it('synod kv exports, deletes and imports a prefix with any bytes and deadlines'
   expect(lines).toContain(`{"key":"saved/text","value":"茶\\r\\n","expiresAt":"${expiresAt}"}\n`);
 
   expect(await kv(['del-range', ''])).toMatchObject({ code: 2 });
-  expect(await kv(['del-range', 'saved/'])).toMatchObject({ code: 0, stdout: '5\n' });
+  expect(await kv(['del-range', '', '--yes'])).toMatchObject({ code: 2 });
+  expect((await kv(['del-range', 'saved/'])).err).toMatch(/kept 5 keys with the prefix "saved\/".* --yes/);
+  expect(await kv(['del-range', 'unused/'])).toMatchObject({ code: 0, stdout: '0\n' });
+  expect(await kv(['del-range', 'saved/', '--yes'])).toMatchObject({ code: 0, stdout: '5\n' });
   expect(await kv(['import'], `${lines}{"key":`)).toMatchObject({
     code: 1,
     err: expect.stringContaining('line 6') as string,

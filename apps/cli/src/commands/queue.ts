@@ -1,6 +1,7 @@
 import { jsonOfValue } from '@synod/queues';
 import { parseTime } from '@synod/records';
 import { Command, InvalidArgumentError, Option } from 'commander';
+import { confirm } from '../confirmation';
 import { SynodError } from '@synod/runtime';
 import {
   JsonText,
@@ -61,10 +62,11 @@ export function queueCommand(): Command {
     .option('--json', 'one JSON object for each message, with its whole data and error')
     .action(peek);
   onQueue('retry', 'Enqueue the dead letters of a queue again.').action(retry);
-  onQueue('purge', 'Delete messages, and free their ids. Running messages stay.')
+  onQueue('purge', 'Delete messages, and free their ids. Running messages stay. Without --id, asks first.')
     .addOption(state(STATES.filter((each) => each !== 'running')))
     .addOption(new Option('--all', 'waiting, delayed and dead messages').conflicts(['state', 'id']))
     .addOption(new Option('--results', 'only the kept results of finished messages').conflicts(['state', 'id', 'all']))
+    .option('--yes', 'do not ask')
     .action(purge);
   const onMessage = (name: string, description: string): Command =>
     withNamespace(queue.command(name)).description(description).argument('<queue>').argument('<id>');
@@ -180,15 +182,19 @@ async function retry(name: string, options: ChoiceOptions): Promise<void> {
   process.stdout.write(`Enqueued ${count} ${count === 1 ? 'message' : 'messages'} again.\n`);
 }
 
-async function purge(name: string, options: ChoiceOptions): Promise<void> {
-  const { state, id, all } = options;
-  if (options.results === true) {
+async function purge(name: string, options: ChoiceOptions & { readonly yes?: boolean }): Promise<void> {
+  const { state, id, all, results } = options;
+  if (state === undefined && id === undefined && all !== true && results !== true)
+    throw new UsageError('choose the messages to delete with --state, --id or --all, or pass --results');
+  if (id === undefined && options.yes !== true) {
+    const what = results === true ? 'kept results' : `${state ?? 'waiting, delayed and dead'} messages`;
+    await confirm(`Delete all ${what} of the queue ${text(name)}?`, 'nothing was deleted');
+  }
+  if (results === true) {
     const count = await withClient(options, ({ queues }) => queues.purgeResults(name));
     process.stdout.write(`Deleted ${count} ${count === 1 ? 'result' : 'results'}.\n`);
     return;
   }
-  if (state === undefined && id === undefined && all !== true)
-    throw new UsageError('choose the messages to delete with --state, --id or --all, or pass --results');
   const count = await withClient(options, ({ queues }) =>
     queues.purge(name, { ...(state !== undefined && { state }), ...(id !== undefined && { id }) }),
   );

@@ -7,6 +7,7 @@ import { Namespace } from '@synod/messages';
 import { SynodError } from '@synod/runtime';
 import { UsageError } from '@synod/service-kit';
 import { type Command, Option } from 'commander';
+import { confirm } from '../confirmation';
 import {
   type ExistingOptions,
   type Imported,
@@ -29,14 +30,22 @@ interface ImportOptions extends EndpointOptions, ExistingOptions {
   readonly withQueues?: boolean;
 }
 
+interface DeleteOptions extends EndpointOptions {
+  readonly all?: boolean;
+  readonly yes?: boolean;
+}
+
 const CHUNK_BYTES = 1 << 16;
+/** Number of keys at which the count before a deletion stops. */
+const COUNTED_MAX = 10_000;
 
 /** Adds the commands of `synod kv` that work on all keys with a prefix. */
 export function addRangeCommands(kv: Command): void {
   withNamespace(kv.command('del-range'))
-    .description('Delete all keys with a prefix, page by page, and print their number.')
+    .description('Delete all keys with a prefix, page by page, and print their number. Asks first.')
     .argument('<prefix>')
     .option('--all', 'allow the empty prefix, which deletes all keys of the store')
+    .option('--yes', 'do not ask')
     .action(deleteRange);
   withNamespace(kv.command('export'))
     .description('Print all keys with a prefix as JSON lines, with values and deadlines, from one snapshot.')
@@ -51,11 +60,18 @@ export function addRangeCommands(kv: Command): void {
     .action(importFile);
 }
 
-async function deleteRange(prefix: string, options: EndpointOptions & { readonly all?: boolean }): Promise<void> {
+async function deleteRange(prefix: string, options: DeleteOptions): Promise<void> {
   const { all } = options;
   if (prefix === '' && all !== true)
     throw new UsageError('the prefix is empty; add --all to delete all keys of the store');
-  const count = await withClient(options, ({ kv }) => {
+  const count = await withClient(options, async ({ kv }) => {
+    if (options.yes !== true) {
+      const { length } = await kv.entries(prefix, { keysOnly: true, limit: COUNTED_MAX }).toArray();
+      if (length === 0) return 0;
+      const amount = `${countText(length, 'key')}${length === COUNTED_MAX ? ' or more' : ''}`;
+      const keys = `${amount} with the prefix ${JSON.stringify(prefix)}`;
+      await confirm(`Delete ${keys}?`, `kept ${keys}`);
+    }
     const bar = progressBar(process.stderr, 'deleting');
     const onProgress = ({ deleted }: { deleted: number }): void =>
       bar.update(0, `${countText(deleted, 'key')} deleted`);
