@@ -164,7 +164,7 @@ describe('a condition on any field', () => {
 });
 
 it('an export imports whole, and a file with one bad line writes nothing', async () => {
-  const exported = await printed('export', 'orders');
+  const exported = await printed('export', 'orders', '--records-only');
   expect(exported).toContain('"$expiresAt"');
   expect(await printed('import', 'copy', fileWith('bad.jsonl', `${exported}{}`), '--key-fields', 'id')).toMatch(
     /line 1201: .*"id" is missing/,
@@ -181,14 +181,25 @@ it('an export imports whole, and a file with one bad line writes nothing', async
     expect(await printed('import', 'copy', file, ...flags)).toMatch(/the record \{"id":1100\}.* exists.*--replace/);
   expect(await (await synod.collection('copy')).get({ id: 5 })).toBeUndefined();
   expect(await printed('import', 'copy', file, '--replace')).toBe('1200 records written\n');
-  expect(await printed('export', 'copy')).toBe(exported);
+  expect(await printed('export', 'copy', '--records-only')).toBe(exported);
+});
+
+it('an export enters another collection only with --from', async () => {
+  const [cats, dogs] = await Promise.all(['cats', 'dogs'].map((name) => synod.collection(name, { key: ['id'] })));
+  await cats!.put({ id: 1 });
+  const file = fileWith('cats.jsonl', await printed('export', 'cats'));
+  for (const flags of [[], ['--replace'], ['--dry-run'], ['--from', 'cows']])
+    expect(await printed('import', 'dogs', file, ...flags)).toMatch(/export of the collection "cats".*--from "cats"/);
+  expect(await dogs!.find({}).count()).toBe(0);
+  expect(await printed('import', 'cats', file)).toBe('0 records written, 1 stored already\n');
+  expect(await printed('import', 'dogs', file, '--from', 'cats')).toBe('1 record written\n');
 });
 
 it('a copy keeps its unique index, refuses keys of another type, and is dropped only with --yes', async () => {
   const indexes = { byMail: { fields: ['mail'], unique: true } };
   await (await synod.collection('people', { key: ['id'], indexes })).put({ id: 1, mail: 'a' });
   const exported = fileWith('people.jsonl', await printed('export', 'people', '--declaration'));
-  expect(await printed('import', 'twins', exported)).toBe('1 record written\n');
+  expect(await printed('import', 'twins', exported, '--from', 'people')).toBe('1 record written\n');
   const csv = fileWith('people.csv', 'id,mail\n2,a\n');
   expect(await printed('import', 'twins', csv)).toContain('stored records have number');
   const typed = ['import', 'twins', csv, '--types', 'id:number'];

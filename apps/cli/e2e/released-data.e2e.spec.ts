@@ -277,7 +277,7 @@ describe.each(SAMPLES)('the data of release $release', (sample) => {
         await run('collection', 'import', 'users', cluster.file('users.jsonl'));
         await expectRecords(imported, 'users', users.records);
         if (!files.includes('declared-users.jsonl')) return;
-        await run('collection', 'import', 'declared', cluster.file('declared-users.jsonl'));
+        await run('collection', 'import', 'declared', cluster.file('declared-users.jsonl'), '--from', 'users');
         await expectRecords(imported, 'declared', users.records);
         expect(await (await imported.collection('declared')).describe()).toEqual({ ...users.info, name: 'declared' });
       });

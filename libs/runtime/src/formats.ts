@@ -63,10 +63,11 @@ export const FORMATS = {
    */
   queryCursor: 2,
   /**
-   * Export of a collection that begins with its declaration. An export without that line carries no number.
-   * 2: an index may have `where` or `ignoreCase`. 3: also the options of `collectionRows` 4.
+   * Export of a collection that begins with its name or declaration. An export without that line carries no number.
+   * 2: an index may have `where` or `ignoreCase`. 3: also the options of `collectionRows` 4. 4: has the name, and may
+   * lack the declaration.
    */
-  collectionExport: 3,
+  collectionExport: 4,
   /** Table file of a store. 2: compressed blocks. */
   table: 2,
   /** Segment of a write-ahead log. */

@@ -1,16 +1,21 @@
 import { type DeclaredIndex, fieldTextsOf } from '@synod/records';
 import type { Collection, CollectionInfo } from '@synod/sdk';
-import { Command } from 'commander';
+import { Command, Option } from 'commander';
 import { table } from '../format';
 import { withExistingOptions } from '../imports/existing';
 import { type EndpointOptions, withClient, withNamespace } from '../session';
 import { print, SYNOD } from '../terminal';
 import { countText } from '../units';
 import { dropCollection, dropIndex } from './drop';
-import { formatDeclaration, formatRecordLine } from './export-lines';
+import { formatHeading, formatRecordLine } from './export-lines';
 import { defineFind } from './find';
 import { importRecords } from './import/import';
 import { parseNames, withFileOptions } from './import/options';
+
+interface ExportOptions extends EndpointOptions {
+  readonly declaration?: boolean;
+  readonly recordsOnly?: boolean;
+}
 
 export function collectionCommand(): Command {
   const collection = new Command('collection').description('Query, export, import, check and drop collections.');
@@ -18,9 +23,10 @@ export function collectionCommand(): Command {
     withNamespace(collection.command(name)).description(description);
   subcommand('list', 'Show the collections with their keys and indexes.').option('--json', 'print JSON').action(list);
   defineFind(subcommand('find', 'Print a page of records as JSON lines, or their count, totals or plan.'));
-  subcommand('export', 'Print all records as JSON lines, with their deadlines, from one snapshot.')
+  subcommand('export', 'Print the name and all records as JSON lines, with their deadlines, from one snapshot.')
     .argument('<name>')
     .option('--declaration', 'begin with the key and the indexes, which an import then declares')
+    .addOption(new Option('--records-only', 'leave out the first line, for other programs').conflicts('declaration'))
     .action(exportRecords);
   const importing = subcommand(
     'import',
@@ -29,6 +35,7 @@ export function collectionCommand(): Command {
     .argument('<name>')
     .argument('[file]', "an export, JSON, mongoexport's JSON, CSV or Parquet; - for standard input", '-')
     .option('--key-fields <fields>', 'create the collection with these key fields, separated by commas', parseNames)
+    .option('--from <name>', 'accept the export of this other collection')
     .option('--dry-run', 'check the file and report its conversions, but write nothing');
   withFileOptions(withExistingOptions(importing, 'record')).action(importRecords);
   subcommand('check', 'Compare the indexes with the records, and fail if they differ.')
@@ -60,7 +67,7 @@ async function list(options: EndpointOptions & { readonly json?: boolean }): Pro
   await print(table([['COLLECTION', 'INDEX', 'FIELDS', 'UNIQUE', 'STATE'], ...collections.flatMap(rowsOf)]));
 }
 
-function exportRecords(name: string, options: EndpointOptions & { readonly declaration?: boolean }): Promise<void> {
+function exportRecords(name: string, options: ExportOptions): Promise<void> {
   return withCollection(name, options, async (collection) => {
     if (options.declaration === true) {
       const { key, indexes } = await collection.describe();
@@ -70,8 +77,8 @@ function exportRecords(name: string, options: EndpointOptions & { readonly decla
         throw new Error(
           `the index ${unready.name} is still being built; wait until "${SYNOD} collection list" shows it as ready, or leave out --declaration`,
         );
-      await print(formatDeclaration({ key, indexes }));
-    }
+      await print(formatHeading({ name, declaration: { key, indexes } }));
+    } else if (options.recordsOnly !== true) await print(formatHeading({ name }));
     for await (const entry of collection.find({}, { index: 'key' }).entries()) await print(formatRecordLine(entry));
   });
 }

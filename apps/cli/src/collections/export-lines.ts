@@ -1,9 +1,10 @@
 // An export has one record on each line. A record with a deadline has the further field `$expiresAt`; a field of the application with such
 // a name gets one more dollar sign.
 //
-// The first line may be a declaration (`FORMATS.collectionExport`). Its only field is an object, so it has no key and cannot be a record:
+// The first line is a heading (`FORMATS.collectionExport`), which older exports may lack. It has the name, the declaration, or both. Its only
+// field is an object, so it has no key and cannot be a record:
 //
-//   {"$collection":{"format":3,"key":["id"],"indexes":[{"name":"byMail","fields":["mail"],"unique":true}]}}
+//   {"$collection":{"format":4,"name":"users","key":["id"],"indexes":[{"name":"byMail","fields":["mail"],"unique":true}]}}
 import { isDate } from 'node:util/types';
 import {
   asDeclared,
@@ -23,6 +24,12 @@ export interface RecordLine {
   readonly expiresAt: Date | undefined;
 }
 
+export interface Heading {
+  /** Name of the exported collection, without its namespace. */
+  readonly name?: string | undefined;
+  readonly declaration?: Declaration | undefined;
+}
+
 const RESERVED = /^\$+expiresAt$/;
 const INDEX_PARTS: readonly string[] = ['name', 'fields', 'unique', 'where', ...INDEX_LISTS];
 
@@ -36,29 +43,31 @@ export function recordLineOf({ $expiresAt: expiresAt, ...fields }: Fields): Reco
   return { record: renamed(fields, (name) => name.slice(1)), expiresAt: expiresAt ?? undefined };
 }
 
-export function formatDeclaration({ key, indexes: stored }: Declaration): string {
-  const indexes = stored.map(asDeclared);
-  return `${JSON.stringify({ $collection: { format: FORMATS.collectionExport, key, indexes } })}\n`;
+export function formatHeading({ name, declaration }: Heading): string {
+  const [key, indexes] = [declaration?.key, declaration?.indexes.map(asDeclared)];
+  return `${JSON.stringify({ $collection: { format: FORMATS.collectionExport, name, key, indexes } })}\n`;
 }
 
-/** Returns the declaration in a line; undefined if the line is a record. */
-export function declarationIn(line: string): Declaration | undefined {
+/** Returns the heading in a line; undefined if the line is a record. */
+export function headingIn(line: string): Heading | undefined {
   if (!/^\{\s*"\$collection"/.test(line)) return undefined;
   const { $collection: declared, ...others } = parseRecord(line);
   if (!isPlain(declared) || Object.keys(others).length > 0) return undefined;
-  const { format, key, indexes, ...unknown } = declared;
+  const { format, name, key, indexes, ...unknown } = declared;
   const known = FORMATS.collectionExport;
   if (typeof format === 'number' && format > known)
     throw invalid(`the export has format ${format}, and this release reads ${known}; upgrade the package synod`);
-  // Each format has only added options of an index.
+  // Each format has only added optional parts.
   const isKnown =
     Number.isInteger(format) &&
     (format as number) >= OLDEST_FORMATS.collectionExport &&
-    Object.keys(unknown).length === 0;
+    Object.keys(unknown).length === 0 &&
+    (name === undefined || typeof name === 'string');
+  if (isKnown && name !== undefined && key === undefined && indexes === undefined) return { name };
   if (isKnown && isNames(key) && Array.isArray(indexes) && indexes.every(isIndex))
-    return { key, indexes: indexes.map((index) => withIndexOptions(index, index)) };
+    return { name, declaration: { key, indexes: indexes.map((index) => withIndexOptions(index, index)) } };
   const example = { key: ['id'], indexes: [{ name: 'byMail', fields: ['mail'], unique: true }] };
-  throw invalid(`write the declaration as in ${formatDeclaration(example)}`);
+  throw invalid(`write the declaration as in ${formatHeading({ declaration: example })}`);
 }
 
 function isIndex(given: unknown): given is DeclaredIndex {

@@ -1,7 +1,7 @@
 import type { FileHandle } from 'node:fs/promises';
 import { CSV_TOKENS, fuzz, JSON_TOKENS, ofKind } from '@synod/harness';
 import { UsageError } from '@synod/service-kit';
-import { formatDeclaration } from '../export-lines';
+import { formatHeading } from '../export-lines';
 import type * as ReadFile from './testing/read-file';
 
 // The real set allocates 64 MiB for each file, which takes ten times as long as the rest of a case.
@@ -26,7 +26,10 @@ const CSV: Sample[] = [
   ],
   ['id\tok\traw\tmore\na\ttrue\tAQI=\t[1,{"b":2.5}]\n', '--types ok:boolean,raw:bytes,more:json'],
 ];
-const DECLARATION = formatDeclaration({ key: ['id'], indexes: [{ name: 'byN', fields: ['n'], unique: false }] });
+const DECLARATION = formatHeading({
+  name: 'things',
+  declaration: { key: ['id'], indexes: [{ name: 'byN', fields: ['n'], unique: false }] },
+});
 const JSON_FILES: Sample[] = [
   [`${DECLARATION}{"id":{"$bigint":"1"},"n":2,"$expiresAt":{"$date":"2030-01-01T00:00:00.000Z"}}\n`, ''],
   ['[\n {"id": 1, "n": 9007199254740993},\n {"id": 2, "a": {"b": [1e3, "]"]}}\n]', ''],

@@ -1,5 +1,5 @@
 // An import passes three stages, and holds only a batch of records in each:
-//   1. open   detects the format, and reads the declaration (input-file.ts)
+//   1. open   detects the format, and reads the heading (input-file.ts)
 //   2. check  converts every record, and compares it with the collection (record-file.ts, existing-records.ts)
 //   3. write  declares the collection, and reads the file again (writes.ts)
 // Only stage 3 changes the cluster.
@@ -20,6 +20,7 @@ import { writeRecords } from './writes';
 
 interface ImportOptions extends EndpointOptions, FileOptions, ExistingOptions {
   readonly keyFields?: readonly string[];
+  readonly from?: string;
   readonly dryRun?: boolean;
 }
 
@@ -31,9 +32,11 @@ export async function importRecords(name: string, path: string, options: ImportO
   const handle = await openForTwoReads(path);
   try {
     const file = await openInput(handle, path, options);
-    const indexes = file.declaration?.indexes ?? [];
+    const { name: source, declaration } = file.heading ?? {};
+    checkSource(name, source, options);
+    const indexes = declaration?.indexes ?? [];
     const summary = await withClient(options, async (synod) => {
-      const destination = await destinationOf(synod, layout, options.keyFields ?? file.declaration?.key, indexes);
+      const destination = await destinationOf(synod, layout, options.keyFields ?? declaration?.key, indexes);
       const checked = await withProgress('checking', (update) => checkRecordFile(file, destination, options, update));
       for (const note of checked.notes) process.stderr.write(`note: ${note}\n`);
       if (refusesChanges(options) && destination.storedKeys.length > 0) await compare(synod, layout, checked);
@@ -44,6 +47,16 @@ export async function importRecords(name: string, path: string, options: ImportO
   } finally {
     await handle.close();
   }
+}
+
+/** Refuses the export of another collection than the caller has named. */
+function checkSource(name: string, source: string | undefined, { from }: ImportOptions): void {
+  if (source === undefined || source === (from ?? name)) return;
+  const [exported, expected] = [source, from ?? name].map((each) => JSON.stringify(each));
+  throw new SynodError(
+    'invalid-argument',
+    `the file is an export of the collection ${exported}, not of ${expected}; to import it into ${name} on purpose, pass --from ${exported}`,
+  );
 }
 
 /** Returns the collection as it will be with the given key and indexes. */

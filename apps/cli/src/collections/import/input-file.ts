@@ -2,32 +2,31 @@
 import type { FileHandle } from 'node:fs/promises';
 import { type Annotation, AttemptError, type FileRecord, type FileRecords, openRecords } from '@synod/engine';
 import type { Source } from '@synod/files';
-import type { Declaration } from '@synod/records';
 import { SynodError } from '@synod/runtime';
-import { declarationIn } from '../export-lines';
+import { type Heading, headingIn } from '../export-lines';
 import { Literal } from './literal';
 import { checkApplicable, type FileOptions, readingOf, withFlags } from './options';
 
 export interface InputFile extends FileRecords {
-  /** Declaration in the first line of an export. `read` skips that line. */
-  readonly declaration: Declaration | undefined;
+  /** First line of an export. `read` skips that line. */
+  readonly heading: Heading | undefined;
 }
 
 export async function openInput(handle: FileHandle, name: string, options: FileOptions): Promise<InputFile> {
   const annotate = (annotation: Annotation, value: unknown): Literal => parquetLiteral(annotation, value, options);
   const file = await openRecords(await sourceOf(handle), name, { ...readingOf(options), annotate }).catch(rethrow);
   checkApplicable(options, file.format);
-  const declaration = await declarationOf(file).catch(rethrow);
+  const heading = await headingOf(file).catch(rethrow);
   async function* read(): AsyncGenerator<FileRecord> {
     try {
       const records = file.read();
-      if (declaration !== undefined) await records.next();
+      if (heading !== undefined) await records.next();
       yield* records;
     } catch (error) {
       rethrow(error);
     }
   }
-  return { ...file, remarks: file.remarks.map(withFlags), declaration, read };
+  return { ...file, remarks: file.remarks.map(withFlags), heading, read };
 }
 
 /** Runs `work`, and adds the place of a record to its error. */
@@ -39,9 +38,9 @@ export function atPlace<T>(place: string, work: () => T): T {
   }
 }
 
-async function declarationOf(file: FileRecords): Promise<Declaration | undefined> {
+async function headingOf(file: FileRecords): Promise<Heading | undefined> {
   for await (const { place, content } of file.read())
-    return typeof content === 'string' ? atPlace(place, () => declarationIn(content)) : undefined;
+    return typeof content === 'string' ? atPlace(place, () => headingIn(content)) : undefined;
   return undefined;
 }
 

@@ -1,8 +1,7 @@
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
-import type { Declaration } from '@synod/records';
 import * as fc from 'fast-check';
-import { formatDeclaration, formatRecordLine } from '../export-lines';
+import { formatHeading, formatRecordLine } from '../export-lines';
 import { readFile } from './testing/read-file';
 
 const SAMPLE = readFileSync(path.join(__dirname, '../../../testdata/collection-export-1.jsonl'), 'utf8');
@@ -47,30 +46,40 @@ it('any export reads back unchanged, also with fields that look like wrappers', 
   });
   const records = (await fc.sample(objects, { numRuns: 500 })).map((fields, id) => ({ ...fields, id }));
   const file = records.map((record) => formatRecordLine({ record, expiresAt: undefined })).join('');
-  const declared = formatDeclaration({ key: ['id'], indexes: [] }) + file;
+  const declared = formatHeading({ name: 'things' }) + file;
   for (const { lines } of [await readFile(declared), await readFile(file, '--no-extended-json')])
     expect(lines.map(formatRecordLine).join('')).toBe(file);
 });
 
 it('the sample of format 1 is read, and written again as it is', async () => {
-  const { declaration, lines } = await readFile(SAMPLE);
-  expect(declaration?.indexes[0]).toEqual({ name: 'byMail', fields: ['mail'], unique: true });
-  expect(formatDeclaration(declaration as Declaration) + lines.map(formatRecordLine).join('')).toBe(
-    SAMPLE.replace('"format":1', '"format":3'),
+  const { heading, lines } = await readFile(SAMPLE);
+  expect(heading?.declaration?.indexes[0]).toEqual({ name: 'byMail', fields: ['mail'], unique: true });
+  expect(formatHeading(heading!) + lines.map(formatRecordLine).join('')).toBe(
+    SAMPLE.replace('"format":1', '"format":4'),
   );
 });
 
 it('the sample of format 3 keeps the words and the directions of its indexes', async () => {
   const sample = readFileSync(path.join(__dirname, '../../../testdata/collection-export-3.jsonl'), 'utf8');
-  const { declaration, lines } = await readFile(sample);
-  expect(formatDeclaration(declaration as Declaration) + lines.map(formatRecordLine).join('')).toBe(sample);
+  const { heading, lines } = await readFile(sample);
+  expect(formatHeading(heading!) + lines.map(formatRecordLine).join('')).toBe(
+    sample.replace('"format":3', '"format":4'),
+  );
+});
+
+it('the sample of format 4 has a name, and no declaration', async () => {
+  const sample = readFileSync(path.join(__dirname, '../../../testdata/collection-export-4.jsonl'), 'utf8');
+  const { heading, lines } = await readFile(sample);
+  expect(heading).toEqual({ name: 'notes' });
+  expect(formatHeading(heading!) + lines.map(formatRecordLine).join('')).toBe(sample);
+  await expect(read(sample.replace('"notes"', '7'))).rejects.toThrow('line 1: write the declaration');
 });
 
 it('the sample of format 2 keeps the options of its index, which are checked before any write', async () => {
   const sample = readFileSync(path.join(__dirname, '../../../testdata/collection-export-2.jsonl'), 'utf8');
-  const { declaration, lines } = await readFile(sample);
-  expect(formatDeclaration(declaration as Declaration) + lines.map(formatRecordLine).join('')).toBe(
-    sample.replace('"format":2', '"format":3'),
+  const { heading, lines } = await readFile(sample);
+  expect(formatHeading(heading!) + lines.map(formatRecordLine).join('')).toBe(
+    sample.replace('"format":2', '"format":4'),
   );
   await expect(read(sample.replace('null', '[]'))).rejects.toThrow('line 1: in indexes.byMail.where');
   await expect(read(sample.replace('["mail"]}', '["mial"]}'))).rejects.toThrow('line 1: indexes.byMail.ignoreCase');
@@ -78,7 +87,7 @@ it('the sample of format 2 keeps the options of its index, which are checked bef
 });
 
 it('a declaration of a later format, or with a typing error, is refused', async () => {
-  await expect(read(SAMPLE.replace('"format":1', '"format":4'))).rejects.toThrow('upgrade the package');
+  await expect(read(SAMPLE.replace('"format":1', '"format":5'))).rejects.toThrow('upgrade the package');
   await expect(read(SAMPLE.replace('unique', 'uniqe'))).rejects.toThrow('line 1: write the declaration');
 });
 

@@ -128,7 +128,7 @@ async function dialectOf(
   onProgress: OnProgress,
 ): Promise<Dialect> {
   if (extendedJson !== undefined) return extendedJson ? 'extended' : 'plain';
-  if (file.declaration !== undefined) return 'plain';
+  if (file.heading !== undefined) return 'plain';
   let unclearPlace: string | undefined;
   let count = 0;
   for await (const { place, content, share } of file.read()) {

@@ -223,3 +223,13 @@ describe('first bytes', () => {
     expect(await builtIn('sort', { encoding: 'utf-8' }, '%PDF-1.7\n')).toBe('%PDF-1.7\n');
   });
 });
+
+it('the first line of an export is no record', async () => {
+  const heading = '{"$collection":{"format":4,"name":"notes"}}\n';
+  const file = `${heading}{"id":1}\n{"id":2}\n`;
+  const records = [{ id: 1 }, { id: 2 }];
+  expect(await readRecords('notes.jsonl', file)).toEqual(records);
+  expect(await readRecords('notes.jsonl', file, {}, { splitBytes: 7 })).toEqual(records);
+  expect(await readRecords('notes.json.gz', gzipSync(file))).toEqual(records);
+  expect(await readRecords('notes.jsonl', heading)).toEqual([]);
+});

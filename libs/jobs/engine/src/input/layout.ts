@@ -8,12 +8,16 @@ import type { Head } from './table-sample';
 
 const NEWLINE = 0x0a;
 const RETURN = 0x0d;
+/** First line of `synod collection export`. */
+const EXPORT_HEADING = /^\{"\$collection":\{"format":\d+,[^\r\n]*\}\}\r?\n/;
 
 /** Arrangement of the records in a text. The planner and every task derive the same layout from the first bytes. */
 export interface Layout {
   readonly document: Document;
   /** Offset of the first record, after the byte order mark and the header. */
   readonly start: number;
+  /** Size of the first line of an export, which lies before `start`. */
+  readonly headingBytes?: number;
   readonly shape: JsonShape;
   /** True if lines end with CR alone. In a text that has an LF, a CR alone is part of its line, as in the log of a progress bar. */
   readonly returns: boolean;
@@ -42,11 +46,14 @@ export function layoutOf(rawName: Buffer, head: Head, reading: FileReading): Lay
   const option = TABLE_OPTIONS.find((it) => reading[it] !== undefined);
   if (option !== undefined)
     throw badInput(`input.${option} is for tables, but ${name} is read as ${format}; set input.format`);
-  const shape = format === 'text' ? 'lines' : jsonShape(bytes.toString('latin1', start), format);
+  const json = format === 'text' ? '' : bytes.toString('latin1', start);
+  const headingBytes = EXPORT_HEADING.exec(json)?.[0].length ?? 0;
+  const shape = format === 'text' || headingBytes > 0 ? 'lines' : jsonShape(json, format);
   const returns =
     shape === 'lines' && !bytes.includes(NEWLINE) && bytes.subarray(0, head.complete ? undefined : -1).includes(RETURN);
   const records = format === 'text' ? 'text' : shape === 'lines' ? 'jsonl' : 'json';
-  return { document: new Document(rawName, records, undefined, reading.folders), start, shape, returns };
+  const document = new Document(rawName, records, undefined, reading.folders);
+  return { document, start: start + headingBytes, headingBytes, shape, returns };
 }
 
 /** Returns the size of the UTF-8 byte order mark at the start of a document: 3 or 0. */

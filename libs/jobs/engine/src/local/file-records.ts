@@ -48,11 +48,13 @@ export async function openRecords(source: Source, name: string, given: FileReadi
   const layout = await file.inspect().finally(() => file.close());
   if (layout === 'parquet') return { format: layout, remarks: [], read: () => parquetRows(source, reading) };
   const { table } = layout.document;
+  // An import needs the first line of an export.
+  const start = layout.start - (layout.headingBytes ?? 0);
   return {
     format: table !== undefined ? 'csv' : layout.shape === 'lines' ? 'jsonl' : 'json',
     delimiter: table?.dialect.delimiter,
     remarks: table?.guesses.remarks ?? [],
-    read: () => textRecords(new OpenedFile(source, NAME, reading), layout),
+    read: () => textRecords(new OpenedFile(source, NAME, reading), { ...layout, start }),
   };
 }
 

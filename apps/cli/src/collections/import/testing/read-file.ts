@@ -1,9 +1,10 @@
 import { type FileHandle, mkdtemp, open, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { type Declaration, type Fields, Layout, withDeclaration } from '@synod/records';
+import { type Fields, Layout, withDeclaration } from '@synod/records';
 import { Command } from 'commander';
 import { withExistingOptions } from '../../../imports/existing';
+import type { Heading } from '../../export-lines';
 import { IndexedTypes } from '../indexed-types';
 import { openInput } from '../input-file';
 import { type FileOptions, withFileOptions } from '../options';
@@ -16,7 +17,7 @@ interface Situation {
 }
 
 interface Result extends Pick<CheckedFile, 'notes'> {
-  readonly declaration: Declaration | undefined;
+  readonly heading: Heading | undefined;
   readonly lines: ImportLine[];
   readonly records: Fields[];
 }
@@ -54,5 +55,5 @@ export async function readHandle(
   const checked = await checkRecordFile(file, destination, options, () => undefined);
   const lines: ImportLine[] = [];
   for await (const line of checked.lines()) lines.push(line);
-  return { ...checked, declaration: file.declaration, lines, records: lines.map(({ record }) => record) };
+  return { ...checked, heading: file.heading, lines, records: lines.map(({ record }) => record) };
 }
