@@ -74,6 +74,7 @@ export type {
   RecordKey,
   RecordWrites,
   VersionOptions,
+  WholeRecord,
   WithoutKey,
 } from './api/record-writes';
 export {

@@ -15,11 +15,15 @@ export interface FindOptions<T, I = Record<string, unknown>, Selected = never> {
   readonly index?: (keyof I & string) | 'key' | undefined;
 }
 
-/** Record as a query with `select` returns it. Each member of a union keeps its own fields. */
+/**
+ * Record as a query with `select` returns it. Each member of a union keeps its own fields. The tag exists only for the compiler, which
+ * then refuses the record and its copies in a `put`.
+ */
 export type SelectedRecord<T, Selected> = [Selected] extends [never]
   ? T
   : T extends unknown
-    ? Pick<T, Selected & keyof T>
+    ? Pick<T, Selected & keyof T> &
+        ([keyof T] extends [Selected] ? unknown : { readonly [Symbol.toStringTag]?: 'some fields of a record' })
     : never;
 
 /** Result of `explain`. */

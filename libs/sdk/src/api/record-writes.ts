@@ -55,6 +55,11 @@ export type WithoutKey<T, K extends readonly string[]> = number extends K['lengt
   ? T
   : T | { [F in keyof T as Exclude<F, K[number]>]: T[F] };
 
+/** Record of a `put`. The tag rules out a spread promise and the result of a query with `select`. */
+export type WholeRecord<Input> = Input & {
+  readonly [Symbol.toStringTag]?: 'a whole record: await a promise, and pass single fields to update';
+};
+
 /** Writes of a collection. Each changes the record and its index entries together, and fails with `already-exists` for a unique value in use. */
 export interface RecordWrites<T, K extends readonly string[], Input, Options = unknown> {
   /**
@@ -73,7 +78,7 @@ export interface RecordWrites<T, K extends readonly string[], Input, Options = u
    */
   insertMany(records: readonly Input[], options?: ExpiryOptions & Options): Promise<T[]>;
   /** Adds a record, or replaces the one with its key, including the deadline. Returns it as stored. */
-  put(record: Input, options?: ExpiryOptions & VersionOptions & Options): Promise<T>;
+  put(record: WholeRecord<Input>, options?: ExpiryOptions & VersionOptions & Options): Promise<T>;
   /**
    * Changes a record, and returns it as stored. The deadline stays, unless the options give a new one. The schema checks the whole record,
    * and stored fields that it does not know stay.

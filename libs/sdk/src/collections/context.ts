@@ -8,7 +8,9 @@ import type { ConversionCheck } from '../schema/conversions';
 import type { OutsideWrites } from '../outside-writes';
 import type { Shares } from './live/shares';
 import type { IncludedResults } from './relations/included';
+import type { SelectedResults } from './selected';
 import type { RecordTurns } from './turns/record-turns';
+import type { BulkIds } from './upkeep/bulk-ids';
 
 /** Parts of a client that its collections use. */
 export interface ClientParts {
@@ -21,6 +23,8 @@ export interface ClientParts {
   /** Turns at the records that are being written, by the keys of their rows. */
   readonly turns: Map<string, RecordTurns>;
   readonly included: IncludedResults;
+  readonly selected: SelectedResults;
+  readonly bulkIds: BulkIds;
   readonly conversions: ConversionCheck;
   /** Number of rows that an iteration fetches at a time. */
   readonly pageRows: number;

@@ -24,17 +24,22 @@ import { declarationOf } from './declaration';
 import { Shares } from './live/shares';
 import { begin, flagOf } from './options';
 import { IncludedResults } from './relations/included';
+import { SelectedResults } from './selected';
+import { BulkIds } from './upkeep/bulk-ids';
 import { declare } from './upkeep/definitions';
 import { newestRow } from './writes/single-write';
 
 export function openCollections(
-  client: Omit<ClientParts, 'shares' | 'turns' | 'included' | 'conversions'>,
+  client: Omit<ClientParts, 'shares' | 'turns' | 'included' | 'selected' | 'bulkIds' | 'conversions'>,
 ): Collections {
+  const selected = new SelectedResults();
   const parts: ClientParts = {
     ...client,
     shares: new Shares(),
     turns: new Map(),
-    included: new IncludedResults(),
+    included: new IncludedResults(selected),
+    selected,
+    bulkIds: new BulkIds(),
     conversions: new ConversionCheck(client.waits),
   };
   const collection = async (name: string, declaration?: unknown, options?: CollectionOptions): Promise<Collection> => {

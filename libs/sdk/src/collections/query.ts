@@ -39,7 +39,6 @@ import { type Join, Joiner } from './relations/joiner';
 import type { Target } from './relations/target';
 import { fitPaths, fitSelection } from './schema-fit';
 import type { Scope } from './scope';
-import { handedOut } from './writes/originals';
 
 /** Number of records that a loop in a writing transaction reads ahead. Each is a possible conflict. */
 const TRANSACTION_BATCH = 128;
@@ -234,7 +233,7 @@ export class ScopedQuery<S extends Scope = Scope> implements RecordQuery<Fields>
     try {
       for await (const rows of this.batches(view, options, run)) {
         if (this.selection.include.length === 0) {
-          for (const row of rows) yield convert(row, handedOut(context, row));
+          for (const row of rows) yield convert(row, joiner.recordOf(row));
           continue;
         }
         for (let at = 0, width = rows.length; at < rows.length;) {

@@ -131,9 +131,10 @@ export class ScopedRecords<S extends Scope = Scope>
       const expiry = expiryIn(options) ?? {};
       const version = this.versionIn(options);
       refuseIncluded(context, record);
-      const check = (place: Place, row: Row | undefined): void => {
+      const check = (place: Place, row: Row | undefined, draft?: Draft): void => {
         this.checkVersion(place, row, version);
         context.included.refuseCopy(context, record, place, row);
+        if (draft !== undefined) context.selected.refusePart(context, record, row, draft);
       };
       return putRecord(context, { record, expiry, check }, (edit) => scope.edit(edit, call));
     });
@@ -157,6 +158,7 @@ export class ScopedRecords<S extends Scope = Scope>
         refuseIncluded(context, changed);
         if (isWhole) context.included.refuseCopy(context, changed, place, row);
         const draft = await updatedDraft(context, row, changed);
+        context.selected.refuseMarked(context, changed, row, draft);
         return { draft, expiry: expiry ?? { deadline: row.deadline } };
       };
       return (await scope.edit({ place, decide }, call))?.draft?.record as Fields;
@@ -181,6 +183,7 @@ export class ScopedRecords<S extends Scope = Scope>
         context.included.refuseCopy(context, changed, place, row);
         const given = isPlain(changed) ? { ...keyFields, ...changed } : changed;
         const draft = await (row ? updatedDraft(context, row, given) : draftOf(context, given));
+        context.selected.refuseMarked(context, changed, row, draft);
         if (row === undefined) this.checkAdded(selector, draft);
         else if (isPlain(changed) && declared.key.some((field) => changed[field] === undefined))
           checkIsWhole(context, recordOf(row), changed, draft);

@@ -344,10 +344,8 @@ describe('change under load', () => {
     'updateMany changes each record once, although it moves them ahead and is interrupted',
     onCluster(async ({ other }) => {
       const things = await filled(other, BY_N, 12);
-      const raise = (options = {}) =>
-        things
-          .find({}, { index: 'byN' })
-          .updateMany((thing) => ({ ...thing, n: Number(thing['n']) + 100 }), { ...options, id: 'raise' });
+      const change = (thing: Record<string, unknown>) => ({ ...thing, n: Number(thing['n']) + 100 });
+      const raise = (options = {}) => things.find({}, { index: 'byN' }).updateMany(change, { ...options, id: 'raise' });
       await expect(raise(interrupted())).rejects.toThrow('stopped');
       for (const end of await Promise.all([raise(), raise()])) expect(end).toEqual({ visited: 12, changed: 12 });
       expect(await raise()).toEqual({ visited: 12, changed: 12, alreadyDone: true });

@@ -27,6 +27,8 @@ export class ItemUsers implements Workload<Application> {
   private readonly answers: { readonly ts: bigint; readonly items: Item[] }[] = [];
   private readonly livePages: Item[][] = [];
   private writeCount = 0;
+  /** A repeated call must pass the same function. */
+  private readonly migrations = new Map<string, (item: Item) => Item>();
   /** Number of finished migrations. */
   private migrated = 0;
   private endTs = 0n;
@@ -184,7 +186,8 @@ export class ItemUsers implements Workload<Application> {
   private async migrate(app: Application, options = {}): Promise<void> {
     const number = this.migrated + 1;
     const id = `m${number}`;
-    await this.itemsOf(app).migrate((item) => ({ ...item, log: [...item.log, id] }), { ...options, id });
+    const change = this.migrations.getOrInsert(id, (item) => ({ ...item, log: [...item.log, id] }));
+    await this.itemsOf(app).migrate(change, { ...options, id });
     this.migrated = Math.max(this.migrated, number);
   }
 

@@ -149,28 +149,29 @@ function familiesOf(relation: Relation, parents: readonly JoinedRow[]): Family[]
   return [...families.values()];
 }
 
-/**
- * Returns a record for the application. It shares no object with any other.
- * @param onJoined gets each record that has relations, on all levels, and the stored value under the name of each relation
- */
-export function joinedRecord(
-  { select, include }: Selection,
-  joined: JoinedRow,
-  onJoined?: (row: Row, record: Fields, hidden: Fields) => void,
-): Fields {
+/** Functions that get the records of a result, on all levels. */
+interface RecordObserver {
+  readonly onSelected: (row: Row, record: Fields, select: readonly string[]) => void;
+  /** Gets a record that has relations, and the stored value under the name of each relation. */
+  readonly onJoined: (row: Row, record: Fields, hidden: Fields) => void;
+}
+
+/** Returns a record for the application. It shares no object with any other. */
+export function joinedRecord({ select, include }: Selection, joined: JoinedRow, observer?: RecordObserver): Fields {
   const whole = joined.parsed ?? recordOf(joined.row);
   joined.parsed = undefined;
   const selected = select?.filter((field) => Object.hasOwn(whole, field));
   const record = selected ? Object.fromEntries(selected.map((field) => [field, whole[field]])) : whole;
+  if (select !== undefined) observer?.onSelected(joined.row, record, select);
   if (include.length === 0) return record;
   const hidden: Fields = {};
   for (const [at, relation] of include.entries()) {
     const { count = 0, rows = [] } = joined.related[at] ?? {};
-    const records = rows.map((row) => joinedRecord(relation, row, onJoined));
+    const records = rows.map((row) => joinedRecord(relation, row, observer));
     hidden[relation.name] = whole[relation.name];
     record[relation.name] = { one: records[0] ?? null, many: records, countOf: count }[relation.kind];
   }
-  onJoined?.(joined.row, record, hidden);
+  observer?.onJoined(joined.row, record, hidden);
   return record;
 }
 

@@ -3,6 +3,7 @@ import type { AnyRecord, Collection } from '../../api/collections';
 import type { Relation } from '../../api/relations';
 import type { Synod } from '../../api/synod';
 import { inMemory } from '../../testing/memory-collections';
+import { SelectedResults } from '../selected';
 import { countOf, many, one } from './builders';
 import { IncludedResults } from './included';
 
@@ -89,7 +90,7 @@ it(
 );
 
 it('a connection remembers 10,000 results, and forgets older ones even if all have one key', () => {
-  const [included, layout] = [new IncludedResults(), new Layout('posts')];
+  const [included, layout] = [new IncludedResults(new SelectedResults()), new Layout('posts')];
   const selection = { include: [{ name: 'n', kind: 'countOf' }] } as unknown as Selection;
   const place = layout.recordPlace(['id'], KEY);
   const row = { key: layout.keyAt(place) };

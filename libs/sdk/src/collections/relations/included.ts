@@ -10,32 +10,32 @@ import {
   type JoinedRow,
   type OpenCollection,
   packed,
-  PAGE_RECORDS,
   type Place,
   recordOf,
   type Selection,
 } from '@synod/records';
 import { childOf, isSame } from '../../schema/paths';
+import { RecentTraces } from '../recent-traces';
+import type { SelectedResults } from '../selected';
 
 /** Values of the relations of each result, by name. */
 const results = new WeakMap<object, Fields>();
 /** Name of the relation that has given an object or an array. */
 const related = new WeakMap<object, string>();
 
-/** For the key of each row, the traces of the relations that differed from the stored values. */
-type Traces = Map<string, Set<string>>;
-
 /** Remembers the results with relations that one connection has returned last. */
 export class IncludedResults {
-  /** Two generations, of which the older is dropped as a whole. To drop the oldest key of one map costs 8 µs for each result. */
-  private newer: Traces = new Map();
-  private older: Traces = new Map();
-  /** Number of results that have added a trace to `newer`. */
-  private count = 0;
+  /** Traces of the relations that differed from the stored values. */
+  private readonly recent = new RecentTraces();
+
+  constructor(private readonly selected: SelectedResults) {}
 
   /** Returns a record for the application, with its relations. */
   recordOf(selection: Selection, joined: JoinedRow): Fields {
-    return joinedRecord(selection, joined, (row, record, hidden) => this.note(row, record, hidden));
+    return joinedRecord(selection, joined, {
+      onSelected: (row, record, select) => this.selected.note(row, record, select),
+      onJoined: (row, record, hidden) => this.note(row, record, hidden),
+    });
   }
 
   /**
@@ -43,9 +43,8 @@ export class IncludedResults {
    * @param row row that the write replaces
    */
   refuseCopy(context: OpenCollection, record: unknown, place: Place, row: Row | undefined): void {
-    if (this.count === 0 || !isPlain(record)) return;
-    const id = packed(context.layout.keyAt(place));
-    const known = [this.newer.get(id), this.older.get(id)].filter((traces) => traces !== undefined);
+    if (this.recent.isEmpty || !isPlain(record)) return;
+    const known = this.recent.of(packed(context.layout.keyAt(place)));
     if (known.length === 0) return;
     for (const [name, value] of Object.entries(record)) {
       const trace = traceOf(name, value);
@@ -71,20 +70,7 @@ export class IncludedResults {
       if (trace !== undefined && trace !== traceOf(name, stored)) traces.push(trace);
     }
     results.set(record, values);
-    this.remember(packed(key), traces);
-  }
-
-  private remember(id: string, traces: readonly string[]): void {
-    if (traces.every((trace) => this.newer.get(id)?.has(trace))) return;
-    if (this.count === PAGE_RECORDS.max) {
-      this.older = this.newer;
-      this.newer = new Map();
-      this.count = 0;
-    }
-    const known = this.newer.get(id) ?? new Set();
-    for (const trace of traces) known.add(trace);
-    this.newer.set(id, known);
-    this.count++;
+    this.recent.add(packed(key), traces);
   }
 }
 

@@ -21,14 +21,20 @@ export class Joiner {
   /** Runs a query that has one result, as `Scope.query` does. */
   query<T>(nextCall: () => Call, read: (view: RowView, join: Join) => Promise<T>): Promise<T> {
     if (this.selection.include.length === 0)
-      return this.scope.query(nextCall, (view) =>
-        read(view, (rows) => rows.map((row) => handedOut(this.context, row))),
-      );
+      return this.scope.query(nextCall, (view) => read(view, (rows) => rows.map((row) => this.recordOf(row))));
     // A snapshot that one leader chooses holds only for its own collection (invariant `relations-share-the-snapshot`).
     return this.open(nextCall).then(({ view, close }) => {
       const inclusion = this.inclusion(view);
       return read(view, (rows) => this.join(inclusion, rows)).finally(close);
     });
+  }
+
+  /** Returns a record of a query without relations. */
+  recordOf(row: Row): Fields {
+    const { context, selection } = this;
+    const record = handedOut(context, row);
+    if (selection.select !== undefined) context.selected.note(row, record, selection.select);
+    return record;
   }
 
   /** Returns the rows for a loop, as `Scope.open` does. */

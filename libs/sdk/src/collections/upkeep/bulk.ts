@@ -5,6 +5,7 @@ import {
   type Change,
   changeOf,
   type Edit,
+  isPlain,
   jsonOf,
   type Query,
   progressPlace,
@@ -22,7 +23,7 @@ import { checkErasesNothing } from '../writes/erasures';
 import { type Decide, Decisions } from './decisions';
 import { Sweep, type SweepTask } from './sweep';
 
-interface BulkTask extends Pick<SweepTask, 'query' | 'visitsOnce' | 'prepare'> {
+interface BulkTask extends Pick<SweepTask, 'query' | 'visitsOnce' | 'fields' | 'prepare'> {
   readonly decide: (row: Row) => ReturnType<Edit['decide']>;
 }
 
@@ -51,6 +52,7 @@ export function bulkDecision(context: Context, { apply, isAllUndefined }: Change
     }
     refuseIncluded(context, record);
     const draft = await updatedDraft(context, row, record);
+    context.selected.refuseMarked(context, record, row, draft);
     const stored = recordOf(row);
     checkErasesNothing(context, stored, record, draft);
     // A schema may change only the order of the fields.
@@ -73,12 +75,14 @@ export async function updateMany(
   const task: BulkTask = {
     query,
     visitsOnce: true,
+    fields: isPlain(given) ? Object.keys(given).sort() : undefined,
     async prepare(rows) {
       return rows[await decisions.prepare(rows, Math.min(BATCH_US, Math.ceil(nextCall().timeoutUs / 4)))];
     },
     decide: (row) => decisions.resultOf(row),
   };
-  return editMany(context, task, nextCall, options).finally(() => decisions.stop());
+  const work = (): Promise<BulkProgress> => editMany(context, task, nextCall, options).finally(() => decisions.stop());
+  return typeof options.id === 'string' ? context.bulkIds.run(context, options.id, given, work) : work();
 }
 
 export function deleteMany(context: Context, query: Query, options: BulkOptions = {}): Promise<BulkProgress> {

@@ -23,6 +23,7 @@ import { type Call, crc32, pause, tooLarge } from '@synod/runtime';
 import { SnapshotView, TransactionRows } from '@synod/store-client';
 import type { Timestamp } from '@synod/two-phase-commit';
 import type { BulkProgress } from '../../api/collections';
+import { isSame } from '../../schema/paths';
 import { type Context, hasKind, warnOf } from '../context';
 import { newestRow } from '../writes/single-write';
 
@@ -34,6 +35,8 @@ export interface SweepTask {
   readonly progressAt: Place | undefined;
   /** Whether a record that moves ahead in an index must not be visited again. A resumed sweep then needs its first snapshot. */
   readonly visitsOnce?: boolean;
+  /** Sorted names of the fields that the work sets; undefined if a function decides. */
+  readonly fields?: readonly string[] | undefined;
   /** Does the slow work for the rows of a batch. Returns the first row that is not ready; the batch then ends before it. */
   readonly prepare?: (rows: readonly Row[]) => Promise<Row | undefined>;
   /** Handles the records of a batch that still match, in its transaction, and returns the number of changed records. */
@@ -52,6 +55,8 @@ interface Progress extends BulkProgress {
   /** Position of the last visited record. */
   readonly after?: Position;
   readonly done: boolean;
+  /** `fields` of the task that has ended the work. Earlier releases neither write nor read it. */
+  readonly fields?: readonly string[] | undefined;
 }
 
 /** Number of records in a transaction. A larger batch keeps other writers waiting for longer. */
@@ -101,6 +106,12 @@ export class Sweep {
     const progress = stored ?? this.firstProgress(best, nowTs);
     if (progress.query !== this.checksumOf(best, progress))
       throw layout.error('invalid-argument', 'the id belongs to another query or call; choose a new one');
+    const { fields } = this.task;
+    if (fields !== undefined && progress.fields !== undefined && !isSame(fields, progress.fields))
+      throw layout.error(
+        'invalid-argument',
+        `the id belongs to a change of ${progress.fields.join(', ')}; choose a new one`,
+      );
     if (progress.done) return progress;
     const plan = chosenPlan(best.definition, { ...best.query, scan: true }, progress.choice ?? choice);
     if (plan === undefined)
@@ -235,7 +246,7 @@ export class Sweep {
         const last = batch[count - 1];
         const progress: Progress = {
           ...before,
-          ...(last ? { after: last.position } : { done: true }),
+          ...(last ? { after: last.position } : { done: true, fields: this.task.fields }),
           visited: before.visited + count,
           changed: before.changed + changed,
         };

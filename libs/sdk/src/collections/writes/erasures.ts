@@ -28,18 +28,23 @@ function undefinedFieldsIn(value: unknown, stored: unknown, path: Path): Path[] 
 
 /** Refuses the result of an upsert that has neither the key nor all stored fields, and so is only a part of the record. */
 export function checkIsWhole(context: Context, stored: Fields, result: Fields, draft: DerivedDraft): void {
-  const lost = Object.keys(stored).find(
-    (name) =>
-      !Object.hasOwn(result, name) &&
-      !draft.derived?.includes(name) &&
-      stored[name] !== null &&
-      !isSame(stored[name], childOf(draft.record, name)),
-  );
+  const [lost] = lostFields(stored, result, draft);
   if (lost === undefined) return;
   throw droppingError(
     context,
     [lost],
     `the result of the upsert lacks ${fieldText([lost])}, which has a value: return { ...record, … } to keep the other fields, ` +
       'or { ...key, … } to replace them',
+  );
+}
+
+/** Returns the stored fields that a new record leaves out, and whose values its draft does not keep. */
+export function lostFields(stored: Fields, given: Fields, draft: DerivedDraft): string[] {
+  return Object.keys(stored).filter(
+    (name) =>
+      !Object.hasOwn(given, name) &&
+      !draft.derived?.includes(name) &&
+      stored[name] !== null &&
+      !isSame(stored[name], childOf(draft.record, name)),
   );
 }

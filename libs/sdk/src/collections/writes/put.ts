@@ -12,8 +12,8 @@ import { draftOf } from './draft';
 export interface Put {
   readonly record: unknown;
   readonly expiry: Expiry;
-  /** Function that throws if the put must not replace a row. */
-  readonly check: (place: Place, row: Row | undefined) => void;
+  /** Function that throws if the put must not replace a row. It gets no draft if that has failed. */
+  readonly check: (place: Place, row: Row | undefined, draft?: Draft) => void;
 }
 
 type RunEdit = (edit: Edit) => Promise<Replacement | undefined>;
@@ -32,7 +32,7 @@ export async function putRecord(context: Context, put: Put, run: RunEdit): Promi
     throw error;
   }
   const decide = (row: Row | undefined): Replacement => {
-    check(draft.place, row);
+    check(draft.place, row, draft);
     return { draft, expiry };
   };
   await run({ place: draft.place, decide });
@@ -57,7 +57,7 @@ async function putAfterRead(context: Context, given: Fields, { expiry, check }: 
         throw error;
       });
       if (draft.place === place) {
-        check(place, row);
+        check(place, row, draft);
         return { draft, expiry };
       }
       if (row === undefined) return undefined;
