@@ -56,9 +56,14 @@ async function fill(cluster: Cluster): Promise<void> {
   await synod.close();
 }
 
-async function expectRestored(cluster: Cluster, backup: string): Promise<void> {
+async function expectRestored(cluster: Cluster, backup: string, lastLine: string): Promise<void> {
   const output = await cluster.succeed(`backup restore ${backup}`);
-  expect(output).toMatch(/^Restored 1 key\.\nRestored 250 coordination keys\..*\nRestored 2 users and 1 role\.\n$/);
+  expect(output.trimEnd().split('\n')).toEqual([
+    'Restored 1 key.',
+    'Restored 250 coordination keys.',
+    'Restored 2 users and 1 role.',
+    expect.stringContaining(lastLine),
+  ]);
   expect(await cluster.succeed('kv get shop/tea', ALICE)).toBe('green');
   expect(await cluster.run('kv get shop/tea', { ...ALICE, SYNOD_PASSWORD: 'wrong' })).toMatchObject({ code: 1 });
   expect(await cluster.run('kv put other 1', ALICE)).toMatchObject({ code: 1 });
@@ -73,7 +78,7 @@ it('a backup of format 2 is restored with its store, its coordination keys and i
   await finished('tar', ['xzf', path.join(WORKSPACE, 'libs/backup/testdata/backup-2.tar.gz')], {
     cwd: cluster.folder,
   });
-  await expectRestored(cluster, 'backup');
+  await expectRestored(cluster, 'backup', 'it has no quotas or settings');
   // The cluster now has the backup's keys and users, so only its store stands in the way.
   expect((await cluster.run('backup restore backup')).output).toContain('the store is not empty');
   await using synod = await cluster.connect();
@@ -157,7 +162,7 @@ whereInstalled('weed', 'a backup in S3', () => {
       ['000000.rows', 'coordination.snapshot', 'manifest.json'].map((name) => `monday/${name}`),
     );
     expect((await old.run('backup save s3://vault/monday/')).output).toContain('not empty');
-    await expectRestored(fresh, 's3://vault/monday');
+    await expectRestored(fresh, 's3://vault/monday', 'Restored the settings.');
 
     const snapshot = await server.request('GET', 'vault/monday/coordination.snapshot');
     await server.put('vault/monday/coordination.snapshot', snapshot.fill(1, 100, 101));
