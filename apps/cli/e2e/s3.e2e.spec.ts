@@ -195,7 +195,8 @@ whereInstalled('weed', 'jobs on S3', () => {
       (entry) => entry.isFile() && !entry.parentPath.includes('scratch'),
     );
     const written = files.map((file) => readFileSync(path.join(file.parentPath, file.name)));
-    expect(written.some((bytes) => bytes.includes('s3://shop/curious'))).toBe(true);
+    // The values of the journal are sealed, so only the job's name shows that these are the right files.
+    expect(written.some((bytes) => bytes.includes('curious'))).toBe(true);
     for (const key of [server.accessKeyId, server.secretAccessKey])
       expect([seen, up.stderr, ...written].some((content) => content.includes(key))).toBe(false);
   });
