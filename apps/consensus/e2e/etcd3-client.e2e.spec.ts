@@ -33,15 +33,15 @@ async function inTheClear(): Promise<Setting> {
 
 async function withTls(): Promise<Setting> {
   const secured = await TlsCluster.start();
-  const { cluster, ca, client, urls: hosts } = secured;
+  const { cluster, ca, client, urls } = secured;
   const credentials = {
     rootCertificate: readFileSync(ca),
     certChain: readFileSync(client.cert),
     privateKey: readFileSync(client.key),
   };
-  // grpc-js would send the IP address as the server's name, which Node refuses.
-  const grpcOptions = { 'grpc.ssl_target_name_override': 'localhost' };
-  return { cluster, options: { hosts, credentials, grpcOptions }, start: (member) => secured.run(member) };
+  // grpc-js would send an IP address as the server's name, which Node refuses.
+  const hosts = urls.map((url) => url.replace('127.0.0.1', 'localhost'));
+  return { cluster, options: { hosts, credentials }, start: (member) => secured.run(member) };
 }
 
 describe.each([
