@@ -43,7 +43,13 @@ export async function startMapReduceMaster(context: ServiceContext): Promise<Run
     const owner = await openOwner(node, config, link?.coordination);
 
     const runsOlderRelease = (worker: string): boolean => cluster?.refusesWorker(worker) === true;
-    const sessions = new WorkerSessions({ ...ports, sessionTimeoutMs, refusesConnections, runsOlderRelease });
+    const sessions = new WorkerSessions({
+      ...ports,
+      sessionTimeoutMs,
+      refusesConnections,
+      runsOlderRelease,
+      isLogPublic: owner !== undefined,
+    });
     node.onStop('resign', () => sessions.close());
     const parts = {
       ...ports,

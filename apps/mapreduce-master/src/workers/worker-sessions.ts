@@ -16,6 +16,8 @@ export interface SessionPorts extends Ports {
   readonly refusesConnections: (address: string) => Promise<boolean>;
   /** Reports whether the registry shows a worker with a release that is too old. The hello does not tell. */
   readonly runsOlderRelease: (nodeId: string) => boolean;
+  /** True if every account may read this node's log. The error of an attempt may quote a file, and then shows only in the job's status. */
+  readonly isLogPublic?: boolean;
 }
 
 /** State of the master's stream to one worker. */
@@ -170,7 +172,8 @@ export class WorkerSessions {
     if (logs) session.logReaders.get(logs.request)?.(logs.logs);
     if (!report) return;
     const fault = report.machineFault ?? report.pathError ?? report.fetchFailed;
-    if (fault) this.ports.log.warn('an attempt failed', { attempt: report.attempt, worker, reason: fault.reason });
+    const reason = this.ports.isLogPublic === true ? 'see "synod mr show"' : fault?.reason;
+    if (fault) this.ports.log.warn('an attempt failed', { attempt: report.attempt, worker, reason });
     this.term.step({ kind: 'report', worker, report: reportOf(report) });
   }
 
