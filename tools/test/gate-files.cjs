@@ -23,6 +23,7 @@ const SUBJECTS = {
   adapters: { 'tools/package': ['adapters'] },
   TLS: { 'apps/consensus': ['tls'], 'apps/cli': ['secure-up'] },
   'rights, namespaces and plain gRPC': { 'apps/cli': ['security', 'namespaces', 'tunnel', 'plain-grpc'] },
+  'modes of files': { 'apps/cli': ['private-files'] },
   'who and what': { 'apps/cli': ['top', 'quota'] },
   'the work for one operation': { 'tools/simulator': ['counts'] },
   'kill -9': { 'libs/storage/wal': ['kill'], 'libs/storage/table-engine': ['kill'], 'tools/simulator': ['faults'] },

@@ -112,7 +112,7 @@ describe('synod up --single', () => {
     expect(up.stderr).toBe(
       `error: ${place.data} belongs to a cluster of 13 nodes; start it without --single, or use another --data folder\n`,
     );
-    expect(readdirSync(place.data)).toEqual(['cluster.json']);
+    expect(readdirSync(place.data)).toEqual(['.gitignore', 'cluster.json']);
   });
 
   it('stops during its start, and starts again', async () => {

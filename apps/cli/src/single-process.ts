@@ -1,4 +1,3 @@
-import { mkdir } from 'node:fs/promises';
 import path from 'node:path';
 import { startConsensus } from '@synod/consensus';
 import {
@@ -11,6 +10,7 @@ import {
   type ProcessPlan,
   type RunningProcess,
   withMemoryShare,
+  prepareLogFolder,
 } from '@synod/launcher';
 import { startMapReduceMaster } from '@synod/mapreduce-master';
 import { startMapReduceWorker } from '@synod/mapreduce-worker';
@@ -53,7 +53,7 @@ export class SingleProcess implements ForegroundCluster {
 
   /** Starts the services without waiting for them to become ready. */
   async start(): Promise<void> {
-    await mkdir(path.join(this.options.folder, 'logs'), { recursive: true });
+    await prepareLogFolder(this.options.folder);
     this.starting = this.startServices();
   }
 

@@ -41,7 +41,7 @@ async function start(): Promise<void> {
 async function expectMigrated(rows: readonly Entry[]): Promise<void> {
   await start();
   expect(await readVersion(folder)).toMatchObject({ format: 2 });
-  expect(readdirSync(folder)).toEqual(['VERSION', 'tables']);
+  expect(readdirSync(folder)).toEqual(['.gitignore', 'VERSION', 'tables']);
   expect(await rowsIn(folder)).toEqual(summaryOf(rows));
 }
 

@@ -35,7 +35,7 @@ export const UNFINISHED = '.tmp';
 export const PIECE_BYTES = 8 << 20;
 
 /** Names that file systems, file servers and desktops put into an empty volume. */
-const VOLUME_FILE =
+export const VOLUME_FILE =
   /^(lost\+found|System Volume Information|\$RECYCLE\.BIN|desktop\.ini|Thumbs\.db|@eaDir|#recycle|a?quota\.\w+|[.~#]snapshots?|\.(zfs|snap|DS_Store|fseventsd|Spotlight-V100|TemporaryItems|Trash.*|nfs\w+|_.*|(git)?keep))$/i;
 
 /** Error for a file that is missing, damaged or unreadable. In a followed folder, other files may stand in for it. */

@@ -1,4 +1,4 @@
-import { closeSync, fstatSync, fsyncSync, openSync, readSync, type Stats, writeFileSync } from 'node:fs';
+import { closeSync, fstatSync, fsyncSync, openSync, readSync, type Stats, statSync, writeFileSync } from 'node:fs';
 import { readdir, stat } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { syncFolder } from '@synod/runtime';
@@ -74,7 +74,8 @@ class LocalSink implements Sink {
   private readonly file: number;
 
   constructor(private readonly path: Path) {
-    this.file = openSync(path, 'wx');
+    // The file is no more open than its folder, which is private for scratch data.
+    this.file = openSync(path, 'wx', 0o600 | (statSync(dirname(path.toString())).mode & 0o066));
   }
 
   write(bytes: Uint8Array): void {

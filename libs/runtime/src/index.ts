@@ -85,6 +85,16 @@ export { openFilesLimit } from './disk/pooled-file';
 export { conceal } from './conceal';
 export { shareClass } from './shared-class';
 export { openDisk, syncFile, syncFolder } from './disk/system-disk';
+export {
+  GIT_IGNORE,
+  hideFromGit,
+  makePrivate,
+  openPrivate,
+  PRIVATE_FILE,
+  PRIVATE_FOLDER,
+  type Privacy,
+  scratchModeIn,
+} from './disk/private-files';
 export { systemCompression } from './bytes/system-compression';
 export { FolderInUse, lockFolder, lockHolder, type FolderLock, type LockHolder } from './disk/folder-lock';
 

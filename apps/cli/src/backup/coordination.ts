@@ -20,7 +20,7 @@ import {
   revisionAfterRestore,
 } from '@synod/metadata';
 import { statusOf } from '@synod/rpc';
-import { SynodError } from '@synod/runtime';
+import { PRIVATE_FILE, SynodError } from '@synod/runtime';
 import { print } from './folder';
 import { runTool } from '../commands/snapshot';
 import { SYNOD } from '../terminal';
@@ -70,7 +70,7 @@ export async function prepareCoordination(
   const [file, into] = [path.join(scratch, 'snapshot'), path.join(scratch, 'records')];
   // The snapshot of a full backup that turned out bad may have been here before.
   await rm(into, { force: true });
-  await pipeline(readSnapshot(folder, snapshot), createWriteStream(file));
+  await pipeline(readSnapshot(folder, snapshot), createWriteStream(file, PRIVATE_FILE));
   await runTool({ kind: 'export', file, into });
   const records = (): AsyncIterable<CoordinationRecord> => moment?.records(() => recordsIn(into)) ?? recordsIn(into);
   if (!allowOpenCluster && (await restore.wouldExpose(records())))

@@ -6,7 +6,7 @@ import { text } from 'node:stream/consumers';
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { serviceDefinition } from '@synod/messages';
 import { type GrpcChannels, statusOf } from '@synod/rpc';
-import { syncFile, SynodError } from '@synod/runtime';
+import { openPrivate, PRIVATE_FILE, syncFile, SynodError } from '@synod/runtime';
 import { NODE_ID, UsageError } from '@synod/service-kit';
 import { PROGRAMS } from '../foreground';
 import { table } from '../format';
@@ -122,8 +122,8 @@ async function save(file: string, options: SaveOptions): Promise<void> {
 /** Writes a new file under a temporary name, and renames it when the content is complete. Never replaces an existing file. */
 async function whole<T>(file: string, fill: (handle: FileHandle, part: string) => Promise<T>): Promise<T> {
   const part = `${file}.part`;
-  await (await open(file, 'wx')).close();
-  const handle = await open(part, 'w').catch(async (error: unknown) => {
+  await (await open(file, 'wx', PRIVATE_FILE.mode)).close();
+  const handle = await openPrivate(part).catch(async (error: unknown) => {
     await rm(file, { force: true });
     throw error;
   });

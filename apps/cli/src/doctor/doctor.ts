@@ -1,8 +1,7 @@
-import { writeFile } from 'node:fs/promises';
 import { UsageError } from '@synod/service-kit';
 import type { Command } from 'commander';
 import { addressesOf, loadPlan } from '@synod/launcher';
-import { RELEASE } from '@synod/runtime';
+import { openPrivate, RELEASE } from '@synod/runtime';
 import { DEFAULT_FOLDER } from '../foreground';
 import { namedTarget, type Target } from '../session';
 import { show, viewCommand, type ViewOptions } from '../store/admin-api';
@@ -78,9 +77,12 @@ async function save(file: string, report: object): Promise<void> {
     process.stdout.write(text);
     return;
   }
-  await writeFile(file, text, { mode: 0o600 }).catch((error: Error) => {
-    throw new Error(`the report cannot be written: ${error.message}`);
-  });
+  try {
+    const handle = await openPrivate(file);
+    await handle.writeFile(text).finally(() => handle.close());
+  } catch (cause) {
+    throw new Error(`the report cannot be written: ${(cause as Error).message}`, { cause });
+  }
   process.stderr.write(
     `Saved the report in ${file}. Its logs may name hosts, users and keys: read it before you share it.\n`,
   );

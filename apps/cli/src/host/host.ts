@@ -3,7 +3,7 @@ import { hostname } from 'node:os';
 import { setTimeout as pause } from 'node:timers/promises';
 import { Command } from 'commander';
 import { CertsFolder } from '@synod/certificates';
-import { isReady, type ProcessPlan, Supervisor, type SupervisorEvent } from '@synod/launcher';
+import { isReady, prepareClusterFolder, type ProcessPlan, Supervisor, type SupervisorEvent } from '@synod/launcher';
 import { formatAddress } from '@synod/rpc';
 import { type FolderLock, lockFolder } from '@synod/runtime';
 import { checkPlatform, UsageError } from '@synod/service-kit';
@@ -28,6 +28,7 @@ async function runHost(plan: HostPlan): Promise<void> {
   const locks: FolderLock[] = [];
   try {
     for (const { service } of plan.processes) locks.push(await lockFolder(plan.folder, serviceLock(service)));
+    await prepareClusterFolder(plan.folder);
     await supervise(plan);
   } finally {
     await Promise.all(locks.map((lock) => lock.release()));

@@ -4,7 +4,7 @@ import { type FileHandle, mkdtemp, open, rm, stat } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Namespace } from '@synod/messages';
-import { SynodError } from '@synod/runtime';
+import { PRIVATE_FILE, SynodError } from '@synod/runtime';
 import { UsageError } from '@synod/service-kit';
 import { type Command, Option } from 'commander';
 import { confirm } from '../confirmation';
@@ -132,7 +132,9 @@ export async function openForTwoReads(file: string): Promise<FileHandle> {
   try {
     if (file !== '-' && (await stat(file)).isFile()) return await open(file);
     const folder = await mkdtemp(join(tmpdir(), 'synod-import-'));
-    const copy = await open(join(folder, 'lines'), 'a+').finally(() => rm(folder, { recursive: true }));
+    const copy = await open(join(folder, 'lines'), 'a+', PRIVATE_FILE.mode).finally(() =>
+      rm(folder, { recursive: true }),
+    );
     for await (const chunk of file === '-' ? process.stdin : createReadStream(file))
       await copy.appendFile(chunk as Buffer);
     return copy;

@@ -115,6 +115,10 @@ async function create(
   await issue([...nodes, ...holdersOf(plan)], options, machines);
   const { cert, key } = folder.authorityFiles;
   process.stdout.write(`Every machine needs ${cert}. No node needs ${key}: keep the key secret.\n`);
+  if (!(await folder.makePrivate()))
+    process.stdout.write(
+      `${folder.path} has other files too, so it got no .gitignore. Keep ca.key and hosts/ out of Git.\n`,
+    );
 }
 
 async function addHost(host: string, options: AddOptions & { readonly hosts: string[] }): Promise<void> {
@@ -183,6 +187,7 @@ async function issue(
     process.stdout.write(`wrote ${cert} and ${path.basename(key)}\n`);
   }
   folder.updateHostFolders(machines);
+  await folder.makePrivate();
   for (const machine of machines) process.stdout.write(`Copy ${folder.hostFolder(machine)} to ${machine}.\n`);
 }
 

@@ -1,7 +1,7 @@
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { SynodError } from '@synod/runtime';
+import { PRIVATE_FILE, SynodError } from '@synod/runtime';
 import { type JobRequest, loadProgram } from '@synod/sdk';
 import type { TableInput, Value } from './sql-arguments';
 
@@ -39,7 +39,7 @@ export async function queryProgram(request: QueryRequest): Promise<JobRequest['p
   const folder = await mkdtemp(path.join(tmpdir(), 'synod-sql-'));
   const file = path.join(folder, 'sql.js');
   try {
-    await writeFile(file, sourceOf(request));
+    await writeFile(file, sourceOf(request), PRIVATE_FILE);
     return await loadProgram(file);
   } catch (error) {
     if (!(error instanceof SynodError)) throw error;

@@ -1,6 +1,7 @@
 import { openSync, writeSync } from 'node:fs';
 import { Writable } from 'node:stream';
 import { UsageError } from '@synod/service-kit';
+import { PRIVATE_FILE } from '@synod/runtime';
 
 /**
  * Opens the log destinations listed in etcd's `--log-outputs` flag: `default`, `stderr`, `stdout`, or files to append to. `systemd/journal`
@@ -21,7 +22,7 @@ export function openLogOutputs(targets: readonly string[], standard: NodeJS.Writ
 function fileStream(path: string): Writable {
   let file: number;
   try {
-    file = openSync(path, 'a', 0o644);
+    file = openSync(path, 'a', PRIVATE_FILE.mode);
   } catch (error) {
     throw new UsageError(`the log file ${path} cannot be written: ${(error as Error).message}`);
   }

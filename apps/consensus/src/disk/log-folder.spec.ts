@@ -25,10 +25,10 @@ async function start(nodeId: string, walDir?: string): Promise<void> {
 
 it('a new node writes its log to the given folder, and finds it there', async () => {
   await start('n1', at('log'));
-  expect(readdirSync(at('log'))).toEqual(['1.wal', 'OWNER']);
+  expect(readdirSync(at('log'))).toEqual(['.gitignore', '1.wal', 'OWNER']);
   await start('n1', at('log'));
   await start('n1');
-  expect(readdirSync(at('log'))).toEqual(['1.wal', 'OWNER']);
+  expect(readdirSync(at('log'))).toEqual(['.gitignore', '1.wal', 'OWNER']);
 });
 
 it('the log can move to another folder and back while the node is stopped', async () => {

@@ -1,6 +1,6 @@
 import { lstat, mkdir, readdir, readFile, readlink, rm, rmdir, symlink, writeFile } from 'node:fs/promises';
 import path from 'node:path';
-import { SynodError } from '@synod/runtime';
+import { makePrivate, PRIVATE_FILE, PRIVATE_FOLDER, SynodError } from '@synod/runtime';
 import { createFolder, type DataFolder } from '@synod/service-kit';
 import { WAL_FOLDER } from '../data-format';
 
@@ -35,10 +35,11 @@ export async function claimLogFolder(data: DataFolder, walDir: string | undefine
       `${place} does not hold the log of this node; give the right --wal-dir, or restore the whole data folder`,
     );
   }
+  if (isLink !== undefined) await makePrivate(inside, [OWNER, '*.wal*', 'harmed-*']);
   if (files.includes(OWNER)) return;
-  await mkdir(inside, { recursive: true });
+  await mkdir(inside, PRIVATE_FOLDER);
   // If two nodes claim the same folder at the same time, one of them fails.
-  await writeFile(path.join(inside, OWNER), `${incarnation}\n`, { flag: 'wx', flush: true });
+  await writeFile(path.join(inside, OWNER), `${incarnation}\n`, { ...PRIVATE_FILE, flag: 'wx', flush: true });
 }
 
 /**

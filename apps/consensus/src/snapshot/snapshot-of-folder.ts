@@ -1,7 +1,15 @@
-import { open } from 'node:fs/promises';
 import path from 'node:path';
 import { readOfflineGroup, type OfflineGroup } from '@synod/groups';
-import { type Disk, FolderInUse, openDisk, RELEASE, type Store, syncFile, SynodError } from '@synod/runtime';
+import {
+  type Disk,
+  FolderInUse,
+  openDisk,
+  openPrivate,
+  RELEASE,
+  type Store,
+  syncFile,
+  SynodError,
+} from '@synod/runtime';
 import { DataFolder, migrateCopy } from '@synod/service-kit';
 import { TableStore } from '@synod/table-engine';
 import { DATA_FOLDER, STORE_PREFIX, WAL_FOLDER } from '../data-format';
@@ -161,7 +169,7 @@ function openSnapshot(store: Store, prefix: Buffer, entries: OfflineGroup['entri
 }
 
 async function writeFile(file: string, pieces: AsyncIterable<Buffer>): Promise<number> {
-  const handle = await open(file, 'w');
+  const handle = await openPrivate(file);
   try {
     let size = 0;
     for await (const piece of pieces) {

@@ -4,7 +4,7 @@ import { copyFile, mkdir, mkdtemp, open, readdir, rename, rm, stat } from 'node:
 import path from 'node:path';
 import { NO_BALLOT } from '@synod/paxos';
 import { type Member, type NodeId, writeBootstrapLog, writeGroupState } from '@synod/groups';
-import { openDisk, type Store, syncFile, SynodError } from '@synod/runtime';
+import { openDisk, PRIVATE_FOLDER, type Store, syncFile, SynodError } from '@synod/runtime';
 import { DataFolder } from '@synod/service-kit';
 import { TableStore } from '@synod/table-engine';
 import { DATA_FOLDER, STORE_PREFIX, TABLES_FOLDER, WAL_FOLDER } from '../data-format';
@@ -92,7 +92,7 @@ async function fill(
   const [first = '', ...others] = names;
   const loaded = await load(path.join(draft, first), source, options);
   for (const nodeId of others) {
-    await mkdir(storeOf(nodeId));
+    await mkdir(storeOf(nodeId), PRIVATE_FOLDER);
     for (const name of await readdir(storeOf(first))) {
       await copyFile(path.join(storeOf(first), name), path.join(storeOf(nodeId), name));
       await sync(path.join(storeOf(nodeId), name));

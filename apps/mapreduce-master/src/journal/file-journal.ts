@@ -1,6 +1,6 @@
 import { appendFile, readFile, rename, writeFile } from 'node:fs/promises';
 import path from 'node:path';
-import { crc32, syncFolder, SynodError, type Timers } from '@synod/runtime';
+import { crc32, PRIVATE_FILE, syncFolder, SynodError, type Timers } from '@synod/runtime';
 import { GroupCommit } from './group-commit';
 import type { Journal } from './journal';
 
@@ -66,9 +66,9 @@ export class FileJournal implements Journal {
     this.apply(batch);
     const line = lineOf(JSON.stringify(batch));
     this.room -= line.length;
-    if (this.room >= 0) return appendFile(this.file, line, { flush: true });
+    if (this.room >= 0) return appendFile(this.file, line, { ...PRIVATE_FILE, flush: true });
     const whole = lineOf(JSON.stringify([...this.entries]));
-    await writeFile(`${this.file}.new`, whole, { flush: true });
+    await writeFile(`${this.file}.new`, whole, { ...PRIVATE_FILE, flush: true });
     await rename(`${this.file}.new`, this.file);
     await syncFolder(path.dirname(this.file));
     this.room = Math.max(GROWTH_MIN, whole.length);

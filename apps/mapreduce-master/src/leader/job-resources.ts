@@ -156,7 +156,10 @@ export class JobResources {
 
   private folder(): FileOutput | undefined {
     const { output } = this.job;
-    return output.kind === 'folder' ? jobOutput(this.ports.fileSystem, output.path, this.id) : undefined;
+    if (output.kind !== 'folder') return undefined;
+    const { scratch } = this.ports.folders;
+    const isScratch = scratch !== undefined && output.path.startsWith(`${scratch}/`);
+    return jobOutput(this.ports.fileSystem, output.path, this.id, isScratch ? 'scratch' : 'result');
   }
 
   private async divide(slots: number, checkInputs: PlanChecks['checkInputs']): Promise<Plan> {

@@ -1,7 +1,7 @@
 import { existsSync, mkdirSync, renameSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import type { AttemptId, JobId } from '@synod/mapreduce';
-import type { Log } from '@synod/runtime';
+import { type Log, PRIVATE_FILE, PRIVATE_FOLDER } from '@synod/runtime';
 import { removeInBackground } from './scratch';
 
 /** Programs and map outputs on this worker, in one folder for each job. No file is synced, because a restart deletes all files. */
@@ -15,7 +15,7 @@ export class JobFiles {
 
   /** Creates the job's folder if it is missing. */
   open(job: JobId): void {
-    mkdirSync(path.join(this.folder, job), { recursive: true });
+    mkdirSync(path.join(this.folder, job), PRIVATE_FOLDER);
   }
 
   runFile(job: JobId, attempt: AttemptId): string {
@@ -28,7 +28,7 @@ export class JobFiles {
     if (!this.downloads.has(job) && !existsSync(file)) {
       const saved = fetch().then((bytes) => {
         // A full disk must not leave half a program under the final name.
-        writeFileSync(`${file}.part`, bytes);
+        writeFileSync(`${file}.part`, bytes, PRIVATE_FILE);
         renameSync(`${file}.part`, file);
       });
       this.downloads.set(

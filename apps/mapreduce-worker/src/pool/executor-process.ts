@@ -7,7 +7,7 @@ import type { Duplex } from 'node:stream';
 import { isDeepStrictEqual } from 'node:util';
 import type { Order } from '@synod/engine';
 import { type S3Access, type S3AccessSource, withoutKeys } from '@synod/files';
-import type { Log, Timers } from '@synod/runtime';
+import { type Log, PRIVATE_FOLDER, type Timers } from '@synod/runtime';
 import {
   type ExecutorMessage,
   MESSAGES_FD,
@@ -77,7 +77,7 @@ export class ExecutorProcess {
     this.s3Access = s3Access;
     const mark = randomUUID();
     this.folder = path.join(scratch, `executor.${mark.slice(0, 8)}`);
-    mkdirSync(this.folder, { recursive: true });
+    mkdirSync(this.folder, PRIVATE_FOLDER);
     const { PATH, NODE_PATH } = process.env;
     this.child = fork(entry, [consensus.join(','), credentialsFile, certsDir], {
       // This serialization format preserves buffers.

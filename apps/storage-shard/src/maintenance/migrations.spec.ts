@@ -79,7 +79,7 @@ it('a folder of format 1 is migrated with all versions', async () => {
   placeLmdbFolder('lmdb-rows');
   await started(expectFormerRows);
   expect(log.info).toHaveBeenCalledWith('converted rows', { copied: 6, percent: 100 });
-  expect(readdirSync(folder)).toEqual(['VERSION', 'tables']);
+  expect(readdirSync(folder)).toEqual(['.gitignore', 'VERSION', 'tables']);
 });
 
 it.each(['storage-1', 'storage-2', 'storage-3', 'storage-4', 'storage-5', 'storage-6', 'storage-7', 'storage-8'])(

@@ -1,7 +1,7 @@
 import { createPrivateKey, randomBytes, X509Certificate } from 'node:crypto';
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import path from 'node:path';
-import { SynodError } from '@synod/runtime';
+import { makePrivate, PRIVATE_FOLDER, SynodError } from '@synod/runtime';
 import { Authority, validFor, type Validity } from './authority';
 import { type CertificateFiles, copyFile, writeCertificate } from './certificate-files';
 import { checkHolder, type Holder, holderOf, profileOf } from './holder';
@@ -46,6 +46,20 @@ export class CertsFolder {
       throw refusal(`${this.path} has an authority already; use "synod certs add", or another folder`);
     }
     writeCertificate(this.authorityFiles, (await newAuthority()).own);
+    await this.makePrivate();
+  }
+
+  /**
+   * Closes the certificates to other accounts, and hides them from Git.
+   * @returns false if the folder has other files too, so that Git can see the authority's key
+   */
+  async makePrivate(): Promise<boolean> {
+    const subfolders = Object.values(SUBFOLDERS);
+    const { isShared } = await makePrivate(this.path, ['ca.pem*', 'ca.key*', ...subfolders, 'hosts']);
+    if (!isShared) return true;
+    for (const folder of subfolders.map((name) => path.join(this.path, name)).filter(existsSync))
+      await makePrivate(folder, ['*.pem', '*.key', '*.tmp']);
+    return false;
   }
 
   /** Writes a new key and certificate for a node or user, and replaces any earlier files. */
@@ -69,6 +83,7 @@ export class CertsFolder {
     for (const holder of holders) {
       if (states.get(this.filesOf(holder).cert) !== 'valid') await this.issue(holder);
     }
+    await this.makePrivate();
   }
 
   /** Lists the certificates: first those of authorities, then of nodes, then of users. Does not need `ca.key`. */
@@ -114,7 +129,7 @@ export class CertsFolder {
    * @param added machines that have no folder yet
    */
   updateHostFolders(added: readonly string[] = []): void {
-    for (const host of added) mkdirSync(this.hostFolder(host), { recursive: true, mode: 0o700 });
+    for (const host of added) mkdirSync(this.hostFolder(host), PRIVATE_FOLDER);
     const root = this.hostFolder('');
     if (!existsSync(root)) return;
     const nodes = this.list().flatMap(({ holder }) => (holder.kind === 'node' ? [holder] : []));

@@ -13,6 +13,7 @@ import { mkdir, readFile } from 'node:fs/promises';
 import path from 'node:path';
 import { SynodError } from '../errors';
 import { tryLockFile } from './file-lock';
+import { PRIVATE_FILE, PRIVATE_FOLDER } from './private-files';
 
 /** Number of attempts to lock a file. `lockHolder` holds a shared lock for a moment, which must not make a start fail. */
 const ATTEMPTS = 10;
@@ -49,7 +50,7 @@ export class FolderInUse extends SynodError {
  * @throws {SynodError} `failed-precondition` if the folder cannot be created or locked
  */
 export async function lockFolder(folder: string, name = 'synod.lock'): Promise<FolderLock> {
-  await mkdir(folder, { recursive: true }).catch((error: Error) => {
+  await mkdir(folder, PRIVATE_FOLDER).catch((error: Error) => {
     throw new SynodError(
       'failed-precondition',
       `cannot create the folder ${folder}: ${error.message}; use another folder`,
@@ -94,7 +95,7 @@ export async function lockHolder(folder: string, name: string): Promise<LockHold
 async function openLocked(file: string): Promise<number | undefined> {
   for (let attempt = 0; attempt < ATTEMPTS; attempt++) {
     if (attempt > 0) await new Promise((resolve) => setTimeout(resolve, RETRY_MS));
-    const descriptor = openSync(file, constants.O_RDWR | constants.O_CREAT);
+    const descriptor = openSync(file, constants.O_RDWR | constants.O_CREAT, PRIVATE_FILE.mode);
     let isHeld = false;
     try {
       // The previous owner may have removed the file after this process opened it. A lock on a removed file excludes nobody.

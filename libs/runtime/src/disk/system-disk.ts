@@ -5,13 +5,14 @@ import { promisify } from 'node:util';
 import type { Disk, DiskFile, OpenOptions } from './disk';
 import { diskFolderParts, diskNameParts } from './disk-name';
 import { FilePool, fillFrom } from './pooled-file';
+import { PRIVATE_FILE, PRIVATE_FOLDER } from './private-files';
 
 /** Pool of all disks, because the limit on open files belongs to the process. */
 let pool: FilePool | undefined;
 
 /**
  * Returns a `Disk` for a folder of the operating system. The folder need not exist yet; `makeFolder('')` creates it. Another process can
- * use the same folder at the same time, unless `lockFolder` is called.
+ * use the same folder at the same time, unless `lockFolder` is called. New files and folders are private.
  */
 export function openDisk(folder: string): Disk {
   const file = (name: string): string => join(folder, ...diskNameParts(name));
@@ -23,7 +24,7 @@ export function openDisk(folder: string): Disk {
       return new SystemFile(handle, options.durable === true && !HAS_DURABLE_WRITES);
     },
     list: async (name) => namesIn(inside(name)),
-    makeFolder: async (name) => void (await mkdir(inside(name), { recursive: true })),
+    makeFolder: async (name) => void (await mkdir(inside(name), PRIVATE_FOLDER)),
     remove: async (name) => unlink(file(name)),
     rename: async (from, to) => rename(file(from), file(to)),
     syncDirectory: async (name) => syncFolder(inside(name)),
@@ -40,7 +41,7 @@ async function openForBoth(path: string, { create = false, durable = false }: Op
   } catch (error) {
     if (!create || !isMissing(error)) throw error;
   }
-  return open(path, flags | constants.O_CREAT | constants.O_EXCL);
+  return open(path, flags | constants.O_CREAT | constants.O_EXCL, PRIVATE_FILE.mode);
 }
 
 async function namesIn(path: string): Promise<string[]> {

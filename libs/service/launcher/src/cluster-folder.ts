@@ -2,10 +2,12 @@ import { link, mkdir, readFile, rename, rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import * as z from 'zod';
 import { SERVICES } from '@synod/metadata';
-import { FORMATS, SynodError } from '@synod/runtime';
+import { FORMATS, makePrivate, PRIVATE_FILE, PRIVATE_FOLDER, SynodError } from '@synod/runtime';
 import type { ClusterPlan } from './cluster-plan';
 
 const FILE = 'cluster.json';
+const NODE_NAMES = SERVICES.map((service) => `${service}-[0-9]*`);
+const LOCKS = ['synod', 'plan', ...SERVICES].map((name) => `${name}.lock`);
 
 const portSchema = z.number().int().min(1).max(65_535);
 const clusterFile = z.object({
@@ -26,13 +28,26 @@ export function certsDirOf(folder: string): string {
   return path.resolve(folder, 'certs');
 }
 
+/** Creates the folder of a cluster if it is missing, and makes it private. In a shared folder, such as `.`, each subfolder protects itself. */
+export async function prepareClusterFolder(folder: string): Promise<void> {
+  await mkdir(folder, PRIVATE_FOLDER);
+  await makePrivate(folder, [`${FILE}*`, 'certs', 'logs', 'scratch', ...LOCKS, ...NODE_NAMES]);
+}
+
+/** Creates the private folder for the logs of a cluster's nodes. */
+export async function prepareLogFolder(folder: string): Promise<void> {
+  const logs = path.join(folder, 'logs');
+  await mkdir(logs, PRIVATE_FOLDER);
+  await makePrivate(logs, NODE_NAMES);
+}
+
 /**
  * Returns the plan of the cluster in `folder`. If there is no plan yet, calls `first()` to create one and saves it in `cluster.json`. If
  * several processes race, one of them creates the file and the others read it.
  * @throws {SynodError} `failed-precondition` if this release cannot read the file
  */
 export async function loadOrCreatePlan(folder: string, first: () => Promise<ClusterPlan>): Promise<ClusterPlan> {
-  await mkdir(folder, { recursive: true });
+  await prepareClusterFolder(folder);
   const file = path.join(folder, FILE);
   const existing = await loadPlan(folder);
   if (existing !== undefined) return existing;
@@ -66,7 +81,7 @@ async function writeDraft(file: string, { processes, shards, security }: Cluster
     shards,
     security: security && { jobFolders: security.jobFolders },
   };
-  await writeFile(draft, `${JSON.stringify(content, null, 2)}\n`, { flush: true });
+  await writeFile(draft, `${JSON.stringify(content, null, 2)}\n`, { ...PRIVATE_FILE, flush: true });
   return draft;
 }
 

@@ -21,7 +21,14 @@ export {
   type Ports,
   type ProcessPlan,
 } from './cluster-plan';
-export { certsDirOf, loadOrCreatePlan, loadPlan, savePlan } from './cluster-folder';
+export {
+  certsDirOf,
+  loadOrCreatePlan,
+  loadPlan,
+  prepareClusterFolder,
+  prepareLogFolder,
+  savePlan,
+} from './cluster-folder';
 export { holdersOf, LOCAL_HOSTS, securePlan, withProcess } from './secure-plan';
 export { freePorts, checkPortsAreFree } from './free-ports';
 // Functions and types for running the processes of a cluster.

@@ -1,6 +1,7 @@
 import { appendFileSync, existsSync, lstatSync, mkdirSync, renameSync } from 'node:fs';
 import path from 'node:path';
 import { Writable } from 'node:stream';
+import { PRIVATE_FILE, PRIVATE_FOLDER } from '@synod/runtime';
 
 /** Size at which a log file is rotated. It holds about 100,000 lines. */
 export const LOG_FILE_BYTES_MAX = 16 * 2 ** 20;
@@ -24,8 +25,8 @@ export function openLogFile(
     write(line: Buffer, _, done): void {
       try {
         makeRoom(file, line.length);
-        appendFileSync(file, line);
-        if (line.includes(AUDIT_MARK)) appendFileSync(`${file}.audit`, line);
+        appendFileSync(file, line, PRIVATE_FILE);
+        if (line.includes(AUDIT_MARK)) appendFileSync(`${file}.audit`, line, PRIVATE_FILE);
         isFailing = false;
       } catch (error) {
         if (!isFailing) onLoss(`lines of ${file} are lost: ${(error as Error).message}`);
@@ -40,7 +41,7 @@ function makeRoom(file: string, lineBytes: number): void {
   const [stats, folder] = [lstatSync(file, { throwIfNoEntry: false }), path.dirname(file)];
   if (stats === undefined) {
     // Not recursive: a late line must not bring back the folder of a deleted cluster.
-    if (!existsSync(folder)) mkdirSync(folder);
+    if (!existsSync(folder)) mkdirSync(folder, PRIVATE_FOLDER.mode);
   } else if (stats.isFile() && stats.size + lineBytes > LOG_FILE_BYTES_MAX) {
     renameSync(file, `${file}.1`);
   }

@@ -1,9 +1,9 @@
 import { spawn, type ChildProcess } from 'node:child_process';
-import { mkdir } from 'node:fs/promises';
 import path from 'node:path';
 import type { Readable } from 'node:stream';
 import { SynodError } from '@synod/runtime';
 import { cacheScale } from '@synod/service-kit';
+import { prepareLogFolder } from './cluster-folder';
 import { addressOf, flagsOf, type ClusterPlan, type ProcessPlan } from './cluster-plan';
 import { openLogFile } from './log-file';
 import { nodeEnvironment, withMemoryShare } from './node-environment';
@@ -108,7 +108,7 @@ export class Supervisor {
 
   /** Starts the processes with the given ids; by default, all processes. Does not wait until they are ready. */
   async start(ids: readonly string[] = [...this.supervised.keys()]): Promise<void> {
-    if (this.options.output === undefined) await mkdir(path.join(this.options.folder, 'logs'), { recursive: true });
+    if (this.options.output === undefined) await prepareLogFolder(this.options.folder);
     for (const id of ids) {
       if (this.stopping) return;
       const supervised = this.find(id);

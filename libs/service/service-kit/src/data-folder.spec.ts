@@ -73,7 +73,7 @@ describe('DataFolder', () => {
     expect(borrowed.version).toEqual(data.version);
     await expect(opened()).rejects.toThrow('in use by');
     await borrowed.release();
-    expect(readdirSync(folder)).toEqual(['VERSION']);
+    expect(readdirSync(folder)).toEqual(['.gitignore', 'VERSION']);
   });
 
   it('the lock of a dead process is taken over', async () => {
@@ -135,7 +135,7 @@ describe('DataFolder', () => {
       const next = await data.reserveIncarnation();
       expect(await data.quarantine()).toBe('harmed-1');
       expect(data.version).toEqual({ ...self, incarnation: next, returnsTo: 'c1' });
-      expect(readdirSync(folder).sort()).toEqual(['LOCK', 'VERSION', 'harmed-1']);
+      expect(readdirSync(folder).sort()).toEqual(['.gitignore', 'LOCK', 'VERSION', 'harmed-1']);
       expect(readFileSync(inside('harmed-1', 'wal', '1.wal'), 'utf8')).toBe('votes');
       // The quarantine folder can be opened like a data folder. It keeps the old incarnation.
       const aside = await DataFolder.open({ folder: inside('harmed-1'), ...self });

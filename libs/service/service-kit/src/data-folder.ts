@@ -5,10 +5,14 @@ import { invariant } from '@synod/invariant';
 import * as z from 'zod';
 import {
   type FolderLock,
+  GIT_IGNORE,
   lockFolder,
-  lockHolder,
   type LockHolder,
+  lockHolder,
   type Log,
+  makePrivate,
+  PRIVATE_FILE,
+  PRIVATE_FOLDER,
   silentLog,
   STORE_VERSION,
   syncFile,
@@ -111,6 +115,8 @@ export function processUsing(folder: string): Promise<LockHolder | undefined> {
  * or it is empty and has a new incarnation id.
  */
 export class DataFolder {
+  /** Path in the folder that other accounts can still use, because its mode could not be changed. */
+  stillOpen: string | undefined;
   private saved = Promise.resolve();
 
   private constructor(
@@ -139,7 +145,7 @@ export class DataFolder {
   }
 
   /**
-   * Locks the data folder of a node. An empty folder gets a new random id, which is stored as `incarnation` in the VERSION file.
+   * Locks the data folder of a node, and makes it private. An empty folder gets a new random id, the `incarnation` of the VERSION file.
    * @throws {SynodError} `failed-precondition` in these cases; the message is one line and explains what to do:
    * - Another process uses the folder.
    * - The folder belongs to another service, node or format.
@@ -150,7 +156,10 @@ export class DataFolder {
     await createFolder(folder);
     const lock = await lockFolder(folder, LOCK);
     try {
-      return await DataFolder.read(folder, lock, options);
+      const data = await DataFolder.read(folder, lock, options);
+      // Only now is the folder known to be this node's. Also, 0.5.0 refuses a folder that has `.gitignore` but no VERSION.
+      data.stillOpen = (await makePrivate(folder)).stillOpen;
+      return data;
     } catch (error) {
       await lock.release();
       throw error;
@@ -196,7 +205,9 @@ export class DataFolder {
       await data.finishQuarantine();
       return data;
     }
-    const foreignFiles = (await readdir(folder)).filter((name) => name !== LOCK && !name.startsWith(`${FILE}.`));
+    const foreignFiles = (await readdir(folder)).filter(
+      (name) => name !== LOCK && name !== GIT_IGNORE && !name.startsWith(`${FILE}.`),
+    );
     if (foreignFiles.length > 0) {
       throw rejection(
         `${folder} holds files (${foreignFiles[0]} …) but no VERSION: it is not a data folder; use an empty one`,
@@ -329,7 +340,7 @@ export class DataFolder {
     if (settingAside === undefined) return;
     const target = path.join(this.folder, settingAside);
     for (const name of await readdir(this.folder)) {
-      if (name === LOCK || name === FIXTURES || name.startsWith(FILE) || QUARANTINE.test(name)) continue;
+      if ([LOCK, FIXTURES, GIT_IGNORE].includes(name) || name.startsWith(FILE) || QUARANTINE.test(name)) continue;
       const file = path.join(this.folder, name);
       if ((await lstat(file)).isSymbolicLink()) await quarantineLinked(file, settingAside);
       else await rename(file, path.join(target, name));
@@ -376,10 +387,10 @@ function drawIncarnation(): string {
   return randomBytes(8).toString('hex');
 }
 
-/** Creates a folder and its parents, and syncs the new directory entries. */
+/** Creates a private folder and its parents, and syncs the new directory entries. */
 export async function createFolder(folder: string): Promise<void> {
   try {
-    const first = await mkdir(folder, { recursive: true });
+    const first = await mkdir(folder, PRIVATE_FOLDER);
     if (first === undefined) return;
     for (let made = folder; made.length >= first.length; made = path.dirname(made))
       await syncFolder(path.dirname(made));
@@ -447,7 +458,7 @@ export async function readVersion(folder: string): Promise<Version | undefined> 
  */
 async function writeVersion(folder: string, version: Version): Promise<void> {
   const draft = path.join(folder, `${FILE}.draft`);
-  const file = await open(draft, 'w');
+  const file = await open(draft, 'w', PRIVATE_FILE.mode);
   await file.writeFile(`${JSON.stringify(version, null, 2)}\n`);
   await syncFile(file);
   await file.close();

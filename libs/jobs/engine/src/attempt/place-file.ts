@@ -1,4 +1,5 @@
 import { closeSync, openSync, readFileSync, writeSync } from 'node:fs';
+import { PRIVATE_FILE } from '@synod/runtime';
 import type { Place } from './failure';
 
 /**
@@ -9,7 +10,7 @@ export class PlaceFile {
   private readonly file: number;
 
   constructor(path: string) {
-    this.file = openSync(path, 'w');
+    this.file = openSync(path, 'w', PRIVATE_FILE.mode);
   }
 
   enter(place: Place): void {

@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { Worker } from 'node:worker_threads';
-import { SynodError } from '@synod/runtime';
+import { PRIVATE_FILE, SynodError } from '@synod/runtime';
 import { AGGREGATORS, METHOD_NAMES, STEPS_MAX } from '../pipeline/plan/builder';
 import { PASSED_VARIABLES, passedVariables } from '../settings/variables';
 import { describeThrown } from '../values/errors';
@@ -91,7 +91,7 @@ export async function loadInThread(bundle: Uint8Array, timeoutMs: number, build?
   const folder = mkdtempSync(path.join(tmpdir(), 'synod-program-'));
   try {
     const file = path.join(folder, 'program.cjs');
-    writeFileSync(file, bundle);
+    writeFileSync(file, bundle, PRIVATE_FILE);
     return await load(file, timeoutMs, build);
   } finally {
     rmSync(folder, { recursive: true, force: true });

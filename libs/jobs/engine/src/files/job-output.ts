@@ -3,10 +3,10 @@ import type { JobId } from '@synod/mapreduce';
 import { SynodError } from '@synod/runtime';
 import { BucketOutput } from './bucket-output';
 import type { FileOutput } from './output';
-import { OutputFolder } from './output-folder';
+import { OutputFolder, type OutputUse } from './output-folder';
 
-export function jobOutput({ s3 }: AllFiles, folder: string, job: JobId): FileOutput {
-  return isS3(folder) ? new BucketOutput(s3, folder, job) : new OutputFolder(folder, job);
+export function jobOutput({ s3 }: AllFiles, folder: string, job: JobId, use: OutputUse = 'result'): FileOutput {
+  return isS3(folder) ? new BucketOutput(s3, folder, job) : new OutputFolder(folder, job, use);
 }
 
 /** Returns the absolute path or the URL of an output folder. @throws {SynodError} `invalid-argument` if no job can write there */

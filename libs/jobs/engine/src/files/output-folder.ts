@@ -2,11 +2,14 @@ import { lstat, mkdir, mkdtemp, rename, rm, rmdir } from 'node:fs/promises';
 import path from 'node:path';
 import { isSystemError } from '@synod/files';
 import { type AttemptId, type JobId, partName } from '@synod/mapreduce';
-import { syncFolder, SynodError } from '@synod/runtime';
+import { hideFromGit, scratchModeIn, syncFolder, SynodError } from '@synod/runtime';
 import type { FileOutput } from './output';
 
 /** Maximum number of characters that the staging folder's name copies from the output's name. Keeps the name within 255 bytes. */
 const NAME_LENGTH_MAX = 40;
+
+/** Purpose of an output. A `result` gets its modes from the umask, and `scratch` data of a pipeline is private. */
+export type OutputUse = 'result' | 'scratch';
 
 /** Reports whether a folder's name is that of a staging folder, which contains the uncommitted files of a job. */
 export function isStagingFolder(name: string): boolean {
@@ -38,6 +41,7 @@ export class OutputFolder implements FileOutput {
   constructor(
     private readonly folder: string,
     job: JobId,
+    private readonly use: OutputUse = 'result',
   ) {
     this.parent = path.dirname(folder);
     this.staging = stagingFolderOf(folder, job);
@@ -69,8 +73,10 @@ export class OutputFolder implements FileOutput {
   /** Creates the staging folder if it is missing. @throws {SynodError} `already-exists` if the output exists */
   async prepare(): Promise<void> {
     await this.refuseExisting();
-    await makeFolder(this.staging);
-    await mkdir(this.result).catch(ignore('EEXIST'));
+    await makeFolder(this.staging, this.use);
+    await mkdir(this.result, await modeIn(this.staging, this.use)).catch(ignore('EEXIST'));
+    // The parent is the folder of one pipeline.
+    if (this.use === 'scratch') await hideFromGit(this.parent);
     await Promise.all([this.parent, this.staging].map(syncFolder));
   }
 
@@ -131,13 +137,17 @@ export class OutputFolder implements FileOutput {
 }
 
 /** Creates a folder. Missing parents are created durably. The recursive `mkdir` of Node.js would loop forever below /proc. */
-async function makeFolder(folder: string): Promise<void> {
+async function makeFolder(folder: string, use: OutputUse): Promise<void> {
   const parent = path.dirname(folder);
   if (!(await exists(parent))) {
-    await makeFolder(parent);
+    await makeFolder(parent, use);
     await syncFolder(path.dirname(parent));
   }
-  await mkdir(folder).catch(ignore('EEXIST'));
+  await mkdir(folder, await modeIn(parent, use)).catch(ignore('EEXIST'));
+}
+
+async function modeIn(parent: string, use: OutputUse): Promise<number> {
+  return use === 'scratch' ? scratchModeIn(parent) : 0o777;
 }
 
 async function moveOnce(from: string, to: string): Promise<void> {

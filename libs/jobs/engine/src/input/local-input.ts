@@ -1,6 +1,6 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { SynodError } from '@synod/runtime';
+import { PRIVATE_FILE, PRIVATE_FOLDER, SynodError } from '@synod/runtime';
 import type { OutputOrder, SplitOrder } from '../attempt/orders';
 import type { RowPage, StorePort } from '../attempt/store-port';
 
@@ -19,8 +19,8 @@ export function writeFiles(folder: string, documents: Documents): SplitOrder & {
     const file = path.join(folder, name);
     if (!file.startsWith(folder + path.sep))
       throw new SynodError('invalid-argument', `${name} is not a name below a folder`);
-    mkdirSync(path.dirname(file), { recursive: true });
-    writeFileSync(file, bytes);
+    mkdirSync(path.dirname(file), PRIVATE_FOLDER);
+    writeFileSync(file, bytes, PRIVATE_FILE);
     return { document: Buffer.from(name), start: 0, end: bytes.length };
   });
   return { kind: 'files', folder: Buffer.from(folder + path.sep), ranges: ranges.filter(({ end }) => end > 0) };

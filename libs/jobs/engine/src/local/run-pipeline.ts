@@ -4,6 +4,7 @@ import path from 'node:path';
 import { types } from 'node:util';
 import { type AllFiles, filesOf, LASTING } from '@synod/files';
 import { addCounters } from '@synod/mapreduce';
+import { PRIVATE_FOLDER } from '@synod/runtime';
 import type { Params, ParamValues } from '../api/context';
 import type { Finished, SplitOrder } from '../attempt/orders';
 import type { StorePort } from '../attempt/store-port';
@@ -123,7 +124,7 @@ class LocalRun {
   ): Promise<void> {
     const stage = description.settings.stage!;
     const folder = path.join(this.folder, description.name);
-    mkdirSync(folder);
+    mkdirSync(folder, PRIVATE_FOLDER.mode);
     const feeds = new Map<string, LocalFeed>();
     for (const source of Object.keys(stage.feeds))
       feeds.set(source, await this.feedOf(description, source, path.join(folder, source)));

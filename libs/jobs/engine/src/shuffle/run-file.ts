@@ -1,5 +1,5 @@
 import { closeSync, openSync, readSync, rmSync, writeSync } from 'node:fs';
-import { crc32, SynodError } from '@synod/runtime';
+import { crc32, PRIVATE_FILE, SynodError } from '@synod/runtime';
 
 /**
  * Size of a block's header in a run file, which is a sequence of blocks from the WebAssembly kernel. The header contains the block's size
@@ -30,7 +30,7 @@ export class RunFile {
   }
 
   private get file(): number {
-    return (this.opened ??= openSync(this.path, 'wx+'));
+    return (this.opened ??= openSync(this.path, 'wx+', PRIVATE_FILE.mode));
   }
 
   append(block: Uint8Array): void {

@@ -1,6 +1,7 @@
 import { mkdirSync, rmSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import path from 'node:path';
+import { PRIVATE_FOLDER } from '@synod/runtime';
 import type { JobLimits } from '../api/job';
 import { AttemptError } from '../attempt/failure';
 import type { Progress } from '../attempt/progress';
@@ -34,7 +35,7 @@ export class Database {
     const library = loadDuckDb();
     const instance = await options.progress.during(library.DuckDBInstance.create(':memory:', settingsOf(options)));
     const database = new Database(library, instance, await instance.connect(), options);
-    mkdirSync(options.folder, { recursive: true });
+    mkdirSync(options.folder, PRIVATE_FOLDER);
     await database.run("SET TimeZone = 'UTC'; SET Calendar = 'gregorian'");
     const { diskMb } = options.limits;
     // DuckDB ignores this setting among those of a new instance.

@@ -69,6 +69,10 @@ async function openFiles(
   const openFolder = async (): Promise<DataFolder> => {
     const data = await DataFolder.lock({ ...options, folder: options.config.dataDir, nodeId: options.config.nodeId });
     shutdown.add('process', () => data.release());
+    if (data.stillOpen !== undefined)
+      telemetry.log.warn('other accounts may read the data folder; give it to this account, or restrict its volume', {
+        path: data.stillOpen,
+      });
     return data;
   };
   // A wrong certificate must leave the folder untouched. Only a node that keeps its own certificates there needs the folder first.

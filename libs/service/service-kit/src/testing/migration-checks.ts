@@ -6,9 +6,10 @@ import path from 'node:path';
 import { buildSync } from 'esbuild';
 import { WORKSPACE } from '@synod/harness';
 
-/** Returns the name of everything in a data folder, with the hash of each file. */
+/** Returns the name of everything in a data folder but `.gitignore`, with the hash of each file. */
 export function contentsOf(folder: string): string[] {
   return readdirSync(folder, { recursive: true, encoding: 'utf8' })
+    .filter((name) => path.basename(name) !== '.gitignore')
     .sort()
     .map((name) => {
       const file = path.join(folder, name);

@@ -1,4 +1,5 @@
 import { closeSync, openSync, readSync, rmSync, writeSync } from 'node:fs';
+import { PRIVATE_FILE } from '@synod/runtime';
 
 /** Length of the text of the rows that a join holds in memory for one side of a key. */
 export const BLOCK_LENGTH = 2 ** 20;
@@ -57,7 +58,7 @@ export class HeldRows {
 
   private spill(): void {
     const bytes = Buffer.from(this.texts.join('\n'));
-    this.file ??= openSync(this.path, 'w+');
+    this.file ??= openSync(this.path, 'w+', PRIVATE_FILE.mode);
     for (let done = 0; done < bytes.length;)
       done += writeSync(this.file, bytes, done, undefined, this.fileBytes + done);
     this.sizes.push(bytes.length);

@@ -1,4 +1,5 @@
 import { appendFileSync, rmSync } from 'node:fs';
+import { PRIVATE_FILE } from '@synod/runtime';
 import type { InputColumnType } from '../../api/pipeline';
 import { badInput } from '../../attempt/failure';
 import type { Database } from '../database';
@@ -28,7 +29,7 @@ export class RowBranch {
 
   /** @param lines whole lines of JSON */
   append(lines: Uint8Array): void {
-    appendFileSync(this.file, lines);
+    appendFileSync(this.file, lines, PRIVATE_FILE);
     this.longestBytes = Math.max(this.longestBytes, lines.length);
   }
 
