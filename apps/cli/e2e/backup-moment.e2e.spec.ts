@@ -55,6 +55,7 @@ it('a secure cluster is restored to a moment between two changes of a user, a qu
   const stop = await old.follow(vault);
 
   await old.succeed('user remove leaver');
+  const removedTs = await snapshot(async ({ timestamp }) => timestamp);
   await old.succeed('role add readers --read-all');
   await old.succeed('user add ann --role readers');
   await old.succeed('namespace quota shop --size 2MiB');
@@ -76,6 +77,12 @@ it('a secure cluster is restored to a moment between two changes of a user, a qu
   expect(await old.succeed(`backup verify ${vault}`)).toMatch(
     /^The files are intact\. It has the store from \S+ to \S+\n$/,
   );
+  // A cluster that was created from the full backup's snapshot would have this user.
+  await fresh.succeed('user add leaver --role root');
+  expect((await fresh.run(`backup restore ${vault} --at ${removedTs}`)).output).toContain(
+    'would not get their changes',
+  );
+  await fresh.succeed('user remove leaver');
   await fresh.succeed(`backup restore ${vault} --at ${momentTs}`);
   const readAs = (user: string) => fresh.run('kv get step', { SYNOD_USER: user, SYNOD_PASSWORD: 'a secret' });
   expect(await readAs('ann')).toMatchObject({ code: 0, output: 'at the moment' });

@@ -159,7 +159,9 @@ describe('startCluster', () => {
       const atTwo = ['--endpoints', clusters[1].endpoints.join(), '--certs-dir', clusters[1].certsDir!];
       expect((await place.synod(['kv', 'put', 'lasting', 'a day', '--ttl', '1d', ...atOne])).code).toBe(0);
       expect((await place.synod(['backup', 'save', folder, ...atOne])).out.toString()).toMatch(/^Saved 2 keys/);
-      expect((await place.synod(['backup', 'restore', folder, ...atTwo])).out.toString()).toBe('Restored 2 keys.\n');
+      expect((await place.synod(['backup', 'restore', folder, ...atTwo])).out.toString()).toMatch(
+        /^Restored 2 keys\.\nRestored the settings\./,
+      );
       expect(await two?.kv.entries('', { metadata: true }).toArray()).toMatchObject([
         { key: 'key', value: 'one', expiresAt: undefined },
         { value: 'a day', expiresAt: expect.any(Date) as Date },

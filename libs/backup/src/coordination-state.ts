@@ -7,6 +7,8 @@ export interface CoordinationMoment {
   readonly revision: bigint;
   /** Highest revision that the place knows, also from later moments. */
   readonly highestRevision: bigint;
+  /** Kinds in which the moment may differ from the snapshot. Roles count as users. */
+  readonly changedKinds: readonly ('keys' | 'users')[];
   /**
    * Yields the state: authentication, roles, users, the keys in the order of their last changes with each lease before its first key,
    * and at last the settings and quotas.
@@ -38,6 +40,11 @@ export class ChangedState implements CoordinationMoment {
     this.revision = BigInt(position.revision);
     this.highestRevision = this.revision;
     for (const limit of limits) this.apply(limit);
+  }
+
+  get changedKinds(): ('keys' | 'users')[] {
+    const haveUsersChanged = this.hasLeapt || this.others.user.size + this.others.role.size > 0;
+    return [...(this.keys.size > 0 ? (['keys'] as const) : []), ...(haveUsersChanged ? (['users'] as const) : [])];
   }
 
   apply(change: CoordinationChange): void {

@@ -61,6 +61,11 @@ export class CoordinationRestore {
     ]);
   }
 
+  /** Reports whether the cluster has keys, or users or roles, of its own. */
+  hasOwn(kind: 'keys' | 'users'): boolean {
+    return !this.empty.includes(kind);
+  }
+
   /** Reports whether the saved cluster checked its users, and this one does not. */
   async wouldExpose(records: AsyncIterable<CoordinationRecord>): Promise<boolean> {
     for await (const record of records)

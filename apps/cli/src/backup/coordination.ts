@@ -89,6 +89,13 @@ export async function prepareCoordination(
       'failed-precondition',
       `the cluster has ${lost.kind === 'key' ? 'coordination keys' : 'users or roles'} of its own, so it would not get the backup's ${lost.kind} ${lost.name}; restore into a new cluster, or add --keep-own to leave those of the backup out`,
     );
+  // A cluster that was created from the snapshot has all that the moment has, but also what was removed since, and the old passwords.
+  const outdated = keepOwn ? undefined : moment?.changedKinds.find((kind) => restore.hasOwn(kind));
+  if (outdated !== undefined)
+    throw new SynodError(
+      'failed-precondition',
+      `the cluster has ${outdated === 'keys' ? 'coordination keys' : 'users or roles'} of its own, so it would not get their changes since the full backup; restore into a new cluster, or add --keep-own to leave those of the backup out`,
+    );
   return () => restore.run(records(), revisionAfterRestore(moment?.highestRevision ?? 0n, Date.now()));
 }
 
