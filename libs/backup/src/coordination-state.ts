@@ -53,15 +53,19 @@ export class ChangedState implements CoordinationMoment {
         return this.changeKey(change.key, change);
       case 'removed':
         if (change.of === 'key') return this.changeKey(change.name, undefined);
-        return void this.others[change.of].set(change.name, undefined);
+        this.others[change.of].set(change.name, undefined);
+        return;
       case 'role':
       case 'user':
-        return void this.others[change.kind].set(change.name, change);
+        this.others[change.kind].set(change.name, change);
+        return;
       case 'quota':
-        return void this.others.quota.set(change.namespace, change);
+        this.others.quota.set(change.namespace, change);
+        return;
       case 'authentication':
       case 'settings':
-        return void this.others[change.kind].set('', change);
+        this.others[change.kind].set('', change);
+        return;
       case 'revision':
         this.revision = BigInt(change.revision);
         return this.raise(this.revision);

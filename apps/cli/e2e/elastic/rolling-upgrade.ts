@@ -87,6 +87,11 @@ export function rollingUpgrade(mode: 'plain' | 'secure', ballastCount: number): 
       async () => (await late.collection('orders')).insert({ id: 'late' }),
     ];
     for (const call of calls) await expect(call()).rejects.toThrow('the cluster has finalized an upgrade');
+    await countOnBothWorkers(cluster, client, 'finalized');
+    if (mode === 'plain') {
+      const options = { input: 'store:input/', output: path.join(cluster.folder, 'late') };
+      await expect(late.jobs.run('wordcount', options)).rejects.toThrow('only from the account that runs it');
+    }
     await late.close();
 
     for (const id of ['consensus-1', 'storage-shard-1'])

@@ -70,18 +70,23 @@ export class CoordinationSamples implements Workload {
       etcd.transaction({ compare: [], success: [operation], failure: [] });
     switch (random.below(6)) {
       case 0:
-        return void (await write({ kind: 'put', key, value }));
+        await write({ kind: 'put', key, value });
+        return;
       case 1:
-        return void (await write({ kind: 'delete', key }));
+        await write({ kind: 'delete', key });
+        return;
       case 2: {
         const lease = await etcd.grantLease(LEASE_SECONDS);
-        return void (await write({ kind: 'put', key, value, lease }));
+        await write({ kind: 'put', key, value, lease });
+        return;
       }
       case 3:
-        return void (await etcd.write(UserAdd, { name: `user-${count}`, options: { noPassword: true } }));
+        await etcd.write(UserAdd, { name: `user-${count}`, options: { noPassword: true } });
+        return;
       case 4: {
         const [name] = (await etcd.read(UserList, {})).users;
-        return void (name !== undefined && (await etcd.write(UserDelete, { name })));
+        if (name !== undefined) await etcd.write(UserDelete, { name });
+        return;
       }
       default: {
         const service = this.service();
