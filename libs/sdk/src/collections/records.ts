@@ -39,6 +39,7 @@ import { checkIsWhole } from './writes/erasures';
 import { handedOut } from './writes/originals';
 import { putRecord } from './writes/put';
 import type { Insert } from './writes/single-write';
+import { refuseSelected } from './writes/selected-writes';
 
 type WriteOptions = ExpiryOptions & VersionOptions;
 type Convert<T> = (row: Row, record: Fields) => T;
@@ -134,7 +135,7 @@ export class ScopedRecords<S extends Scope = Scope>
       const check = (place: Place, row: Row | undefined, draft?: Draft): void => {
         this.checkVersion(place, row, version);
         context.included.refuseCopy(context, record, place, row);
-        if (draft !== undefined) context.selected.refusePart(context, record, row, draft);
+        if (draft !== undefined) refuseSelected(context, 'put', record, row, draft);
       };
       return putRecord(context, { record, expiry, check }, (edit) => scope.edit(edit, call));
     });
@@ -158,7 +159,7 @@ export class ScopedRecords<S extends Scope = Scope>
         refuseIncluded(context, changed);
         if (isWhole) context.included.refuseCopy(context, changed, place, row);
         const draft = await updatedDraft(context, row, changed);
-        context.selected.refuseMarked(context, changed, row, draft);
+        refuseSelected(context, 'function', changed, row, draft);
         return { draft, expiry: expiry ?? { deadline: row.deadline } };
       };
       return (await scope.edit({ place, decide }, call))?.draft?.record as Fields;
@@ -183,7 +184,7 @@ export class ScopedRecords<S extends Scope = Scope>
         context.included.refuseCopy(context, changed, place, row);
         const given = isPlain(changed) ? { ...keyFields, ...changed } : changed;
         const draft = await (row ? updatedDraft(context, row, given) : draftOf(context, given));
-        context.selected.refuseMarked(context, changed, row, draft);
+        refuseSelected(context, 'function', changed, row, draft);
         if (row === undefined) this.checkAdded(selector, draft);
         else if (isPlain(changed) && declared.key.some((field) => changed[field] === undefined))
           checkIsWhole(context, recordOf(row), changed, draft);

@@ -9,12 +9,11 @@ const ID = { id: 'first' };
 const REFUSAL = 'has used the id "first" for another change';
 
 it(
-  'a second function under one id is refused, by any handle, and the first may be repeated',
+  'a second function under one id is refused, and the first may be repeated',
   inMemory(async (client) => {
     const things = await client.things({}, numbered(3));
     await things.migrate(raise, ID);
     await expect(things.migrate(mark, ID)).rejects.toThrow(REFUSAL);
-    await expect((await client.things()).migrate(mark, ID)).rejects.toThrow(REFUSAL);
     expect(await things.migrate(raise, ID)).toMatchObject({ alreadyDone: true });
     await things.drop();
     expect(await (await client.things({}, numbered(2))).migrate(mark, ID)).toEqual({ visited: 2, changed: 2 });

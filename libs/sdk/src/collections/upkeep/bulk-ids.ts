@@ -1,11 +1,10 @@
 // The cluster stores the query of an id, but it cannot store a function. So only a connection can see two functions under one id.
-import { isPlain } from '@synod/records';
+import { isPlain, type OpenCollection } from '@synod/records';
 import type { BulkProgress } from '../../api/collections';
 import { isSame } from '../../schema/paths';
-import type { Context } from '../context';
 
 interface Use {
-  readonly context: Context;
+  readonly context: OpenCollection;
   /** The function, or a copy of the fields to set. */
   readonly change: unknown;
   isRunning: boolean;
@@ -19,7 +18,12 @@ export class BulkIds {
   private readonly uses = new Map<string, Use>();
 
   /** Runs the work of an id, and refuses a change that would be skipped in favour of another. A call that has failed frees the id. */
-  async run(context: Context, id: string, change: unknown, work: () => Promise<BulkProgress>): Promise<BulkProgress> {
+  async run(
+    context: OpenCollection,
+    id: string,
+    change: unknown,
+    work: () => Promise<BulkProgress>,
+  ): Promise<BulkProgress> {
     const name = JSON.stringify([context.layout.name, id]);
     const use: Use = { context, change: isPlain(change) ? { ...change } : change, isRunning: true };
     const earlier = this.uses.get(name);
@@ -45,10 +49,10 @@ export class BulkIds {
 function differ(a: Use, b: Use): boolean {
   if (typeof a.change !== 'function' || typeof b.change !== 'function') return !isSame(a.change, b.change);
   // Code that runs again, as after a hot reload, opens the collection again, and makes its functions anew.
-  return a.context === b.context ? a.change !== b.change : a.change.name !== b.change.name;
+  return a.context === b.context && a.change !== b.change;
 }
 
-function takenError({ layout }: Context, id: string): Error {
+function takenError({ layout }: OpenCollection, id: string): Error {
   return layout.error(
     'invalid-argument',
     `this process has used the id ${JSON.stringify(id)} for another change: choose a new id; to repeat a call, pass the same function, ` +

@@ -22,6 +22,7 @@ import { updatedDraft } from '../writes/draft';
 import { checkErasesNothing } from '../writes/erasures';
 import { type Decide, Decisions } from './decisions';
 import { Sweep, type SweepTask } from './sweep';
+import { refuseSelected } from '../writes/selected-writes';
 
 interface BulkTask extends Pick<SweepTask, 'query' | 'visitsOnce' | 'fields' | 'prepare'> {
   readonly decide: (row: Row) => ReturnType<Edit['decide']>;
@@ -52,7 +53,7 @@ export function bulkDecision(context: Context, { apply, isAllUndefined }: Change
     }
     refuseIncluded(context, record);
     const draft = await updatedDraft(context, row, record);
-    context.selected.refuseMarked(context, record, row, draft);
+    refuseSelected(context, 'function', record, row, draft);
     const stored = recordOf(row);
     checkErasesNothing(context, stored, record, draft);
     // A schema may change only the order of the fields.
