@@ -13,7 +13,7 @@ export default definePipeline(({ read }) => {
     fs.writeFileSync('${folder}/waiting', '');
     while (!fs.existsSync('${folder}/go')) Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 20);
     return row;
-  }).write('${folder}/output');
+  }).write({ folder: '${folder}/output' });
 });`;
 
 let place: Place;
@@ -59,7 +59,7 @@ afterAll(async () => {
 });
 
 it('a cluster, its commands and its jobs write only private files, and hide their folders from Git', async () => {
-  await synod('kv put in/a secret');
+  await synod('kv put in/a {"card":1}');
   await Promise.all([
     synod('backup save saved'),
     synod('backup follow followed', /Saved /),
