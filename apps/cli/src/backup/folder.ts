@@ -1,4 +1,5 @@
 // Parts that the commands of `synod backup` share.
+import { UsageError } from '@synod/service-kit';
 import { type BackupFolder, BucketFolder, LocalFolder, type Manifest, type OnProgress, totalsOf } from '@synod/backup';
 import { filesOf, isS3, LASTING, resolvePlace } from '@synod/files';
 import { LOGICAL_BITS } from '@synod/metadata';
@@ -7,6 +8,7 @@ import { countText, durationText, sizeText } from '../units';
 
 /** @throws {SynodError} `invalid-argument` for a URL other than `s3://` */
 export function openFolder(folder: string): BackupFolder {
+  if (folder === '') throw new UsageError('the name of the folder is empty');
   const place = resolvePlace(folder);
   return isS3(place) ? new BucketFolder(filesOf(process.env, LASTING).s3, place) : new LocalFolder(folder);
 }

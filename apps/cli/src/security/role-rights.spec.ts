@@ -115,7 +115,7 @@ it('the text about a role shows how far each right reaches', () => {
   read store prefix "" (all keys, collections and queues, in every namespace)
   read and write store prefix "synod/queues/a%2Fb/" (keys of the queue "a/b")
   write store prefix "s" (includes all queues)
-  run jobs (any code, on all workers)
+  run jobs (built-in programs; any code if the masters allow it)
 `);
   expect(describeRole('app', [])).toBe('The role app now has no rights.\n');
 });

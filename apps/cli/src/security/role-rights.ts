@@ -184,7 +184,8 @@ function reachOf(permission: EtcdPermission): string | undefined {
   const right = rightOf(permission);
   if (right === undefined)
     return permission.key.equals(ALL) && permission.rangeEnd.equals(ALL) ? 'in every namespace' : undefined;
-  if (right.kind !== 'store') return right.kind === 'jobs' ? 'any code, on all workers' : undefined;
+  if (right.kind !== 'store')
+    return right.kind === 'jobs' ? 'built-in programs; any code if the masters allow it' : undefined;
   if (right.prefix.length === 0) return 'all keys, collections and queues, in every namespace';
   const prefix = Namespace.ofKey(right.prefix).keys.remove(right.prefix);
   if (QUEUES_PREFIX.startsWith(prefix.toString())) return 'includes all queues';

@@ -254,7 +254,10 @@ export class JobRequests {
     return this.hides(view) ? withoutDetails(job) : job;
   }
 
-  private hides({ spec }: View): boolean {
+  /** Reports whether the caller may not see the logs, errors and skipped records of a job, which may quote its input. */
+  private hides({ spec, owner }: View): boolean {
+    const { user } = this.permit;
+    if (user !== undefined) return owner !== user.name && !user.rights.allows('read', Buffer.alloc(0));
     return this.call.strangerTo !== undefined && isPrivate(spec);
   }
 

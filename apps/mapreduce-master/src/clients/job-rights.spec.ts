@@ -20,6 +20,11 @@ import { acceptCertifiedWorker } from '../worker-service';
 
 const prefix = Buffer.from('docs/');
 const SUBMITTER: Right[] = [{ kind: 'jobs' }, { kind: 'store', prefix, use: 'read' }];
+const READING_OPERATOR: Right[] = [
+  { kind: 'jobs' },
+  { kind: 'operate' },
+  { kind: 'store', prefix: Buffer.alloc(0), use: 'read' },
+];
 const DENIED = { kind: 'permission-denied' };
 
 let bench: MasterBench;
@@ -123,6 +128,15 @@ describe('the master of a secure cluster', () => {
     expect(await leader.cancel(jobId, 'olga')).toMatchObject({ reason: 'cancelled by user olga' });
   });
 
+  it("shows the logs of another user's job only to an operator who may read all keys", async () => {
+    const jobId = await submit('ann');
+    users.set('rita', READING_OPERATOR);
+    const logsFor = (user: string) =>
+      leader.service.GetJobLogs({ jobId }, callerNamed(user))[Symbol.asyncIterator]().next();
+    await expect(logsFor('olga')).rejects.toThrow('may quote the input');
+    for (const user of ['ann', 'rita']) expect(await logsFor(user)).toMatchObject({ done: true });
+  });
+
   it('lets not even an operator retry the job of another user', async () => {
     const jobId = await submit('ann');
     await leader.cancel(jobId, 'ann');
@@ -150,6 +164,7 @@ describe('the master of a secure cluster', () => {
     jest.spyOn(leader.sessions, 'logsOf').mockImplementation(async function* () {
       yield await new Promise<never>(() => undefined);
     });
+    users.set('olga', READING_OPERATOR);
     const calls = [await submit('ann'), await submit('olga')].map((jobId) => {
       const context = callerNamed('olga');
       void leader.service.GetJobLogs({ jobId }, context)[Symbol.asyncIterator]().next();

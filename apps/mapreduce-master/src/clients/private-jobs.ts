@@ -9,7 +9,7 @@ import { type JobSpec, sourcesOf } from '../job';
 import { isPipeline, type PipelineSpec } from '../pipeline';
 
 const HIDDEN =
-  'only the account that runs the cluster sees the details; as that account, use "synod mr", or the address of the console that was printed at its start';
+  'the details may quote the input; with users, only the submitter and operators with --read-all see them; without, only the account that runs the cluster: as that account, use "synod mr", or the address of the console that was printed at its start';
 
 export function hasCode(spec: JobSpec | PipelineSpec): boolean {
   return isPipeline(spec) || spec.program.kind === 'user' || spec.settings.stage !== undefined;

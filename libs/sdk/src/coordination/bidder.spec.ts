@@ -87,6 +87,10 @@ it.each([1, 8])('at ten times the capacity from %i clients, nearly all writes se
   expect(cluster.history.length / winnerCount).toBeLessThan(2.2);
 });
 
+it('an empty name, as from an unset variable, takes no lock', async () => {
+  await expect(cluster.connect().acquire('')).rejects.toThrow('is empty');
+});
+
 it('bids behind a lasting holder fail as busy, and few of them write', async () => {
   await cluster.time.until(cluster.connect().acquire('door'));
   const outcomes = await flood([cluster.connect()], 20, 10);

@@ -51,6 +51,7 @@ export class Bidder {
 
   /** Begins a call of the application. */
   bid(name: Buffer, value: Buffer | undefined, options: LeaseOptions): Bid {
+    if (name.length === 0) throw new SynodError('invalid-argument', 'the name of a lock or an election is empty');
     const call = this.ports.calls.begin(options);
     // The keys of the holder and the waiters lie below the name.
     this.ports.prefix.checkPrefix(Buffer.concat([name, Buffer.from('/')]), 'the name');

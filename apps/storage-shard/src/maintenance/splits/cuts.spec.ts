@@ -96,6 +96,17 @@ describe('a cut among secrets', () => {
     expect(Math.abs(tokens.filter((token) => token < cut!).length - 200)).toBeLessThanOrEqual(20);
   });
 
+  it('for size falls between two of a few values, although the middle lies inside one', () => {
+    const starts = ['asthma', 'diabetes', 'gout'].flatMap((value) =>
+      Array.from({ length: 100 }, (_, at) => `${records}${value}\0${key(at)}`),
+    );
+    const cut = cutBySize(
+      starts.map((start, at) => ({ start, bytes: 1, writtenTs: BigInt(at % 3) })),
+      150,
+    );
+    expect(cut?.slice(records.length)).toMatch(/^[dg]$/);
+  });
+
   it('for load shows one character of two hot keys', () => {
     const given = Array.from({ length: 192 }, (_, at) => tokens[at % 2 === 0 ? 10 : 390]!);
     const cut = cutByLoad(

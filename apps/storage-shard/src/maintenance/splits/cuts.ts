@@ -23,6 +23,9 @@ const SHARD_SHARE_MIN = 1 / 16;
 const AGE_PARTS = 16;
 /** Share of the rows, or of the operations, by which a cut may miss its best place in order to be shorter. */
 const LEEWAY = 0.05;
+/** Share of the rows by which a cut may miss its best place if it then shows `HIDDEN_BYTES_MIN` bytes less, such as the end of a value. */
+const WIDE_LEEWAY = 0.25;
+const HIDDEN_BYTES_MIN = 3;
 const SAMPLES_MIN = 64;
 /** Share of the operations that each side of a cut must get. */
 const SIDE_SHARE_MIN = 0.25;
@@ -66,12 +69,22 @@ function cutInside(prefix: Key, stretches: readonly Stretch[], splitBytes: numbe
   if (indexBytes > half && indexBytes <= full && indexBytes < 2 * half) return prefix + RECORDS;
   let room = Math.max(half, growsAtEnd(prefix, rows) ? full : 0);
   const at = rows.findIndex(({ bytes }) => (room -= bytes) < 0);
-  const best = Math.max(1, at);
-  const leeway = Math.floor(LEEWAY * rows.length);
-  const near = Array.from({ length: 2 * leeway + 1 }, (_, index) => best - leeway + index)
+  return discreet(cutsNear(rows, Math.max(1, at), LEEWAY), cutsNear(rows, Math.max(1, at), WIDE_LEEWAY));
+}
+
+/** Returns the cuts before the rows around `best`, the nearest first. @param share share of the rows on each side */
+function cutsNear(rows: readonly Stretch[], best: number, share: number): Key[] {
+  const count = Math.floor(share * rows.length);
+  return Array.from({ length: 2 * count + 1 }, (_, index) => best - count + index)
     .filter((index) => index >= 1 && index < rows.length)
-    .sort((a, b) => Math.abs(a - best) - Math.abs(b - best));
-  return shortest(near.map((index) => separator(rows[index - 1]!.start, rows[index]!.start)));
+    .sort((a, b) => Math.abs(a - best) - Math.abs(b - best))
+    .map((index) => separator(rows[index - 1]!.start, rows[index]!.start));
+}
+
+/** Returns the shortest good cut, unless a tolerable one is much shorter. An index with few values is so cut between two of them. */
+function discreet(good: readonly Key[], tolerable: readonly Key[]): Key | undefined {
+  const [near, far] = [shortest(good), shortest(tolerable)];
+  return near !== undefined && far !== undefined && near.length - far.length >= HIDDEN_BYTES_MIN ? far : near;
 }
 
 /** Returns the shortest beginning of `upper` that lies above `lower`. Source: `FindShortestSeparator` of LevelDB. */
@@ -119,7 +132,7 @@ export function cutByLoad(sampled: readonly Extent[], end: Key): Key | undefined
   const cuts = places
     .slice(1)
     .flatMap((upper, at) => (upper.startsWith(places[at]!) ? [] : separator(places[at]!, upper)));
-  return shortest(evenCuts(samples, cuts));
+  return discreet(evenCuts(samples, cuts), evenCuts(samples, cuts, 1));
 }
 
 /** Extends an operation on an index to the records in the same shard. A query reads those next, with requests that are sampled apart. */
@@ -129,15 +142,15 @@ function withRecords({ first, last }: Extent, end: Key): Extent {
   return { first, last: leadsToRecords ? `${prefix}\xff` : last };
 }
 
-/** Returns the cuts that divide the operations nearly as evenly as the best one, which comes first. */
-function evenCuts(samples: readonly Extent[], cuts: Iterable<Key>): Key[] {
+/** Returns the cuts that divide the operations as evenly as the best one, which comes first, or by `leeway` less. */
+function evenCuts(samples: readonly Extent[], cuts: Iterable<Key>, leeway = LEEWAY): Key[] {
   // A load that wanders through the keys, such as that of growing keys, is divided in hindsight only. So the newest samples must agree.
   const newest = samples.slice(-samples.length / 4);
   const rated = [...cuts]
     .map((cut) => ({ cut, share: Math.min(smallerSide(samples, cut), smallerSide(newest, cut)) }))
     .reverse()
     .sort((a, b) => b.share - a.share);
-  const shareMin = Math.max(SIDE_SHARE_MIN, (rated[0]?.share ?? 0) - LEEWAY);
+  const shareMin = Math.max(SIDE_SHARE_MIN, (rated[0]?.share ?? 0) - leeway);
   return rated.filter(({ share }) => share >= shareMin).map(({ cut }) => cut);
 }
 
