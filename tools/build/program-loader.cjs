@@ -20,11 +20,14 @@ const CACHE = `${OWN_BUNDLE}.${cachedDataVersionTag()}.cache`;
  */
 const WARM_UP_MS = 2_000;
 const CHECKSUM_BYTES = 4;
+/** Size of Node's pools for small buffers. One kept buffer holds its whole pool, and the nodes' budgets of memory allow for no more. */
+const POOL_BYTES = 8_192;
 /** Oldest Node.js that works, as in `engines` of package.json. npm only warns of an older one. */
 const OLDEST_NODE = '26.15';
 
 function main() {
   refuseOldNode();
+  Buffer.poolSize = POOL_BYTES;
   const source = readFileSync(BUNDLE);
   const sourceChecksum = crc32(source);
   const cachedData = readCache(sourceChecksum);

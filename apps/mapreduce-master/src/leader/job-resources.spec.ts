@@ -16,7 +16,7 @@ it('removes an object that an attempt uploads after the end of its job', async (
   };
   const time = new ManualTime();
   const resources = new JobResources(
-    { timers: time, log: silentLog, fileSystem: { s3 } } as unknown as ResourcePorts,
+    { timers: time, log: silentLog, fileSystem: { s3 }, folders: {} } as unknown as ResourcePorts,
     'job',
     { output: { kind: 'folder', path: 's3://bucket/out' } } as AcceptedJob,
     { ended: new AbortController().signal, confirm: async () => undefined },

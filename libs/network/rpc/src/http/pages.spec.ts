@@ -107,8 +107,8 @@ describe('pages in the clear', () => {
     const socket = await connect(await serve(echo));
     const all = told(socket);
     socket.write('GE');
-    socket.write('T /a HTTP/1.1\r\nHost: x\r\n');
-    socket.write('\r\nGET /b HTTP/1.1\r\nHost: x\r\n\r\n');
+    socket.write('T /a HTTP/1.1\r\nHost: localhost\r\n');
+    socket.write('\r\nGET /b HTTP/1.1\r\nHost: localhost\r\n\r\n');
     expect((await all).match(/GET \/./g)).toEqual(['GET /a']);
   });
 
@@ -162,7 +162,7 @@ describe('pages in the clear', () => {
     const grpc = new GrpcServer({ log: silentLog, fault: () => undefined, pages: () => new Promise(() => undefined) });
     const { port } = await grpc.listen('127.0.0.1:0');
     const unanswered = await connect(port);
-    unanswered.write('GET / HTTP/1.1\r\nHost: x\r\n\r\n');
+    unanswered.write('GET / HTTP/1.1\r\nHost: localhost\r\n\r\n');
     const silent = await connect(port);
     const closed = Promise.all([told(unanswered), told(silent)]);
     // The server accepts connections in order. The answer to this request shows that it has accepted the connections above.

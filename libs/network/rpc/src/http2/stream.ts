@@ -174,8 +174,8 @@ export class Http2Stream {
       this.credit(frameBytes - chunk.length); // Padding is never held.
       // Copy the chunk, because it is part of a larger buffer. Join small chunks, because each buffer needs memory of its own.
       const last = this.held.at(-1);
-      if (last === undefined || last.length >= HELD_CHUNK_BYTES) this.held.push(Buffer.from(chunk));
-      else this.held[this.held.length - 1] = Buffer.concat([last, chunk]);
+      const joins = last !== undefined && last.length < HELD_CHUNK_BYTES;
+      this.held[this.held.length - Number(joins)] = heldCopy(joins ? Buffer.concat([last, chunk]) : chunk);
       this.heldBytes += chunk.length;
       this.connection.hold(chunk.length);
     }
@@ -291,4 +291,12 @@ export class Http2Stream {
       writer.frame(type, (at === 0 ? flags : Flag.none) | (isLast ? Flag.endHeaders : Flag.none), this.id, part);
     }
   }
+}
+
+/** Copies a chunk. One that is no longer joined gets memory of its own, because a part of Node's pool keeps the whole pool alive. */
+function heldCopy(chunk: Buffer): Buffer {
+  const copy =
+    chunk.length < HELD_CHUNK_BYTES ? Buffer.allocUnsafe(chunk.length) : Buffer.allocUnsafeSlow(chunk.length);
+  chunk.copy(copy);
+  return copy;
 }
