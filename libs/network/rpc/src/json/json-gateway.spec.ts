@@ -151,7 +151,7 @@ it('a stream has one line for each message, and for an error', async () => {
 it('a request that breaks off calls no handler, and harms nobody', async () => {
   await withGateway({ Put: () => ({}) }, async (port, calls) => {
     const socket = connectTcp(port, '127.0.0.1');
-    socket.write('POST /Put HTTP/1.1\r\nhost: x\r\ncontent-length: 100\r\n\r\n{"key": ');
+    socket.write('POST /Put HTTP/1.1\r\nhost: localhost\r\ncontent-length: 100\r\n\r\n{"key": ');
     expect((await byHttp1(port, '/Put', '{}')).status).toBe(200);
     socket.destroy();
     expect((await byHttp1(port, '/Put', '{}')).status).toBe(200);
