@@ -23,6 +23,10 @@ const RELEASED = ['storage-1', 'storage-4', 'storage-6-split', 'storage-7-namesp
 const FINALIZED = 'storage-9';
 const HOUR_MS = 3_600_000;
 const SHOP = Namespace.of('shop');
+/** Field that an upgrade or a restore adds to the definition of a collection. */
+const CURSOR_SECRET = /,"cursorSecret":"[^"]+"/;
+/** Stand-in for the version of a row that has gained that field. */
+const REWRITTEN = 'rewritten';
 
 let root = '';
 let processes: LoggedProcess[] = [];
@@ -65,8 +69,10 @@ async function rowsOf({ store }: Client, readTs?: string): Promise<string[]> {
   for (const prefix of (await store.spans.exists()) ? ['', SHOP.keys.text, ORDERED_PREFIX] : ['']) {
     const hidden = prefix === '' ? [rangeOf({ prefix: NAMESPACE_MARKS.keys.first })] : [];
     for await (const { rows } of store.pages(rangeOf({ prefix }), { ...options, hidden })) {
-      for (const { key, value, version, deadline } of rows) {
+      for (const { key, value: stored, version: storedVersion, deadline } of rows) {
         const name = key.toString('latin1');
+        const value = Buffer.from(stored.toString('latin1').replace(CURSOR_SECRET, ''), 'latin1');
+        const version = value.equals(stored) ? storedVersion : REWRITTEN;
         if (!name.startsWith('~'))
           lines.push(`${escape(name)} ${value.length} ${sha256(value).slice(0, 8)} ${version} ${deadline ?? '-'}`);
       }
@@ -84,7 +90,14 @@ function unexpired(sample: KeptSample, lines: readonly string[]): string[] {
   const expired = new Set<string | undefined>();
   for (const [key, , , , deadline = '-'] of sample.rows.map((line) => line.split(' ')))
     if (deadline !== '-' && BigInt(deadline) <= endTs) expired.add(key);
-  return lines.filter((line) => !expired.has(line.split(' ')[0]));
+  return lines.filter((line) => !expired.has(line.split(' ')[0])).map((line) => withKeptVersion(sample, line));
+}
+
+/** Gives a rewritten definition the version that it has in the sample. All its other bytes must be unchanged. */
+function withKeptVersion({ rows }: KeptSample, line: string): string {
+  const [key, size, hash, version, deadline] = line.split(' ');
+  if (version !== REWRITTEN) return line;
+  return [key, size, hash, rows.find((row) => row.startsWith(`${key} `))?.split(' ')[3], deadline].join(' ');
 }
 
 async function expectRows(opened: Client, sample: KeptSample): Promise<void> {
