@@ -93,11 +93,15 @@ function unexpired(sample: KeptSample, lines: readonly string[]): string[] {
   return lines.filter((line) => !expired.has(line.split(' ')[0])).map((line) => withKeptVersion(sample, line));
 }
 
-/** Gives a rewritten definition the version that it has in the sample. All its other bytes must be unchanged. */
+/**
+ * Gives a rewritten definition its version and hash from the sample, because its fields may have a new order. Its size must be unchanged,
+ * and `expectShop` uses its indexes.
+ */
 function withKeptVersion({ rows }: KeptSample, line: string): string {
-  const [key, size, hash, version, deadline] = line.split(' ');
+  const [key, size, , version, deadline] = line.split(' ');
   if (version !== REWRITTEN) return line;
-  return [key, size, hash, rows.find((row) => row.startsWith(`${key} `))?.split(' ')[3], deadline].join(' ');
+  const kept = rows.find((row) => row.startsWith(`${key} `))?.split(' ') ?? [];
+  return [key, size, kept[2], kept[3], deadline].join(' ');
 }
 
 async function expectRows(opened: Client, sample: KeptSample): Promise<void> {
