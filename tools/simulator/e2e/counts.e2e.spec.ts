@@ -4,6 +4,8 @@ import { expectToScale, printed } from './printed-counts';
 
 type Limits = readonly [number, number, number, number, number, number, number];
 
+/** Time after which the program counts as hung. Without V8's optimizers, it needs about 80 s of a processor. */
+const UNOPTIMIZED_HANG_MS = 400_000;
 const KINDS = ['wakeUps', 'turns', 'batches', 'messages', 'syncs', 'promises', 'buffers'] as const;
 
 /**
@@ -156,8 +158,8 @@ describe('the work for one operation', () => {
   let counts: Record<string, Counts>;
 
   beforeAll(async () => {
-    counts = await printed('in flight');
-  });
+    counts = await printed('in flight', { withinMs: UNOPTIMIZED_HANG_MS });
+  }, UNOPTIMIZED_HANG_MS);
 
   it.each(Object.entries(LIMITS))('stays within its limits: %s', (load, { calls, closures, ...services }) => {
     const { code, services: counted } = counts[load] as Counts;

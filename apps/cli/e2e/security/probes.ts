@@ -437,7 +437,7 @@ function jobProbes({ jobId, mapAttempt, bundleSha256, output }: Fixtures) {
         ListJobs: only(JOB_VIEWERS, {}),
         CountRunningJobs: root({ namespace: 'probe' }),
         RetryJob: only(['ann', 'root'], { jobId: absent }),
-        GetJobLogs: only(JOB_VIEWERS, { jobId }),
+        GetJobLogs: only(['ann', 'root'], { jobId }),
       },
     },
     'synod.mapreduce.v1.Master': {
