@@ -61,11 +61,20 @@ export function Bytes({ of, href }: { of: Shown; href?: string }) {
 export function ListedKey({ of, among, href }: { of: Shown; among: readonly { key: Shown }[]; href: string }) {
   const keys = among.map(({ key }) => key.text);
   const [ofAll, ofSome, own] = partsOf(of.text, keys);
+  // A screen reader would take the parts for words, so the title names the link.
   return (
-    <a class="line key" href={href} title={of.text} aria-label={of.text}>
-      {ofAll && <code class="of-all">{ofAll}</code>}
-      {ofSome && <code class="of-some">{ofSome}</code>}
-      <code>{own}</code>
+    <a class="line key" href={href} title={of.text}>
+      {ofAll && (
+        <code class="of-all" aria-hidden="true">
+          {ofAll}
+        </code>
+      )}
+      {ofSome && (
+        <code class="of-some" aria-hidden="true">
+          {ofSome}
+        </code>
+      )}
+      <code aria-hidden="true">{own}</code>
     </a>
   );
 }
