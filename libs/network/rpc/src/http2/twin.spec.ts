@@ -101,3 +101,9 @@ it('both reject a status below 100, also after an interim response', async () =>
   expect(ownClient(sent).rejects).toBe(true);
   expect(ownClient(sent)).toEqual(await nodeClient(sent));
 });
+
+it('only our layer rejects a PRIORITY frame on stream 0', async () => {
+  const priority = { type: Frame.priority, flags: 0, stream: 0, payload: Buffer.of(0, 0, 0, 1, 0) };
+  const sent = [SETTINGS, priority];
+  expect([differs(priority), ownClient(sent).rejects, (await nodeClient(sent)).rejects]).toEqual([true, true, false]);
+});

@@ -252,6 +252,7 @@ const EXTENSION_SETTINGS = [8, 9];
  * - node:http2 accepts a DATA frame of mere padding between an interim and the final response. Our layer rejects any DATA frame there.
  * - node:http2 rejects answers to PING and SETTINGS that it did not ask for. Our layer ignores them.
  * - node:http2 rejects a stream whose priority depends on itself. Our layer ignores priorities.
+ * - node:http2 ignores a PRIORITY frame on stream 0. Our layer rejects it (RFC 9113 §6.3).
  * - After GOAWAY, node:http2 ignores new requests of the client. Our layer serves them.
  * - node:http2 checks the frames and settings of some extensions. Our layer ignores them.
  */
@@ -264,7 +265,7 @@ export function differs({ type, flags, stream: id, payload }: RandomFrame): bool
     case Frame.settings:
       return (flags & ACK) !== 0 || payload.some((byte, at) => at % 6 === 1 && EXTENSION_SETTINGS.includes(byte));
     case Frame.priority:
-      return payload.length === 5 && payload.readUInt32BE() % 2 ** 31 === id;
+      return payload.length === 5 && (id === 0 || payload.readUInt32BE() % 2 ** 31 === id);
     case Frame.goAway:
       return true;
     default:
