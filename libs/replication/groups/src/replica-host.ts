@@ -40,6 +40,7 @@ import {
   type ReplicaHostOptions,
   type ReplicationTimes,
 } from './options';
+import type { PeerClocks } from './peers/peer-clocks';
 import { Peers } from './peers/peers';
 import { RecoveredGroups } from './disk/recovered-groups';
 import { wrongDataFolderError, otherInitialMembersError, lostLogError, lostStoreError } from './startup-errors';
@@ -344,6 +345,10 @@ export class ReplicaHost {
   /** Measured round trip within which half of the peers answer; 0 while it is unknown. */
   get roundTripUs(): number {
     return this.peers.roundTrips.quorumUs;
+  }
+
+  get peerClocks(): PeerClocks {
+    return this.peers.roundTrips.clocks;
   }
 
   statuses(): GroupStatus[] {

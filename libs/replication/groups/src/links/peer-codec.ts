@@ -63,13 +63,14 @@ function toWire(message: PeerMessage): peerV1.PeerMessage {
       };
     }
     case 'heartbeat': {
-      const { ledVersion, sentUs, echoUs, sentBytes, receivedBytes, ...flags } = message;
+      const { ledVersion, sentUs, echoUs, wallMs, sentBytes, receivedBytes, ...flags } = message;
       const receipt = { ...(sentBytes && { sentBytes }), ...(receivedBytes && { receivedBytes }) };
       return {
         heartbeat: {
           ledVersion,
           ...(sentUs && { sentUs }),
           ...(echoUs && { echoUs }),
+          ...(wallMs && { wallMs }),
           ...receipt,
           ...flagsToWire(flags),
         },
@@ -104,9 +105,13 @@ const fromWire = fromWireByMember<peerV1.PeerMessage__Output, PeerMessage>('the 
     understands,
     ...(address === '' ? {} : { address }),
   }),
-  heartbeat: ({ ledVersion, sentUs, echoUs, sentBytes, receivedBytes, ...flags }) => {
+  heartbeat: ({ ledVersion, sentUs, echoUs, wallMs, sentBytes, receivedBytes, ...flags }) => {
     const receipt = { sentBytes: Number(sentBytes) || undefined, receivedBytes: Number(receivedBytes) || undefined };
-    const echo = { sentUs: Number(sentUs) || undefined, echoUs: Number(echoUs) || undefined };
+    const echo = {
+      sentUs: Number(sentUs) || undefined,
+      echoUs: Number(echoUs) || undefined,
+      wallMs: Number(wallMs) || undefined,
+    };
     return { kind: 'heartbeat', ledVersion: Number(ledVersion), ...echo, ...receipt, ...flagsFromWire(flags) };
   },
   ledGroups: ({ version, groups }) => ({

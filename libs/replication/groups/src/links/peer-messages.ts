@@ -21,6 +21,8 @@ export interface Echo {
   readonly sentUs?: number | undefined;
   /** The receiver's latest `sentUs`, plus the time since it arrived. */
   readonly echoUs?: number | undefined;
+  /** The sender's wall clock. A node of 0.5.0 sends none. */
+  readonly wallMs?: number | undefined;
 }
 
 /** Total sizes of the log entries on a connection; see `LinkLoad`. */

@@ -1,6 +1,7 @@
 import { type Clock, RoundTrip } from '@synod/runtime';
 import type { NodeId } from '../api';
 import type { Echo } from '../links/peer-messages';
+import { PeerClocks } from './peer-clocks';
 
 interface Measured {
   readonly roundTrip: RoundTrip;
@@ -15,23 +16,30 @@ interface Measured {
 export class PeerRoundTrips {
   /** Round trip within which half of the peers answer; 0 while it is unknown. */
   quorumUs = 0;
+  readonly clocks: PeerClocks;
   private readonly peers = new Map<NodeId, Measured>();
 
-  constructor(private readonly clock: Clock) {}
+  constructor(private readonly clock: Clock) {
+    this.clocks = new PeerClocks(clock);
+  }
 
   /** Returns the readings for a heartbeat to a peer. */
   echoFor(nodeId: NodeId): Echo {
     const sentUs = this.clock.monotonicUs();
     const offsetUs = this.peers.get(nodeId)?.offsetUs;
-    return { sentUs, echoUs: offsetUs === undefined ? undefined : sentUs + offsetUs };
+    // On the wire, 0 stands for no reading, and a reading has no sign.
+    const wallMs = Math.max(1, this.clock.wallMs());
+    return { sentUs, echoUs: offsetUs === undefined ? undefined : sentUs + offsetUs, wallMs };
   }
 
   /** Forgets a peer's clock, which a restart may have set back. */
   connected(nodeId: NodeId): void {
     this.peers.set(nodeId, { roundTrip: this.peers.get(nodeId)?.roundTrip ?? new RoundTrip(), offsetUs: undefined });
+    this.clocks.forget(nodeId);
   }
 
-  received(nodeId: NodeId, { sentUs, echoUs }: Echo): void {
+  received(nodeId: NodeId, { sentUs, echoUs, wallMs }: Echo): void {
+    this.clocks.received(nodeId, wallMs);
     const peer = this.peers.get(nodeId);
     if (peer === undefined || sentUs === undefined) return;
     const nowUs = this.clock.monotonicUs();
