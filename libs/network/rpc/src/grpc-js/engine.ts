@@ -14,6 +14,7 @@ import type { AnyMethod, AnyService, Route, ServerEngine } from '../server/serve
 import { type GrpcJsCall, GrpcJsIncomingCall } from './incoming-call';
 import { type BaseCall, Intake } from './intake';
 import { loadedService } from './loaded-service';
+import { hideLongDeadlines } from './long-deadlines';
 import { acceptedConnections } from '../accepted/accepted-connections';
 
 /**
@@ -39,6 +40,7 @@ export class GrpcJsEngine implements ServerEngine {
   private readonly openCalls = new Map<string, { count: number }>();
   private readonly routes = new Map<string, Route>();
   private readonly intakes = new WeakMap<BaseCall, Intake>();
+  private readonly longDeadlines: ReturnType<typeof hideLongDeadlines>;
 
   constructor(limits: RpcLimits) {
     quietGrpc();
@@ -55,6 +57,7 @@ export class GrpcJsEngine implements ServerEngine {
       'grpc.keepalive_timeout_ms': limits.keepaliveTimeoutMs,
       'grpc.enable_channelz': 0,
     });
+    this.longDeadlines = hideLongDeadlines(this.server);
     // The listener has already done the TLS handshake.
     this.connections = this.server.createConnectionInjector(ServerCredentials.createInsecure());
   }
@@ -106,8 +109,9 @@ export class GrpcJsEngine implements ServerEngine {
         // grpc-js emits this event at the end of every call, even of a successful one.
         (call as EventEmitter).once('cancelled', () => calls.count--);
       }
-      const intake = this.intakes.get((call as unknown as { readonly call: BaseCall }).call) as Intake;
-      serve(new GrpcJsIncomingCall(call, callback, messageBytesMax, intake));
+      const base = (call as unknown as { readonly call: BaseCall }).call;
+      const deadlineAtMs = this.longDeadlines.get(base.stream) ?? Number(call.getDeadline());
+      serve(new GrpcJsIncomingCall(call, callback, messageBytesMax, this.intakes.get(base) as Intake, deadlineAtMs));
     };
   }
 }

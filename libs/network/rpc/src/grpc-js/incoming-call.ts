@@ -37,14 +37,11 @@ export class GrpcJsIncomingCall implements IncomingCall {
     private readonly messageBytesMax: number,
     /** The call's `Intake`. */
     private readonly intake: { onArriving: (() => void) | undefined; delivered(): void; reset(): void },
+    readonly deadlineAtMs: number,
   ) {
     this.stream = call as Duplex;
     // grpc-js emits `cancelled` at the end of every call, also after a success.
     this.stream.once('cancelled', () => (this.closed = true));
-  }
-
-  get deadlineAtMs(): number {
-    return Number(this.call.getDeadline());
   }
 
   get cancelled(): boolean {

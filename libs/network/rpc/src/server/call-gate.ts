@@ -2,6 +2,7 @@ import { performance } from 'node:perf_hooks';
 import { status } from '@grpc/grpc-js';
 import { InvariantViolation } from '@synod/invariant';
 import {
+  backgroundTimers,
   type Demand,
   exceedsShare,
   type Log,
@@ -213,7 +214,7 @@ export class CallGate {
     return new Promise<T>((resolve, reject) => {
       const timer = atDeadline(context, reject);
       const over = (): void => {
-        clearTimeout(timer);
+        timer?.close();
         this.inflight--;
         pool.add(peer, -1);
         if (this.inflight === 0) this.whenIdle?.();
@@ -246,7 +247,7 @@ export class CallGate {
       // The async wrapper delays an error of `work`. If an abort has caused the error, the abort then wins the race.
       return await Promise.race([(async () => work(context))(), aborted]);
     } finally {
-      clearTimeout(timer);
+      timer?.close();
       this.streams.delete(context);
       pool.add(peer, -1);
       this.observer.streamClosed(context.method);
@@ -270,15 +271,16 @@ export class CallGate {
 }
 
 /** Aborts a call when the client's or the server's deadline expires, whichever comes first. */
-function atDeadline(context: CallContext, abandon: (error: StatusError) => void): NodeJS.Timeout | undefined {
+function atDeadline(context: CallContext, abandon: (error: StatusError) => void): { close(): void } | undefined {
   const ms = context.remainingMs;
-  if (ms > TIMER_MS_MAX) return undefined;
-  return setTimeout(() => {
+  if (ms === Infinity) return undefined;
+  const expire = (): void => {
     const details = `not done within ${ms} ms; whether it took effect is not known`;
     const error = new StatusError(status.DEADLINE_EXCEEDED, details);
     context.abort(error);
     abandon(error);
-  }, ms).unref();
+  };
+  return ms > TIMER_MS_MAX ? { close: backgroundTimers.after(ms * 1_000, expire) } : setTimeout(expire, ms).unref();
 }
 
 /** Tells an overload from a full disk or a large message, which have the same status. */

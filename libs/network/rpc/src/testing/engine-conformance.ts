@@ -1,4 +1,4 @@
-import { getEventListeners } from 'node:events';
+import { getEventListeners, once } from 'node:events';
 import { connect, type Settings } from 'node:http2';
 import { connect as connectTcp } from 'node:net';
 import { networkInterfaces } from 'node:os';
@@ -292,6 +292,31 @@ export function describeEngine(engine: GrpcEngine): void {
         expect(remaining[0]).toBeGreaterThan(0);
         expect(remaining[0]).toBeLessThanOrEqual(50);
         open();
+      });
+    });
+
+    // In 32 bits, the milliseconds of 720 hours are negative, and those of 4,294,968 seconds are 704.
+    it.each([
+      ['720H', 720 * 3_600_000],
+      ['4294968S', 4_294_968_000],
+      ['99999999H', 99_999_999 * 3_600_000],
+    ])('keeps a deadline of %s, which no timer of Node can hold', async (timeout, ms) => {
+      let remainingMs = 0;
+      const handlers: ServiceHandlers<'etcdserverpb.KV'> = {
+        Range: async (_, context) => {
+          await new Promise((resolve) => setTimeout(resolve, 5));
+          remainingMs = context.remainingMs;
+          return {};
+        },
+      };
+      await withServer({}, kv(handlers, { deadlineMsMax: Infinity }), async ({ address, calls }) => {
+        const session = connect(`http://${address}`);
+        const headers = { ':method': 'POST', ':path': Range.path, 'content-type': 'application/grpc', te: 'trailers' };
+        const stream = session.request({ ...headers, 'grpc-timeout': timeout });
+        await once(stream.resume().end(Buffer.alloc(5)), 'close');
+        session.destroy();
+        expect(calls).toEqual([`${Range.path} OK`]);
+        expect(remainingMs / ms).toBeCloseTo(1);
       });
     });
   });
