@@ -48,7 +48,19 @@ it.each([
   expect(() => payloadOfJson(text, 'data')).toThrow(problem);
 });
 
+it('a message with the most levels keeps its tags when it is shown within its description', () => {
+  const json = `${'['.repeat(100)}{"$date":"${TIME}"},{"$bigint":"1"}${']'.repeat(100)}`;
+  expect(jsonOfValue({ data: valueOfPayload(payloadOfJson(json, 'data')) })).toBe(`{"data":${json}}`);
+  expect(() => payloadOfJson(`[${json}]`, 'data')).toThrow('over 100 levels');
+});
+
+it('a message whose parts are shared is refused before its text is built', () => {
+  let data: unknown = 'a'.repeat(1_000);
+  for (let level = 0; level < 60; level++) data = [data, data];
+  expect(() => payloadOfValue(data, 'the message')).toThrow('is too large');
+});
+
 it('an old payload with more levels than a record can still be shown', () => {
-  const deep = (name: string): string => `${'['.repeat(200)}{"${name}":1}${']'.repeat(200)}`;
+  const deep = (name: string): string => `${'['.repeat(50_000)}{"${name}":1}${']'.repeat(50_000)}`;
   expect(jsonOfValue(valueOfPayload(deep('$date')))).toBe(deep('$$date'));
 });

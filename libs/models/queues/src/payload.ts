@@ -6,11 +6,13 @@
 //
 // Only a value with a tag gets format 2. That text is no JSON, so release 0.5.0 cannot take it for another value.
 import {
-  FieldError,
+  isPlain,
   isTag,
-  parseJson,
   parseRecord,
   parseStored,
+  parseTagged,
+  STORED_LENGTH_MAX,
+  stringifyName,
   stringifyTagged,
   stringifyValue,
 } from '@synod/records';
@@ -30,7 +32,7 @@ export function isTagged(payload: string): boolean {
  * @throws {SynodError} `invalid-argument` for a value that would not come back as it is
  */
 export function payloadOfValue(value: unknown, name: string): string {
-  return payloadOf(stringifyTagged(value, name));
+  return payloadOf(stringifyTagged(value, name, STORED_LENGTH_MAX));
 }
 
 /** @throws if the text is no payload */
@@ -44,8 +46,7 @@ export function valueOfPayload(payload: string): unknown {
  * @throws {SynodError} `invalid-argument` if a record could not hold the text
  */
 export function payloadOfJson(json: string, name: string): string {
-  parseJson(json, name);
-  parseRecord(`{${JSON.stringify(name)}:${json}}`, name);
+  parseTagged(json, name);
   return payloadOf(json);
 }
 
@@ -55,15 +56,29 @@ export function jsonOfPayload(payload: string): string {
   return replaceTags(payload, (name, rest) => `"$${name}"${rest}`);
 }
 
-/** Returns JSON with tags for the result of `valueOfPayload`. */
+/**
+ * Returns JSON with tags for the result of `valueOfPayload`, or for a value that contains one. It uses no recursion, because a payload of
+ * release 0.5.0 may have any number of levels.
+ */
 export function jsonOfValue(value: unknown): string {
-  try {
-    return stringifyValue(value);
-  } catch (error) {
-    if (!(error instanceof FieldError)) throw error;
-    // Old data: a payload of release 0.5.0 may have more levels than a record.
-    return jsonOfPayload(JSON.stringify(value));
+  let json = '';
+  /** Texts and values that are still to be written, the next one last. */
+  const rest: (string | { readonly value: unknown })[] = [{ value }];
+  for (let next; (next = rest.pop()) !== undefined;) {
+    if (typeof next === 'string') json += next;
+    else for (const part of partsOf(next.value).reverse()) rest.push(part);
   }
+  return json;
+}
+
+/** Returns the JSON of one level of a value: its texts, and the values between them. */
+function partsOf(value: unknown): (string | { readonly value: unknown })[] {
+  const comma = (at: number): string => (at === 0 ? '' : ',');
+  if (Array.isArray(value)) return ['[', ...value.flatMap((item: unknown, at) => [comma(at), { value: item }]), ']'];
+  // Old data: `JSON.parse` reads 1e999 as Infinity.
+  if (!isPlain(value)) return [value === Infinity || value === -Infinity ? 'null' : stringifyValue(value)];
+  const fields = Object.entries(value).filter(([, item]) => item !== undefined);
+  return ['{', ...fields.flatMap(([name, item], at) => [`${comma(at)}${stringifyName(name)}:`, { value: item }]), '}'];
 }
 
 /** @param json valid JSON with valid tags */

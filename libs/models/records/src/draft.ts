@@ -1,9 +1,10 @@
+import { VALUE_BYTES_MAX } from '@synod/messages';
 import type { OpenCollection } from './collection-reader';
 import { hasNested } from './conditions/unclear-paths';
 import type { Declaration } from './definition';
 import { FieldError, naming } from './field-error';
 import type { Layout, Place } from './layout';
-import { type Fields, isPlain, parseStored, stringifyRecord } from './record-json';
+import { type Fields, isPlain, parseStored, stringifyNewRecord } from './record-json';
 import { refuseOperators } from './update-operators';
 
 /** Checked record, ready to be written. It shares nothing with the caller, who could otherwise change it before its entries are computed. */
@@ -23,7 +24,9 @@ export interface Change {
 const OPERATOR_OR_PATH = /^\$|\./;
 
 export function encodeDraft(layout: Layout, declared: Declaration, value: unknown): Draft {
-  const json = naming(layout.name, () => stringifyRecord(value));
+  const json = naming(layout.name, () => stringifyNewRecord(value));
+  // An oversized record is refused before it is parsed, and before its entries are planned.
+  if (json.length > VALUE_BYTES_MAX) layout.recordValue(json, []);
   const record = parseStored(json);
   return { place: layout.recordPlace(declared.key, record), json, record };
 }

@@ -1,5 +1,6 @@
 import { AMOUNTS_BYTES_MAX, type Row } from '@synod/messages';
 import { checkFieldName } from './conditions/operators';
+import { WorkLimit } from './conditions/record-work';
 import { doubtAbout, DOUBTS, hasNested } from './conditions/unclear-paths';
 import { describe, FieldError, naming, QueryError } from './field-error';
 import type { Layout } from './layout';
@@ -48,6 +49,9 @@ export function checkKeepsKey(layout: Layout, key: readonly string[], amounts: A
  * @throws {SynodError} `failed-precondition` if a field is no number, would overflow, or can be read in two ways
  */
 export function incremented(layout: Layout, { key }: Pick<Row, 'key'>, before: Fields, amounts: Amounts): Draft {
+  const fields = Object.keys(amounts);
+  if (fields.length > 1) naming(layout.name, () => new WorkLimit(fields, 'amounts').check(before));
+  const copies = new Set<unknown>();
   let record = before;
   for (const [field, amount] of Object.entries(amounts)) {
     const refuse = (problem: string): never => {
@@ -61,23 +65,33 @@ export function incremented(layout: Layout, { key }: Pick<Row, 'key'>, before: F
     // Two equal values are one answer for a query, but an increment would change only one of them.
     const doubt = isOwnName && hasNested(record, field) ? DOUBTS.dotted : doubtAbout(record, field);
     if (doubt !== undefined) refuse(doubt === DOUBTS.dotted ? doubt : IN_ARRAY);
-    record = sumAt(record, isOwnName ? [field] : field.split('.'), amount, refuse) as Fields;
+    record = sumAt(record, isOwnName ? [field] : field.split('.'), amount, refuse, copies) as Fields;
   }
   return { place: layout.placeOf(key), json: naming(layout.name, () => stringifyRecord(record)), record };
 }
 
-/** Returns a copy of `value` with the amount added at the end of a path. */
+/**
+ * Returns a copy of `value` with the amount added at the end of a path.
+ * @param copies objects that this increment has copied already. It changes them in place, so that it copies a wide record only once.
+ */
 function sumAt(
   value: unknown,
   [step, ...rest]: readonly string[],
   amount: number | bigint,
   refuse: (problem: string) => never,
+  copies: Set<unknown>,
 ): unknown {
   if (step !== undefined) {
     const parent = value === undefined ? {} : value;
     if (Array.isArray(parent)) return refuse(IN_ARRAY);
     if (!isPlain(parent)) return refuse('lies in a value that is no object');
-    return { ...parent, [step]: sumAt(Object.hasOwn(parent, step) ? parent[step] : undefined, rest, amount, refuse) };
+    const sum = sumAt(Object.hasOwn(parent, step) ? parent[step] : undefined, rest, amount, refuse, copies);
+    // An assignment to `__proto__` would set no field.
+    if (copies.has(parent))
+      return Object.defineProperty(parent, step, { value: sum, enumerable: true, writable: true, configurable: true });
+    const copy = { ...parent, [step]: sum };
+    copies.add(copy);
+    return copy;
   }
   if (value === undefined) return amount;
   if (typeof value === 'bigint' && typeof amount === 'bigint') return value + amount;

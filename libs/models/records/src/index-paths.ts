@@ -1,11 +1,36 @@
 // The entries of a stored record never change their meaning, so an index reads every path as `valuesAt` does. A query can refuse an
 // unclear record only if it meets that record. The checks here keep out the records that an index would hide from it.
-import { compoundPathsOf, matches, matchesAsIndexed } from './conditions/condition';
+import { compoundPathsOf, matchesAsIndexed, matchesAtAnyCost, testsOf } from './conditions/condition';
+import { WorkLimit } from './conditions/record-work';
 import { checkPaths, mayNameElements } from './conditions/unclear-paths';
 import { type DeclaredIndex, whereOf } from './definition';
-import { FieldError } from './field-error';
+import { FieldError, naming } from './field-error';
 import type { Layout } from './layout';
 import type { Fields } from './record-json';
+
+/** Number of comparisons for which the splitting of a field into words counts. */
+const SPLIT_COMPARISONS = 8;
+
+const workLimits = new WeakMap<readonly DeclaredIndex[], WorkLimit>();
+
+/**
+ * Enforces the invariant `bounded-record-work` for all indexes of a record together.
+ * @param bytes size of the record as JSON
+ * @throws {SynodError} `invalid-argument`
+ */
+export function checkIndexWork(layout: Layout, indexes: readonly DeclaredIndex[], record: Fields, bytes: number): void {
+  const limit = workLimits.getOrInsertComputed(indexes, workLimitOf);
+  if (bytes > limit.smallBytes) naming(layout.name, () => limit.check(record));
+}
+
+function workLimitOf(indexes: readonly DeclaredIndex[]): WorkLimit {
+  const paths = indexes.flatMap((index) => [
+    ...index.fields,
+    ...testsOf(whereOf(index)).map(({ field }) => field),
+    ...(index.words ?? []).flatMap((field) => Array<string>(SPLIT_COMPARISONS).fill(field)),
+  ]);
+  return new WorkLimit(paths, 'fields and comparisons in indexes');
+}
 
 /** Reports whether a partial index may list records whose match is unclear. Even a count then reads the records. */
 export function listsUnclearRecords(index: DeclaredIndex | undefined): boolean {
@@ -40,5 +65,5 @@ function refusalOf(index: DeclaredIndex, record: Fields): FieldError | undefined
 function isListed(index: DeclaredIndex, record: Fields): boolean {
   if (index.where === undefined) return true;
   const where = whereOf(index);
-  return (listsUnclearRecords(index) && matchesAsIndexed(where, record)) || matches(where, record);
+  return (listsUnclearRecords(index) && matchesAsIndexed(where, record)) || matchesAtAnyCost(where, record);
 }

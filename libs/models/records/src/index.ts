@@ -1,11 +1,16 @@
 // Values.
 export {
+  DEPTH_MAX,
   type Fields,
   isPlain,
   isTag,
   parseRecord,
   parseStored,
+  parseTagged,
   parseWholeRecord,
+  STORED_LENGTH_MAX,
+  stringifyName,
+  stringifyNewRecord,
   stringifyPlain,
   stringifyRecord,
   stringifyTagged,
@@ -55,6 +60,7 @@ export {
 } from './layout';
 
 // Conditions.
+export { RecordWork } from './conditions/record-work';
 export {
   type Condition,
   conditionText,
@@ -150,6 +156,7 @@ export {
   joinMutations,
   mutationOf,
   planEntries,
+  planRestoredWrite,
   planWrite,
   type Replacement,
   type WritePlan,

@@ -11,6 +11,8 @@ import { unfitProblem, valueError } from './unfit-values';
 export type Fields = Record<string, unknown>;
 
 const TAG = /^\$+(date|bigint|bytes|buffer)$/;
+const TAG_START = /\{\s*"\$(?:date|bigint|bytes|buffer)"/y;
+/** Number of nested arrays and objects in a record, a message or a result, at every door. */
 export const DEPTH_MAX = 100;
 /** Depth of JSON without tags. No node parses such a value, so the limit only protects the stack. */
 const PLAIN_DEPTH_MAX = 1_000;
@@ -19,6 +21,14 @@ const PLAIN_DEPTH_MAX = 1_000;
  * nobody else. Every amount that fits into an increment is shorter.
  */
 const REQUEST_DIGITS_MAX = AMOUNTS_BYTES_MAX;
+
+/**
+ * Length at which the conversion of a value for the store gives up. Forty arrays that each hold the next one twice would give a terabyte.
+ * Up to this length, the caller can name the exact size.
+ */
+export const STORED_LENGTH_MAX = 2 * VALUE_BYTES_MAX;
+/** The same for any other value, such as a page of results. */
+const LENGTH_MAX = 128 << 20;
 
 /** Name, text, bracket or number in JSON. */
 const TOKEN = /("[^"\\]*(?:\\.[^"\\]*)*")\s*(:)?|[{}[\]]|-?\d[\d.eE+-]*/g;
@@ -35,6 +45,15 @@ interface Dialect {
   readonly name?: string;
 }
 
+/** Progress of one conversion to text. */
+interface Writing {
+  readonly dialect: Dialect;
+  readonly path: (string | number)[];
+  readonly lengthMax: number;
+  /** Lower bound for the length of the text so far. */
+  length: number;
+}
+
 const RECORD: Dialect = { hasTags: true, depthMax: DEPTH_MAX };
 
 /** Reports whether a value is an object literal, of any realm. */
@@ -49,26 +68,36 @@ export function isPlain(value: unknown): value is Fields {
  * @throws {FieldError} for a value that would not come back as it is
  */
 export function stringifyRecord(record: unknown): string {
-  if (!isPlain(record)) throw new FieldError('', `is ${describe(record)}: pass a plain object`);
-  return stringify(record, [], RECORD);
+  return stringify(plainRecord(record), RECORD, LENGTH_MAX);
+}
+
+/** Converts as `stringifyRecord` does, but gives up as soon as the store could not hold the record. */
+export function stringifyNewRecord(record: unknown): string {
+  return stringify(plainRecord(record), RECORD, STORED_LENGTH_MAX);
+}
+
+function plainRecord(record: unknown): Fields {
+  if (isPlain(record)) return record;
+  throw new FieldError('', `is ${describe(record)}: pass a plain object`);
 }
 
 export function stringifyValue(value: unknown): string {
-  return stringify(value, [], RECORD);
+  return stringify(value, RECORD, LENGTH_MAX);
 }
 
 /**
  * Converts a value that is no part of a record, such as a message, by the rules of records.
  * @param name name of the value in an error
+ * @param lengthMax length at which it gives up
  * @throws {SynodError} `invalid-argument` for a value that would not come back as it is
  */
-export function stringifyTagged(value: unknown, name: string): string {
-  return stringify(value, [], { hasTags: true, depthMax: DEPTH_MAX, name });
+export function stringifyTagged(value: unknown, name: string, lengthMax = LENGTH_MAX): string {
+  return stringify(value, { hasTags: true, depthMax: DEPTH_MAX, name }, lengthMax);
 }
 
 /** Converts as `stringifyTagged` does, but to text for `JSON.parse`. So it refuses Dates, bigints and bytes, and escapes no name. */
 export function stringifyPlain(value: unknown, name: string): string {
-  return stringify(value, [], { hasTags: false, depthMax: PLAIN_DEPTH_MAX, name });
+  return stringify(value, { hasTags: false, depthMax: PLAIN_DEPTH_MAX, name }, STORED_LENGTH_MAX);
 }
 
 export function stringifyName(name: string): string {
@@ -94,26 +123,38 @@ export function parseStored(text: string): Fields {
  * @throws {SynodError} `invalid-argument` if the text is no JSON object, or if a value would change
  */
 export function parseRecord(text: string, name = 'the record'): Fields {
-  return parseChecked(text, name, REQUEST_DIGITS_MAX);
+  return recordIn(parseChecked(text, name, REQUEST_DIGITS_MAX), name);
 }
 
 /** Parses as `parseRecord` does, but takes every bigint that a stored record can hold. Too slow for the requests of a node. */
 export function parseWholeRecord(text: string): Fields {
-  return parseChecked(text, 'the record', VALUE_BYTES_MAX);
+  return recordIn(parseChecked(text, 'the record', VALUE_BYTES_MAX), 'the record');
 }
 
-function parseChecked(text: string, name: string, digitsMax: number): Fields {
+/**
+ * Parses any value as `parseRecord` does, such as the data of a message. It takes the same number of levels as `stringifyTagged`.
+ * @param field name of the value in an error
+ */
+export function parseTagged(text: string, field: string): unknown {
+  return parseChecked(text, field, REQUEST_DIGITS_MAX, field);
+}
+
+function recordIn(value: unknown, name: string): Fields {
+  if (isPlain(value)) return value;
+  throw new SynodError('invalid-argument', `${name} is ${describe(value)}: write a JSON object`);
+}
+
+/** @param field field that an error names for the value itself */
+function parseChecked(text: string, name: string, digitsMax: number, field = ''): unknown {
   if (text.length > VALUE_BYTES_MAX) checkValueCount(text, name);
   const parsed = parseJson(text, name);
   try {
-    checkTokens(text);
+    checkTokens(text, field);
   } catch (error) {
     // A string with millions of escapes overflows the stack of the regular expression.
     throw error instanceof RangeError ? new FieldError('', 'has a string that is too long') : error;
   }
-  const record = revive(parsed, '', (tag, tagged, field) => untagChecked(tag, tagged, field, digitsMax));
-  if (!isPlain(record)) throw new SynodError('invalid-argument', `${name} is ${describe(record)}: write a JSON object`);
-  return record;
+  return revive(parsed, field, (tag, tagged, at) => untagChecked(tag, tagged, at, digitsMax));
 }
 
 /** Refuses a text whose brackets and commas alone exceed a record. Its length proves nothing: spaces and escapes are not stored. */
@@ -125,38 +166,68 @@ function checkValueCount(text: string, name: string): void {
     });
 }
 
-function stringify(value: unknown, path: (string | number)[], dialect: Dialect): string {
+function stringify(value: unknown, dialect: Dialect, lengthMax: number): string {
+  return textOf(value, { dialect, path: [], lengthMax, length: 0 });
+}
+
+function textOf(value: unknown, writing: Writing): string {
+  const { dialect, path } = writing;
   const { hasTags, depthMax } = dialect;
-  if (typeof value === 'string') return JSON.stringify(value);
-  if (typeof value === 'number' && Number.isFinite(value)) return Object.is(value, -0) ? '-0' : String(value);
-  if (typeof value === 'boolean' || value === null) return String(value);
-  if (typeof value === 'bigint' && hasTags) return `{"$bigint":"${value}"}`;
+  if (typeof value === 'string') {
+    count(writing, value.length + 2);
+    return JSON.stringify(value);
+  }
+  if (typeof value === 'number' && Number.isFinite(value))
+    return counted(writing, Object.is(value, -0) ? '-0' : String(value));
+  if (typeof value === 'boolean' || value === null) return counted(writing, String(value));
+  if (typeof value === 'bigint' && hasTags) return counted(writing, `{"$bigint":"${value}"}`);
+  const isArray = Array.isArray(value);
+  if (!isArray && !isPlain(value)) return counted(writing, taggedTextOf(value, writing));
   if (path.length >= depthMax)
     throw refusal(dialect, String(path[0]), `contains itself, or has over ${depthMax} levels`);
-  if (Array.isArray(value))
-    return `[${Array.from(value, (item, at) => stringifyAt(item, path, at, dialect)).join(',')}]`;
-  if (isPlain(value)) {
-    let text = '';
-    for (const name of Object.keys(value)) {
-      const item = value[name];
-      if (item === undefined) continue;
-      const quoted = hasTags ? stringifyName(name) : JSON.stringify(name);
-      text += `${text && ','}${quoted}:${stringifyAt(item, path, name, dialect)}`;
-    }
-    return `{${text}}`;
+  count(writing, 2);
+  if (isArray) return `[${Array.from(value, (item, at) => textAt(item, at, writing)).join(',')}]`;
+  let text = '';
+  for (const name of Object.keys(value)) {
+    const item = value[name];
+    if (item === undefined) continue;
+    count(writing, name.length + 3);
+    const quoted = hasTags ? stringifyName(name) : JSON.stringify(name);
+    text += `${text && ','}${quoted}:${textAt(item, name, writing)}`;
   }
-  if (!hasTags || !(isDate(value) || isUint8Array(value))) throw unfit(dialect, path.join('.'), value);
+  return `{${text}}`;
+}
+
+function taggedTextOf(value: unknown, writing: Writing): string {
+  const { dialect, path } = writing;
+  if (!dialect.hasTags || !(isDate(value) || isUint8Array(value))) throw unfit(dialect, path.join('.'), value);
+  if (isUint8Array(value) && value.length > writing.lengthMax) throw tooLong(writing);
   if (Buffer.isBuffer(value)) return `{"$buffer":"${value.toString('base64')}"}`;
   if (isUint8Array(value)) return `{"$bytes":"${Buffer.from(value).toString('base64')}"}`;
   if (Number.isNaN(value.getTime())) throw refusal(dialect, path.join('.'), 'is an invalid Date');
   return `{"$date":"${value.toISOString()}"}`;
 }
 
-function stringifyAt(value: unknown, path: (string | number)[], step: string | number, dialect: Dialect): string {
-  path.push(step);
-  const text = stringify(value, path, dialect);
-  path.pop();
+function textAt(value: unknown, step: string | number, writing: Writing): string {
+  writing.path.push(step);
+  const text = textOf(value, writing);
+  writing.path.pop();
   return text;
+}
+
+function count(writing: Writing, length: number): void {
+  if ((writing.length += length) > writing.lengthMax) throw tooLong(writing);
+}
+
+function counted(writing: Writing, text: string): string {
+  count(writing, text.length);
+  return text;
+}
+
+function tooLong({ dialect: { name }, lengthMax }: Writing): SynodError {
+  const problem = `has over ${lengthMax} bytes as JSON, which is too large`;
+  if (name === undefined) return new FieldError('', problem, 'value-too-large');
+  return new SynodError('invalid-argument', `${name} ${problem}`, { reason: 'value-too-large' });
 }
 
 function unfit({ name }: Dialect, field: string, value: unknown): SynodError {
@@ -218,9 +289,9 @@ function untagChecked(tag: string, tagged: Fields, field: string, digitsMax: num
 }
 
 /** Refuses valid JSON of which `JSON.parse` drops a part: a field that occurs twice, or the last digits of a long number. */
-function checkTokens(json: string): void {
+function checkTokens(json: string, outermost: string): void {
   const open: { readonly names: Set<string>; readonly field: string }[] = [];
-  let field = '';
+  let field = outermost;
   TOKEN.lastIndex = 0;
   for (let match; (match = TOKEN.exec(json)) !== null;) {
     const [token, text, colon] = match;
@@ -232,6 +303,13 @@ function checkTokens(json: string): void {
       outer?.names.add(name);
       field = fieldAt(name, outer?.field ?? '');
     } else if (text === undefined && !survivesParsing(token)) throw inexactNumber(field, token);
-    if (open.length > DEPTH_MAX + 1) throw new FieldError('', `has over ${DEPTH_MAX} levels`);
+    const isTooDeep = open.length > DEPTH_MAX && (token === '[' || (token === '{' && !isTagAt(json, match.index)));
+    if (isTooDeep || open.length > DEPTH_MAX + 1) throw new FieldError(outermost, `has over ${DEPTH_MAX} levels`);
   }
+}
+
+/** A Date, a bigint or bytes is an object in the text, but no level of the value. */
+function isTagAt(json: string, offset: number): boolean {
+  TAG_START.lastIndex = offset;
+  return TAG_START.test(json);
 }

@@ -6,7 +6,7 @@ import { topNamesOf } from './conditions/unclear-paths';
 import type { RowView } from './row-view';
 import { type Definition, type Index, lacksArrayMarks, whereOf } from './definition';
 import type { Draft } from './draft';
-import { checkIndexPaths } from './index-paths';
+import { checkIndexPaths, checkIndexWork } from './index-paths';
 import { decodeEntry, type IndexEntry, jsonOf, type Layout, type Place, recordOf } from './layout';
 import { type Fields, stringifyValue } from './record-json';
 import { unpacked } from './tuple';
@@ -41,6 +41,19 @@ export interface WritePlan {
 
 /** Returns the writes that replace a record, and keep all indexes of a definition (invariant `index-equals-records`). */
 export function planWrite(
+  layout: Layout,
+  definition: Definition,
+  place: Place,
+  row: Row | undefined,
+  replacement: Replacement,
+): WritePlan {
+  const { draft } = replacement;
+  if (draft) checkIndexWork(layout, definition.indexes, draft.record, draft.json.length);
+  return planRestoredWrite(layout, definition, place, row, replacement);
+}
+
+/** Plans as `planWrite` does, but without a limit on the work. A backup may hold any record that an earlier release has accepted. */
+export function planRestoredWrite(
   layout: Layout,
   definition: Definition,
   place: Place,
@@ -159,7 +172,8 @@ export async function planEntries(
   index: Index,
   rows: readonly Row[],
 ): Promise<Write[]> {
-  const { layout } = collection;
+  const { layout, reader } = collection;
+  const indexes = reader.known?.definition.indexes ?? [index];
   const writes: Write[] = [];
   const unique: [IndexEntry, Place][] = [];
   for (const row of rows) {
@@ -167,6 +181,7 @@ export async function planEntries(
       const { key, deadline } = row;
       const place = layout.placeOf(key);
       const record = recordOf(row);
+      checkIndexWork(layout, indexes, record, row.value.length);
       const entries = layout.entriesOf(index, place, record);
       checkIndexPaths(layout, index, record);
       for (const entry of entries) {

@@ -10,6 +10,7 @@ import {
   naming,
   parseStored,
   type Place,
+  stringifyNewRecord,
   stringifyRecord,
 } from '@synod/records';
 import { childOf, isSame } from '../schema/paths';
@@ -56,7 +57,7 @@ export class KeySelector {
       if (missing !== undefined)
         throw new FieldError(missing, 'is undefined beside the key: leave it out, or pass null for a missing value');
       fitCondition(context, conditionOf(operators));
-      return parseStored(stringifyRecord(values));
+      return parseStored(stringifyNewRecord(values));
     });
   }
 

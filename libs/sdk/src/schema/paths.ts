@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import { isDate } from 'node:util/types';
-import { type Fields, isPlain } from '@synod/records';
+import { DEPTH_MAX, FieldError, type Fields, isPlain, STORED_LENGTH_MAX } from '@synod/records';
 
 /** Names and array positions that lead to a value in a record. */
 export type Path = readonly (string | number)[];
@@ -42,10 +42,24 @@ export function leavesOf(value: unknown, path: Path = []): Assignment[] {
   return stepsOf(value).flatMap((step) => leavesOf(value[step], [...path, step]));
 }
 
-export function hasCycle(value: unknown, parents: readonly unknown[] = []): boolean {
-  if (!isContainer(value)) return false;
-  const chain = [...parents, value];
-  return parents.includes(value) || Object.values(value).some((item) => hasCycle(item, chain));
+/**
+ * Reports whether a record contains itself. It runs before anything copies the record, or shows it to a schema.
+ * @throws {FieldError} if the record has too many levels or values to be stored. An object counts at each place that refers to it.
+ */
+export function hasCycle(record: unknown): boolean {
+  const parents: unknown[] = [];
+  let count = 0;
+  const leadsBack = (value: unknown): boolean => {
+    if (++count > STORED_LENGTH_MAX)
+      throw new FieldError('', `has over ${STORED_LENGTH_MAX} values, which is too large`, 'value-too-large');
+    if (!isContainer(value)) return false;
+    if (parents.includes(value)) return true;
+    if (parents.push(value) > DEPTH_MAX) throw new FieldError('', `has over ${DEPTH_MAX} levels`);
+    const found = Object.values(value).some(leadsBack);
+    parents.pop();
+    return found;
+  };
+  return leadsBack(record);
 }
 
 /** Reports whether two values would be stored alike, apart from the order of fields. */

@@ -3,6 +3,7 @@ import type { Mutant } from './mutant';
 const RECORDS = 'libs/models/records/src';
 const NODE = 'apps/storage-shard/src';
 const STEP_TESTS = `${NODE}/requests/kinds/query.spec.ts`;
+const WORK_TESTS = `${RECORDS}/conditions/record-work.spec.ts`;
 const INDEX_KINDS = `${RECORDS}/index-kinds.spec.ts`;
 
 export const QUERY_MUTANTS: readonly Mutant[] = [
@@ -238,5 +239,23 @@ export const QUERY_MUTANTS: readonly Mutant[] = [
       file: `${RECORDS}/queries/merged-steps.spec.ts`,
       title: 'still fails if the page lies beyond 10,000 rejected records',
     },
+  },
+  {
+    name: 'step-ignores-the-work-on-a-record',
+    area: 'collections',
+    breaks: 'A node refuses a condition that reads too many values of one record.',
+    file: `${RECORDS}/queries/walk.ts`,
+    find: 'isLarge && this.guard',
+    replace: 'isLarge && false && this.guard',
+    test: { file: WORK_TESTS, title: 'with eight comparisons is answered for the longest array' },
+  },
+  {
+    name: 'write-ignores-the-work-of-its-indexes',
+    area: 'collections',
+    breaks: 'A write is refused if its indexes read too many values of the record.',
+    file: `${RECORDS}/write-plan.ts`,
+    find: 'if (draft) checkIndexWork(',
+    replace: 'if (draft && row) checkIndexWork(',
+    test: { file: WORK_TESTS, title: 'is refused if all partial indexes together need too much work' },
   },
 ];

@@ -1,5 +1,5 @@
 import { inspect } from 'node:util';
-import { parseRecord, parseStored, stringifyTagged } from '@synod/records';
+import { parseStored, parseTagged, stringifyTagged } from '@synod/records';
 import { SynodError } from '@synod/runtime';
 import type { Param, Params } from '../api/context';
 import { parseJson } from '../values/exact-json';
@@ -17,6 +17,8 @@ const DECIMAL = /^[+-]?(\d+\.?\d*|\.\d+)(e[+-]?\d+)?$/i;
 const INTEGER = /^[+-]?\d+$/;
 /** Start of a text in `FORMATS.jobParams` 2; the JSON of records follows. Release 0.5.0 refuses it, and so takes no tag for a field. */
 const TAGGED = 'tagged:';
+/** Length of the JSON of one parameter. */
+const DATA_LENGTH_MAX = 16 << 20;
 const TAG = /"\$(?:date|bigint|bytes|buffer)"\s*:/;
 
 /** Description and parser of each type. A parser returns undefined for a text of another type. */
@@ -51,6 +53,7 @@ export function paramTexts(declarations: Declarations, given: Readonly<Record<st
     present.map(([name, value]) => {
       const type = typeOfParam(declarations, name);
       const isData = type === 'object' || type === 'array';
+      if (isData) checkData(name, typeof value === 'string' ? parseData(value, type) : value, type);
       if (typeof value === 'string')
         return [name, isData && TAG.test(value) ? taggedText(name, untagged(name, value)) : value];
       if (typeOf(value) !== type && !(type === 'bigint' && Number.isSafeInteger(value))) throw wrong(name, type, value);
@@ -95,6 +98,11 @@ export function parseNumber(text: string): number | undefined {
   return Number.isSafeInteger(number) || !INTEGER.test(text) || BigInt(text) === BigInt(number) ? number : undefined;
 }
 
+/** Applies the limit on the levels of a record, and ends early for a value whose shared parts would make its text huge. */
+function checkData(name: string, value: unknown, type: TypeName): void {
+  if (typeOf(value) === type) stringifyTagged(value, `the parameter ${name}`, DATA_LENGTH_MAX);
+}
+
 function isJson(value: unknown): boolean {
   try {
     return (partsIn(value) & ~PART.largeBigint) === 0;
@@ -110,7 +118,7 @@ function taggedText(name: string, value: unknown): string {
 
 /** Reads JSON with tags, as a person writes it on the command line. */
 function untagged(name: string, text: string): unknown {
-  return parseRecord(`{${JSON.stringify(name)}:${text}}`, `the parameter ${name}`)[name];
+  return parseTagged(text, name);
 }
 
 function typeOfParam(declarations: Declarations, name: string): TypeName {

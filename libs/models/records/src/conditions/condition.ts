@@ -8,6 +8,8 @@ import { type SearchedWords, searchedWordsOf, wordsIn } from '../words/word-rule
 import { type ComparedField, elementsAt, textsAt, valuesAt } from './field-values';
 import { foldElement, foldText } from './letter-case';
 import { compareText, pointAt, type Range, rangeWith } from './ranges';
+import { FREE_PATHS, RECORD_WORK_MAX, RecordWork, weightOf } from './record-work';
+import { includesText } from './text-search';
 import { doubtAbout, isCompound } from './unclear-paths';
 
 export type Condition =
@@ -57,22 +59,61 @@ export const EVERYTHING: Condition = { kind: 'all', parts: [] };
 export const NOTHING: Condition = { kind: 'any', parts: [] };
 
 const compoundPaths = new WeakMap<Condition, readonly string[]>();
+/** Path of each comparison; none for a condition that has too few to be refused. */
+const countedPaths = new WeakMap<Condition, readonly string[]>();
 
-/** @throws {FieldError} if the answer depends on a path that can be read in two ways in this record */
+/** @throws {FieldError} if the answer depends on a path that can be read in two ways in this record, or needs too much work */
 export function matches(condition: Condition, record: Fields): boolean {
+  const answer = answerIfTooLarge(condition, record) ?? matchesAtAnyCost(condition, record);
+  if (typeof answer === 'boolean') return answer;
+  throw answer;
+}
+
+/** Returns the answer of `matches` without its limit on work, for a partial index. `checkIndexWork` has that limit for all indexes. */
+export function matchesAtAnyCost(condition: Condition, record: Fields): boolean {
   const answer = answerOf(condition, record);
   if (typeof answer === 'boolean') return answer;
   throw answer;
 }
 
-/** Reports whether `matches` refuses a record. */
+/** Reports whether `matches` refuses a record, or answers it only by its small fields. */
 export function isUnclear(condition: Condition, record: Fields): boolean {
+  if (answerIfTooLarge(condition, record) !== undefined) return true;
   return hasUnclearPath(condition, record) && typeof answerOf(condition, record) !== 'boolean';
 }
 
 /** Reads every path as `valuesAt` does, and refuses no record. The entries of a partial index follow this answer in every release. */
 export function matchesAsIndexed(condition: Condition, record: Fields): boolean {
   return holds(condition, { record });
+}
+
+/** Returns the number of the first condition for which `matchesAsIndexed` holds, or -1. A part that they share is evaluated once. */
+export function firstMatch(conditions: readonly { readonly condition: Condition }[], record: Fields): number {
+  const subject = { record };
+  if (conditions.length <= 1) return conditions.findIndex(({ condition }) => holds(condition, subject));
+  const answers = new Map<Condition, boolean>();
+  const partHolds = (part: Condition): boolean => answers.getOrInsertComputed(part, () => holds(part, subject));
+  return conditions.findIndex(({ condition }) => conjunctsOf(condition).every(partHolds));
+}
+
+/**
+ * Enforces the invariant `bounded-record-work`. Returns undefined if the whole condition may be evaluated. Otherwise returns false if its
+ * small fields exclude the record, as they do that of another tenant, and else the error.
+ */
+export function answerIfTooLarge(condition: Condition, record: Fields): false | FieldError | undefined {
+  const paths = condition === EVERYTHING ? [] : countedPaths.getOrInsertComputed(condition, countedPathsOf);
+  if (paths.length === 0) return undefined;
+  const work = new RecordWork(record);
+  const refusal = work.refusal(paths, 'comparisons');
+  if (refusal === undefined) return undefined;
+  const isSmall = ({ field }: ComparedField): boolean => work.of(field) * paths.length <= RECORD_WORK_MAX;
+  const excludes = (part: Condition): boolean => testsOf(part).every(isSmall) && answerOf(part, record) === false;
+  return conjunctsOf(condition).some(excludes) ? false : refusal;
+}
+
+function countedPathsOf(condition: Condition): readonly string[] {
+  const paths = testsOf(condition).map(({ field }) => field);
+  return weightOf(paths) > FREE_PATHS ? paths : [];
 }
 
 /** Returns the paths of a condition that some record can make unclear. */
@@ -140,7 +181,7 @@ function holds(condition: Condition, subject: Subject): boolean {
     return elementsOf(subject, condition.path).some((element) => holds(condition.part, element));
   const values = convertedFor(condition, subject);
   if ('ranges' in condition) return values.some((element) => rangeWith(condition.ranges, element) !== undefined);
-  if (condition.kind === 'contains') return values.some((text) => text.includes(condition.text));
+  if (condition.kind === 'contains') return values.some((text) => includesText(text, condition.text));
   return values.some((text) => text.endsWith(condition.text));
 }
 

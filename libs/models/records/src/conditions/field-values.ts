@@ -19,20 +19,29 @@ export interface ComparedField {
 export function valuesAt(record: Fields, path: string): readonly unknown[] {
   if (Object.hasOwn(record, path)) return spread(record[path]);
   if (!path.includes('.')) return [null];
-  let values: readonly unknown[] = [record];
-  for (let at = 0; at <= path.length;) {
-    if (!values.some(isPlain)) return [null];
-    const dot = path.indexOf('.', at);
-    const step = path.slice(at, dot < 0 ? undefined : dot);
-    const next: unknown[] = [];
-    for (const value of values) {
-      const child = isPlain(value) && Object.hasOwn(value, step) ? value[step] : null;
-      for (const element of spread(child)) next.push(element);
-    }
-    values = next;
-    at += step.length + 1;
-  }
+  const values: unknown[] = [];
+  return collect(record, path.split('.'), 0, values) ? values : [null];
+}
+
+/** Returns the values of `valuesAt`, but a null for each element at which the path ends early. Their number is the work of `valuesAt`. */
+export function valuesPassed(record: Fields, path: string): readonly unknown[] {
+  if (Object.hasOwn(record, path)) return spread(record[path]);
+  const values: unknown[] = [];
+  collect(record, path.split('.'), 0, values);
   return values;
+}
+
+/** Adds the values below an object to `values`, and visits each part once. Returns whether the last step has met an object. */
+function collect(object: Fields, steps: readonly string[], at: number, values: unknown[]): boolean {
+  const step = steps[at] as string;
+  const isLast = at === steps.length - 1;
+  let hasArrived = isLast;
+  for (const element of spread(Object.hasOwn(object, step) ? object[step] : null)) {
+    if (isLast) values.push(element);
+    else if (!isPlain(element)) values.push(null);
+    else if (collect(element, steps, at + 1, values)) hasArrived = true;
+  }
+  return hasArrived;
 }
 
 /** Returns the encoded values of a field. There is at least one, unless they are terms. */

@@ -51,7 +51,8 @@ export function checkPaths(record: Fields, paths: readonly string[]): void {
 export function doubtAbout(record: Fields, path: string): Doubt | undefined {
   if (!isCompound(path)) return undefined;
   if (!Object.hasOwn(record, path)) return doubtInObject(record, path, 0);
-  const others = Object.fromEntries(Object.entries(record).filter(([name]) => name !== path));
+  const names = Object.keys(record).filter((name) => name !== path && path.startsWith(name));
+  const others = Object.fromEntries(names.map((name) => [name, record[name]]));
   if (!reaches(others, path, 0)) return undefined;
   const isCopy = stringifyValue(valuesAt(others, path)) === stringifyValue(valuesAt(record, path));
   return isCopy && doubtInObject(others, path, 0) === undefined ? undefined : DOUBTS.dotted;

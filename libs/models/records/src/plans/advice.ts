@@ -4,6 +4,7 @@ import { SynodError } from '@synod/runtime';
 import { type Condition, conditionText, conjunctsOf, testsOf } from '../conditions/condition';
 import { valuesAt } from '../conditions/field-values';
 import { restrictionOf } from '../conditions/implication';
+import { RECORD_WORK_MAX, RecordWork } from '../conditions/record-work';
 import { asDeclared, type Index, INDEX_FIELDS_MAX, INDEXES_MAX, namesDirection, orderIn } from '../definition';
 import { WHERE_BYTES_MAX } from '../index-options';
 import { checkIndexPaths } from '../index-paths';
@@ -26,12 +27,20 @@ interface Request {
   readonly plan: Plan;
   readonly cost: Cost;
   readonly sample: Sample;
+  /** Work that the search for advice may still do, in values of records. It runs at a node too, which cannot pause within it. */
+  readonly left: { work: number };
+  /** Results of `acceptsSample`, by the declaration of the index. Many branches want the same one. */
+  readonly tried: Map<string, boolean>;
 }
 
 /** Length of a proposed name, which leaves room for a number within the 64 characters of a name. */
 const STEM_LENGTH_MAX = 60;
 /** Narrowness of a search. As in the planner, it counts for more than any values. */
 const SEARCH_WEIGHT = 100;
+/** Work of trying an index on one record, and of planning with one comparison, in values of records. */
+const WORK = { record: 16, comparison: 16 } as const;
+/** Factor by which the splitting of a field into words costs more than its reading. */
+const SPLIT_FACTOR = 48;
 
 /** Returns all ways out for the error or the warning about a query's cost. */
 export function remedyFor(layout: Layout, plan: Plan, cost: Cost, sample: Sample): string {
@@ -53,13 +62,17 @@ function withSort(layout: Layout, plan: Plan): Plan {
 
 /** Names the indexes that would lower a cost; undefined if none would. */
 export function adviceFor(layout: Layout, plan: Plan, cost: Cost, sample: Sample): string | undefined {
-  const request = { layout, plan, cost, sample };
+  const request = { layout, plan, cost, sample, left: { work: RECORD_WORK_MAX }, tried: new Map<string, boolean>() };
   const parts = conjunctsOf(plan.query.condition);
   const unions = parts.flatMap((split) =>
     split.kind === 'any' ? [split.parts.map((branch) => [...parts, ...conjunctsOf(branch)])] : [],
   );
   for (const branches of [[parts], ...unions]) {
-    const wanted = branches.map((each) => idealColumns(request, { kind: 'all', parts: each }));
+    const wanted: Column[][] = [];
+    for (const each of branches) {
+      wanted.push(idealColumns(request, { kind: 'all', parts: each }));
+      if (request.left.work < 0) return undefined;
+    }
     const advice = adviceWith(request, wanted);
     if (advice !== undefined) return advice;
   }
@@ -131,6 +144,7 @@ function idealColumns(request: Request, condition: Condition): Column[] {
     ignoreCase,
     restriction: restrictionOf(condition, { field, ignoreCase }),
   }));
+  request.left.work -= tested.length * (tested.length + WORK.comparison);
   const withKind = (kind: string): Column[] => tested.filter(({ restriction }) => restriction?.kind === kind);
   const sorted = sortedColumns(request.plan);
   const points = withinRangesMax([
@@ -146,7 +160,9 @@ function idealColumns(request: Request, condition: Condition): Column[] {
   const leading = fitting(request, points);
   // An array with an excluded element mostly has other elements too, at which an index would list its record.
   const exclusions = withKind('exclusion').filter(({ field }) =>
-    request.sample.every(({ record }) => valuesAt(record, field).length === 1),
+    request.sample.every(
+      ({ record }) => canAfford(request, record, { fields: [field] }) && valuesAt(record, field).length === 1,
+    ),
   );
   const ranges = [...withKind('ranges'), ...(sorted.length > 0 && tested.some(hasPoints) ? [] : exclusions)];
   const range = ranges.find((column) => canDeclare(request, distinct([...leading, column])));
@@ -186,13 +202,32 @@ function distinct(columns: readonly Column[]): Column[] {
   return columns.filter(({ field }, at) => columns.findIndex((other) => other.field === field) === at);
 }
 
+/** Counts the work of reading some fields of an index in a record, and reports whether the search for advice may do it. */
+function canAfford(
+  { left }: Request,
+  record: Fields,
+  { fields, words = [] }: Pick<Index, 'fields' | 'words'>,
+): boolean {
+  if (left.work < 0) return false;
+  const work = new RecordWork(record);
+  for (const field of fields) left.work -= WORK.record + work.of(field);
+  for (const field of words) left.work -= WORK.record + SPLIT_FACTOR * work.of(field);
+  return left.work >= 0;
+}
+
 /** Reports whether a declaration accepts an index with these columns, and the index accepts the records of the sample. */
-function canDeclare({ layout, sample }: Request, columns: readonly Column[]): boolean {
+function canDeclare(request: Request, columns: readonly Column[]): boolean {
   if (columns.length > INDEX_FIELDS_MAX || columns.some(({ field }) => namesDirection(field))) return false;
   const index = indexOver(columns, '', 0);
   if ((index.words?.length ?? 0) > INDEX_FIELDS_MAX) return false;
+  return request.tried.getOrInsertComputed(JSON.stringify(index), () => acceptsSample(request, index));
+}
+
+function acceptsSample(request: Request, index: Index): boolean {
+  const { layout, sample } = request;
   try {
     for (const { place, record } of sample) {
+      if (!canAfford(request, record, index)) return false;
       layout.entriesOf(index, place, record);
       checkIndexPaths(layout, index, record);
     }

@@ -2,7 +2,7 @@
 //   with sort      the elements of the order's fields, each in its direction. It depends on no index.
 //   without sort   the place of the row that lists the record; in a union, after the number of its source
 import { KEY_BYTES_MAX } from '@synod/messages';
-import { matchesAsIndexed } from '../conditions/condition';
+import { firstMatch } from '../conditions/condition';
 import { elementsAt } from '../conditions/field-values';
 import { rangeWith } from '../conditions/ranges';
 import { directed, undirected } from '../direction';
@@ -16,7 +16,7 @@ export type Position = Packed;
 
 /** Returns the position at which a plan lists the record at `place`; undefined if the record does not match. */
 export function positionIn(plan: Plan, place: Place, record: Fields): Position | undefined {
-  const number = plan.sources.findIndex(({ condition }) => matchesAsIndexed(condition, record));
+  const number = firstMatch(plan.sources, record);
   const source = plan.sources[number];
   if (source === undefined) return undefined;
   return plan.order.length > 0
@@ -74,5 +74,10 @@ function standingElement(column: Column, record: Fields): Packed {
   const elements = elementsAt(record, column);
   const { restriction } = column;
   if (elements.length === 1) return elements[0] as Packed;
-  return elements.sort().find((element) => restriction === undefined || rangeWith(restriction.ranges, element)) ?? NULL;
+  let lowest: Packed | undefined;
+  for (const element of elements) {
+    if (lowest !== undefined && element >= lowest) continue;
+    if (restriction === undefined || rangeWith(restriction.ranges, element)) lowest = element;
+  }
+  return lowest ?? NULL;
 }

@@ -1,4 +1,5 @@
 import type { Row } from '@synod/messages';
+import { WorkLimit } from '../conditions/record-work';
 import type { Layout } from '../layout';
 import { type Plan, sortsInMemory } from '../plans/planner';
 import { sortedPosition, unsortedPosition } from '../plans/positions';
@@ -27,6 +28,7 @@ export class Collector {
   private group = '';
   private bytes = 0;
   private readonly picker: FieldPicker;
+  private sortLimit: WorkLimit | undefined;
 
   constructor(
     private readonly layout: Layout,
@@ -56,6 +58,7 @@ export class Collector {
     let parsed = whole;
     if (guard?.suspects(row) === true) {
       parsed ??= this.picker.pick(row);
+      this.checkSortWork(row, parsed);
       guard.check(row, parsed, guard.unfiltered);
     }
     if (sortsInMemory(plan)) return this.addUnsorted(entry, row, parsed ?? this.picker.pick(row));
@@ -83,6 +86,7 @@ export class Collector {
     sorted.latest = group === this.group ? sorted.latest + 1 : 1;
     sorted.largest = Math.max(sorted.largest, sorted.latest);
     this.group = group;
+    this.checkSortWork(row, record);
     const position = sortedPosition(this.plan, record);
     if (after !== undefined && (reverse ? position >= after : position <= after)) return;
     this.count++;
@@ -90,9 +94,21 @@ export class Collector {
     if (this.matches.length > 2 * keep) this.trim();
   }
 
+  private checkSortWork(row: StoredRow, record: Fields): void {
+    this.sortLimit ??= new WorkLimit(
+      this.plan.order.map(({ field }) => field),
+      'sorted fields',
+    );
+    try {
+      this.sortLimit.check(record, row.end - row.start);
+    } catch (error) {
+      throw this.guard?.atRecord(row, error) ?? error;
+    }
+  }
+
   private addToTotals(totals: Totals, row: StoredRow, record: Fields): void {
     try {
-      totals.add(record);
+      totals.add(record, row.end - row.start);
     } catch (error) {
       throw this.guard?.atRecord(row, error) ?? error;
     }

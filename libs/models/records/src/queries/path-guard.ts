@@ -1,18 +1,21 @@
 import type { Row } from '@synod/messages';
-import { compoundPathsOf, matches } from '../conditions/condition';
+import { answerIfTooLarge, compoundPathsOf, matches, testsOf } from '../conditions/condition';
 import { checkPaths, doubtAbout, isCompound } from '../conditions/unclear-paths';
 import { FieldError, QueryError } from '../field-error';
 import { type Layout, recordOf } from '../layout';
 import type { Plan } from '../plans/planner';
 import type { Fields } from '../record-json';
+import type { StoredRow } from '../step-view';
+import { FieldPicker } from './field-picker';
 
-/** Enforces the invariant `one-reading` for the records that a step meets. A query without compound paths pays nothing. */
+/** Enforces the invariants `one-reading` and `bounded-record-work` for the records that a step meets. A query with a few plain fields pays nothing. */
 export class PathGuard {
   /** Compound paths that the filter of some source does not test: those of the order, and those that an index settles. */
   readonly unfiltered: readonly string[];
   private readonly sorted: readonly string[];
   /** Texts of which a record must contain one to make an unfiltered path unclear; undefined if any record can. */
   private readonly signs: readonly Buffer[] | undefined;
+  private picker: FieldPicker | undefined;
 
   constructor(
     private readonly layout: Layout,
@@ -47,6 +50,18 @@ export class PathGuard {
     } catch (error) {
       throw this.atRecord(row, error);
     }
+  }
+
+  /**
+   * Reports whether a record has too many values for the condition, but does not match it in any case.
+   * @throws {SynodError} `invalid-argument` if it has too many, and may match
+   */
+  excludesLarge(row: StoredRow): boolean {
+    const { condition } = this.plan.query;
+    this.picker ??= new FieldPicker(testsOf(condition).map(({ field }) => field));
+    const answer = answerIfTooLarge(condition, this.picker.pick(row));
+    if (answer instanceof FieldError) throw this.atRecord(row, answer);
+    return answer === false;
   }
 
   /** Adds the collection and the key of a record to an error about its fields. */

@@ -6,6 +6,8 @@ import type { RowView } from '../row-view';
 import { HIGHEST } from '../tuple';
 
 export const SAMPLE_RECORDS = 200;
+/** Size of the records after which a sample ends. They are parsed without a pause. */
+const SAMPLE_BYTES = 256 << 10;
 
 /** Reads the records at both ends of the key, which are often the oldest and the newest. */
 export async function readSample(view: RowView, layout: Layout): Promise<Row[]> {
@@ -15,5 +17,12 @@ export async function readSample(view: RowView, layout: Layout): Promise<Row[]> 
 }
 
 export function sampleOf(layout: Layout, rows: readonly Row[]): Sample {
-  return rows.map((row) => ({ place: layout.placeOf(row.key), record: recordOf(row) }));
+  const sample: Sample[number][] = [];
+  let bytes = 0;
+  for (const row of rows) {
+    sample.push({ place: layout.placeOf(row.key), record: recordOf(row) });
+    bytes += row.value.length;
+    if (bytes >= SAMPLE_BYTES) break;
+  }
+  return sample;
 }

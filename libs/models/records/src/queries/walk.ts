@@ -1,7 +1,8 @@
 import type { Row } from '@synod/messages';
-import { compoundPathsOf, hasPart, matchesAsIndexed, testsOf } from '../conditions/condition';
+import { compoundPathsOf, firstMatch, hasPart, matchesAsIndexed, testsOf } from '../conditions/condition';
 import { valuesAt } from '../conditions/field-values';
 import { type Range, rangeWith } from '../conditions/ranges';
+import { weightOf, WorkLimit } from '../conditions/record-work';
 import { listsUnclearRecords } from '../index-paths';
 import { type ByteRange, decodeEntry, isFirstEntry, type Layout, recordOf } from '../layout';
 import { hasFilter, type Plan, sortsInMemory } from '../plans/planner';
@@ -63,6 +64,8 @@ export class Walk {
   private readonly readsRecords: boolean;
   private readonly keepsSample: boolean;
   private readonly workPerByte: number;
+  /** Size up to which no record has too many values for the condition. */
+  private readonly smallBytes: number;
   /** For each source: the verdict at a record's first entry in its ranges. */
   private readonly firstVerdicts: readonly Verdict[];
   /** For each source: the parser of the fields that its filter tests. */
@@ -100,8 +103,9 @@ export class Walk {
     const splitsWords = plan.sources.some(({ filter, condition }, at, { length }) =>
       hasPart(at < length - 1 ? condition : filter, 'words'),
     );
-    this.workPerByte =
-      (splitsWords ? WORK.splitByte : 1) + (testsOf(plan.query.condition).length + measured.length) / 4;
+    const tested = testsOf(plan.query.condition).map(({ field }) => field);
+    this.workPerByte = (splitsWords ? WORK.splitByte : 1) + (weightOf(tested) + measured.length) / 4;
+    this.smallBytes = new WorkLimit(tested, 'comparisons').smallBytes;
     this.entries = new MergedEntries(
       view,
       layout,
@@ -274,6 +278,8 @@ export class Walk {
   private examine(entry: Entry, verdict: Verdict, row: StoredRow, collector: Collector): 'rejected' | void {
     if (this.keepsSample && this.sample.length < SAMPLE_RECORDS) this.sample.push(row.keep());
     if (row.deadline !== undefined && this.view.hides?.(row) === true) return;
+    const isLarge = row.end - row.start > this.smallBytes && (verdict !== 'matches' || this.needsRecords);
+    if (isLarge && this.guard.excludesLarge(row)) return 'rejected';
     if (verdict === 'matches') return collector.add(entry, row, undefined);
     const { source, sourceNumber } = entry.run;
     const picked = (this.pickers[sourceNumber] as FieldPicker).pick(row);
@@ -289,8 +295,7 @@ export class Walk {
   /** Enforces the invariant `each-record-once`: of all entries that list a matching record, exactly one passes. */
   private countsAt({ run: { source, sourceNumber }, row: listing }: Entry, row: Row, record: Fields): boolean {
     const { layout, plan } = this;
-    const earlier = plan.sources.slice(0, sourceNumber);
-    if (earlier.some(({ condition }) => matchesAsIndexed(condition, record))) return false;
+    if (firstMatch(plan.sources.slice(0, sourceNumber), record) >= 0) return false;
     const hasSeveral = source.index?.fields.some((field) => valuesAt(record, field).length > 1) === true;
     return !hasSeveral || listingPlace(source, layout.placeOf(row.key), record) === layout.placeOf(listing.key);
   }

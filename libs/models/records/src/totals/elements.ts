@@ -1,5 +1,5 @@
 // Arrays in totals: the option `each`, and the refusal of totals that need it.
-import { valuesAt } from '../conditions/field-values';
+import { valuesPassed } from '../conditions/field-values';
 import { DOUBTS } from '../conditions/unclear-paths';
 import { FieldError, QueryError } from '../field-error';
 import { type Fields, isPlain } from '../record-json';
@@ -35,7 +35,8 @@ export class Elements {
     const row = { ...record };
     let [count, bytes] = [0, 0];
     unwind(row, Object.hasOwn(record, this.each) ? [this.each] : this.steps, 0, () => {
-      if (++count > FEW_ELEMENTS) for (const path of this.repeated) bytes += sizeOf(valuesAt(row, path));
+      if (++count > FEW_ELEMENTS)
+        for (const path of this.repeated) bytes += sizeOf(valuesPassed(row, path)) + (path.length >> 3);
       if (bytes > REPEATED_BYTES_MAX)
         throw new QueryError(`each would repeat over ${REPEATED_BYTES_MAX >> 20} MiB of a record's other fields`);
       visit(row);

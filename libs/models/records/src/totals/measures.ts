@@ -29,8 +29,14 @@ export function comparable(field: string, value: unknown): Packed {
 /** Sum of bigints or the digits of a sum of numbers, and the number of values. */
 type PartialSum = [sum: bigint | string, count: number];
 
+/** Bigints from which an addition takes long. */
+const LONG = { above: 2n ** 1_024n, below: -(2n ** 1_024n) } as const;
+
 class Sum implements Accumulator {
   private sum: ExactSum | bigint | undefined;
+  /** Sum of the long bigints, and the length of the longest. They stay apart, because each addition of a short one would copy them. */
+  private long = 0n;
+  private longLength = 0;
   private count = 0;
 
   constructor(
@@ -39,24 +45,24 @@ class Sum implements Accumulator {
   ) {}
 
   get bytes(): number {
-    return typeof this.sum === 'object' ? this.sum.length : 0;
+    return typeof this.sum === 'object' ? this.sum.length : this.longLength;
   }
 
   add(value: unknown): void {
     if (typeof value === 'number') this.numbers().add(value);
-    else if (typeof value === 'bigint') this.sum = this.bigints() + value;
+    else if (typeof value === 'bigint') this.addBigint(value);
     else throw new FieldError(this.field, `is ${describe(value)}: ${this.measure} takes numbers, or bigints`);
     this.count++;
   }
 
   merge([sum, count]: PartialSum): void {
     if (typeof sum === 'string') this.numbers().addText(sum);
-    else this.sum = this.bigints() + sum;
+    else this.addBigint(sum);
     this.count += count;
   }
 
   partial(): PartialSum {
-    return [typeof this.sum === 'bigint' ? this.sum : this.numbers().text(), this.count];
+    return [typeof this.sum === 'bigint' ? this.sum + this.long : this.numbers().text(), this.count];
   }
 
   result(): number | bigint {
@@ -65,6 +71,14 @@ class Sum implements Accumulator {
     const exact = new ExactSum();
     exact.addText(String(sum));
     return this.finite(exact.dividedBy(this.count));
+  }
+
+  private addBigint(value: bigint): void {
+    const isLong = value > LONG.above || value < LONG.below;
+    this.sum = this.bigints() + (isLong ? 0n : value);
+    if (!isLong) return;
+    this.long += value;
+    this.longLength = Math.max(this.longLength, value.toString(16).length);
   }
 
   private finite(result: number): number {

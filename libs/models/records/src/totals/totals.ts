@@ -1,5 +1,6 @@
 import { storedElement, valuesAt } from '../conditions/field-values';
 import { compareText } from '../conditions/ranges';
+import { RECORD_WORK_MAX, tooMuchWork, valueCountOf, WorkLimit } from '../conditions/record-work';
 import { checkPaths, isCompound } from '../conditions/unclear-paths';
 import { QueryError } from '../field-error';
 import type { Fields } from '../record-json';
@@ -49,6 +50,9 @@ export class Totals {
   private readonly elements: Elements | undefined;
   /** Number of groups into which arrays have spread the latest record. */
   private spreadCount = 0;
+  private readonly limit: WorkLimit;
+  /** Number of values that the latest record has added. `each` and the groups of an array repeat values, which `limit` cannot foresee. */
+  private addedCount = 0;
 
   constructor(
     private readonly fields: Aggregation,
@@ -58,6 +62,7 @@ export class Totals {
     const measured = MEASURES.flatMap((measure) => fields[measure].map((field, at) => ({ measure, at, field })));
     this.columns = measured.map(({ measure, at, field }, index) => ({ measure, at, field, index }));
     this.compoundPaths = paths.filter(isCompound);
+    this.limit = new WorkLimit([...fields.by, ...measured.map(({ field }) => field)], 'totals');
     this.calendars = fields.by.map((name) => {
       const period = fields.periods.find(({ field }) => field === name);
       return period && new Calendar(period);
@@ -76,10 +81,15 @@ export class Totals {
     return bytes;
   }
 
-  /** @throws {FieldError} for a value that cannot be added or compared, and for paths that can be read in two ways */
-  add(record: Fields): void {
+  /**
+   * @param bytes size of the record as JSON, if it is known
+   * @throws {FieldError} for a value that cannot be added or compared, for paths that can be read in two ways, and for too much work
+   */
+  add(record: Fields, bytes?: number): void {
+    this.limit.check(record, bytes);
     checkPaths(record, this.compoundPaths);
     this.spreadCount = 0;
+    this.addedCount = 0;
     if (this.elements === undefined) this.addRow(record);
     else this.elements.visit(record, (row) => this.addRow(row));
   }
@@ -160,6 +170,7 @@ export class Totals {
     const own: Group = { by: [], count: 0, cells: [] };
     this.addTo(own, row);
     const subtotal = this.subtotalOf(own, 'partial');
+    this.countAdded(this.fields.each ?? '', groups.length * (valueCountOf(subtotal) + valueCountOf(groups[0])));
     for (const by of groups) this.merge({ ...subtotal, by });
   }
 
@@ -168,7 +179,9 @@ export class Totals {
     let bytes = 0;
     group.count++;
     for (const column of this.columns) {
-      for (const value of valuesAt(row, column.field)) {
+      const values = valuesAt(row, column.field);
+      this.countAdded(column.field, values.length);
+      for (const value of values) {
         if (value === null) continue;
         const cell = cellOf(group, column);
         bytes -= cell.bytes;
@@ -180,7 +193,9 @@ export class Totals {
   }
 
   private groupValuesOf(row: Fields, at: number): readonly unknown[] {
-    const values = valuesAt(row, this.fields.by[at] as string);
+    const field = this.fields.by[at] as string;
+    const values = valuesAt(row, field);
+    this.countAdded(field, values.length);
     const calendar = this.calendars[at];
     return calendar === undefined ? values : values.map((value) => calendar.startOf(value));
   }
@@ -212,6 +227,10 @@ export class Totals {
     this.groups.set(name, group);
     this.grow(name.length + 64 + 32 * this.columns.length);
     return group;
+  }
+
+  private countAdded(field: string, count: number): void {
+    if ((this.addedCount += count) > RECORD_WORK_MAX) throw tooMuchWork(field, 'totals');
   }
 
   private grow(bytes: number): void {

@@ -73,3 +73,11 @@ it.each<[string, (n: number) => unknown]>([
   expect(owners).toContain(700);
   expect(owners.length).toBeLessThanOrEqual(3);
 });
+
+it('a record with a long array visits each condition once, and not once for each element', () => {
+  const lookup = new ConditionLookup<number>();
+  for (let owner = 0; owner < 100; owner++) lookup.add(conditionOf({ a: gte(owner) }), owner);
+  let visits = 0;
+  lookup.search({ a: Array.from({ length: 20_000 }, (_, at) => at) }, () => visits++);
+  expect(visits).toBe(100);
+});

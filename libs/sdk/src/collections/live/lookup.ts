@@ -4,6 +4,7 @@ import {
   doubtAbout,
   elementsAt,
   type Fields,
+  RecordWork,
   restrictionOf,
   type Search,
   searchOf,
@@ -29,6 +30,8 @@ interface FieldTable<T> {
 
 /** Number of ranges above which a test is no trigger. Only the exclusion of many values has more, and most records pass it. */
 const RANGES_MAX = 16;
+/** Number of a field's values above which a record meets all triggers of the field. Each value could otherwise visit all of them. */
+const VALUES_MAX = 16_384;
 
 /** Map of sets that keeps no empty set. */
 export class SetsByText<T> {
@@ -69,9 +72,13 @@ export class ConditionLookup<T> {
   /** Visits the owner of each condition that matches or refuses the record, at least once, and may visit others. */
   search(record: Fields, visit: (owner: T) => void): void {
     for (const owner of this.unfiled) visit(owner);
+    const work = new RecordWork(record);
     for (const { compared, points, ranges, owners } of this.tables.values()) {
-      if ((compared.words ?? [compared.field]).some((field) => doubtAbout(record, field) !== undefined))
+      const isOpen = (field: string): boolean => work.of(field) > VALUES_MAX || doubtAbout(record, field) !== undefined;
+      if ((compared.words ?? [compared.field]).some(isOpen)) {
         for (const owner of owners.values()) visit(owner);
+        continue;
+      }
       for (const element of elementsAt(record, compared)) {
         for (const owner of points.get(element) ?? []) visit(owner);
         ranges.search(element, ({ owner }) => visit(owner));

@@ -306,7 +306,12 @@ describe('the arguments of derive', () => {
       const things = await open(client, derive);
       const cycle: AnyRecord = { ...KEY };
       cycle['self'] = cycle;
+      let shared: unknown = 0;
+      for (let level = 0; level < 60; level++) shared = [shared, shared];
+      const deep: unknown = JSON.parse('['.repeat(50_000) + ']'.repeat(50_000));
       for (const call of ['insert', 'put'] as const) {
+        await expect(things[call]({ ...KEY, shared })).rejects.toMatchObject(refusal(/is too large/));
+        await expect(things[call]({ ...KEY, deep })).rejects.toMatchObject(refusal(/over 100 levels/));
         for (const given of [null, 'text', [], new Map()])
           await expect(things[call](given as never)).rejects.toMatchObject(refusal(/pass a plain object/));
         await expect(things[call](cycle)).rejects.toMatchObject(refusal(/contains itself/));

@@ -1,5 +1,5 @@
 import type { Row } from '@synod/messages';
-import { allEnded, type Draft, encodeDraft, FieldError, isPlain, recordOf } from '@synod/records';
+import { allEnded, type Draft, encodeDraft, FieldError, isPlain, naming, recordOf } from '@synod/records';
 import { SynodError } from '@synod/runtime';
 import type { RecordSchema } from '../../api/collections';
 import { fieldText, hasCycle, isSame, type Path, withValues } from '../../schema/paths';
@@ -33,7 +33,7 @@ async function checkedDraft(context: Context, record: unknown, row: Row | undefi
   const { schema, conversions } = context;
   if (schema === undefined) return encoded(context, { value: record });
   // The comparison needs a copy, because a transform may change its argument.
-  const input = hasCycle(record) ? undefined : withValues(record);
+  const input = naming(context.layout.name, () => hasCycle(record)) ? undefined : withValues(record);
   const answer = schema['~standard'].validate(record);
   const draft = encoded(context, 'then' in answer ? await answer : answer);
   if (isSame(draft.record, input)) return draft;
