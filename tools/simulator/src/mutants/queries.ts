@@ -256,6 +256,9 @@ export const QUERY_MUTANTS: readonly Mutant[] = [
     file: `${RECORDS}/write-plan.ts`,
     find: 'if (draft) checkIndexWork(',
     replace: 'if (draft && row) checkIndexWork(',
-    test: { file: WORK_TESTS, title: 'is refused if all partial indexes together need too much work' },
+    test: {
+      file: WORK_TESTS,
+      title: 'is refused if all partial indexes together need too much work, but not a delete or a restore',
+    },
   },
 ];

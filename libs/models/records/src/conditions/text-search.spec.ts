@@ -9,12 +9,14 @@ it('a search finds what the runtime finds', () => {
   // Long runs of few pieces give many partial matches.
   const piece = fc.tuple(fc.constantFrom('a', 'ab', 'aab', 'b', '😀'), fc.nat(40)).map(([text, n]) => text.repeat(n));
   const texts = fc.array(piece, { maxLength: 8 }).map((pieces) => pieces.join(''));
-  const property = fc.property(texts, texts, fc.nat(), fc.nat(150), (text, other, at, length) => {
-    const part = text.slice(at % (text.length + 1)).slice(0, length);
-    for (const wanted of [part, `${part}a`, `${part}b`, `b${part}`, other])
-      expect(includesText(text, wanted)).toBe(text.includes(wanted));
-  });
-  fc.assert(property, { numRuns: 2_000 });
+  return fc.assert(
+    fc.property(texts, texts, fc.nat(), fc.nat(150), (text, other, at, length) => {
+      const part = text.slice(at % (text.length + 1)).slice(0, length);
+      for (const wanted of [part, `${part}a`, `${part}b`, `b${part}`, other])
+        expect(includesText(text, wanted)).toBe(text.includes(wanted));
+    }),
+    { numRuns: 2_000 },
+  );
 });
 
 it.each([false, true])('contains compares each character a few times, with ignoreCase: %s', (ignoreCase) => {
