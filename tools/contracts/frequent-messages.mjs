@@ -153,7 +153,7 @@ export const FREQUENT_MESSAGES = {
   timestamps: {
     batch: 'synod.consensus.v1.ExchangeResponse',
     shape: response({
-      timestamps: kind('timestamps', { first: plain, count: plain, lead: oracleLead }),
+      timestamps: kind('timestamps', { first: plain, count: plain, lead: oracleLead, aheadMs: rare }),
       attestation: kind('attestation', { attester: plain, round: count, replica: plain, clusterId }),
     }),
   },

@@ -144,7 +144,7 @@ it("a write is rejected if the log changed the user's permissions after they wer
 it('a signed token is valid for its auth revision, until users or roles change', async () => {
   const secret = createSecretKey(Buffer.from('a secret of all members'));
   const options = { method: 'HS256', verifyingKey: secret, signingKey: secret, ttlMs: 60_000 } as const;
-  const tokens = new JwtTokens(options, { monotonicUs: () => 0, wallMs: () => 0 });
+  const tokens = new JwtTokens(options, { wallMs: () => 0 });
   const bench = await checking(tokens);
   const { host } = bench.member('n3');
   const caller = (user: string): { identity: 'client'; token: string } => ({

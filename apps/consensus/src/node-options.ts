@@ -62,7 +62,7 @@ export interface ConsensusNodeOptions {
   };
   readonly store: Store;
   /** Creates the provider of auth tokens. The default, `SimpleTokens`, replicates random tokens through the log. */
-  readonly tokens?: (clusterId: string) => TokenProvider;
+  readonly tokens?: (clusterId: string, majority: Pick<Clock, 'wallMs'>) => TokenProvider;
   /** Logs for audit entries and rejected calls. Present only in a secure cluster, where every caller must authenticate. */
   readonly security?: Security | undefined;
   /** Whether a client without a token is identified by the name in its certificate. The default is false. */

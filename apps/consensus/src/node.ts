@@ -31,6 +31,7 @@ import { Rejoin } from './membership/rejoin';
 import type { ConsensusNodeOptions } from './node-options';
 import { LeaderLinks } from './requests/leader-link';
 import { LocalCoordination } from './cluster/local-coordination';
+import { MemberClocks } from './cluster/member-clocks';
 import { TimestampService } from './cluster/timestamp-service';
 import type { ApplyResult } from './state/results';
 import { EtcdStateMachine } from './state/state-machine';
@@ -105,7 +106,14 @@ export class ConsensusNode {
       (member) => replicas.isResponsive(member),
       () => tasks.leaderChanged(),
     );
-    const tokens = options.tokens?.(clusterId);
+    const clocks = new MemberClocks({
+      clock: ports.clock,
+      nodeId,
+      voters: () => membership.members.filter(({ learner }) => !learner).map((member) => member.nodeId),
+      wallMsOf: (member) => (replicas.isResponsive(member) ? replicas.peerClocks.wallMs(member) : undefined),
+    });
+    replicas.peerClocks.changed = () => clocks.update();
+    const tokens = options.tokens?.(clusterId, { wallMs: () => clocks.nowMs() });
     this.host = new CoordinationHost({
       ...options,
       tokens,
@@ -123,6 +131,7 @@ export class ConsensusNode {
     this.timestamps = new TimestampService({
       ports,
       coordination,
+      time: clocks,
       group,
       clusterId,
       isLeased: options.oracleLease === true,

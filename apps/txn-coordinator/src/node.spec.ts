@@ -510,6 +510,14 @@ describe('a thin client', () => {
   }
   const key = Buffer.from(firstKey);
 
+  it('refuses a deadline that only the wrong time of the cluster has passed', async () => {
+    const { cluster, thin } = await begun();
+    cluster.oracleHasClock = true;
+    cluster.oracleAheadMs = 3_600_000;
+    const { name, readTs } = await cluster.time.until(thin.begin(Permit.OPEN));
+    expect(() => thin.put(Permit.OPEN, name, key, key, { deadline: readTs / 2n })).toThrow('would come too early');
+  });
+
   it('begins, reads its own writes, commits, and hears the same again', async () => {
     const { cluster, thin, name, client } = await begun();
     expect(await cluster.time.until(thin.get(Permit.OPEN, name, key))).toBeUndefined();

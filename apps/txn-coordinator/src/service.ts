@@ -31,7 +31,7 @@ export function coordinatorService(
         else: operationsFromWire(keys, request.else, 'else'),
       };
       authorizeOneShot(transaction, permit);
-      const run = oneShot(transaction);
+      const run = oneShot(transaction, thin.futureTimes);
       const work = (tx: BufferedTransaction): ReturnType<typeof run> => {
         tx.admitBytes = (bytes) => memory?.reserveNow(bytes);
         return run(tx);

@@ -17,6 +17,7 @@ import {
   BufferedTransaction,
   formatHandle,
   parseHandle,
+  FutureTimes,
   type SnapshotReader,
   TransactionClaims,
   type TransactionRow,
@@ -73,6 +74,7 @@ const NO_FOOTPRINT: Footprint = { reads: [], ranges: [], writes: [] };
 export class ThinTransactions {
   private readonly sessions = new Map<string, Session>();
   private readonly budget = new Shares(SESSIONS_BYTES_MAX, 'bytes in open transactions');
+  readonly futureTimes: FutureTimes;
   private cancelSweep: Cancel | undefined;
 
   constructor(
@@ -89,7 +91,9 @@ export class ThinTransactions {
       readonly commits: Commits;
     },
     private readonly options: CoordinatorOptions,
-  ) {}
+  ) {
+    this.futureTimes = new FutureTimes({ ...parts, actsForOthers: true }, parts.timestamps);
+  }
 
   get size(): number {
     return this.sessions.size;
@@ -148,7 +152,9 @@ export class ThinTransactions {
 
   put(permit: Permit, name: string, key: Buffer, value: Buffer, expiry?: Expiry): void {
     permit.checkKey('write', key);
-    this.open(permit, name, key, key.length + value.length).put(key, value, expiry);
+    const transaction = this.open(permit, name, key, key.length + value.length);
+    this.futureTimes.checkDeadline(expiry?.deadline, transaction);
+    transaction.put(key, value, expiry);
   }
 
   delete(permit: Permit, name: string, key: Buffer): void {

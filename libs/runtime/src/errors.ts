@@ -75,6 +75,7 @@ export const ERROR_REASONS = [
   'no-leader',
   'other-cluster',
   'namespace-dropping',
+  'clock-skew',
   'quota-exceeded',
   'outdated-sdk',
 ] as const;

@@ -119,6 +119,7 @@ export function createClient(ports: Ports, options: ClientOptions): Client {
       ...storedKeys,
       namespace,
       executor: new Executor(store),
+      futureTimes: store.futureTimes,
       require: (feature, name, options) => store.router.require(feature, name, { call: calls.begin(options) }),
       open: (buffered) => stored.transactions.open(buffered),
     },

@@ -29,6 +29,7 @@ import {
 import { type Call, callWithin, conceal, onAbort, type Random, SynodError, UNLIMITED } from '@synod/runtime';
 import type { ShardId, Timestamp } from '@synod/two-phase-commit';
 import { Committer } from './transactions/committer';
+import { FutureTimes } from './future-times';
 import { SpreadWrites } from './spread/spread-writes';
 import { SnapshotReader } from './transactions/snapshot-reader';
 import { TransactionClient } from './transactions/transaction-client';
@@ -96,6 +97,7 @@ export class StoreClient<C extends Coordination = Coordination> {
   readonly routing: Routing;
   readonly router: ShardRouter;
   readonly timestamps: TimestampClient;
+  readonly futureTimes: FutureTimes;
   readonly direct: DirectClient;
   readonly writes: Writes;
   readonly recent: RecentReader;
@@ -122,6 +124,7 @@ export class StoreClient<C extends Coordination = Coordination> {
     this.routing = new Routing({ ...ports, coordination });
     this.router = new ShardRouter(ports, this.routing);
     this.timestamps = new TimestampClient(ports, oracle, this.routing);
+    this.futureTimes = new FutureTimes(ports, this.timestamps);
     this.committer = new Committer(ports, this.router);
     this.holds = new SnapshotHolds(ports, this.routing.store, this.router);
     this.reader = new SnapshotReader(this.router);

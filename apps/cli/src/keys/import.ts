@@ -75,7 +75,8 @@ function outcomesOf(
   const isExpired = (expiresAt: Date | undefined): boolean => expiresAt !== undefined && expiresAt.getTime() <= nowMs;
   return Promise.all(
     batch.map(async ({ key, value, expiresAt }) => {
-      if (isExpired(expiresAt)) return 'expired';
+      // If only the cluster's time has passed the deadline, the write decides. It is refused if that time is wrong.
+      if (isExpired(expiresAt) && Number(expiresAt) <= Date.now()) return 'expired';
       const stored = replace === true ? undefined : await snapshot.getEntry(key);
       if (stored === undefined || isExpired(stored.expiresAt)) return 'written';
       if (keepExisting === true) return 'kept';

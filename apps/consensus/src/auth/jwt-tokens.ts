@@ -44,7 +44,7 @@ export class JwtTokens implements TokenProvider {
 
   constructor(
     { method, signingKey, verifyingKey, ttlMs }: JwtOptions,
-    private readonly clock: Clock,
+    private readonly clock: Pick<Clock, 'wallMs'>,
     /**
      * Cluster id that a token's audience claim must match (RFC 7519, §4.1.3). If undefined, clusters that share a signing key accept each
      * other's tokens, as in etcd.

@@ -16,6 +16,7 @@ async function bench() {
     const node = world.addNode(name, (ports) => {
       const service = new TimestampService({
         ports,
+        time: { settle: () => true, nowMs: () => ports.clock.wallMs() },
         coordination: Object.assign(store, { localEntry: () => Promise.resolve(store.get(oracleKey())) }),
         group: { quorumBarrier: () => Promise.resolve({ kind: 'ready', applied: world.events }) },
         clientTransport: ports.transport,

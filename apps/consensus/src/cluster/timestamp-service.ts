@@ -3,6 +3,7 @@ import {
   type CoordinationEntry,
   type OracleClock,
   oracleKey,
+  type OracleTime,
   TimestampOracle,
 } from '@synod/metadata';
 import { type IssuedTimestamps, oracleProtocol, type TimestampRequest, type TimestampResponse } from '@synod/messages';
@@ -38,6 +39,7 @@ export interface TimestampServiceOptions {
     readonly tracer?: Tracer | undefined;
   };
   readonly coordination: LocalCoordination;
+  readonly time: OracleTime;
   readonly group: Pick<ReconfigurableGroup<unknown>, 'quorumBarrier' | 'readBarrier' | 'lead' | 'status'>;
   readonly clusterId: string;
   /** Whether the leader's lease confirms the oracle, in place of a majority. Timestamps then depend on the members' clocks. */
@@ -80,6 +82,7 @@ export class TimestampService implements BackgroundTask {
     this.oracle = new TimestampOracle({
       ...ports,
       coordination,
+      time: options.time,
       readByQuorum: () => this.readByQuorum(),
       confirmRecord: () => options.confirm(oracleKey()),
     });
@@ -88,6 +91,12 @@ export class TimestampService implements BackgroundTask {
   /** Whether this member issues the timestamps. May still be true for a short time after another member has taken over. */
   get isHolder(): boolean {
     return this.oracle.holds;
+  }
+
+  /** Time by which the timestamps are ahead of the majority's clocks. It is 0 up to 5 s, and unless this member holds the oracle. */
+  get aheadMs(): number {
+    const clock = this.oracle.clock();
+    return (clock && this.oracle.aheadMs(clock.nextTs)) ?? 0;
   }
 
   /** Accepts streams of timestamp requests: from clients on the client port, and from members on the peer port. */
@@ -216,24 +225,28 @@ export class TimestampService implements BackgroundTask {
     const lead = attested && group.lead?.();
     const first = lead && this.oracle.unconfirmed(count);
     if (lead === undefined || first === undefined) return this.confirmed(count);
-    return Promise.resolve({ kind: 'timestamps', first, count, lead: { ...lead, clusterId } });
+    return Promise.resolve(this.issued(first, count, { ...lead, clusterId }));
   }
 
   /** Invariant `oracle-lease-follows-the-request`: the lease is checked after the request has arrived. Without one, a majority is asked. */
   private async leased(count: number): Promise<IssuedTimestamps> {
     const barrier = await this.options.group.readBarrier('local');
     const first = barrier.kind === 'ready' ? this.oracle.unconfirmed(count) : undefined;
-    return first === undefined ? this.confirmed(count) : { kind: 'timestamps', first, count };
+    return first === undefined ? this.confirmed(count) : this.issued(first, count);
   }
 
   /** Issues timestamps that a majority has confirmed. Never forwards the request. */
   async confirmed(count: number): Promise<IssuedTimestamps> {
     try {
       const { first } = await this.oracle.timestamps(count);
-      return { kind: 'timestamps', first, count };
+      return this.issued(first, count);
     } catch (error) {
       throw this.withHint(error);
     }
+  }
+
+  private issued(first: bigint, count: number, lead?: IssuedTimestamps['lead']): IssuedTimestamps {
+    return { kind: 'timestamps', first, count, lead, aheadMs: this.oracle.aheadMs(first) };
   }
 
   private async readByQuorum(): Promise<CoordinationEntry | undefined> {

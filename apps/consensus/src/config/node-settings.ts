@@ -28,9 +28,9 @@ export function nodeSettings(config: ConsensusConfig) {
     strictReconfigCheck: config.strictReconfigCheck,
     certificatesName: config.clientCertAuth,
     ...(leases === undefined ? {} : { leases }),
-    tokens: (clusterId) =>
+    tokens: (clusterId, majority) =>
       authToken.kind === 'jwt'
-        ? new JwtTokens(authToken, systemClock, config.certsDir === undefined ? undefined : clusterId)
+        ? new JwtTokens(authToken, majority, config.certsDir === undefined ? undefined : clusterId)
         : new SimpleTokens({ clock: systemClock, random: systemRandom }, config.simpleTokenTtlUs),
   } satisfies Partial<ConsensusNodeOptions>;
 }

@@ -20,6 +20,11 @@ export function exposeNode(metrics: Metrics, node: ConsensusNode, repair: SelfRe
   gauge('synod_coordination_revision', 'Revision of the coordination store.', () => Number(host.revision));
   gauge('synod_coordination_watches', 'Number of open watches at this member.', () => host.watches.size);
   gauge('synod_oracle_holder', 'Whether this member issues timestamps.', () => (node.timestamps.isHolder ? 1 : 0));
+  gauge(
+    'synod_oracle_ahead_seconds',
+    "Time by which the timestamps are ahead of the members' clocks; 0 up to 5 s, and unless this member issues them.",
+    () => node.timestamps.aheadMs / 1_000,
+  );
   gauge('synod_store_bytes', 'Size of the store file in bytes.', () => host.quota?.stored.fileBytes ?? 0);
   gauge(
     'synod_store_in_use_bytes',

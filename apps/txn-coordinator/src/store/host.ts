@@ -55,7 +55,7 @@ export class StoreHost {
       ports.log.info('the client of the service Store warns', { warning, text });
     const create = (namespace: string | undefined): Client =>
       createClient(
-        { ...ports, application: 'synod coordinator' },
+        { ...ports, application: 'synod coordinator', actsForOthers: true },
         { endpoints, etcd: coordination(), namespace, cacheBytes: 0, warn, origins: this.origins },
       );
     this.clients = new Clients(create, clientsMax, ports.timers, this.stopping.signal);

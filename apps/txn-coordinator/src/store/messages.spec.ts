@@ -276,3 +276,16 @@ it(
     expect(await takeOne()).toMatchObject({ data: '"tick"' });
   }),
 );
+
+it(
+  "a due time is judged by the members' clocks, and not by that of the coordinator",
+  onBench(async ({ call, cluster, pass }) => {
+    const enqueue = (runAtMs: number): Promise<string> =>
+      refusal(call('Enqueue', { message: { queue: 'mail', data: '1', runAtMs } }));
+    await pass(60_000);
+    cluster.time.stepWall(-cluster.time.wallMs());
+    expect(await enqueue(30_000)).toBe('no error');
+    cluster.oracleAheadMs = 3_600_000;
+    expect(await enqueue(600_000)).toMatch(/^failed-precondition: .* 3600 s ahead of its members' clocks/);
+  }),
+);

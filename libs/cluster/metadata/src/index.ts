@@ -37,6 +37,7 @@ export {
   type UnreachableNode,
 } from './metadata';
 export { LinkReport } from './link-report';
+export { agreedMs, type Clocks, majorityMs, majorityOf } from './majority-time';
 export { type BrokenLink, brokenLinks, groupLinks, type LinkGroup } from './broken-links';
 export { type CutOffMember, cutOffMembers } from './cut-off-members';
 export { createJobToken, isJobToken, jobTokenKey } from './job-token';
@@ -52,6 +53,7 @@ export {
   LOGICAL_BITS,
   type Confirmation,
   type OracleClock,
+  type OracleTime,
   TimestampOracle,
   type OracleOptions,
   type TimestampRange,

@@ -39,6 +39,7 @@ class Bench {
   readonly time = new ManualTime();
   readonly warnings: string[] = [];
   confirmation: Confirmation = 'confirmed';
+  isTimeKnown = true;
   private names = 0;
 
   oracle(delays: (call: string) => Delays = () => [0, 0]): TimestampOracle {
@@ -53,6 +54,7 @@ class Bench {
       coordination,
       readByQuorum,
       confirmRecord: () => Promise.resolve(this.confirmation),
+      time: { settle: () => this.isTimeKnown, nowMs: () => this.time.wallMs() },
       clock: this.time,
       timers: this.time,
       random,
@@ -218,6 +220,31 @@ describe('one oracle', () => {
     expect([await msAfter(5), await msAfter(20)]).toEqual([aheadMs, aheadMs + 10_000]);
     expect(await msAfter(100)).toBe(bench.time.wallMs());
   });
+
+  it('follows clocks that step ahead, and goes on at half speed when they step back', async () => {
+    const bench = new Bench();
+    const oracle = await bench.started();
+    bench.time.stepWall(3_600_000);
+    const peakMs = bench.time.wallMs();
+    expect(oracle.clock()?.nextTs).toBe(BigInt(peakMs) << LOGICAL_BITS);
+    bench.time.stepWall(-3_600_000);
+    expect(oracle.clock()?.nextTs).toBe(BigInt(peakMs) << LOGICAL_BITS);
+    await bench.time.advance(25_000_000);
+    const { first } = await bench.time.until(oracle.timestamps(1));
+    expect([Number(first >> LOGICAL_BITS), oracle.aheadMs(first)]).toEqual([peakMs + 10_000, 3_600_000 - 15_000]);
+  });
+
+  it('takes over only when it knows the time', async () => {
+    const bench = new Bench();
+    bench.isTimeKnown = false;
+    const oracle = bench.oracle();
+    oracle.start();
+    await bench.time.advance(1_000_000);
+    expect([oracle.holds, bench.bound]).toEqual([false, 0n]);
+    bench.isTimeKnown = true;
+    await bench.time.advance(50_000);
+    expect(oracle.holds).toBe(true);
+  });
 });
 
 // Checks the invariants `timestamps-strictly-increase` and `below-logged-bound`.
@@ -252,18 +279,14 @@ describe('a wall clock that jumps by an hour', () => {
     };
     for (const jumps of terms) {
       const oracle = await bench.started();
-      const startedUs = bench.time.monotonicUs();
       await ask(oracle);
-      const began = before;
       for (const jump of jumps) {
         bench.time.stepWall(jump);
         await ask(oracle);
         await bench.time.advance(2_000_000);
         await ask(oracle);
+        expect(Number(before >> LOGICAL_BITS)).toBeGreaterThanOrEqual(bench.time.wallMs());
       }
-      // The jumps of the wall clock have no effect, because the oracle measures elapsed time by the monotonic clock.
-      const passedMs = Math.ceil((bench.time.monotonicUs() - startedUs) / 1_000);
-      expect(Number((before - began) >> LOGICAL_BITS)).toBeLessThanOrEqual(passedMs);
       oracle.stop();
     }
     // One of the three takeovers happens while the wall clock is an hour behind the issued timestamps. The oracle must log one warning.

@@ -29,6 +29,17 @@ export interface OracleClock {
   readonly nextTs: bigint;
 }
 
+/** Time that the oracle follows: that of a majority of the members' clocks. It may jump in both directions. */
+export interface OracleTime {
+  /**
+   * Reports whether the time is known. Once it is, it stays known.
+   * @param reachedMs time that the cluster has certainly reached; it serves as a guess if the clocks disagree
+   */
+  settle(reachedMs: number): boolean;
+  /** Returns the milliseconds since 1970. */
+  nowMs(): number;
+}
+
 export interface OracleOptions {
   /**
    * Size of the timestamp range that the oracle reserves in advance, in milliseconds. After a crash, the next oracle skips the rest of the
@@ -44,9 +55,11 @@ export const ORACLE_DEFAULTS: OracleOptions = { windowMs: 3_000, waitingMax: 16_
 /** Minimum pause between attempts to become the active timestamp oracle. */
 const RETAKE_MIN_US = 100_000;
 const RETAKE_SPREAD_US = 200_000;
+/** Pause of a member that has just started, and leads before the first heartbeats have told it the time. */
+const SETTLE_PAUSE_US = 20_000;
 /**
- * Threshold for how far timestamps may be ahead of the wall clock. Up to this threshold, the oracle lets the wall clock catch up. Above it,
- * the oracle logs a warning, and advances its time at half speed until the wall clock has caught up.
+ * Time for which timestamps that are ahead of the clocks wait for them. After it, the oracle advances its time at half speed until the
+ * clocks have caught up.
  */
 const LEAD_MAX_MS = 5_000;
 /** Most time that slow disks add to a reserved range. The next oracle skips the range, so its time may start that much further ahead. */
@@ -64,13 +77,9 @@ interface Request {
 /** State of the timestamp oracle for one term. A term begins when this process takes over, and ends when it stops issuing timestamps. */
 interface OracleTerm {
   readonly holder: string;
-  readonly startedUs: number;
-  readonly startedWallMs: number;
-  /**
-   * Physical time of this oracle term's first timestamp. It is later than `startedWallMs` if the previous oracle had reserved timestamps
-   * beyond that wall-clock time.
-   */
-  readonly baseMs: number;
+  /** The oracle's time when it last equalled that of the clocks, or else at the takeover; and the monotonic time of that moment. */
+  anchorMs: number;
+  anchorUs: number;
   /** See `OracleClock.termTs`. */
   readonly termTs: bigint;
   /** Exclusive upper bound for issued timestamps, persisted in the coordination store. Invariant `below-logged-bound`. */
@@ -113,6 +122,7 @@ export class TimestampOracle {
        * member evaluates it on its own state, so it succeeds on the member whose value is wrong.
        */
       readonly confirmRecord: () => Promise<Confirmation>;
+      readonly time: OracleTime;
       readonly clock: Clock;
       readonly timers: Timers;
       readonly random: Random;
@@ -130,6 +140,12 @@ export class TimestampOracle {
   clock(): OracleClock | undefined {
     const { term } = this;
     return term && { termTs: term.termTs, nextTs: this.next(term) };
+  }
+
+  /** Returns how far a new timestamp is ahead of the clocks; undefined unless that is more than an election causes. */
+  aheadMs(ts: bigint): number | undefined {
+    const aheadMs = Number(ts >> LOGICAL_BITS) - this.ports.time.nowMs();
+    return aheadMs > LEAD_MAX_MS ? aheadMs : undefined;
   }
 
   /** Starts taking over as the cluster's timestamp oracle. Retries on failure until `stop` is called. */
@@ -293,11 +309,15 @@ export class TimestampOracle {
 
   /** Returns the next timestamp to issue: the current time or the last timestamp plus one, whichever is greater. */
   private next(term: OracleTerm): bigint {
-    const elapsedMs = Math.floor((this.ports.clock.monotonicUs() - term.startedUs) / 1_000);
-    // Add the elapsed time to the wall-clock time of the takeover. Later jumps of the wall clock then have no effect.
-    const wallMs = term.startedWallMs + elapsedMs;
-    // Invariant `time-keeps-moving`: keys must expire and garbage must go, even if an earlier oracle's clock was a day ahead.
-    const slowedMs = term.baseMs + Math.floor((elapsedMs - LEAD_MAX_MS) / 2);
+    const nowUs = this.ports.clock.monotonicUs();
+    const wallMs = this.ports.time.nowMs();
+    const elapsedMs = Math.floor((nowUs - term.anchorUs) / 1_000);
+    // Invariant `time-keeps-moving`: keys must expire and garbage must go, even if the clocks were a day ahead earlier.
+    const slowedMs = term.anchorMs + Math.max(0, Math.floor((elapsedMs - LEAD_MAX_MS) / 2));
+    if (wallMs >= slowedMs) {
+      term.anchorMs = wallMs;
+      term.anchorUs = nowUs;
+    }
     const physical = BigInt(Math.max(wallMs, slowedMs)) << LOGICAL_BITS;
     return physical > term.last ? physical : term.last + 1n;
   }
@@ -314,7 +334,7 @@ export class TimestampOracle {
 
   /** Tries to take over as the active timestamp oracle. New timestamps start above the previous oracle's reserved range. */
   private async takeOver(run: number): Promise<void> {
-    const { coordination, clock, random, log } = this.ports;
+    const { coordination, time, clock, random, log } = this.ports;
     const key = oracleKey();
     try {
       const { entries } = await coordination.range(key);
@@ -324,15 +344,16 @@ export class TimestampOracle {
       if (this.run !== run) return;
       if (confirmation === 'differs') throw new SynodError('corrupt', 'other members hold another record');
       const oldBound = entry === undefined ? 0n : oracleCodec.decode(entry).bound;
-      const startedWallMs = clock.wallMs();
-      const wall = BigInt(startedWallMs) << LOGICAL_BITS;
+      const reachedMs = Number(oldBound >> LOGICAL_BITS) - this.options.windowMs;
+      if (!time.settle(reachedMs)) return this.retakeAfter(SETTLE_PAUSE_US);
+      const wall = BigInt(time.nowMs()) << LOGICAL_BITS;
       const base = oldBound > wall ? oldBound : wall;
       const skewMs = Number((base - wall) >> LOGICAL_BITS);
       // A jump of the cluster's time cannot be undone. Only a harmless bound is used while the other members lag behind.
       if (confirmation === 'unknown' && skewMs > LEAD_MAX_MS)
         throw new SynodError('unavailable', `no majority has confirmed a record that is ${skewMs} ms ahead`);
       const record: OracleRecord = { holder: random.bytes(12).toString('hex'), bound: base + this.windowSize() };
-      const startedUs = clock.monotonicUs();
+      const anchorUs = clock.monotonicUs();
       const result = await coordination.transaction({
         compare: [{ key, target: 'mod-revision', equals: entry?.modRevision ?? 0n }],
         success: [{ kind: 'put', key, value: oracleCodec.encode(record) }],
@@ -342,8 +363,8 @@ export class TimestampOracle {
       if (!result.succeeded) return this.retake();
       if (skewMs > LEAD_MAX_MS) log.warn('timestamps run ahead of the wall clock; check its setting', { skewMs });
       const { revision: modRevision } = result;
-      const baseMs = Number(base >> LOGICAL_BITS);
-      this.term = { ...record, startedUs, startedWallMs, baseMs, termTs: base, modRevision, last: base };
+      const anchorMs = Number(base >> LOGICAL_BITS);
+      this.term = { ...record, anchorMs, anchorUs, termTs: base, modRevision, last: base };
       log.info('took over the timestamp oracle', { holder: record.holder, base });
     } catch (error) {
       if (this.run !== run) return;

@@ -18,6 +18,8 @@ export interface ClientPorts {
   readonly reach?: Reach | undefined;
   /** Name under which the nodes count the requests that this process makes for itself. */
   readonly application?: string | undefined;
+  /** Whether the calls come from other machines. This machine's wall clock then says nothing about the times that they mean. */
+  readonly actsForOthers?: boolean | undefined;
   /** Zone in which this process runs. Where several nodes could answer, it prefers those of this zone. */
   readonly zone?: string | undefined;
   /** Function that receives the writes of each call, in the asynchronous context of its caller. */

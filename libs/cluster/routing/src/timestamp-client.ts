@@ -49,6 +49,12 @@ interface Waiter extends Traced {
  * `oracle-is-attested`: if that member has promised no higher ballot, no later oracle had issued a timestamp when the request began.
  */
 export class TimestampClient {
+  /** Latest timestamp, its lead over the members' clocks, and the monotonic time at which it arrived. */
+  latest: { readonly ts: Timestamp; readonly aheadMs: number; readonly atUs: number } = {
+    ts: 0n,
+    aheadMs: 0,
+    atUs: -Infinity,
+  };
   private readonly failover: FailoverClient<TimestampRequest, TimestampResponse>;
   private readonly oracle: Target;
   private readonly attesters: Attesters;
@@ -190,7 +196,9 @@ export class TimestampClient {
       if (attester !== undefined) attesters.failed(attester);
       issued = await this.ask(count, call);
     }
-    attesters.roundTrip.record(sentUs, clock.monotonicUs());
+    const atUs = clock.monotonicUs();
+    attesters.roundTrip.record(sentUs, atUs);
+    this.latest = { ts: issued.first, aheadMs: issued.aheadMs ?? 0, atUs };
     this.askedAtUs = undefined;
     return issued.first;
   }

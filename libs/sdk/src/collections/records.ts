@@ -8,6 +8,7 @@ import {
   conjunction,
   describe,
   type Draft,
+  type Edit,
   EVERYTHING,
   type Fields,
   incremented,
@@ -18,7 +19,7 @@ import {
   recordOf,
   type Replacement,
 } from '@synod/records';
-import { conceal } from '@synod/runtime';
+import { type Call, conceal } from '@synod/runtime';
 import type { IndexDeclarations, RecordEntry, RecordReads } from '../api/collections';
 import type { RecordWrites, VersionOptions } from '../api/record-writes';
 import type { ExpiryOptions } from '../api/transactions';
@@ -97,6 +98,7 @@ export class ScopedRecords<S extends Scope = Scope>
       refuseIncluded(context, record);
       const draft = await draftOf(context, record);
       context.included.refuseCopy(context, record, draft.place, undefined);
+      if (expiry.deadline !== undefined) await scope.checkDeadline(expiry.deadline, call);
       await scope.insertMany([this.insertOf(draft, expiry)], call);
       return draft.record;
     });
@@ -120,6 +122,7 @@ export class ScopedRecords<S extends Scope = Scope>
           });
         edits.set(draft.place, this.insertOf(draft, expiry));
       }
+      if (expiry.deadline !== undefined) await scope.checkDeadline(expiry.deadline, call);
       if (edits.size > 0) await scope.insertMany([...edits.values()], call);
       return drafts.map(({ record }) => record);
     });
@@ -137,7 +140,7 @@ export class ScopedRecords<S extends Scope = Scope>
         context.included.refuseCopy(context, record, place, row);
         if (draft !== undefined) refuseSelected(context, 'put', record, row, draft);
       };
-      return putRecord(context, { record, expiry, check }, (edit) => scope.edit(edit, call));
+      return putRecord(context, { record, expiry, check }, (edit) => this.edit(edit, expiry, call));
     });
   }
 
@@ -162,7 +165,7 @@ export class ScopedRecords<S extends Scope = Scope>
         refuseSelected(context, 'function', changed, row, draft);
         return { draft, expiry: expiry ?? { deadline: row.deadline } };
       };
-      return (await scope.edit({ place, decide }, call))?.draft?.record as Fields;
+      return (await this.edit({ place, decide }, expiry, call))?.draft?.record as Fields;
     });
   }
 
@@ -194,7 +197,7 @@ export class ScopedRecords<S extends Scope = Scope>
           `an upsert of ${this.nameOf(place)} cannot store ${this.nameOf(draft.place)}`,
         );
       };
-      return (await scope.edit({ place, decide }, call))?.draft?.record as Fields;
+      return (await this.edit({ place, decide }, expiry, call))?.draft?.record as Fields;
     });
   }
 
@@ -257,6 +260,13 @@ export class ScopedRecords<S extends Scope = Scope>
       const row = await scope.get(context.layout.keyAt(selector.place), call, { lock: flagOf(options, 'lock') });
       return selected(context, selector, row, convert);
     });
+  }
+
+  /** @param expiry expiry that the caller has passed */
+  private edit(edit: Edit, expiry: Expiry | undefined, call: Call): Promise<Replacement | undefined> {
+    const { scope } = this;
+    const checking = expiry?.deadline === undefined ? undefined : scope.checkDeadline(expiry.deadline, call);
+    return checking === undefined ? scope.edit(edit, call) : checking.then(() => scope.edit(edit, call));
   }
 
   private insertOf(draft: Draft, expiry: Expiry): Insert {

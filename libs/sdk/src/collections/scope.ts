@@ -15,6 +15,8 @@ export interface Scope {
   get(key: Buffer, call: Call, options: ReadOptions): Promise<Row | undefined>;
   /** Reads rows from one snapshot. */
   getMany(keys: readonly Buffer[], call: Call, options: ReadOptions): Promise<(Row | undefined)[]>;
+  /** Refuses a deadline of the caller that would come early. Returns a promise only if it must ask for the time. */
+  checkDeadline(deadline: bigint, call: Call): Promise<void> | undefined;
   edit(edit: Edit, call: Call): Promise<Replacement | undefined>;
   insertMany(edits: readonly Insert[], call: Call): Promise<unknown>;
   increment(increment: Increment, call: Call): Promise<Fields>;
@@ -46,6 +48,12 @@ export function ownScope(context: Context): Scope {
       refuseLock(options);
       const { view, close } = await this.open(() => call);
       return (await view.read(keys).finally(close)).map((row) => (row && view.hides?.(row) === true ? undefined : row));
+    },
+    checkDeadline(deadline, call) {
+      const { futureTimes } = store;
+      if (!futureTimes.isRecent) return futureTimes.refresh(call).then(() => futureTimes.checkDeadline(deadline));
+      futureTimes.checkDeadline(deadline);
+      return undefined;
     },
     edit: (edit, call) => writeAlone(context, edit, call),
     insertMany: (edits, call) => insertTogether(context, edits, call),
@@ -102,6 +110,10 @@ export function transactionScope(context: Context, tx: unknown): TransactionScop
     },
     getMany(keys, call, options) {
       return rowsFor(call).read(keys, options);
+    },
+    checkDeadline(deadline) {
+      store.futureTimes.checkDeadline(deadline, buffered);
+      return undefined;
     },
     insertMany(edits, call) {
       return rowsFor(call).editAll(edits);

@@ -1,6 +1,6 @@
 import type { Namespace } from '@synod/messages';
 import type { Clock, Random, StoreFeature, Timers, Warn } from '@synod/runtime';
-import type { BufferedTransaction, Executor } from '@synod/store-client';
+import type { BufferedTransaction, Executor, FutureTimes } from '@synod/store-client';
 import type { KeyValues } from '../api/key-values';
 import type { CallOptions } from '../api/options';
 import type { Synod } from '../api/synod';
@@ -16,6 +16,7 @@ export interface Store extends Pick<Synod, 'snapshot'> {
   readonly namespace: Namespace;
   readonly kv: KeyValues;
   readonly executor: Executor;
+  readonly futureTimes: FutureTimes;
   /** See `ShardRouter.require`. */
   require(feature: StoreFeature, name: string, options: CallOptions): Promise<void>;
   /** Gives a transaction of the executor the calls that an application has. */

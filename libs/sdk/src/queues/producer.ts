@@ -124,6 +124,7 @@ export class Producer {
         if (deferred === undefined) throw ended();
         const request = this.request(queue, data, given);
         if (isTagged(request.data)) tagged = request.data;
+        this.checkStart(request);
         const plan = planOf(enqueueOf(request, timeOf(tx.buffered.readTs)), []);
         if (plan === undefined) deferred.push(request);
         else tx.buffered.writeAll(plan.writes);
@@ -176,6 +177,7 @@ export class Producer {
     if (id !== undefined && (replace || policy.resultTtlMs !== undefined)) return undefined;
     const isDelayed = start.delayMs > 0 || start.runAtMs > 0;
     const nowMs = (isDelayed ? undefined : this.clock.recentMs()) ?? (await this.clock.read(limits()));
+    this.checkStart(request);
     const dueAtMs = isDelayed ? dueTime(start, nowMs) : (this.latestMs = Math.max(this.latestMs, nowMs));
     // The write assumes that the queue does not know the id.
     const absent = readsOf(request).map((key) => ({ key: Buffer.from(key), value: undefined, version: 0n }));
@@ -188,6 +190,7 @@ export class Producer {
     requests: readonly Request[],
     limits: () => CallOptions,
   ): Promise<number> {
+    for (const request of requests) this.checkStart(request);
     await Promise.all(requests.flatMap(readsOf).map((key) => tx.get(key)));
     let count = 0;
     for (const request of requests) {
@@ -196,6 +199,11 @@ export class Producer {
       if (await perform(tx.buffered, enqueueOf(request, timeOf(tx.buffered.readTs)))) count++;
     }
     return count;
+  }
+
+  /** Refuses a due time that would come early. The caller must have taken a timestamp. */
+  private checkStart({ start: { runAtMs } }: Request): void {
+    if (runAtMs > 0) this.store.futureTimes.check(runAtMs, 'the due time', 'pass a delay');
   }
 
   private next(): Pick<Request, 'uid' | 'tag'> {

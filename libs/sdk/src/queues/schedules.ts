@@ -17,6 +17,8 @@ const NAME_BYTES_MAX = 90;
 const JOB_QUEUE = 'job:';
 /** One transaction may enqueue the data a hundred times. */
 const DATA_BYTES_MAX = 65_536;
+/** Lead of the cluster's time that several elections in a row can cause. */
+const AHEAD_MS_MAX = 60_000;
 const FIELDS = ['cron', 'timeZone', 'missed', 'overlap', 'signal', 'timeoutMs'];
 
 export type ScheduledJob = Extract<ScheduleOptions, { job: unknown }>['job'];
@@ -95,6 +97,7 @@ async function save(
   if (old === undefined || !hasSameTimes(old, row)) {
     const nextAtMs = times.after(timeOf(tx.timestamp));
     if (nextAtMs === undefined) throw invalid(`cron ${JSON.stringify(row.cron)} is never due`);
+    checkFirstRun(shared.store, times);
     if (old !== undefined && isDue(old, tx))
       saved = await enqueueDue(
         tx,
@@ -115,6 +118,13 @@ async function save(
     tx.put(keys.schedule(name), encodeSchedule(saved));
   }
   return saved;
+}
+
+/** Refuses new times while the cluster's time is so far ahead that their first run would be left out, or be early. */
+function checkFirstRun({ futureTimes }: Store, times: Definition['times']): void {
+  const { clusterMs, majorityMs } = futureTimes.present();
+  const firstMs = clusterMs - majorityMs > AHEAD_MS_MAX ? times.after(majorityMs) : undefined;
+  if (firstMs !== undefined) futureTimes.check(firstMs, 'the first due time', 'enqueue messages with delays');
 }
 
 function nameTaken(name: string, queue: string): SynodError {

@@ -1,5 +1,5 @@
 import { type Failure, type QueueKeys, type Row, type Waiting } from '@synod/queues';
-import { type Cancel, conceal, FORMATS, onAbort } from '@synod/runtime';
+import { type Cancel, conceal, FORMATS, onAbort, UNLIMITED } from '@synod/runtime';
 import type { CallOptions } from '../api/options';
 import type { Handler, QueueMetrics, Worker, WorkOptions } from '../api/queues';
 import { checkInteger, checkObject } from '../arguments';
@@ -184,12 +184,20 @@ export class QueueWorker implements Worker {
         this.counters.leasesLost++;
         return;
       case 'failed': {
-        const failure = failureOf(row, ending.error, this.settings, this.shared.ports.random);
+        const failure = await this.onTime(failureOf(row, ending.error, this.settings, this.shared.ports.random));
         if (await attempt.fail(failure)) return this.count(row, failure);
         this.counters.leasesLost++;
         return;
       }
     }
+  }
+
+  /** Moves the time that a handler has chosen for the next attempt, if it would come early. */
+  private async onTime(failure: Failure): Promise<Failure> {
+    if (failure.kind === 'dead' || failure.next.runAtMs === 0) return failure;
+    const { futureTimes } = this.shared.store;
+    if (!futureTimes.isRecent) await futureTimes.refresh(UNLIMITED);
+    return { ...failure, next: { delayMs: 0, runAtMs: futureTimes.shifted(failure.next.runAtMs) } };
   }
 
   private async doChore(offered: Offered): Promise<void> {

@@ -210,7 +210,17 @@ export class StoredKeyValues implements KeyValues {
 
   private mutate(mutation: Mutation, options: CallOptions | undefined): Promise<Mutated> {
     const call = this.calls.begin(options);
-    return this.store.direct.mutate(mutation, call);
+    const { direct, futureTimes } = this.store;
+    const deadline = 'deadline' in mutation ? mutation.deadline : undefined;
+    if (deadline === undefined && !futureTimes.isAwaited) return direct.mutate(mutation, call);
+    return this.mutateChecked(mutation, deadline, call);
+  }
+
+  private async mutateChecked(mutation: Mutation, deadline: bigint | undefined, call: Call): Promise<Mutated> {
+    const { direct, futureTimes } = this.store;
+    if (futureTimes.isAwaited || !futureTimes.isRecent) await futureTimes.refresh(call);
+    futureTimes.checkDeadline(deadline);
+    return direct.mutate(mutation, call);
   }
 }
 

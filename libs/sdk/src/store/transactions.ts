@@ -32,7 +32,7 @@ export type StoreTransaction = Omit<Transaction, 'enqueue' | 'cancel' | 'outside
 /** Implements `Synod.transaction`, `Synod.snapshot` and `Synod.execute`. */
 export class Transactions {
   constructor(
-    private readonly store: Pick<StoreClient, 'transactions'>,
+    private readonly store: Pick<StoreClient, 'transactions' | 'futureTimes'>,
     private readonly calls: Calls,
     private readonly pageRows: number,
     private readonly prefix: KeyPrefix,
@@ -61,7 +61,8 @@ export class Transactions {
   }
 
   async execute(transaction: OneShot, options: TransactionOptions | undefined): Promise<OneShotResult> {
-    const { succeeded, gets } = await this.commit(options, oneShot(copyOneShot(this.prefix, transaction)));
+    const run = oneShot(copyOneShot(this.prefix, transaction), this.store.futureTimes);
+    const { succeeded, gets } = await this.commit(options, run);
     return {
       succeeded,
       entries: gets.map(({ key, value }) => value && entryOf(this.prefix.remove(Buffer.from(key)), value)),
@@ -69,7 +70,7 @@ export class Transactions {
   }
 
   open(buffered: BufferedTransaction): OpenTransaction {
-    return new OpenTransaction(buffered, this.calls, this.pageRows, this.prefix);
+    return new OpenTransaction(buffered, this.calls, this.pageRows, this.prefix, this.store.futureTimes);
   }
 
   private async commit<T>(
@@ -110,6 +111,7 @@ export class OpenTransaction implements StoreTransaction {
     readonly calls: Calls,
     private readonly pageRows: number,
     private readonly prefix: KeyPrefix,
+    private readonly futureTimes: StoreClient['futureTimes'],
   ) {}
 
   get timestamp(): bigint {
@@ -118,7 +120,7 @@ export class OpenTransaction implements StoreTransaction {
 
   within(prefix: KeyPrefix): StoreTransaction {
     if (prefix === this.prefix) return this;
-    return new OpenTransaction(this.buffered, this.calls, this.pageRows, prefix);
+    return new OpenTransaction(this.buffered, this.calls, this.pageRows, prefix, this.futureTimes);
   }
 
   get(key: Bytes, options?: ReadOptions): Promise<string | undefined> {
@@ -173,7 +175,9 @@ export class OpenTransaction implements StoreTransaction {
     const write = { key: keyOf(this.prefix, key), value: valueOf(value) };
     if (options === undefined) return this.buffered.write(write);
     checkObject(options, 'options');
-    this.buffered.write({ ...write, ...expiryOf(options) });
+    const expiry = expiryOf(options);
+    this.futureTimes.checkDeadline(expiry.deadline, this.buffered);
+    this.buffered.write({ ...write, ...expiry });
   }
 
   private async read<T>(

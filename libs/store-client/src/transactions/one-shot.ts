@@ -10,6 +10,7 @@ import {
 import type { Bytes } from '@synod/routing';
 import { SynodError } from '@synod/runtime';
 import type { Timestamp } from '@synod/two-phase-commit';
+import type { FutureTimes } from '../future-times';
 import type { Transaction, TransactionRow } from './transaction';
 
 export type Condition =
@@ -47,11 +48,10 @@ const FIRST_STEP = 32;
  * Converts a one-shot transaction into a transaction function.
  * @throws {SynodError} `invalid-argument` with the name of the invalid field. Both branches are validated, whichever one runs.
  */
-export function oneShot({
-  conditions = [],
-  then = [],
-  else: otherwise = [],
-}: OneShot): (transaction: Transaction) => Promise<OneShotResult> {
+export function oneShot(
+  { conditions = [], then = [], else: otherwise = [] }: OneShot,
+  futureTimes: Pick<FutureTimes, 'checkDeadline'>,
+): (transaction: Transaction) => Promise<OneShotResult> {
   const count = conditions.length + Math.max(then.length, otherwise.length);
   if (count > TRANSACTION_KEYS_MAX)
     throw invalid(`conditions and operations are ${count}: at most ${TRANSACTION_KEYS_MAX}`);
@@ -72,6 +72,7 @@ export function oneShot({
       if (bytes > TRANSACTION_BYTES_MAX)
         throw invalid(`the gets return ${bytes} bytes or more: at most ${TRANSACTION_BYTES_MAX}`);
     }
+    for (const each of operations) if ('put' in each) futureTimes.checkDeadline(each.deadline, transaction);
     return { succeeded, gets };
   };
 }

@@ -360,7 +360,9 @@ it('a busy client commits on healthy shards while another shard has no leader', 
 it('a one-shot transaction writes nothing if its gets exceed 8 MiB', async () => {
   const { time, client, asked } = withoutCoordinators();
   const then = [{ put: 'a', value: Buffer.alloc(1 << 20) }, ...Array.from({ length: 9 }, () => ({ get: 'a' }))];
-  await expect(time.until(client.transaction(oneShot({ then })))).rejects.toThrow('the gets return 9437184 bytes');
+  await expect(time.until(client.transaction(oneShot({ then }, { checkDeadline: () => undefined })))).rejects.toThrow(
+    'the gets return 9437184 bytes',
+  );
   expect(asked).toEqual([]);
 });
 

@@ -87,6 +87,8 @@ export interface Transaction {
   delete(key: Bytes): void;
   /** Adds to a key's integer at the commit, without reading the key. */
   increment(key: Bytes, by: number, ttlMs?: number): void;
+  /** Reports whether a key that the transaction has read has this deadline. A write with it keeps a deadline, and sets no new one. */
+  hasRead(deadline: Timestamp): boolean;
 }
 
 /**
@@ -113,6 +115,8 @@ export class BufferedTransaction implements Transaction {
   scanned: ScanRange[] = [];
   /** Keys that the transaction has read after their deadline. */
   private readonly expired: { readonly key: Buffer; readonly deadline: Timestamp }[] = [];
+  /** Deadlines of the keys that the transaction has read, in milliseconds. */
+  private deadlinesMs: Set<bigint> | undefined;
   /** Keys that were claimed when they were read. */
   private readonly contended: Buffer[] = [];
   /** Locking reads that were requested together and have not asked for their claims yet. */
@@ -231,6 +235,10 @@ export class BufferedTransaction implements Transaction {
     return this.expired.filter(({ deadline }) => deadline <= ts).map(({ key }) => key);
   }
 
+  hasRead(deadline: Timestamp): boolean {
+    return this.deadlinesMs?.has(deadline >> LOGICAL_BITS) === true;
+  }
+
   /** Returns the writes so far. */
   writes(): Write[] {
     return [...this.buffered.values()];
@@ -297,6 +305,7 @@ export class BufferedTransaction implements Transaction {
         const found = values[index] as VersionedValue;
         this.versions.set(text, { key, version: found.version });
         this.noteDeadline(key, found.deadline);
+        if (found.deadline !== undefined) (this.deadlinesMs ??= new Set()).add(found.deadline >> LOGICAL_BITS);
         if (found.claimed) this.contended.push(key);
         return found;
       },

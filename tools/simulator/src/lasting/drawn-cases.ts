@@ -2,6 +2,7 @@ import { Draws } from '@synod/simulation';
 import { drawLogLimits } from '../log-limits';
 import type { LastingCase } from './lasting-area';
 import { type LastingFault, LINK_FAULTS, type Machine, MACHINE_FAULTS } from './lasting-faults';
+import { drawWrongClocks } from './wrong-clocks';
 
 const MACHINES = [1, 2, 3, 4, 5];
 
@@ -24,6 +25,7 @@ export function drawnCase(seed: number): LastingCase {
     usualFaultsUs: draws.between(1_000_000, 5_000_000),
     core,
     faults: rest.length === 0 ? [processCut(draws, consensus)] : rest.flatMap((machine) => faultsOf(machine, draws)),
+    wrongClocks: drawWrongClocks(seed, consensus, MACHINES.length),
     drains: replicas === 3 && draws.chance(1, 2) ? core[0] : undefined,
     limitUs: 20_000_000,
   };

@@ -12,6 +12,7 @@ import { KeyValueRegisters } from '../workload/key-value-registers';
 import { type ClientHost, sleep, type Tally } from '../workload/workload';
 import { EveryCall } from './every-call';
 import { inject, type LastingFault, machineOf, widenToMachines } from './lasting-faults';
+import { withRightClocks, type WrongClock, WrongClocks } from './wrong-clocks';
 
 const SECOND_US = 1_000_000;
 /** Time for which calls go on after the limit, and must all succeed. */
@@ -33,6 +34,8 @@ export interface LastingCase {
   /** Machines on which the usual faults heal. So do those of the clients. */
   readonly core: readonly number[];
   readonly faults: readonly LastingFault[];
+  /** Clocks that stay wrong. They replace the usual faults of clocks. */
+  readonly wrongClocks?: readonly WrongClock[] | undefined;
   /** Machines that lead when the faults begin. Without `leaders`, the shards' leaders stay spread over all machines. */
   readonly placement?: { readonly oracle: number; readonly leaders: number | undefined } | undefined;
   /** Machine whose storage node an operator drains while the faults last. */
@@ -53,6 +56,7 @@ class LastingArea {
   private readonly world: World;
   private readonly cluster: SimulatedCluster;
   private readonly nemesis: Nemesis;
+  private readonly clocks: WrongClocks | undefined;
   private readonly run: SeedRun<ClientHost>;
   private readonly tally: Tally = { acknowledged: 0, unknown: 0, failed: 0 };
 
@@ -71,7 +75,10 @@ class LastingArea {
     });
     this.world = new World({ seed, shape: plan.shape, ...(onTraceLine && { onTraceLine }) });
     this.cluster = new SimulatedCluster(this.world, shape);
-    this.nemesis = new Nemesis(this.world, plan, { leader: () => this.cluster.leader() });
+    this.clocks = lasting.wrongClocks && new WrongClocks(this.world, this.cluster, lasting.wrongClocks);
+    this.nemesis = new Nemesis(this.world, this.clocks ? withRightClocks(plan) : plan, {
+      leader: () => this.cluster.leader(),
+    });
     const { world, nemesis, tally } = this;
     this.run = new SeedRun({
       world,
@@ -97,6 +104,7 @@ class LastingArea {
     await this.place();
 
     this.nemesis.start();
+    this.clocks?.start();
     run.startClients([host]);
     await world.run(world.now + lasting.usualFaultsUs);
     this.freeze();
@@ -128,6 +136,7 @@ class LastingArea {
     await run.until('routes-return', () => this.brokenLinks().length === 0);
     checkShardDigests(world);
     run.checkHistories();
+    await this.clocks?.checkCommonSteps(host);
   }
 
   result(fault: SeedFault | undefined, cpuSeconds: number): SeedResult {

@@ -1,5 +1,6 @@
 import type { AreaName } from '../areas';
 import { BACKUP_MUTANTS } from './backup';
+import { CLOCK_MUTANTS } from './clocks';
 import { CLUSTER_MUTANTS } from './cluster';
 import { COLLECTION_MUTANTS } from './collections';
 import { QUERY_MUTANTS } from './queries';
@@ -43,6 +44,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...HEALING_MUTANTS,
   ...IDLE_MUTANTS,
   ...LASTING_MUTANTS,
+  ...CLOCK_MUTANTS,
   ...OVERLOAD_MUTANTS,
   ...ELASTIC_MUTANTS,
   ...JOINT_MUTANTS,

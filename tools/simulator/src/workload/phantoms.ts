@@ -110,6 +110,6 @@ function perform({ client, random }: ClientHost, { f, key }: Change): Promise<Ou
   if (random.below(2) === 0) return client.store.direct.mutate({ kind: 'put', key: Buffer.from(key), value });
   const change = value === undefined ? { delete: key } : { put: key, value };
   return client.store.transactions.run(
-    oneShot({ then: [change, { put: `last-change/${random.below(8)}`, value: key }] }),
+    oneShot({ then: [change, { put: `last-change/${random.below(8)}`, value: key }] }, client.store.futureTimes),
   );
 }

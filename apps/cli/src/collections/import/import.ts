@@ -88,7 +88,7 @@ async function destinationOf(
 function compare(synod: Pick<Synod, 'collection' | 'snapshot'>, layout: Layout, checked: CheckedFile): Promise<void> {
   return withProgress('comparing', async (update) =>
     checkChangesNothing(await synod.collection(layout.name), checked.lines(), {
-      nowMs: await clusterTime(synod),
+      nowMs: await reachedTime(synod),
       onProgress: (count) => update(count / checked.count, `${countText(count, 'record')} compared`),
     }),
   );
@@ -111,13 +111,14 @@ function store(
     const counts = await writeRecords(collection, checked.lines(), {
       keepExisting,
       replace,
-      nowMs: await clusterTime(synod),
+      nowMs: await reachedTime(synod),
       onProgress: (now) => update(lineCount(now) / checked.count, summaryOf(now, 'record')),
     });
     return summaryOf(counts, 'record');
   });
 }
 
-function clusterTime(synod: Pick<Synod, 'snapshot'>): Promise<number> {
-  return synod.snapshot(({ timestamp }) => Promise.resolve(timeOf(timestamp)));
+/** Returns a time that the cluster and this machine have both reached. If the cluster's time is wrong, a write refuses a later deadline. */
+function reachedTime(synod: Pick<Synod, 'snapshot'>): Promise<number> {
+  return synod.snapshot(({ timestamp }) => Promise.resolve(Math.min(timeOf(timestamp), Date.now())));
 }

@@ -250,7 +250,7 @@ describe('Resolve', () => {
 
   const secret = createSecretKey(Buffer.alloc(32));
   const signing = { method: 'HS256', signingKey: secret, verifyingKey: secret, ttlMs: 60_000 } as const;
-  const signer = (cluster?: string) => new JwtTokens(signing, { monotonicUs: () => 0, wallMs: () => 0 }, cluster);
+  const signer = (cluster?: string) => new JwtTokens(signing, { wallMs: () => 0 }, cluster);
 
   it.each([
     ['simple', undefined],

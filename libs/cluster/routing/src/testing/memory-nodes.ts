@@ -63,6 +63,8 @@ export class MemoryNodes {
   oracleLeader: string = ORACLE_NODES[0];
   /** Whether timestamps follow the time, as queues need. Otherwise they only count. */
   oracleHasClock = false;
+  /** Time by which such timestamps are ahead of the members' clocks. */
+  oracleAheadMs: number | undefined;
   /** Functions that wake the subscribed watches. */
   private readonly wakes: (() => void)[] = [];
   /** Timestamp of the latest request that may have written. */
@@ -108,7 +110,7 @@ export class MemoryNodes {
   }
 
   nextTs(count = 1): Timestamp {
-    const nowTs = BigInt(Math.floor(this.time.monotonicUs() / 1_000)) << LOGICAL_BITS;
+    const nowTs = BigInt(Math.floor(this.time.monotonicUs() / 1_000) + (this.oracleAheadMs ?? 0)) << LOGICAL_BITS;
     if (this.oracleHasClock && nowTs > this.lastTs) this.lastTs = nowTs;
     const first = this.lastTs + 1n;
     this.lastTs += BigInt(count);
@@ -184,7 +186,8 @@ export class MemoryNodes {
     const handle = async (request: TimestampRequest): Promise<TimestampResponse> => {
       if (request.kind === 'attest') throw new SynodError('invalid-argument', 'this oracle confirms itself');
       const { count } = request;
-      if (this.oracleLeader === address) return { kind: 'timestamps', first: this.nextTs(count), count };
+      if (this.oracleLeader === address)
+        return { kind: 'timestamps', first: this.nextTs(count), count, aheadMs: this.oracleAheadMs };
       throw new SynodError('not-leader', `the oracle is at ${this.oracleLeader}`, { hint: this.oracleLeader });
     };
     serveRequests<TimestampRequest, TimestampResponse>(this.ports(address), oracleProtocol(), handle, {

@@ -49,8 +49,11 @@ export function generalOracleProtocol(): OracleProtocol {
 
 function responseToWire({ id, body }: Numbered<TimestampResponse | ErrorResponse>): consensusV1.TimestampsResponse {
   switch (body.kind) {
-    case 'timestamps':
-      return { id, timestamps: { first: wireInt64(body.first), count: body.count, ...leadToWire(body.lead) } };
+    case 'timestamps': {
+      const { first, count, lead, aheadMs } = body;
+      const ahead = aheadMs === undefined ? {} : { aheadMs };
+      return { id, timestamps: { first: wireInt64(first), count, ...leadToWire(lead), ...ahead } };
+    }
     case 'attestation':
       return { id, attestation: body };
     case 'error':
@@ -61,8 +64,15 @@ function responseToWire({ id, body }: Numbered<TimestampResponse | ErrorResponse
 function responseFromWire(message: consensusV1.TimestampsResponse__Output): TimestampResponse {
   switch (message.outcome) {
     case 'timestamps': {
-      const { first, count, lead } = required(message.timestamps, 'timestamps');
-      return { kind: 'timestamps', first: BigInt(first), count, lead: lead === null ? undefined : withRound(lead) };
+      const { first, count, lead, aheadMs } = required(message.timestamps, 'timestamps');
+      const ahead = aheadMs === undefined ? {} : { aheadMs: Number(aheadMs) };
+      return {
+        kind: 'timestamps',
+        first: BigInt(first),
+        count,
+        lead: lead === null ? undefined : withRound(lead),
+        ...ahead,
+      };
     }
     case 'attestation':
       return { kind: 'attestation', ...withRound(required(message.attestation, 'attestation')) };

@@ -22,6 +22,8 @@ export interface IssuedTimestamps {
   readonly first: Timestamp;
   readonly count: number;
   readonly lead?: (Lead & InCluster) | undefined;
+  /** Time by which the timestamps are ahead of the members' clocks, if that is more than an election causes. */
+  readonly aheadMs?: number | undefined;
 }
 
 export type TimestampResponse =
