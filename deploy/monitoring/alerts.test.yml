@@ -97,6 +97,35 @@ tests:
         eval_time: 2m
         exp_samples: [{ labels: '{node="m1", peer="m2"}', value: 1 }]
 
+  - name: one clock of three jumps by eight hours; another is a few seconds off, and that of Prometheus is wrong
+    interval: 1m
+    input_series:
+      - { series: 'synod_clock_seconds{service="consensus", node="a"}', values: 1000+60x30 }
+      - { series: 'synod_clock_seconds{service="consensus", node="b"}', values: 1005+60x30 }
+      - { series: 'synod_clock_seconds{service="consensus", node="c"}', values: 1000 29860+60x30 }
+      - { series: 'synod_clock_seconds{service="storage-shard", node="s"}', values: 1000 60+60x30 }
+    promql_expr_test:
+      - expr: &SynodClockWrong sum by (node) (ALERTS{alertname="SynodClockWrong", alertstate="firing"})
+        eval_time: 2m
+        exp_samples: []
+      - expr: *SynodClockWrong
+        eval_time: 3m
+        exp_samples: [{ labels: '{node="c"}', value: 1 }, { labels: '{node="s"}', value: 1 }]
+
+  - name: the time of one cluster is a day ahead; that of another a few seconds
+    interval: 1m
+    input_series:
+      - { series: 'synod_oracle_ahead_seconds{cluster="a", node="m1"}', values: 0 86400x30 }
+      - { series: 'synod_oracle_ahead_seconds{cluster="a", node="m2"}', values: 0x30 }
+      - { series: 'synod_oracle_ahead_seconds{cluster="b", node="m1"}', values: 9x30 }
+    promql_expr_test:
+      - expr: &SynodClusterTimeAhead sum by (cluster) (ALERTS{alertname="SynodClusterTimeAhead", alertstate="firing"})
+        eval_time: 1m
+        exp_samples: []
+      - expr: *SynodClusterTimeAhead
+        eval_time: 2m
+        exp_samples: [{ labels: '{cluster="a"}', value: 1 }]
+
   - name: a node restarts three times; another one once
     interval: 1m
     input_series:

@@ -59,6 +59,32 @@ groups:
             Check the firewall, the routes and the name lookup between the two, in both directions. `synod doctor` lists
             all broken links. See "Broken links" in docs/operate/operations.md.
 
+      # The offsets are compared with their median, so that a wrong clock of Prometheus does not matter.
+      - alert: SynodClockWrong
+        expr: |
+          abs(
+            (synod_clock_seconds - timestamp(synod_clock_seconds))
+              - on (cluster) group_left ()
+            quantile by (cluster) (0.5, synod_clock_seconds{service="consensus"} - timestamp(synod_clock_seconds{service="consensus"}))
+          ) > 60
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: 'The clock of {{ $labels.node }} differs by {{ $value | humanizeDuration }} from those of the consensus members.'
+          action: >-
+            Run `synod doctor` to compare all clocks. Correct the wrong one, and run a time daemon on its machine. The
+            cluster's time is right while the clocks of most consensus members are.
+
+      - alert: SynodClusterTimeAhead
+        expr: max by (cluster) (synod_oracle_ahead_seconds) > 60
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "The cluster's time is {{ $value | humanizeDuration }} ahead of the clocks. Near deadlines and due times are refused."
+          action: >-
+            Check the clocks of the consensus members. If they are right, wait: the time runs at half speed until they
+            have caught up. See "Wrong clocks" in docs/operate/operations.md.
+
       - alert: SynodNodeRestarts
         expr: changes(process_start_time_seconds{job="synod"}[15m]) >= 3
         labels: { severity: warning }

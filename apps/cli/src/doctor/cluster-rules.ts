@@ -11,11 +11,12 @@ import {
   underReplicated,
   votersOf,
 } from '@synod/metadata';
+import { offsetText, rightOffsetMs, THIS_MACHINE, WRONG_CLOCK_MS, wrongClocks } from '../store/clocks';
 import { alarmText } from '../store/alarms';
 import { backupText } from '../store/backups';
 import { linksText } from '../store/links';
 import { SYNOD } from '../terminal';
-import { countText, durationText } from '../units';
+import { countText } from '../units';
 import { type Facts, type Finding, problem, warning } from './facts';
 import { majoritiesOnOneMachine } from './machine-rules';
 import { totalOf } from './samples';
@@ -26,8 +27,6 @@ const DAY_MS = 86_400_000;
 const EXPIRY_DAYS = { warning: 30, problem: 7 };
 /** Warning threshold for clock skew. It allows for a busy node, whose `Date` header may be a second or two old. */
 const SKEW_MS = 3_000;
-/** Threshold for the cluster's time. Each change of the consensus leader may move it three seconds ahead for a while. */
-const CLUSTER_SKEW_MS = 60_000;
 
 const RESCUE = `stop the storage nodes and run "${SYNOD} backup save FOLDER --data-dir DIR"; see "Disaster recovery" in docs/operate/operations.md.`;
 
@@ -270,49 +269,34 @@ function releases({ nodes }: Facts): Finding[] {
 }
 
 /** Compares the time of new timestamps with the clocks. Deadlines of keys and delayed messages follow that time. */
-function clusterTime(facts: Facts): Finding[] {
-  if (facts.timestampAheadMs === undefined) return [];
-  const offsetMs = facts.timestampAheadMs - clockReadings(facts).medianMs;
-  if (Math.abs(offsetMs) <= CLUSTER_SKEW_MS) return [];
-  const what = `The cluster's time is ${durationText(Math.round(Math.abs(offsetMs) / 1_000) * 1_000)}`;
+function clusterTime({ nodes, timestampAheadMs }: Facts): Finding[] {
+  if (timestampAheadMs === undefined) return [];
+  const offsetMs = timestampAheadMs - rightOffsetMs(nodes);
+  if (Math.abs(offsetMs) <= WRONG_CLOCK_MS) return [];
+  const what = `The cluster's time is ${offsetText(offsetMs)} the clocks`;
   return [
     offsetMs > 0
       ? problem(
           'cluster-time',
-          `${what} ahead of the clocks. Keys may have expired early, and delayed messages may have run early.`,
+          `${what}. Keys may have expired early, and delayed messages may have run early. Near deadlines and due times are refused.`,
           'Correct the clocks of the consensus members. The time never goes back: it runs at half speed until the clocks have caught up.',
         )
       : problem(
           'cluster-time',
-          `${what} behind the clocks, so deadlines and schedules are late.`,
-          'Correct the clock of the consensus leader, and restart that member.',
+          `${what}, so deadlines and schedules are late.`,
+          'Correct the clocks of the consensus members, and start those that are down. The time follows their majority.',
         ),
   ];
 }
 
-/** Returns the offsets of all clocks from this machine's, and their median. */
-function clockReadings({ nodes }: Facts): { readings: { name: string; clockAheadMs: number }[]; medianMs: number } {
-  const readings = [
-    ...nodes.flatMap(({ nodeId, clockAheadMs }) => (clockAheadMs === undefined ? [] : { name: nodeId, clockAheadMs })),
-    { name: 'this machine', clockAheadMs: 0 },
-  ];
-  const medianMs = readings.map(({ clockAheadMs }) => clockAheadMs).sort((a, b) => a - b)[readings.length >> 1] ?? 0;
-  return { readings, medianMs };
-}
-
-/** Compares all clocks with their median, so that one wrong clock does not make the others look wrong. */
-function clocks(facts: Facts): Finding[] {
-  const { readings, medianMs } = clockReadings(facts);
-  return readings
-    .map(({ name, clockAheadMs }) => ({ name, offsetMs: clockAheadMs - medianMs }))
-    .filter(({ offsetMs }) => Math.abs(offsetMs) > SKEW_MS)
-    .map(({ name, offsetMs }) =>
-      warning(
-        'clock-skew',
-        `The clock of ${name} is ${durationText(Math.round(Math.abs(offsetMs) / 1_000) * 1_000)} ${offsetMs > 0 ? 'ahead of' : 'behind'} the others.`,
-        'Run a time daemon on every machine. With a wrong clock, keys and certificates expire too early or too late.',
-      ),
-    );
+function clocks({ nodes }: Facts): Finding[] {
+  return wrongClocks(nodes, SKEW_MS).map(({ name, offsetMs }) =>
+    (name !== THIS_MACHINE && Math.abs(offsetMs) > WRONG_CLOCK_MS ? problem : warning)(
+      'clock-skew',
+      `The clock of ${name} is ${offsetText(offsetMs)} the others.`,
+      "Run a time daemon on every machine. A wrong clock misjudges certificates, and those of most consensus members move the cluster's time.",
+    ),
+  );
 }
 
 function followers({ backups = [] }: Facts): Finding[] {

@@ -191,6 +191,7 @@ it.each<[string, Facts]>([
   ["problem cluster-time: The cluster's time is 5m ahead", { ...aCluster(), timestampAheadMs: 300_000 }],
   ["problem cluster-time: The cluster's time is 5m behind", { ...aCluster(), timestampAheadMs: -300_000 }],
   ['warning clock-skew: The clock of consensus-1 is 1m behind', aCluster(/consensus-1/, { clockAheadMs: -60_000 })],
+  ['problem clock-skew: The clock of consensus-1 is 8h ahead', aCluster(/consensus-1/, { clockAheadMs: 28_800_000 })],
   ['warning clock-skew: The clock of this machine is 1m behind', aCluster(/./, { clockAheadMs: 60_000 })],
   ['warning moves-paused', withStore({ ...aStore(), settings: { ...aStore().settings, paused: true } })],
   ['warning upgrade-pending', withStore({ ...aStore(), settings: { ...aStore().settings, storeVersion: 1 } })],

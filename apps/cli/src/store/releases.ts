@@ -1,17 +1,20 @@
 import { serviceDefinition } from '@synod/messages';
 import { listening } from '@synod/rpc';
 import { type NodeAddress, NodeClient } from '@synod/sdk';
+import { leastOffsetMs } from '../doctor/status-page';
 import { type Target, withChannels } from '../session';
 
 const { GetVitals } = serviceDefinition('synod.node.v1.Node');
 /** Time after all samples, so that a node sends none. */
 const NO_SAMPLES = Number.MAX_SAFE_INTEGER;
 
-/** Program that a node runs. Both fields are absent if the node did not answer. */
+/** Program that a node runs, and its clock. All fields are absent if the node did not answer. */
 export interface Release {
   readonly release?: string;
   /** Commit of the node's package. Absent for a program that runs from a clone. */
   readonly commit?: string;
+  /** Least offset of the node's clock from this machine's. */
+  readonly clockAheadMs?: number | undefined;
 }
 
 /** Asks all nodes at once which program they run, and returns the nodes with their answers. */
@@ -28,11 +31,18 @@ export async function withReleases<Node extends NodeAddress>(
   return withChannels(target, (channels) => {
     const secure = target.certsDir !== undefined;
     const client = new NodeClient({ channels, secure, token: () => token, nodes: () => reachable });
-    const ask = (node: Node): Promise<Node & Release> =>
-      client.call(node, GetVitals, { afterMs: NO_SAMPLES }).then(
-        ({ release, commit }) => ({ ...node, release, ...(commit !== '' && { commit }) }),
+    const ask = (node: Node): Promise<Node & Release> => {
+      const sentMs = Date.now();
+      return client.call(node, GetVitals, { afterMs: NO_SAMPLES }).then(
+        ({ release, commit, nowMs }) => ({
+          ...node,
+          release,
+          ...(commit !== '' && { commit }),
+          clockAheadMs: leastOffsetMs(Number(nowMs), sentMs, Date.now()),
+        }),
         () => node,
       );
+    };
     return Promise.all(nodes.map(async (node) => (reachable.includes(node) ? ask(node) : node)));
   });
 }

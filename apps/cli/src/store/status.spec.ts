@@ -140,6 +140,16 @@ describe('synod status', () => {
     ]);
   });
 
+  it("names a wrong clock, and a cluster's time that is ahead", () => {
+    const status = statusOf(aStore(['a']));
+    const withClock = (wrong: RegExp): Status['nodes'] =>
+      status.nodes.map((node) => ({ ...node, clockAheadMs: wrong.test(node.nodeId) ? -3_600_000 : 0 }));
+    expect(problemsOf({ ...status, nodes: withClock(/^a$/) })).toEqual(['the clock of a is 1h behind the others']);
+    // Only the clock of this machine is wrong.
+    expect(problemsOf({ ...status, nodes: withClock(/./) })).toEqual([]);
+    expect(problemsOf({ ...status, timeAheadMs: 300_000 })).toEqual(["the cluster's time is 5m ahead of the clocks"]);
+  });
+
   it('names the link to a member that is cut off, but not to one that is down', () => {
     const status = statusOf(aStore(['a']));
     const unreachable = [{ service: 'consensus', nodeId: 'n' }] as const;

@@ -17,6 +17,7 @@ import {
   wantedReplicas,
   withAge,
 } from '@synod/metadata';
+import { callWithin, SynodError, systemClock } from '@synod/runtime';
 import type { Client } from '@synod/sdk';
 import type { ClusterStatus } from '@synod/store-client';
 import { escapeBytes, table } from '../format';
@@ -26,6 +27,7 @@ import { countText } from '../units';
 import { show, viewCommand, type ViewOptions } from './admin-api';
 import { alarmText, type RaisedAlarm, readAlarms } from './alarms';
 import { backupHints, backupText } from './backups';
+import { offsetText, THIS_MACHINE, WRONG_CLOCK_MS, wrongClocks } from './clocks';
 import { linksText } from './links';
 import { haltOf, MoveProgress } from './move-progress';
 import { type NodeSummary, summarizeNodes } from './node-summary';
@@ -33,6 +35,7 @@ import { type Release, withReleases } from './releases';
 import { splitsOf } from './splits/split-progress';
 
 const CLUSTER = serviceDefinition('etcdserverpb.Cluster');
+const TIMESTAMP_US = 3_000_000;
 
 /** State of the store and of the coordination service. */
 export interface Status extends ClusterStatus {
@@ -45,13 +48,15 @@ export interface Status extends ClusterStatus {
   readonly indirect?: readonly UnreachableNode[];
   /** Shards that have a leader, but cannot write. Absent without `--check`. */
   readonly unwritable?: Awaited<ReturnType<Client['store']['unwritable']>> | undefined;
+  /** Time by which the timestamps are ahead of the members' clocks. Absent without `--check`. */
+  readonly timeAheadMs?: number | undefined;
 }
 
 export function statusCommand(): Command {
   return viewCommand('status', 'Show the nodes, and whether every shard has a leader and all its replicas.')
     .option(
       '--check',
-      'exit with 1 if a shard gives no answer, cannot write, has no leader or too few replicas, a link is broken, rows are disputed, a disk is full, or an alarm is raised',
+      'exit with 1 if a shard gives no answer, cannot write, has no leader or too few replicas, a link is broken, rows are disputed, a disk is full, a clock is wrong, or an alarm is raised',
     )
     .action(status);
 }
@@ -63,12 +68,13 @@ async function status(options: ViewOptions & { readonly check?: boolean }): Prom
     const children = new Set(splitsOf(state.store).map(({ child }) => child));
     const serving = state.shards.filter(({ shard, leader }) => leader !== undefined || !children.has(shard));
     const led = serving.filter(({ shard, leader }) => leader !== undefined && !children.has(shard));
-    const [nodes, alarms, backups, cutOff, unwritable] = await Promise.all([
+    const [nodes, alarms, backups, cutOff, unwritable, timeAheadMs] = await Promise.all([
       withReleases(state.nodes, target, client.etcd.token),
       readAlarms(client.etcd),
       readBackups(client.etcd),
       findCutOff(client, target, state),
       options.check === true ? client.store.unwritable(led.map(({ shard }) => shard)) : undefined,
+      options.check === true ? readTimeAhead(client) : undefined,
     ]);
     const aged = backups.map((each) => withAge(each, Date.now()));
     return {
@@ -79,10 +85,12 @@ async function status(options: ViewOptions & { readonly check?: boolean }): Prom
       backups: aged,
       cutOff,
       unwritable,
+      timeAheadMs,
       indirect: client.store.routing.routes.broken(),
     };
   });
-  const { cluster, nodes, store, alarms, backups, unwritable } = found;
+  const { cluster, store, alarms, backups, unwritable } = found;
+  const nodes = found.nodes.map(({ clockAheadMs: _, ...node }) => node);
   const links = linksOf(found);
   const hints = hintsOf(found);
   const problems = problemsOf(found);
@@ -98,9 +106,30 @@ async function status(options: ViewOptions & { readonly check?: boolean }): Prom
   const moves = remainingMoves(store).length;
   const data = { cluster, nodes, shards, moves, alarms, problems, backups, hints, brokenLinks: links, unwritable };
   show(options, data, statusText(found, process.stdout));
-  const needsDoctor = alarms.length + links.length + (unwritable?.length ?? 0) > 0;
+  const needsDoctor = alarms.length + links.length + (unwritable?.length ?? 0) + clockProblems(found).length > 0;
   const next = shards.disputed > 0 ? 'disputes' : needsDoctor ? 'doctor' : 'node list';
   if (options.check === true && problems.length > 0) throw new Error(`${problems.join('; ')}; see "${SYNOD} ${next}"`);
+}
+
+/** Returns undefined if the oracle does not answer. The check of writes reports that. */
+async function readTimeAhead({ store: { timestamps } }: Client): Promise<number | undefined> {
+  try {
+    await timestamps.nextFor(callWithin(systemClock, TIMESTAMP_US));
+    return timestamps.latest.aheadMs;
+  } catch (error) {
+    if (!(error instanceof SynodError)) throw error;
+    return undefined;
+  }
+}
+
+function clockProblems({ nodes, timeAheadMs = 0 }: Status): string[] {
+  const wrong = wrongClocks(nodes, WRONG_CLOCK_MS).filter(({ name }) => name !== THIS_MACHINE);
+  return [
+    ...wrong.map(
+      ({ name, offsetMs }) => `the clock of ${escapeBytes(Buffer.from(name))} is ${offsetText(offsetMs)} the others`,
+    ),
+    ...(timeAheadMs > WRONG_CLOCK_MS ? [`the cluster's time is ${offsetText(timeAheadMs)} the clocks`] : []),
+  ];
 }
 
 async function findCutOff({ etcd }: Client, target: Target, { nodes }: ClusterStatus): Promise<CutOffMember[]> {
@@ -135,6 +164,7 @@ export function problemsOf(found: Status): string[] {
     ...store.running.filter(({ full }) => full === true).map(({ nodeId }) => `the disk of ${nodeId} is full`),
     ...found.alarms.map((alarm) => `the ${alarmText(alarm)}`),
     ...groupLinks(linksOf(found)).map(linksText),
+    ...clockProblems(found),
   ];
 }
 

@@ -43,6 +43,9 @@ export class StatusServer {
     tls: TlsMaterial | undefined,
     hosts?: ReadonlySet<string>,
   ) {
+    metrics.gauge('synod_clock_seconds', "Time on this node's wall clock, in seconds since 1970.", [], () => [
+      { labels: {}, value: Date.now() / 1_000 },
+    ]);
     metrics.gauge('synod_ready', 'Whether the node can work. If not, /readyz names the reason.', [], () => [
       { labels: {}, value: Number(ready() === undefined) },
     ]);
