@@ -1,5 +1,15 @@
 import { randomUUID } from 'node:crypto';
-import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { prepareProgram } from '@synod/engine';
@@ -280,6 +290,33 @@ describe('a job on three workers', () => {
     rmSync(pathOf(`${holderOf(job)}/scratch/${job.jobId}`), { recursive: true });
     openGate('deleted');
     expect((await unharmed(job, `${'x'.repeat(20_000)}\t6`)).mapsRerun).toBeGreaterThan(0);
+  });
+});
+
+describe('a link that appears after the plan', () => {
+  // A data folder is closed, also inside a job folder.
+  const closed = (): string => pathOf('mapreduce-master-1');
+
+  it('lets no worker read outside the job folders', async () => {
+    const swap = `if (!fs.lstatSync(digits).isSymbolicLink()) { fs.symlinkSync(${JSON.stringify(`${closed()}/VERSION`)}, digits + n); fs.renameSync(digits + n, digits); }`;
+    const jobId = await submitDigits(
+      'read-link',
+      `const fs = require('node:fs'), digits = ${JSON.stringify(pathOf('digits'))}; ${swap}`,
+    );
+    const { reason } = await ended(jobId).finally(() => rmSync(pathOf('digits')));
+    expect(reason).toContain('leads out of the job folders');
+  });
+
+  it('lets no worker write there', async () => {
+    const jobId = await submitDigits('write-link', 'await gate();');
+    await eventually('a map to begin', () => linesOf('write-link.calls').length > 0);
+    const staging = pathOf(`.write-link.synod-${jobId}`);
+    renameSync(staging, pathOf('former-staging'));
+    symlinkSync(closed(), staging);
+    const before = readdirSync(closed());
+    openGate('write-link');
+    expect((await ended(jobId)).reason).toContain('leads out of the job folders');
+    expect(readdirSync(closed())).toEqual(before);
   });
 });
 

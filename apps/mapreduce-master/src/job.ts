@@ -77,6 +77,8 @@ export interface AcceptedJob extends JobSpec, Acceptance {
     readonly overwritten: readonly Base64[];
     /** Output folders of all stages. They did not exist at the submission, so a glob of this stage must not find their files. */
     readonly outputFolders: readonly string[];
+    /** Scratch folder of the pipeline; empty if it has none. */
+    readonly scratch?: string;
   };
 }
 

@@ -83,6 +83,7 @@ export function stageJobOf({ pipeline, spec, stages, scratch }: Graph, index: nu
       pipeline,
       overwritten: output.kind === 'store' ? overwrittenBy(output, allInputPrefixes(spec)) : [],
       outputFolders: readsFiles ? outputFoldersOf(spec) : [],
+      scratch: scratch ?? '',
     },
   };
 }

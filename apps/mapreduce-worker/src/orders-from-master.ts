@@ -36,6 +36,7 @@ export function orderOf(task: Task, { bundle, runFile, outputs }: TaskFiles): Ta
     attempt: task.attempt,
     program: programOrder(program, bundle),
     settings: parseSettings(program.settings),
+    folders: program.folders ?? undefined,
     skip: task.skip,
     token: program.token === '' ? undefined : program.token,
   };

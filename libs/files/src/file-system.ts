@@ -24,6 +24,14 @@ export interface FileSystem {
    * @param spool path of a local temporary file, in which a remote sink keeps the bytes until `finish`
    */
   create(path: Path, spool: string): Sink;
+  /** Returns a path by which a library may open a local file itself. Absent if the file's own path is as good. */
+  hold?(path: Path): HeldPath;
+}
+
+/** Path that leads to one file or folder until it is closed, whatever happens to the names. */
+export interface HeldPath {
+  readonly path: Buffer;
+  close(): void;
 }
 
 export interface FileInfo {

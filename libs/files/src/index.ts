@@ -1,9 +1,13 @@
 // The port.
-export type { Entry, FileInfo, FileState, FileSystem, Path, Sink, Source } from './file-system';
+export type { Entry, FileInfo, FileState, FileSystem, HeldPath, Path, Sink, Source } from './file-system';
 // Local files.
 export { localFiles } from './local-files';
 export { growingFileStamp } from './file-stamp';
 export { isDiskFault, isSystemError, isTransient } from './transient';
+// The folders of one job.
+export type { AllowedFolders } from './confinement/allowed-folders';
+export { confinedFiles } from './confinement/confined-files';
+export { Confinement } from './confinement/confinement';
 // Object storage.
 export { type S3Access, s3AccessOf, type S3AccessSource, withoutKeys } from './s3/access';
 export { LASTING } from './s3/requests';

@@ -11,13 +11,8 @@ const ABSENT = ['ENOENT', 'ENOTDIR', 'ELOOP', 'ENAMETOOLONG'];
 /** Files of this machine. Errors are those of `node:fs`. */
 export const localFiles: FileSystem = {
   async stat(path) {
-    try {
-      const stats = await stat(path);
-      return { kind: kindOf(stats), size: stats.size, modifiedMs: stats.mtimeMs, stamp: fileStamp(stats) };
-    } catch (error) {
-      if (ABSENT.includes((error as NodeJS.ErrnoException).code ?? '')) return undefined;
-      throw error;
-    }
+    const stats = await stat(path).catch(ignoreAbsence);
+    return stats && { kind: kindOf(stats), size: stats.size, modifiedMs: stats.mtimeMs, stamp: fileStamp(stats) };
   },
   async list(folder, _signal, prefix = '') {
     const entries = await readdir(folder, { withFileTypes: true, encoding: 'buffer' });
@@ -29,6 +24,10 @@ export const localFiles: FileSystem = {
   open: async (path, stamp) => new LocalSource(openSync(path, 'r'), stamp),
   create: (path) => new LocalSink(path),
 };
+
+export function ignoreAbsence(error: NodeJS.ErrnoException): undefined {
+  if (!ABSENT.includes(error.code ?? '')) throw error;
+}
 
 function kindOf(entry: Pick<Stats, 'isFile' | 'isDirectory'>): FileInfo['kind'] {
   return entry.isFile() ? 'file' : entry.isDirectory() ? 'folder' : 'other';

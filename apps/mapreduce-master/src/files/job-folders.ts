@@ -1,10 +1,9 @@
-import { realpath } from 'node:fs/promises';
 import path from 'node:path';
 import type { Permit } from '@synod/access';
 import type { PathCheck } from '@synod/engine';
-import { isS3, resolvePlace } from '@synod/files';
+import { type AllowedFolders, Confinement, isS3, resolvePlace } from '@synod/files';
 import { SynodError } from '@synod/runtime';
-import { isDataFolder } from '@synod/service-kit';
+import type { AcceptedJob } from '../job';
 
 /** Stand-in for a user's `Permit`, used when the caller is anonymous. */
 const NO_CALLER: Pick<Permit, 'deny'> = {
@@ -17,9 +16,6 @@ const NO_CALLER: Pick<Permit, 'deny'> = {
 const USER = '{user}';
 
 const NO_BUCKETS = 'the operator has allowed no bucket; add s3://BUCKET to the job folders';
-
-/** Absolute path without symbolic links. Each character is one byte, because a file name need not be valid UTF-8. */
-type RealPath = string;
 
 /** Restricts the input and output paths of jobs to the configured folders (invariant `job-files-stay-in-job-folders`). */
 export class JobFolders {
@@ -39,26 +35,12 @@ export class JobFolders {
    */
   async checkFor(user: string, permit = NO_CALLER): Promise<PathCheck> {
     const folders = this.foldersOf(user);
-    const open = await Promise.all(
-      folders.filter((folder) => !isS3(folder)).map((folder) => realPathOf(Buffer.from(folder))),
-    );
-    const { certsDir, scratch } = this;
-    const closed = await Promise.all(
-      [certsDir, scratch].flatMap((folder) =>
-        folder === undefined || isS3(folder) ? [] : [realPathOf(Buffer.from(path.resolve(folder)))],
-      ),
-    );
+    const confinement = await Confinement.of(this.allowedFor(user));
+    const { scratch } = this;
     const advice =
       folders.length === 0
         ? 'start the master with --job-folders'
         : `use a path below ${folders.join(' or ')}, without "..", and outside the folders of the cluster`;
-    // The paths of one job share most of their parents.
-    const known = new Map<RealPath, Promise<boolean>>();
-    const holdsData = (folder: RealPath): Promise<boolean> => {
-      const answer = known.get(folder) ?? isDataFolder(bytesOf(folder).toString());
-      known.set(folder, answer);
-      return answer;
-    };
     const mayUse = async (file: Buffer): Promise<boolean> => {
       // A path that leaves a job folder and returns would reveal which folders exist outside.
       if (file.toString().split('/').includes('..')) return false;
@@ -68,10 +50,7 @@ export class JobFolders {
         const isScratch = `${path.normalize(file.toString())}/`.startsWith(`${path.normalize(scratch ?? '')}/`);
         return folders.some(holds) && !isScratch;
       }
-      const lineage = lineageOf(await realPathOf(file));
-      if (!open.some((folder) => lineage.includes(folder)) || closed.some((folder) => lineage.includes(folder)))
-        return false;
-      return !(await Promise.all(lineage.map(holdsData))).includes(true);
+      return confinement.allows(file);
     };
     return async (file) => {
       if (!(await mayUse(file)))
@@ -80,6 +59,21 @@ export class JobFolders {
           isS3(file) && !folders.some(isS3) ? NO_BUCKETS : advice,
         );
     };
+  }
+
+  /** Returns the local folders of a user. A check of a path is only an early answer; whoever opens the path must enforce these. */
+  allowedFor(user: string): AllowedFolders {
+    const closed = [this.certsDir, this.scratch].filter((folder) => folder !== undefined);
+    return { open: localAmong(this.foldersOf(user)), closed: localAmong(closed), own: [] };
+  }
+
+  /** Returns the local folders of a job or a stage. */
+  allowedForJob({ owner, parent }: AcceptedJob): AllowedFolders {
+    const allowed = this.allowedFor(owner);
+    if (parent === undefined) return allowed;
+    // Old data: a stage that release 0.5.0 has started does not name the folder of its pipeline.
+    const scratch = parent.scratch ?? this.scratch ?? '';
+    return { ...allowed, own: scratch === '' ? [] : localAmong([scratch]) };
   }
 
   private foldersOf(user: string): string[] {
@@ -91,24 +85,6 @@ export class JobFolders {
   }
 }
 
-/**
- * Resolves the symbolic links in a path that may not exist. Resolves the longest prefix that exists, and appends the remaining components.
- */
-async function realPathOf(file: Buffer): Promise<RealPath> {
-  const whole = file.toString('latin1');
-  for (const part of lineageOf(whole)) {
-    const real = await realpath(bytesOf(part), 'latin1').catch(() => undefined);
-    if (real !== undefined) return path.resolve(real, path.relative(part, whole));
-  }
-  return whole;
-}
-
-/** Returns a path and all its parent folders, longest first. */
-function lineageOf(file: string): string[] {
-  const parent = path.dirname(file);
-  return parent === file ? [file] : [file, ...lineageOf(parent)];
-}
-
-function bytesOf(file: RealPath): Buffer {
-  return Buffer.from(file, 'latin1');
+function localAmong(places: readonly string[]): string[] {
+  return places.filter((place) => !isS3(place)).map((place) => path.resolve(place));
 }

@@ -1,6 +1,6 @@
 import path from 'node:path';
 import { jobOutput, type PathCheck } from '@synod/engine';
-import { S3Error } from '@synod/files';
+import { confinedFiles, S3Error } from '@synod/files';
 import type { JobId } from '@synod/mapreduce';
 import { createJobToken } from '@synod/metadata';
 import { SynodError, type Timers } from '@synod/runtime';
@@ -151,19 +151,20 @@ export class Admission {
   private async prepare(id: JobId, submission: Submission<JobSpec>, slots: number) {
     const { spec, checkPath } = submission;
     const { fileSystem, store, timers } = this.ports;
+    const allowed = this.ports.folders.allowedFor(submission.owner);
     await checkParams([spec.settings], store);
     const settings = await withValueFormat(spec, store);
     const readsStore = inputPrefixes(spec).length > 0 || spec.settings.lookups === true;
     const readTs = readsStore ? String(await store.openSnapshot()) : undefined;
     const found = await briefly(timers, this.termEnded, async (signal) => {
-      const inputs = await findInputs(spec, fileSystem, checkPath, { signal });
+      const inputs = await findInputs(spec, await confinedFiles(fileSystem, allowed), checkPath, { signal });
       const isQuick = isQuickToPlan(spec, inputs, slots);
       const plan = isQuick ? await planJob(spec, inputs, { slots, store, signal }) : undefined;
       return { documents: fileCount(inputs), plan };
     });
     const { plan, documents = 0 } = found ?? {};
     if (plan !== undefined) this.reserve(id, journalBytes(plan));
-    if (spec.output.kind === 'folder') await jobOutput(fileSystem, spec.output.path, id).probe();
+    if (spec.output.kind === 'folder') await jobOutput(fileSystem, spec.output.path, id, 'result', allowed).probe();
     return { job: { ...spec, settings, ...acceptanceOf(this.ports, submission, readTs), documents }, plan };
   }
 

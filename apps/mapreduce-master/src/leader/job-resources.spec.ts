@@ -1,5 +1,6 @@
 import { ManualTime } from '@synod/metadata/testing';
 import { silentLog } from '@synod/runtime';
+import { JobFolders } from '../files/job-folders';
 import type { AcceptedJob } from '../job';
 import { JobResources, type ResourcePorts } from './job-resources';
 import type { JobTokens } from './job-tokens';
@@ -16,9 +17,14 @@ it('removes an object that an attempt uploads after the end of its job', async (
   };
   const time = new ManualTime();
   const resources = new JobResources(
-    { timers: time, log: silentLog, fileSystem: { s3 }, folders: {} } as unknown as ResourcePorts,
+    {
+      timers: time,
+      log: silentLog,
+      fileSystem: { s3 },
+      folders: new JobFolders([], undefined),
+    } as unknown as ResourcePorts,
     'job',
-    { output: { kind: 'folder', path: 's3://bucket/out' } } as AcceptedJob,
+    { owner: '', output: { kind: 'folder', path: 's3://bucket/out' } } as AcceptedJob,
     { ended: new AbortController().signal, confirm: async () => undefined },
     {} as StoreTurns,
   );

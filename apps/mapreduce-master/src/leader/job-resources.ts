@@ -1,4 +1,4 @@
-import { type AllFiles, isS3 } from '@synod/files';
+import { type AllFiles, confinedFiles, isS3 } from '@synod/files';
 import { jobOutput, type FileOutput, partExtension } from '@synod/engine';
 import type { AttemptId, JobId, SchedulerEvent } from '@synod/mapreduce';
 import { SynodError } from '@synod/runtime';
@@ -157,9 +157,15 @@ export class JobResources {
   private folder(): FileOutput | undefined {
     const { output } = this.job;
     if (output.kind !== 'folder') return undefined;
-    const { scratch } = this.ports.folders;
-    const isScratch = scratch !== undefined && output.path.startsWith(`${scratch}/`);
-    return jobOutput(this.ports.fileSystem, output.path, this.id, isScratch ? 'scratch' : 'result');
+    const { fileSystem, folders } = this.ports;
+    const isScratch = folders.scratch !== undefined && output.path.startsWith(`${folders.scratch}/`);
+    return jobOutput(
+      fileSystem,
+      output.path,
+      this.id,
+      isScratch ? 'scratch' : 'result',
+      folders.allowedForJob(this.job),
+    );
   }
 
   private async divide(slots: number, checkInputs: PlanChecks['checkInputs']): Promise<Plan> {
@@ -167,7 +173,8 @@ export class JobResources {
     const { signal } = this.planning;
     this.filesListed = 0;
     const seen = (files: number): void => void (this.filesListed += files);
-    const inputs = await findInputs(job, ports.fileSystem, await ports.folders.checkFor(job.owner), { signal, seen });
+    const files = await confinedFiles(ports.fileSystem, ports.folders.allowedForJob(job));
+    const inputs = await findInputs(job, files, await ports.folders.checkFor(job.owner), { signal, seen });
     checkInputs(inputs);
     return planJob(job, inputs, { slots, store: this.turns.stepsOf(job.owner, signal), signal });
   }

@@ -1,4 +1,4 @@
-import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { mkdirSync, realpathSync, readFileSync, writeFileSync } from 'node:fs';
 import files from 'node:fs/promises';
 import { localFiles } from '@synod/files';
 import { FORMATS, SynodError } from '@synod/runtime';
@@ -109,7 +109,7 @@ describe('a job', () => {
       writeFileSync(bench.at('in/slow/d'), 'd words');
       const list = localFiles.list.bind(localFiles);
       jest.spyOn(localFiles, 'list').mockImplementation(async (folder) => {
-        if (!folder.includes('slow/')) return list(folder);
+        if (!realpathSync(folder).endsWith('/slow')) return list(folder);
         waiting++;
         return listing.promise.then(() => list(folder));
       });
@@ -222,7 +222,7 @@ describe('a job', () => {
     const { open } = files;
     const faults = [Object.assign(new Error(code), { code, syscall: 'open' })];
     jest.spyOn(files, 'open').mockImplementation((file, flags) => {
-      const due = when === 'before' ? String(file).endsWith('/result') : bench.list().includes('out');
+      const due = when === 'before' ? realpathSync(file).endsWith('/result') : bench.list().includes('out');
       const fault = due ? faults.pop() : undefined;
       return fault === undefined ? open(file, flags) : Promise.reject(fault);
     });

@@ -332,9 +332,10 @@ export class Leader {
       const node = this.scheduler.workers().find(({ worker }) => worker === effect.worker)?.node ?? '';
       this.timelines.assigned(effect.job, effect.attempt, node, this.nowMs);
       const context = this.running.get(effect.job)?.trace?.assigned(effect.attempt, node);
-      return this.parts.sessions.send(effect.worker, messageOf(effect, this.scheduler, context));
+      return this.parts.sessions.send(effect.worker, messageOf(effect, this.scheduler, this.parts.folders, context));
     }
-    if ('worker' in effect) return this.parts.sessions.send(effect.worker, messageOf(effect, this.scheduler));
+    if ('worker' in effect)
+      return this.parts.sessions.send(effect.worker, messageOf(effect, this.scheduler, this.parts.folders));
     if (effect.kind === 'journal') return this.write(effect.write, effect.position);
     const id = effect.job;
     switch (effect.kind) {

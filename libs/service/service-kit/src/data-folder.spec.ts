@@ -9,10 +9,9 @@ import {
   symlinkSync,
   writeFileSync,
 } from 'node:fs';
-import files from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { DataFolder, isDataFolder } from './data-folder';
+import { DataFolder } from './data-folder';
 
 const self = { service: 'storage-shard', nodeId: 'n1', format: 1 };
 
@@ -26,13 +25,6 @@ describe('DataFolder', () => {
     await data.release();
     return data;
   }
-
-  it('a data folder on a failing disk does not pass for an ordinary folder', async () => {
-    await opened();
-    const stat = jest.spyOn(files, 'stat').mockRejectedValue(Object.assign(new Error('i/o error'), { code: 'EIO' }));
-    await expect(isDataFolder(folder).finally(() => stat.mockRestore())).rejects.toThrow('i/o error');
-    expect([await isDataFolder(folder), await isDataFolder(path.join(folder, 'none'))]).toEqual([true, false]);
-  });
 
   it('an empty folder gets an incarnation and keeps it', async () => {
     const first = await opened();

@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto';
-import { lstat, mkdir, open, readdir, readFile, readlink, rename, stat, symlink } from 'node:fs/promises';
+import { lstat, mkdir, open, readdir, readFile, readlink, rename, symlink } from 'node:fs/promises';
 import path from 'node:path';
 import { invariant } from '@synod/invariant';
 import * as z from 'zod';
@@ -81,28 +81,6 @@ const versionSchema = z.object({
   harm: z.string().min(1).optional(),
   settingAside: z.string().regex(QUARANTINE).optional(),
 });
-
-/** Maximum size of a data folder's `VERSION` file. A larger file was not written by Synod. */
-const VERSION_BYTES_MAX = 64 * 1024;
-
-/** Errors that prove that this process can open no file at a path. Others, such as `EIO`, leave that open. */
-const NO_FILE = ['ENOENT', 'ENOTDIR', 'ENAMETOOLONG', 'ELOOP', 'EACCES', 'ERR_INVALID_ARG_VALUE'];
-
-/** Reports whether a path is the data folder of some node. Throws if the disk does not tell, because the answer keeps jobs out. */
-export async function isDataFolder(folder: string): Promise<boolean> {
-  const file = path.join(folder, FILE);
-  const found = await stat(file).catch((error: NodeJS.ErrnoException) => {
-    if (!NO_FILE.includes(error.code ?? '')) throw error;
-    return undefined;
-  });
-  if (found?.isFile() !== true || found.size > VERSION_BYTES_MAX) return false;
-  try {
-    return versionSchema.safeParse(JSON.parse(await readFile(file, 'utf8'))).success;
-  } catch (error) {
-    if (error instanceof SyntaxError) return false;
-    throw error;
-  }
-}
 
 /** Returns the process that uses a data folder; undefined if no process does. Changes nothing, and works on a read-only file system. */
 export function processUsing(folder: string): Promise<LockHolder | undefined> {

@@ -36,15 +36,7 @@ export type { OpenNode } from './node/node';
 export { ClusterLink } from './node/cluster-link';
 export { openOwner, type Owner, SAME_OWNER_ADVICE } from './node/owner';
 // Parts of a running service.
-export {
-  createFolder,
-  DataFolder,
-  FIXTURES,
-  isDataFolder,
-  processUsing,
-  readVersion,
-  type Version,
-} from './data-folder';
+export { createFolder, DataFolder, FIXTURES, processUsing, readVersion, type Version } from './data-folder';
 export { type Conversion, migrateCopy, type Migrations } from './migration';
 export { timedDisk } from './disk-metrics';
 export { Metrics } from './metrics';

@@ -79,7 +79,7 @@ export class PipelineAdmission {
     const root = stages.some(({ output }) => output === undefined) ? await this.scratch.probe(id) : undefined;
     const readsStore = allInputPrefixes(spec).length > 0 || stages.some((stage) => stage.settings.lookups === true);
     const readTs = readsStore ? String(await ports.store.openSnapshot()) : undefined;
-    const checks = new PipelineChecks(ports, id);
+    const checks = new PipelineChecks(ports, id, submission.owner);
     const searched = await briefly(ports.timers, this.termEnded, (signal) =>
       checks.inputFiles(stages, checkPath, signal).then(() => true),
     );

@@ -1,5 +1,5 @@
 import { jobOutput, type PathCheck } from '@synod/engine';
-import { S3Error } from '@synod/files';
+import { confinedFiles, S3Error } from '@synod/files';
 import type { JobId } from '@synod/mapreduce';
 import { SynodError } from '@synod/runtime';
 import { bytesOf, sourcesOf } from '../../job';
@@ -14,19 +14,23 @@ export class PipelineChecks {
   constructor(
     private readonly ports: ResourcePorts,
     private readonly id: JobId,
+    private readonly owner: string,
   ) {}
 
   /** @throws {SynodError} `already-exists` if an output folder exists; `failed-precondition` if it cannot be created */
   outputFolders({ stages }: PipelineSpec): Promise<void> {
+    const allowed = this.ports.folders.allowedFor(this.owner);
     return this.each(stages, 'create the output', async ({ output }) => {
-      if (output?.kind === 'folder') await jobOutput(this.ports.fileSystem, output.path, this.id).probe();
+      if (output?.kind === 'folder')
+        await jobOutput(this.ports.fileSystem, output.path, this.id, 'result', allowed).probe();
     });
   }
 
   /** @throws {SynodError} `not-found` if a glob matches nothing; `permission-denied` */
   inputFiles(stages: readonly StageSpec[], checkPath: PathCheck, signal: AbortSignal): Promise<void> {
     return this.each(stages, 'read the input', async (stage) => {
-      await findInputs(withoutScratch(stage), this.ports.fileSystem, checkPath, { signal });
+      const files = await confinedFiles(this.ports.fileSystem, this.ports.folders.allowedFor(this.owner));
+      await findInputs(withoutScratch(stage), files, checkPath, { signal });
     });
   }
 

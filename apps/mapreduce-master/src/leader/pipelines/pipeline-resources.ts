@@ -35,7 +35,7 @@ export class PipelineResources {
     const { ports, retries } = this;
     const { pipeline, owner, spec } = this.graph;
     const { signal } = this.checking;
-    const checks = new PipelineChecks(ports, pipeline);
+    const checks = new PipelineChecks(ports, pipeline, owner);
     // The other stages start at once, and search for their own files.
     const later = this.searched ? [] : spec.stages.filter((stage) => earlierStagesOf(stage).length > 0);
     try {

@@ -1,3 +1,4 @@
+import type { FileSystem } from '@synod/files';
 import type { Counters } from '@synod/mapreduce';
 import { Namespace } from '@synod/messages';
 import type { JobContext } from '../api/context';
@@ -25,6 +26,8 @@ export class Attempt {
   /** Input of a map attempt. */
   readonly split: SplitOrder | undefined;
   readonly lookups: Lookups;
+  /** Files of the job, within its folders. */
+  readonly fileSystem: FileSystem;
   readonly strayWork = new StrayWork();
   /** First sign of work that a user's function has not awaited. */
   lateFault: AttemptError | undefined = undefined;
@@ -61,7 +64,7 @@ export class Attempt {
 
   constructor(
     order: Order,
-    ports: Pick<ExecutorPorts, 'report' | 'store' | 'pulse'>,
+    ports: Pick<ExecutorPorts, 'report' | 'store' | 'pulse' | 'fileSystem'>,
     readonly context: JobContext = { params: {}, sideFiles: {} },
   ) {
     const { report, store, pulse } = ports;
@@ -71,6 +74,7 @@ export class Attempt {
     const { source = '', lookupTs, split } = order.kind === 'map' ? order : {};
     this.source = source;
     this.split = split;
+    this.fileSystem = ports.fileSystem;
     this.lookups = new Lookups(store, lookupTs, this, Namespace.of(this.settings.namespace).keys);
     this.skipList = new Set(order.skip);
     this.placeFile = order.placeFile === undefined ? undefined : new PlaceFile(order.placeFile);

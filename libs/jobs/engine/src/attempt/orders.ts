@@ -1,3 +1,4 @@
+import type { AllowedFolders } from '@synod/files';
 import type { AttemptId, Counters } from '@synod/mapreduce';
 import type { QueryPart } from '@synod/records';
 import type { JobSettings } from '../settings/settings';
@@ -74,6 +75,8 @@ interface AttemptOrder {
   readonly attempt: AttemptId;
   readonly program: ProgramOrder;
   readonly settings: JobSettings;
+  /** Folders that hold the local input and output. Absent in a local run, and under a master of release 0.5.0. */
+  readonly folders?: AllowedFolders | undefined;
   /** Path prefix of all temporary files. */
   readonly scratchPrefix: string;
   /** Ids of the records or keys that made earlier attempts crash or hang. The attempt skips them, and does not report them again. */

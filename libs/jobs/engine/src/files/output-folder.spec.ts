@@ -1,4 +1,13 @@
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { partName } from '@synod/mapreduce';
@@ -10,7 +19,7 @@ let output: OutputFolder;
 
 beforeEach(async () => {
   out = path.join(mkdtempSync(path.join(tmpdir(), 'synod-output-')), 'o'.repeat(250));
-  output = new OutputFolder(out, 'job-1');
+  output = new OutputFolder(out, 'job-1', 'result', { open: [path.dirname(out)], closed: [], own: [] });
   await output.prepare();
   for (const attempt of [...PARTS, 'superseded']) {
     writeFileSync(output.partFile(attempt), attempt);
@@ -58,5 +67,68 @@ describe('the commit of an output folder', () => {
     await expect(output.commit([], '')).rejects.toThrow('ENOENT');
     await output.release();
     expect(readdirSync(path.dirname(out))).toEqual([]);
+  });
+});
+
+describe('an output in a job folder', () => {
+  const DENIED = { kind: 'permission-denied' };
+  const at = (name: string): string => path.join(path.dirname(out), name);
+  const STAGING = 'users/ann/day/.out.synod-job-2';
+  const outside = (): string[] => readdirSync(at('other'), { recursive: true, encoding: 'utf8' }).sort();
+  let confined: OutputFolder;
+  let before: string[];
+
+  beforeEach(() => {
+    confined = new OutputFolder(at('users/ann/day/out'), 'job-2', 'result', {
+      open: [at('users/ann')],
+      closed: [],
+      own: [],
+    });
+    for (const folder of ['other', 'other/.out.synod-job-2']) {
+      mkdirSync(at(`${folder}/result`), { recursive: true });
+      writeFileSync(at(`${folder}/a`), 'secret');
+    }
+    before = outside();
+  });
+
+  function divert(name: string): void {
+    renameSync(at(name), at('aside'));
+    symlinkSync(at('other'), at(name));
+  }
+
+  it('creates the job folder and its parents', async () => {
+    await confined.probe();
+    await confined.prepare();
+    writeFileSync(confined.partFile('a'), 'a');
+    await confined.commit(['a'], '');
+    await confined.release();
+    expect(readdirSync(at('users/ann/day'), { recursive: true })).toEqual(['out', `out/${partName(0)}`]);
+  });
+
+  it.each(['users/ann/day', STAGING, `${STAGING}/result`])(
+    'touches nothing outside if %s becomes a link',
+    async (name) => {
+      await confined.prepare();
+      writeFileSync(confined.partFile('a'), 'a');
+      divert(name);
+      await expect(confined.commit(['a'], '')).rejects.toMatchObject(DENIED);
+      await confined.release().catch((error: unknown) => expect(error).toMatchObject(DENIED));
+      expect(outside()).toEqual(before);
+    },
+  );
+
+  it.each(['probe', 'prepare'] as const)('refuses to %s behind a link', async (step) => {
+    mkdirSync(at('users/ann/day'), { recursive: true });
+    divert('users/ann/day');
+    await expect(confined[step]()).rejects.toMatchObject(DENIED);
+    expect(outside()).toEqual(before);
+  });
+
+  it('removes the links in its staging folder, and not their targets', async () => {
+    await confined.prepare();
+    mkdirSync(at(`${STAGING}/result/deep`));
+    symlinkSync(at('other'), at(`${STAGING}/result/deep/link`));
+    await confined.release();
+    expect([readdirSync(at('users/ann/day')), outside()]).toEqual([[], before]);
   });
 });

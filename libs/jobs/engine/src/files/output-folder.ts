@@ -1,12 +1,13 @@
 import { lstat, mkdir, mkdtemp, rename, rm, rmdir } from 'node:fs/promises';
 import path from 'node:path';
-import { isSystemError } from '@synod/files';
+import { type AllowedFolders, Confinement, isSystemError } from '@synod/files';
 import { type AttemptId, type JobId, partName } from '@synod/mapreduce';
 import { hideFromGit, scratchModeIn, syncFolder, SynodError } from '@synod/runtime';
 import type { FileOutput } from './output';
 
 /** Maximum number of characters that the staging folder's name copies from the output's name. Keeps the name within 255 bytes. */
 const NAME_LENGTH_MAX = 40;
+const RESULT = 'result';
 
 /** Purpose of an output. A `result` gets its modes from the umask, and `scratch` data of a pipeline is private. */
 export type OutputUse = 'result' | 'scratch';
@@ -37,15 +38,17 @@ export class OutputFolder implements FileOutput {
   private readonly parent: string;
   private readonly staging: string;
   private readonly result: string;
+  private confinement: Promise<Confinement> | undefined;
 
   constructor(
     private readonly folder: string,
     job: JobId,
     private readonly use: OutputUse = 'result',
+    private readonly allowed?: AllowedFolders,
   ) {
     this.parent = path.dirname(folder);
     this.staging = stagingFolderOf(folder, job);
-    this.result = path.join(this.staging, 'result');
+    this.result = path.join(this.staging, RESULT);
   }
 
   /**
@@ -58,7 +61,8 @@ export class OutputFolder implements FileOutput {
       let above = this.parent;
       while (!(await exists(above))) above = path.dirname(above);
       // Permissions do not tell enough: even root cannot create a folder below /proc.
-      await rmdir(await mkdtemp(path.join(above, `${path.basename(this.staging)}.`)));
+      const prefix = `${path.basename(this.staging)}.`;
+      await this.inFolder(above, async (held) => rmdir(await mkdtemp(path.join(held, prefix))), this.staging);
     } catch (cause) {
       if (!isSystemError(cause)) throw cause;
       const [reason] = cause.message.split(',');
@@ -73,11 +77,9 @@ export class OutputFolder implements FileOutput {
   /** Creates the staging folder if it is missing. @throws {SynodError} `already-exists` if the output exists */
   async prepare(): Promise<void> {
     await this.refuseExisting();
-    await makeFolder(this.staging, this.use);
-    await mkdir(this.result, await modeIn(this.staging, this.use)).catch(ignore('EEXIST'));
+    await this.makeFolder(this.result);
     // The parent is the folder of one pipeline.
     if (this.use === 'scratch') await hideFromGit(this.parent);
-    await Promise.all([this.parent, this.staging].map(syncFolder));
   }
 
   /** Returns the output path of an attempt. */
@@ -91,32 +93,46 @@ export class OutputFolder implements FileOutput {
    */
   async commit(parts: readonly AttemptId[], extension: string): Promise<void> {
     try {
-      for (const [index, attempt] of parts.entries()) {
-        await moveOnce(this.partFile(attempt), path.join(this.result, partName(index) + extension));
-      }
-      await syncFolder(this.result);
-      await this.refuseExisting();
-      await rename(this.result, this.folder);
+      await this.inFolder(this.staging, async (staging) => {
+        await this.inFolder(this.result, async (result) => {
+          for (const [index, attempt] of parts.entries())
+            await moveOnce(path.join(staging, attempt), path.join(result, partName(index) + extension));
+          await syncFolder(result);
+        });
+        await this.refuseExisting();
+        await this.inFolder(this.parent, (parent) =>
+          rename(path.join(staging, RESULT), path.join(parent, path.basename(this.folder))),
+        );
+      });
     } catch (error) {
       if (!(await this.published(parts, extension))) throw error;
     }
-    await syncFolder(this.parent);
+    await this.inFolder(this.parent, syncFolder);
   }
 
   /** Removes the staging folder. */
   async release(): Promise<void> {
-    // After a commit without failed attempts, the folder is empty.
-    if (
-      await rmdir(this.staging).then(
+    const remove = async (parent: string): Promise<void> => {
+      const staging = path.join(parent, path.basename(this.staging));
+      // After a commit without failed attempts, the folder is empty.
+      const wasEmpty = await rmdir(staging).then(
         () => true,
         () => false,
-      )
-    )
-      return;
-    // After the rename, no late attempt can add a file, and no late commit can publish a half-removed result.
-    const removed = `${this.staging}.removed`;
-    await rename(this.staging, removed).catch(ignore('ENOENT'));
-    await rm(removed, { recursive: true, force: true, maxRetries: 3 });
+      );
+      if (wasEmpty) return;
+      // After the rename, no late attempt can add a file, and no late commit can publish a half-removed result.
+      const removed = `${staging}.removed`;
+      await rename(staging, removed).catch(ignore('ENOENT'));
+      const confinement = await this.confinement;
+      if (confinement === undefined) return rm(removed, { recursive: true, force: true, maxRetries: 3 });
+      // A late commit that holds the staging folder does not notice its new name.
+      if ((await lstat(removed).catch(ignore('ENOENT')))?.isDirectory() === true)
+        await this.inFolder(removed, (held) => rename(path.join(held, RESULT), path.join(held, 'removed'))).catch(
+          ignore('ENOENT'),
+        );
+      await confinement.removeTree(removed);
+    };
+    await this.inFolder(this.parent, remove, this.folder).catch(ignore('ENOENT'));
   }
 
   /** Reports whether this job's output has been published. The answer is reliable only until `release` is called. */
@@ -128,22 +144,30 @@ export class OutputFolder implements FileOutput {
     return !(await exists(path.join(this.result, name))) && exists(path.join(this.folder, name));
   }
 
+  /** Creates `result`, or a folder above it, durably. The recursive `mkdir` of Node.js would loop forever below /proc. */
+  private async makeFolder(folder: string): Promise<void> {
+    const parent = path.dirname(folder);
+    if (parent === this.staging || !(await exists(parent))) await this.makeFolder(parent);
+    const create = async (held: string): Promise<void> => {
+      await mkdir(path.join(held, path.basename(folder)), await modeIn(held, this.use)).catch(ignore('EEXIST'));
+      await syncFolder(held);
+    };
+    await this.inFolder(parent, create, this.result);
+  }
+
+  /** Runs an action that changes the entries of a folder. See `Confinement.at`. */
+  private async inFolder(folder: string, action: (held: string) => Promise<void>, target = folder): Promise<void> {
+    if (this.allowed === undefined) return action(folder);
+    this.confinement ??= Confinement.of(this.allowed);
+    return (await this.confinement).at(folder, (held) => action(held.toString()), target);
+  }
+
   private async refuseExisting(): Promise<void> {
     if (await exists(this.folder))
       throw new SynodError('already-exists', `the output ${this.folder} exists; remove it or choose another`, {
         reason: 'output-exists',
       });
   }
-}
-
-/** Creates a folder. Missing parents are created durably. The recursive `mkdir` of Node.js would loop forever below /proc. */
-async function makeFolder(folder: string, use: OutputUse): Promise<void> {
-  const parent = path.dirname(folder);
-  if (!(await exists(parent))) {
-    await makeFolder(parent, use);
-    await syncFolder(path.dirname(parent));
-  }
-  await mkdir(folder, await modeIn(parent, use)).catch(ignore('EEXIST'));
 }
 
 async function modeIn(parent: string, use: OutputUse): Promise<number> {

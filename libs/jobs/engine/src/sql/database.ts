@@ -1,6 +1,7 @@
-import { mkdirSync, rmSync } from 'node:fs';
+import { mkdirSync, rmSync, symlinkSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import path from 'node:path';
+import type { FileSystem, HeldPath } from '@synod/files';
 import { PRIVATE_FOLDER } from '@synod/runtime';
 import type { JobLimits } from '../api/job';
 import { AttemptError } from '../attempt/failure';
@@ -22,6 +23,7 @@ const MESSAGE_CHARACTERS_MAX = 700;
 export interface DatabaseOptions {
   /** New folder for temporary files. `close` removes it. */
   readonly folder: string;
+  readonly fileSystem: FileSystem;
   readonly limits: JobLimits;
   readonly progress: Pick<Progress, 'during' | 'report'>;
 }
@@ -30,6 +32,7 @@ export interface DatabaseOptions {
 export class Database {
   /** Name of the user's file behind each path that DuckDB may read. */
   private readonly readable = new Map<string, string>();
+  private readonly held: HeldPath[] = [];
 
   static async open(options: DatabaseOptions): Promise<Database> {
     const library = loadDuckDb();
@@ -53,6 +56,13 @@ export class Database {
   /** Returns the path for a temporary file. */
   pathOf(name: string): string {
     return path.join(this.options.folder, name);
+  }
+
+  /** Creates a link to an input file. DuckDB opens the file several times, and must find the same one each time. */
+  link(file: Buffer, link: string): void {
+    const held = this.options.fileSystem.hold?.(file);
+    if (held !== undefined) this.held.push(held);
+    symlinkSync(held?.path ?? file, link);
   }
 
   /** Keeps a file readable after `lock`. @param name name of the file in error messages */
@@ -88,6 +98,7 @@ export class Database {
   close(): void {
     this.connection.closeSync();
     this.instance.closeSync();
+    for (const held of this.held.splice(0)) held.close();
     rmSync(this.options.folder, { recursive: true, force: true });
   }
 

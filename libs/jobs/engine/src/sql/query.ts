@@ -59,9 +59,9 @@ export async function* runQuery(
   }
 }
 
-async function checkFiles(tables: readonly Table[], { progress }: DatabaseOptions): Promise<void> {
+async function checkFiles(tables: readonly Table[], { progress, fileSystem }: DatabaseOptions): Promise<void> {
   for (const file of tables.flatMap(({ files }) => files)) {
-    await checkUnchanged(file);
+    await checkUnchanged(fileSystem, file);
     progress.report();
   }
 }

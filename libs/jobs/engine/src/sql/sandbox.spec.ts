@@ -3,6 +3,7 @@ import { mkdirSync, readdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import path from 'node:path';
+import { localFiles } from '@synod/files';
 import { Progress } from '../attempt/progress';
 import { Database } from './database';
 import { failureOf, folderForEachTest, query, whereDuckDbIs, writeParquet } from './testing/query-bench';
@@ -74,7 +75,12 @@ whereDuckDbIs('the sandbox of a query', () => {
 
   it('a locked database refuses by itself what the check of the statement refuses', async () => {
     const scratch = path.join(folder(), 'scratch');
-    const database = await Database.open({ folder: scratch, limits: {}, progress: new Progress(() => undefined) });
+    const database = await Database.open({
+      folder: scratch,
+      fileSystem: localFiles,
+      limits: {},
+      progress: new Progress(() => undefined),
+    });
     try {
       const link = database.pathOf('link.parquet');
       symlinkSync(path.join(folder(), 'other.parquet'), link);

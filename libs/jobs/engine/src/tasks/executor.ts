@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs';
-import { S3Error } from '@synod/files';
+import { confinedFiles, S3Error } from '@synod/files';
 import { MemoryLimitError } from '@synod/kernel';
 import { type ErrorKind, SynodError } from '@synod/runtime';
 import type { JobLimits } from '../api/job';
@@ -55,9 +55,10 @@ export class Executor {
 
 /** Runs one attempt of a map or reduce task, using a program that is already loaded. */
 export async function runAttempt(order: Order, program: Program, ports: ExecutorPorts): Promise<Finished> {
-  const attempt = new Attempt(order, ports, await program.context?.(order, ports));
+  const files = order.folders === undefined ? ports.fileSystem : await confinedFiles(ports.fileSystem, order.folders);
+  const attempt = new Attempt(order, { ...ports, fileSystem: files }, await program.context?.(order, ports));
   try {
-    const fileSystem = reportingProgress(ports.fileSystem, attempt.progress);
+    const fileSystem = reportingProgress(files, attempt.progress);
     const context = { memoryBytes: tableBytes(order.settings.limits), ...ports, fileSystem, program, attempt };
     return await (order.kind === 'map' ? runMap(order, context) : runReduce(order, context));
   } finally {

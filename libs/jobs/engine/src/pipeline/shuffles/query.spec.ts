@@ -1,6 +1,6 @@
-import { copyFileSync, mkdirSync, readFileSync, renameSync, statSync, writeFileSync } from 'node:fs';
+import { copyFileSync, mkdirSync, readFileSync, renameSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { localFiles } from '@synod/files';
+import { confinedFiles, localFiles } from '@synod/files';
 import { definePipeline, type PipelineContext, type PipelineOptions, type Rows } from '../../api/pipeline';
 import type { Attempt } from '../../attempt/attempt';
 import { Progress } from '../../attempt/progress';
@@ -210,6 +210,7 @@ whereDuckDbIs('sql in a pipeline', () => {
       const attempt = {
         counters: { 'map-input-batches': 0 },
         split,
+        fileSystem: localFiles,
         settings: { ...DEFAULT_SETTINGS, format: 'auto' },
         progress: new Progress(() => undefined),
       };
@@ -225,10 +226,38 @@ whereDuckDbIs('sql in a pipeline', () => {
       expect(await mapped(['a.parquet', 20], ['b.jsonl', 0])).toEqual({ pairs: undefined, left: ['b.jsonl'] });
     });
 
+    it('is read as the task has opened it, also if a link takes its place', async () => {
+      const outside = pathOf('closed/a.parquet');
+      await parquet('a.parquet', 'SELECT 1 n');
+      await parquet('closed/a.parquet', 'SELECT 2 n');
+      const message = Buffer.from((await mapped(['a.parquet', 0])).pairs![0]![1]);
+      const files = await confinedFiles(localFiles, { open: [folder()], closed: [pathOf('closed')], own: [] });
+      const hold = (file: Buffer | string) => {
+        const held = files.hold!(file);
+        renameSync(file, pathOf('moved.parquet'));
+        symlinkSync(outside, file);
+        return held;
+      };
+      const options = {
+        folder: pathOf('scratch'),
+        fileSystem: { ...files, hold },
+        limits: {},
+        progress: new Progress(() => undefined),
+      };
+      const rows = runQuery({ text: 'FROM t', values: {}, tables: [{ name: 't' }] }, [[0, message]], options);
+      expect((await rows.next()).value).toEqual([{ n: 1 }]);
+      await expect(rows.next()).rejects.toMatchObject({ kind: 'permission-denied' });
+    });
+
     it.each(['before', 'during'])('fails the query if it changes %s the query', async (moment) => {
       await parquet('a.parquet', 'SELECT 1 n');
       const message = Buffer.from((await mapped(['a.parquet', 0])).pairs![0]![1]);
-      const options = { folder: pathOf('scratch'), limits: {}, progress: new Progress(() => undefined) };
+      const options = {
+        folder: pathOf('scratch'),
+        fileSystem: localFiles,
+        limits: {},
+        progress: new Progress(() => undefined),
+      };
       const rows = runQuery({ text: 'FROM t', values: {}, tables: [{ name: 't' }] }, [[0, message]], options);
       if (moment === 'during') expect((await rows.next()).value).toEqual([{ n: 1 }]);
       await parquet('a.parquet', 'SELECT 1 n FROM range(2)');

@@ -58,7 +58,7 @@ class QueryShuffle implements Shuffle {
     const rest: FileRange[] = [];
     let hasOnlyCells = true;
     for (const range of split.ranges) {
-      const file = await inspectFile(split.folder, range, { reading, declared: read.types });
+      const file = await inspectFile(attempt.fileSystem, split.folder, range, { reading, declared: read.types });
       if (file === 'rows') hasOnlyCells = false;
       else if (file !== 'passed')
         this.passed.push('header' in file ? headerMessage(file.header.filter(Boolean)) : fileMessage(file));
@@ -103,8 +103,8 @@ class QueryShuffle implements Shuffle {
       detectsNumbers: this.detectsNumbers,
       ...columnsOf(from[side]!),
     }));
-    const { scratchPrefix, settings, progress } = attempt;
-    const options = { folder: `${scratchPrefix}.sql`, limits: settings.limits, progress };
+    const { scratchPrefix, settings, progress, fileSystem } = attempt;
+    const options = { folder: `${scratchPrefix}.sql`, limits: settings.limits, progress, fileSystem };
     const query = { text, values, tables, writesRecords: this.writesRecords };
     for await (const rows of runQuery(query, messagesIn(groups), options))
       produce(NO_SUBJECT, (take) => rows.forEach((row) => take(row)));

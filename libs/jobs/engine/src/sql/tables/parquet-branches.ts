@@ -1,4 +1,3 @@
-import { symlinkSync } from 'node:fs';
 import type { Database } from '../database';
 import { exactGlob, identifier, listOf, literal } from '../sql-text';
 import { type Branch, type Column, NULL_TYPE } from './branch';
@@ -49,7 +48,7 @@ async function branchOf(
 ): Promise<Branch> {
   const globs = files.map((file, at) => {
     const link = database.pathOf(`${id}.${at + 1}.parquet`);
-    symlinkSync(Buffer.from(file.path, 'latin1'), link);
+    database.link(Buffer.from(file.path, 'latin1'), link);
     database.allow(link, file.name);
     return exactGlob(link);
   });

@@ -1,7 +1,7 @@
 // A map task does not read a local Parquet file. It checks the file, and passes its path on to the query's task.
 import { createHash } from 'node:crypto';
 import type { FileMetaData, SchemaElement } from 'hyparquet' with { 'resolution-mode': 'import' };
-import { isS3, localFiles, type Source } from '@synod/files';
+import { type FileSystem, isS3, type Source } from '@synod/files';
 import type { InputColumnType } from '../../api/pipeline';
 import { badInput, badPath, PATH_ERRORS } from '../../attempt/failure';
 import type { FileRange } from '../../attempt/orders';
@@ -54,6 +54,7 @@ const HOLDS: Readonly<Record<string, (element: SchemaElement, kind: string) => b
  * @returns `passed` for a later range of a file that DuckDB reads, the header for CSV, and `rows` for any other file that Synod must read
  */
 export async function inspectFile(
+  fileSystem: FileSystem,
   folder: Uint8Array,
   { document, stamp, start }: FileRange,
   { reading, declared = {} }: FileChoice,
@@ -61,7 +62,7 @@ export async function inspectFile(
   const path = Buffer.concat([folder, document]);
   const place = { path: path.toString('latin1'), name: Buffer.from(document).toString(), stamp };
   if (isS3(path)) return ['csv', 'tsv'].includes(namedFormat(place.name, reading)) ? { header: [] } : 'rows';
-  const source = await openUnchanged(place);
+  const source = await openUnchanged(fileSystem, place);
   const file = new OpenedFile(source, Buffer.from(document), withFolders(reading, path));
   try {
     const layout = await file.inspect();
@@ -91,12 +92,15 @@ export async function inspectFile(
 }
 
 /** @throws {AttemptError} if a file is gone, or differs from its stamp */
-export async function checkUnchanged(file: PassedFile): Promise<void> {
-  (await openUnchanged(file)).close();
+export async function checkUnchanged(fileSystem: FileSystem, file: PassedFile): Promise<void> {
+  (await openUnchanged(fileSystem, file)).close();
 }
 
-async function openUnchanged({ path, name, stamp }: Pick<PassedFile, 'path' | 'name' | 'stamp'>): Promise<Source> {
-  const source = await localFiles.open(Buffer.from(path, 'latin1'), stamp).catch((error: NodeJS.ErrnoException) => {
+async function openUnchanged(
+  fileSystem: FileSystem,
+  { path, name, stamp }: Pick<PassedFile, 'path' | 'name' | 'stamp'>,
+): Promise<Source> {
+  const source = await fileSystem.open(Buffer.from(path, 'latin1'), stamp).catch((error: NodeJS.ErrnoException) => {
     throw PATH_ERRORS.includes(error.code ?? '') ? badPath(`cannot read ${name}: ${error.message}`) : error;
   });
   if (source.state() !== 'changed') return source;

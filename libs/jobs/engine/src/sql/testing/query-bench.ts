@@ -1,6 +1,7 @@
 import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
+import { localFiles } from '@synod/files';
 import { where } from '@synod/harness';
 import type { JobLimits } from '../../api/job';
 import type { ExecutorReport } from '../../attempt/orders';
@@ -67,7 +68,7 @@ export async function query(
   }
   // A worker's folder may have any name.
   const scratch = mkdtempSync(path.join(tmpdir(), "synod-sql-[1]*'a=b-"));
-  const context = { folder: path.join(scratch, 'sql'), limits, progress: new Progress(report) };
+  const context = { folder: path.join(scratch, 'sql'), fileSystem: localFiles, limits, progress: new Progress(report) };
   const result: object[] = [];
   try {
     for await (const rows of runQuery({ text, values, tables: specs, writesRecords }, messages, context)) {
