@@ -24,7 +24,7 @@ const FINALIZED = 'storage-9';
 const HOUR_MS = 3_600_000;
 const SHOP = Namespace.of('shop');
 /** Field that an upgrade or a restore adds to the definition of a collection. */
-const CURSOR_SECRET = /,"cursorSecret":"[^"]+"/;
+const CURSOR_SECRET = /,"cursorSecret":"[^"]+"(?:,"hadPlainCursors":true)?/;
 /** Stand-in for the version of a row that has gained that field. */
 const REWRITTEN = 'rewritten';
 

@@ -54,13 +54,14 @@ export async function restoreCollection(store: StoreClient, restore: CollectionR
   const source = await restore.open((key) => isContent(from, key) || isDefinitionKey(key));
   const saved = await savedDefinition(source, from);
   // A copy under another name may have other readers, who must not open the cursors of the original.
-  const definition = to.prefix.equals(from.prefix) ? saved : { ...saved, cursorSecret: undefined };
+  const age = to.prefix.equals(from.prefix) ? 'old' : 'new';
+  const definition = age === 'old' ? saved : { ...saved, cursorSecret: undefined, hadPlainCursors: undefined };
   const copy = { ...restore, source, definition };
   if (to.prefix.length > from.prefix.length) await checkKeySizes(copy);
 
   const reservation = await Reservation.take(store, to, definition);
   const counts = await fill(store, reservation, copy);
-  await reservation.publish((await allowsCursorSecrets(store)) ? withCursorSecret(store, definition) : definition);
+  await reservation.publish((await allowsCursorSecrets(store)) ? withCursorSecret(store, definition, age) : definition);
   return { ...counts, timestamp: source.timestamp, definition, tookOver: reservation.tookOver };
 }
 

@@ -48,6 +48,8 @@ export interface Definition extends Declaration {
    * Old data: absent until the upgrade from release 0.5.0 is finalized, because that release cannot read such cursors.
    */
   readonly cursorSecret?: string | undefined;
+  /** Old data: whether the collection has existed without its secret, so that applications may hold unencrypted cursors. */
+  readonly hadPlainCursors?: true | undefined;
   /** Whether the collection's rows are being deleted. */
   readonly dropping?: true;
   /** Whether a restore has begun to write the collection's rows, and has not finished. */

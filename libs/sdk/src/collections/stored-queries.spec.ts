@@ -1,7 +1,7 @@
 // The sample has cursors and progress rows that the code of release 0.5.0 wrote for queries by the name of an index.
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
-import { Layout, progressPlace } from '@synod/records';
+import { decodeDefinition, encodeDefinition, Layout, progressPlace } from '@synod/records';
 import { UNLIMITED } from '@synod/runtime';
 import type { AnyRecord, Collection } from '../api/collections';
 import type { RecordCondition } from '../api/conditions';
@@ -26,6 +26,16 @@ const RECORDS = Array.from({ length: 12 }, (_, id) => ({
   name: `Ada ${String.fromCharCode(97 + id)}`,
 }));
 const idsOf = (records: AnyRecord[]): unknown[] => records.map(({ id }) => id);
+
+/** Returns the collection as an upgrade from release 0.5.0 leaves it. */
+async function upgradedThings(client: MemoryCollections): Promise<Collection> {
+  await client.things({ indexes }, RECORDS);
+  await client.synod.store.transactions.run(async (tx) => {
+    const definition = decodeDefinition('things', (await tx.get(layout.prefix))!);
+    tx.write({ key: layout.prefix, value: encodeDefinition({ ...definition, hadPlainCursors: true }) });
+  });
+  return client.things({ indexes }, []);
+}
 
 async function storeProgress({ synod }: MemoryCollections, progress: object): Promise<void> {
   const readTs = String(await synod.store.timestamps.nextFor(UNLIMITED));
@@ -52,8 +62,10 @@ describe.each<[string, string, RecordCondition<AnyRecord>]>([
   it(
     'the equal condition goes on at its cursor, and another query refuses it',
     inMemory(async (client) => {
-      const things = await client.things({ indexes }, RECORDS);
+      const things = await upgradedThings(client);
       expect((await equal(things).page({ after })).records).toEqual((await equal(things).toArray()).slice(2));
+      const names = things.find(condition, { index, select: ['name'] });
+      expect((await names.page({ after })).records).toEqual((await names.toArray()).slice(2));
       for (const page of [
         () => narrower(things).page({ after }),
         () => things.find(condition, { sort: { at: 'asc' } }).page({ after }),
@@ -93,10 +105,19 @@ describe.each<[string, string, RecordCondition<AnyRecord>]>([
 it(
   'the cursor of a query by name survives a moved bound, but no other value',
   inMemory(async (client) => {
-    const things = await client.things({ indexes }, RECORDS);
+    const things = await upgradedThings(client);
     const { cursor: after } = STORED['a value and a range']!;
     const page = (tenant: string) => things.find({ tenant, at: between(-20, -6) }, { index: 'byTime' }).page({ after });
     expect(idsOf((await page('a')).records)).toEqual([8, 7, 6]);
     await expect(page('b')).rejects.toThrow('not a cursor');
+  }),
+);
+
+it(
+  'a collection that was created with its secret refuses every unencrypted cursor',
+  inMemory(async (client) => {
+    const things = await client.things({ indexes }, RECORDS);
+    const page = things.find({}, { index: 'key' }).page({ after: STORED['the key']!.cursor });
+    await expect(page).rejects.toMatchObject({ details: { reason: 'invalid-cursor' } });
   }),
 );

@@ -11,9 +11,13 @@ export async function allowsCursorSecrets({ routing, router }: StoreClient, call
   return waitFor(router.waits, call, routing.store.readSupports('sealed-cursors'), 'the version of the store');
 }
 
-/** Returns the definition with a secret; `definition` itself if it has one. */
-export function withCursorSecret({ random }: StoreClient, definition: Definition): Definition {
-  return definition.cursorSecret === undefined ? { ...definition, cursorSecret: newCursorSecret(random) } : definition;
+/**
+ * Returns the definition with a secret; `definition` itself if it has one.
+ * @param age `old` if queries may have read the collection without a secret. Only such a collection accepts unencrypted cursors.
+ */
+export function withCursorSecret({ random }: StoreClient, definition: Definition, age: 'new' | 'old'): Definition {
+  if (definition.cursorSecret !== undefined) return definition;
+  return { ...definition, cursorSecret: newCursorSecret(random), hadPlainCursors: age === 'old' || undefined };
 }
 
 /**
@@ -56,7 +60,7 @@ function valueWithSecret(store: StoreClient, stored: Buffer): Buffer | undefined
     const definition = decodeDefinition('', stored);
     // A change would stop a restore, which adds the secret itself.
     if (definition.cursorSecret !== undefined || definition.dropping || definition.restoring) return undefined;
-    return encodeDefinition(withCursorSecret(store, definition));
+    return encodeDefinition(withCursorSecret(store, definition, 'old'));
   } catch {
     // No query can use a malformed definition either. Whoever wrote it must not stop the coordinators, or a restore.
     return undefined;

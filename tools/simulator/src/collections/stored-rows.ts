@@ -5,7 +5,7 @@ export function withoutSecret(value: Uint8Array): Buffer {
   return Buffer.from(
     Buffer.from(value)
       .toString('latin1')
-      .replace(/,"cursorSecret":"[^"]+"/, ''),
+      .replace(/,"cursorSecret":"[^"]+"(?:,"hadPlainCursors":true)?/, ''),
     'latin1',
   );
 }

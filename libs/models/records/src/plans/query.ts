@@ -14,6 +14,8 @@ export interface Query {
   readonly unusedSort?: readonly SortField[] | undefined;
   /** Fields to return; undefined for all. */
   readonly select?: readonly string[] | undefined;
+  /** Fields that the caller receives, if `select` has more for the sake of a relation. */
+  readonly shown?: readonly string[] | undefined;
   /** Whether the query may examine and sort any number of records. */
   readonly scan: boolean;
   /** Name of the index to read, or `key`; undefined to let the planner choose. */

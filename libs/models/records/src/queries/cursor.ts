@@ -26,6 +26,14 @@ interface Direction {
 
 interface Decoded extends Pick<Plan, 'choice'> {
   readonly position: Position;
+  readonly isSealed: boolean;
+}
+
+export interface CursorStart {
+  readonly plan: Plan;
+  readonly position: Position | undefined;
+  /** Whether anyone could have made the cursor up, in a collection whose own cursors hide their fields. See claimed-position.ts. */
+  readonly isClaimed: boolean;
 }
 
 /** @param position empty for the end of the results that lies behind the reader of the cursor */
@@ -51,9 +59,10 @@ export function readCursor(
   direction: Direction,
   cursor: string,
   option: string,
-): { readonly plan: Plan; readonly position: Position | undefined } {
+): CursorStart {
   const found = cursor.length > CURSOR_LENGTH_MAX ? undefined : decode(layout, best, direction, cursor);
-  if (found === undefined) {
+  const isClaimed = found?.isSealed === false && best.definition.cursorSecret !== undefined;
+  if (found === undefined || (isClaimed && best.definition.hadPlainCursors !== true)) {
     const advice =
       'pass the cursor of the previous page, with the same condition, sort and direction; only bounds may change';
     throw layout.error('invalid-argument', `${option} is not a cursor of this query: ${advice}`, {
@@ -61,11 +70,11 @@ export function readCursor(
     });
   }
   const position = found.position || undefined;
-  if (best.order.length > 0 || found.choice.join() === best.choice.join()) return { plan: best, position };
+  if (best.order.length > 0 || found.choice.join() === best.choice.join()) return { plan: best, position, isClaimed };
   const plan = best.query.index === undefined ? chosenPlan(best.definition, best.query, found.choice) : undefined;
   // Anyone can make up a cursor of format 1. It must not lead to an index that the query would never read, whose order shows its fields.
   if (plan?.sources.every(({ index, depth }) => index === undefined || index.where !== undefined || depth > 0))
-    return { plan, position };
+    return { plan, position, isClaimed };
   throw layout.error(
     'invalid-argument',
     `${option} is a cursor of an index that the query can no longer read; begin again, or use sort`,
@@ -82,7 +91,7 @@ function decode(layout: Layout, plan: Plan, direction: Direction, cursor: string
     const from = new ByteReader(body, 'cursor');
     const choice: number[] = [];
     for (let left = from.varint(); left > 0; left--) choice.push(from.varint());
-    return { choice, position: packed(from.blob()) };
+    return { choice, position: packed(from.blob()), isSealed: bytes[0] === SEALED };
   } catch (error) {
     if (error instanceof SynodError) return undefined;
     throw error;
@@ -124,5 +133,5 @@ function decodeListCursor(layout: Layout, plan: Plan, { reverse }: Direction, cu
     end: layout.keyAt(end),
   });
   const key = keyOfCursor({ ...keysOf(range), reverse, scope: keysOf(range.scope) }, cursor, 'after');
-  return { choice: plan.choice, position: layout.placeOf(key) };
+  return { choice: plan.choice, position: layout.placeOf(key), isSealed: false };
 }

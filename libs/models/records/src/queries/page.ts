@@ -1,6 +1,7 @@
 import type { Row } from '@synod/messages';
 import type { Plan } from '../plans/planner';
 import type { Position } from '../plans/positions';
+import { checkClaimedPosition } from './claimed-position';
 import { cursorAt, readCursor } from './cursor';
 import { Execution, type QueryScope } from './execution';
 import type { Goal, Match } from './step';
@@ -38,8 +39,14 @@ export async function readPage(scope: QueryScope, best: Plan, request: PageReque
   const { limit, bytesMax, skip = 0 } = request;
   const side = request.before === undefined ? 'after' : 'before';
   const given = request[side];
-  const { plan, position: start } =
-    given === undefined ? { plan: best, position: undefined } : readCursor(layout, best, request, given, side);
+  const {
+    plan,
+    position: start,
+    isClaimed,
+  } = given === undefined
+    ? { plan: best, position: undefined, isClaimed: false }
+    : readCursor(layout, best, request, given, side);
+  if (isClaimed && start !== undefined) await checkClaimedPosition(scope, plan, start, side);
   const reverse = request.reverse !== (side === 'before');
   const passed = skip === 0 ? [] : await firstPositions(scope, plan, { reverse, after: start }, skip);
   const after = passed.at(-1)?.position ?? start;

@@ -133,7 +133,7 @@ export function alsoSelecting(query: Query, paths: readonly string[]): Query {
   const select = [...new Set([...query.select, ...paths])];
   // A path with a dot may be the name of a field, which `select` cannot express.
   const fits = select.length <= LISTED_FIELDS_MAX && !paths.some((path) => path.includes('.'));
-  return { ...query, select: fits ? select : undefined };
+  return { ...query, select: fits ? select : undefined, shown: query.shown ?? query.select };
 }
 
 function relationsOf<Target>(given: unknown): Relation<Target>[] {

@@ -36,7 +36,11 @@ export class ArrayCollection implements QueryScope {
       unique: false,
       ...(Array.isArray(index) ? { fields: index } : index),
     }));
-    this.definition = { ...withDeclaration(layout.name, undefined, { key: ['id'], indexes: declared }), cursorSecret };
+    this.definition = {
+      ...withDeclaration(layout.name, undefined, { key: ['id'], indexes: declared }),
+      cursorSecret,
+      hadPlainCursors: true,
+    };
     const rows = this.rowsOf(records);
     const keys = [...rows.keys()].sort();
     const numberOf = (bound: string): number => partitionPoint(keys.length, (at) => (keys[at] as string) < bound);

@@ -23,6 +23,7 @@ export async function declare(context: Context, call: Call): Promise<void> {
   const { store, layout, reader, declared } = context;
   await store.spans.found(layout.prefix, call);
   let lacksSecret = false;
+  let age: 'new' | 'old' = 'old';
   let row = await changeDefinition(context, call, (stored) => {
     lacksSecret = false;
     const changed = stored?.dropping ? stored : withDeclaration(layout.name, stored, declared);
@@ -31,13 +32,14 @@ export async function declare(context: Context, call: Call): Promise<void> {
     const shard = store.routing.shardOf(layout.prefix);
     const fullNode = store.routing.fullNodeOf(shard);
     if (fullNode !== undefined) throw noSpace(shard, fullNode);
+    age = stored === undefined ? 'new' : 'old';
     lacksSecret = !store.routing.store.supports('sealed-cursors');
-    return lacksSecret ? changed : withCursorSecret(store, changed);
+    return lacksSecret ? changed : withCursorSecret(store, changed, age);
   });
   // If the upgrade was finalized meanwhile, the coordinators may have looked for collections before this one existed.
   if (lacksSecret && (await allowsCursorSecrets(store, call)))
     row = await changeDefinition(context, call, (stored) =>
-      stored === undefined || stored.dropping ? stored : withCursorSecret(store, stored),
+      stored === undefined || stored.dropping ? stored : withCursorSecret(store, stored, age),
     );
   reader.definitionIn(row);
 }
