@@ -25,6 +25,7 @@ import { Alarms } from './alarms/alarms';
 import { CorruptionAlarm } from './alarms/corruption-alarm';
 import { LeaderWatch } from './requests/leader-watch';
 import { LiveBytes } from './alarms/live-bytes';
+import { MemberRoom } from './alarms/member-room';
 import { Quota, type QuotaLimits, type StorageGauge } from './alarms/quota';
 import { AuthBootstrap } from './leader/auth-bootstrap';
 import { AutoCompaction } from './leader/auto-compaction';
@@ -93,6 +94,7 @@ export interface CoordinationHostOptions {
   /** Returns the names of the namespaces that are being dropped. */
   readonly fenced?: () => readonly string[];
   readonly hasHungDisk?: () => boolean;
+  readonly room?: MemberRoom;
   /** Returns the measured round trip to the other members; 0 if absent. */
   readonly roundTripUs?: () => number;
   /** Provider that issues and checks login tokens. The default, `SimpleTokens`, replicates random tokens through the log. */
@@ -141,6 +143,7 @@ export class CoordinationHost {
   readonly leaderOperations: LeaderOperations;
   /** Storage quota of this member; undefined if storage is not measured. */
   readonly quota: Quota | undefined;
+  readonly room: MemberRoom;
   readonly machine: EtcdStateMachine;
   private readonly waits: AppliedWaits;
   private readonly access: LeaderAccess;
@@ -156,6 +159,7 @@ export class CoordinationHost {
     this.group = group;
     this.machine = machine;
     this.limits = limits;
+    this.room = options.room ?? new MemberRoom();
     this.electionTimeoutUs = electionTimeoutUs;
 
     // These parts use only this member's own state.
@@ -206,9 +210,9 @@ export class CoordinationHost {
     this.gatekeeper = new Gatekeeper(authorities, store, tokens, readBarrier, identification, ports.tracer);
     const { storage, retention } = maintenance;
     const live = new LiveBytes(keySpaces, store, ports.timers);
-    this.quota = storage && new Quota(ports, storage.gauge, live, storage.limits, alarms, self);
-    const { access, gate, gatekeeper, quota } = this;
-    this.proposals = new Proposals({ access, gate, gatekeeper, limits, alarms, quota, fenced: options.fenced });
+    this.quota = storage && new Quota(ports, storage.gauge, live, storage.limits, alarms, this.room, self);
+    const { access, gate, gatekeeper, quota, room } = this;
+    this.proposals = new Proposals({ access, gate, gatekeeper, limits, alarms, quota, room, fenced: options.fenced });
     const { proposals } = this;
     this.leases = new Leases({ ports, store, keySpaces, access, gate, gatekeeper, proposals, electionTimeoutUs });
 
@@ -263,6 +267,7 @@ export class CoordinationHost {
    */
   get hasLeader(): boolean {
     const { leader } = this.group.status();
+    if (this.room.isAbsent) return false;
     return leader !== undefined && !this.options.link.cannotCall(leader) && this.options.hasHungDisk?.() !== true;
   }
 
@@ -298,6 +303,14 @@ export class CoordinationHost {
         readRange(this.keySpaceOf(request, serializable, rows), rows, request),
       ),
     );
+  }
+
+  /** Reads a range of keys as a command of the log. This needs no state on this member, but costs the others a write. */
+  async rangeByLog(request: RangeRequest): Promise<RangeResult> {
+    const txn: TxnRequest = { kind: 'txn', compare: [], success: [request], failure: [] };
+    const [response] = resultOf('txn', await this.proposals.propose(txn, 'service')).responses;
+    invariant(response?.kind === 'range', 'result-fits-its-command');
+    return response;
   }
 
   async put(request: PutRequest, caller: Caller): Promise<PutResult> {
@@ -424,6 +437,7 @@ export class CoordinationHost {
 
   /** Waits until this member has caught up with the leader's current log position. */
   private async catchUpWithLeader(): Promise<void> {
+    this.room.checkPresent();
     const { applied } = await this.access.ask({ kind: 'barrier' });
     await this.waits.until(() => this.group.status().appliedThrough >= applied);
   }

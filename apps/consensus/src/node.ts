@@ -16,6 +16,7 @@ import {
   ReplicaHost,
 } from '@synod/groups';
 import { TimestampGuard } from './cluster/timestamp-guard';
+import { MemberRoom } from './alarms/member-room';
 import { Cuts } from './backup/cuts';
 import { BackgroundTasks } from './background-task';
 import { CoordinationHost } from './coordination-host';
@@ -125,6 +126,7 @@ export class ConsensusNode {
       fenced: () => this.upgrade.fenced,
       hasHungDisk: () => replicas.hasHungDisk,
       roundTripUs: () => replicas.roundTripUs,
+      room: new MemberRoom(replicas.room, (full) => this.registration.update({ full })),
     });
     this.coordination = new LocalCoordination(this.host);
     const { coordination } = this;
@@ -199,7 +201,7 @@ export class ConsensusNode {
       speaks: peerProtocolAt(STORE_VERSION, 'consensus'),
       understands: peerProtocolAt(options.storeVersion ?? OLDEST_STORE_VERSION, 'consensus'),
     };
-    const replicas = await ReplicaHost.open({
+    const replicas: ReplicaHost = await ReplicaHost.open({
       ...options,
       release,
       identity: {
@@ -212,7 +214,11 @@ export class ConsensusNode {
       peerProtocol: peerProtocol(),
       walFolder: WAL_FOLDER,
       flushing: 'lazy',
-      service: { cannotCall: (member) => node.links.cannotCall(member), diskChanged: () => node.tasks.leaderChanged() },
+      service: {
+        lacks: () => replicas.room.lacks(),
+        cannotCall: (member) => node.links.cannotCall(member),
+        diskChanged: () => node.tasks.leaderChanged(),
+      },
     });
     if (options.joined && replicas.loggedGroups().length === 0)
       throw lostLogError(`${nodeId} has been a member of consensus`);
@@ -317,7 +323,7 @@ export class ConsensusNode {
     const { group } = this.host;
     for (const { nodeId } of group.status().members) {
       if (!this.host.isLeader) return;
-      if (nodeId === this.nodeId || !this.replicas.isResponsive(nodeId)) continue;
+      if (nodeId === this.nodeId || !this.membership.isHeard(nodeId)) continue;
       const { kind } = await group.transferLeadership(nodeId);
       if (kind === 'transferred') return;
     }

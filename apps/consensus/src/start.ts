@@ -11,6 +11,7 @@ import {
   ServiceLog,
   timedDisk,
 } from '@synod/service-kit';
+import { ABSENT_REASON } from './alarms/member-room';
 import { AuditLog } from './auth/security';
 import { BackgroundTasks } from './background-task';
 import { type ConsensusConfig, readConfig } from './config/config';
@@ -142,7 +143,10 @@ function probeQuorum({ ports, readiness }: OpenNode, member: ConsensusNode, conf
   };
   const probe = new QuorumProbe(ports, evidence, () => readiness.check(), config.times.electionTimeoutUs);
   readiness.follow(
-    () => (probe.ready ? member.upgrade.obstacle : 'no majority of members answers'),
+    () => {
+      if (host.room.isAbsent) return ABSENT_REASON;
+      return probe.ready ? member.upgrade.obstacle : 'no majority of members answers';
+    },
     () => ({ cluster: cluster.clusterId, clients: config.clients.advertised.map(formatUrl).join() }),
   );
   return probe;

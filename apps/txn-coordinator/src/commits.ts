@@ -123,11 +123,11 @@ export class Commits {
   }
 
   /**
-   * Rejects writes that would add data to a shard with a full disk. The shard would reject them too, but only after the other shards had
+   * Rejects writes that would add data to a shard without enough room. The shard would reject them too, but only after the other shards had
    * written their votes.
    */
   private checkSpace(shard: ShardId, writes: readonly Write[]): void {
-    const fullNode = this.ports.routing.fullNodeOf(shard);
+    const fullNode = this.ports.routing.blockerOf(shard);
     if (fullNode !== undefined && writes.some(addsData)) throw noSpace(shard, fullNode);
   }
 

@@ -134,6 +134,7 @@ export const STORE_VERSIONS = [
       'sealed-jobs',
       'raised-revisions',
       'sealed-cursors',
+      'absent-when-full',
     ],
   },
 ] as const;

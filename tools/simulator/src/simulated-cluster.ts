@@ -7,6 +7,7 @@ import { TableStore } from '@synod/table-engine';
 import { type StoreReader, type Tracer } from '@synod/runtime';
 import { type Client, createClient } from '@synod/sdk';
 import { Passwords } from '../../../apps/consensus/src/auth/passwords';
+import type { MaintenanceOptions } from '../../../apps/consensus/src/coordination-host';
 import { ClusterPlanner } from '../../../apps/consensus/src/leader/cluster-planner';
 import { ConsensusNode } from '../../../apps/consensus/src/node';
 import { addEtcdServices } from '../../../apps/consensus/src/services/etcd-services';
@@ -97,6 +98,8 @@ export class SimulatedCluster {
   tracerOf: (name: string, ports: NodePorts) => Tracer | undefined = () => undefined;
   /** Hook that runs before each start of a storage node. It returns the options that the node starts with. */
   prepareStorage = (options: StorageNodeOptions): Promise<StorageNodeOptions> => Promise.resolve(options);
+  /** Returns the gauge and the limits of a starting member. By default, a member does not measure its disk. */
+  memberStorageOf: (name: string) => MaintenanceOptions['storage'] = () => undefined;
   /** Opens the store of a storage node, and starts the node. */
   createStorage = async (options: Omit<StorageNodeOptions, 'store'>, open: OpenEngine): Promise<StorageNode> => {
     const node = new StorageNode(await this.prepareStorage({ ...options, store: (await open()).store }));
@@ -244,6 +247,7 @@ export class SimulatedCluster {
     const mode = this.joined.has(name) ? 'existing' : 'create';
     const tables = await TableStore.open({ ...ports, folder: TABLES_FOLDER, mode });
     this.stores.set(name, tables);
+    const storage = this.memberStorageOf(name);
     const node = await ConsensusNode.start({
       nodeId: name,
       incarnation: `${name}-disk`,
@@ -258,7 +262,10 @@ export class SimulatedCluster {
       failed: (error) => this.world.fail(error),
       observer: this.watcher,
       logLimits: this.shape.logLimits,
-      maintenance: this.shape.undisturbed === true ? {} : { digestPeriodUs: AUDIT_PERIOD_US },
+      maintenance: {
+        ...(storage && { storage }),
+        ...(this.shape.undisturbed !== true && { digestPeriodUs: AUDIT_PERIOD_US }),
+      },
     });
     const { coordination } = node;
     const shape = {

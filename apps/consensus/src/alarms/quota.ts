@@ -4,6 +4,7 @@ import type { BackgroundTask } from '../background-task';
 import { EtcdError } from '../state/errors';
 import type { Alarms } from './alarms';
 import type { LiveBytes } from './live-bytes';
+import type { MemberRoom } from './member-room';
 
 /** Interface that measures a member's storage. */
 export interface StorageGauge {
@@ -35,7 +36,8 @@ const FULL_QUOTA_PART = 0.95;
 /**
  * Enforces a member's storage quota and its reserve of free disk space.
  *
- * Rejects writes that do not fit. A full store raises the NOSPACE alarm, which makes all members reject requests that add data.
+ * Rejects writes that do not fit. A full store raises the NOSPACE alarm, which makes all members reject requests that add data. A
+ * full disk raises it only if the other members form no quorum with room.
  *
  * Invariant `reserve-is-for-making-room`: requests that add data never use the reserve.
  */
@@ -44,6 +46,7 @@ export class Quota implements BackgroundTask {
   private readonly reserve: DiskReserve;
   /** Total bytes of the requests admitted since the store's size was last measured. */
   private admittedBytes = 0;
+  private isDiskFull = false;
   private changing = false;
   private measuring = false;
   private readonly ticker: Ticker;
@@ -55,6 +58,7 @@ export class Quota implements BackgroundTask {
     private readonly live: LiveBytes,
     private readonly limits: QuotaLimits,
     private readonly alarms: Alarms,
+    private readonly room: MemberRoom,
     /** Returns this member's etcd member id, which identifies it in alarms; 0n while it is not a member. */
     private readonly self: () => bigint,
   ) {
@@ -81,17 +85,20 @@ export class Quota implements BackgroundTask {
   /**
    * Checks a write request against the quota and the free disk space, and reserves space for it.
    * @throws {EtcdError} `no-space` if the request does not fit
+   * @throws {SynodError} `unavailable` if it will fit once another member leads
    */
   admit(requestBytes: number): void {
     this.ticker.wake();
     const bytes = requestBytes + OVERHEAD_BYTES;
-    if (this.usedBytes + bytes <= this.limits.quotaBytes && this.reserve.fits(bytes)) {
-      this.admittedBytes += bytes;
-      this.reserve.take(bytes);
-      return;
+    const { reserve, room } = this;
+    const fitsDisk = reserve.fits(bytes);
+    if (this.usedBytes + bytes > this.limits.quotaBytes || room.isBlocked || !(fitsDisk || room.canBeSpared)) {
+      if (this.isFull(FULL_QUOTA_PART)) this.change('raise');
+      throw new EtcdError('no-space');
     }
-    if (this.isFull(FULL_QUOTA_PART)) this.change('raise');
-    throw new EtcdError('no-space');
+    if (fitsDisk) reserve.take(bytes);
+    else room.checkMayWrite();
+    this.admittedBytes += bytes;
   }
 
   applied(): void {
@@ -114,12 +121,15 @@ export class Quota implements BackgroundTask {
   }
 
   private isFull(quotaPart: number): boolean {
-    return this.usedBytes >= quotaPart * this.limits.quotaBytes || this.reserve.isInUse;
+    return this.usedBytes >= quotaPart * this.limits.quotaBytes || (this.isDiskFull && !this.room.canBeSpared);
   }
 
   private get hasRoomAgain(): boolean {
     if (!this.live.isCounted) return false;
-    return this.usage.inUseBytes < RESUME_QUOTA_PART * this.limits.quotaBytes && this.reserve.hasRoomAgain;
+    return (
+      this.usage.inUseBytes < RESUME_QUOTA_PART * this.limits.quotaBytes &&
+      (this.reserve.hasRoomAgain || this.room.canBeSpared)
+    );
   }
 
   private async measure(): Promise<void> {
@@ -127,6 +137,7 @@ export class Quota implements BackgroundTask {
     await this.reserve.measure();
     this.measuring = false;
     if (this.stopped) return;
+    this.reportDisk();
     const before = this.usage;
     this.usage = this.gauge.usage(this.live.value);
     this.admittedBytes = 0;
@@ -134,7 +145,18 @@ export class Quota implements BackgroundTask {
     else if (this.hasRoomAgain) this.change('clear');
     // The store's size follows the writes with a delay.
     const isSettled = this.usage.inUseBytes === before.inUseBytes && !this.changing;
-    if (!isSettled || !this.hasRoomAgain) this.ticker.wake();
+    if (!isSettled || !this.hasRoomAgain || this.isDiskFull) this.ticker.wake();
+  }
+
+  private reportDisk(): void {
+    const { reserve } = this;
+    const { freeBytes, reserveBytes } = reserve;
+    const isFull = this.isDiskFull ? !reserve.hasRoomAgain : reserve.isInUse;
+    if (isFull && !this.isDiskFull) this.ports.log.warn('no space left: this node takes no new data', { freeBytes });
+    if (!isFull && this.isDiskFull)
+      this.ports.log.info('there is space again: this node takes new data', { freeBytes });
+    this.isDiskFull = isFull;
+    this.room.measured({ freeBytes, reserveBytes, isFull });
   }
 
   private change(action: 'raise' | 'clear'): void {
@@ -142,7 +164,8 @@ export class Quota implements BackgroundTask {
     const raised = this.alarms.stored.find((alarm) => alarm.member === member && alarm.type === 'no-space');
     // Clear the alarm only if a member raised it automatically. Only an operator may clear an alarm that an operator raised.
     const wanted = action === 'raise' ? raised === undefined : raised?.automatic === true;
-    if (!wanted || this.changing || member === 0n) return;
+    // An absent member would never see its change. The leader ends its alarm.
+    if (!wanted || this.changing || member === 0n || this.room.isAbsent) return;
     this.changing = true;
     void this.propose(action, member).then(() => (this.changing = false));
   }

@@ -30,7 +30,9 @@ export class LocalCoordination implements Coordination {
     rangeEnd: Buffer = POINT,
     limit = 0,
   ): Promise<{ revision: bigint; entries: readonly CoordinationEntry[] }> {
-    return read(this.host.range({ ...rangeRequest(key, rangeEnd), limit: BigInt(limit) }, false, 'service'));
+    const request = { ...rangeRequest(key, rangeEnd), limit: BigInt(limit) };
+    // An absent member must still register, to tell that its disk is full.
+    return read(this.host.room.isAbsent ? this.host.rangeByLog(request) : this.host.range(request, false, 'service'));
   }
 
   /** Reads a key from this member's store, without asking the leader. The result may be stale. */

@@ -5,6 +5,7 @@ import { failure } from '../commands/failure';
 import { EtcdError } from '../state/errors';
 import type { InitialMember } from './bootstrap';
 import type { MemberOperation } from './member-changes';
+import { CONSENSUS_GROUP } from './bootstrap-protocol';
 import { memberNumber } from './member-ids';
 import { listedMembers, nextStep } from './replacements';
 
@@ -19,7 +20,7 @@ export interface MembershipOptions {
     ReconfigurableGroup<unknown>,
     'configuration' | 'status' | 'progressOf' | 'change' | 'established'
   >;
-  readonly replicas: Pick<ReplicaHost, 'isResponsive' | 'setPeer' | 'forgetPeer'>;
+  readonly replicas: Pick<ReplicaHost, 'isResponsive' | 'room' | 'setPeer' | 'forgetPeer'>;
   /** Whether to reject changes that could leave the cluster without a quorum (etcd: strict-reconfig-check). */
   readonly strict: boolean;
 }
@@ -142,8 +143,9 @@ export class Membership {
     }
   }
 
-  /** Reports whether a member has sent a message within the last election timeout. */
+  /** Reports whether a member has sent a message within the last election timeout, and is not absent because its disk is full. */
   isHeard(nodeId: NodeId | undefined): boolean {
-    return nodeId !== undefined && this.options.replicas.isResponsive(nodeId);
+    const { replicas } = this.options;
+    return nodeId !== undefined && replicas.isResponsive(nodeId) && !replicas.room.isAbsent(CONSENSUS_GROUP, nodeId);
   }
 }

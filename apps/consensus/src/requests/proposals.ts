@@ -5,6 +5,7 @@ import type { Gatekeeper } from '../auth/gatekeeper';
 import type { LeaderAccess, Waiter } from './leader-access';
 import type { ReadGate } from './read-gate';
 import type { Alarms } from '../alarms/alarms';
+import type { MemberRoom } from '../alarms/member-room';
 import type { Quota } from '../alarms/quota';
 import { addsData } from '../state/alarm';
 import { isSecure, MEMBER, NOBODY, type Authority } from '../state/auth/authority';
@@ -27,6 +28,7 @@ export interface Proposer {
   readonly alarms: Alarms;
   /** Storage quota of this member; undefined if storage is not measured. */
   readonly quota: Quota | undefined;
+  readonly room: MemberRoom;
   /** Returns the names of the namespaces that are being dropped. */
   readonly fenced?: (() => readonly string[]) | undefined;
 }
@@ -61,10 +63,10 @@ export class Proposals {
    * @throws {EtcdError} `no-space`
    */
   admit(bytes: number): void {
-    const { alarms, quota } = this.proposer;
+    const { alarms, quota, room } = this.proposer;
     // Let the request pass while the CORRUPT alarm is raised. The state machine rejects it with the error for corruption, which is more
-    // serious than missing space.
-    if (alarms.isRaised('corrupt')) return;
+    // serious than missing space. An absent member has stale alarms, and leaves the decision to the state machines of the others.
+    if (alarms.isRaised('corrupt') || room.isAbsent) return;
     if (alarms.isRaised('no-space')) throw new EtcdError('no-space');
     quota?.admit(bytes);
   }
@@ -115,14 +117,18 @@ export class Proposals {
     if (encoded.length > this.proposer.limits.requestBytesMax) throw new EtcdError('request-too-large');
     if ((command.kind !== 'put' && command.kind !== 'txn') || !addsData(command)) return encoded;
     const fenced = this.proposer.fenced?.() ?? [];
-    if (fenced.length > 0 && putsInto(command, fenced)) throw new EtcdError('namespace-dropping');
+    const { room } = this.proposer;
+    // An absent member cannot know which namespaces are being dropped.
+    if (room.isAbsent && putsInto(command, (name) => name !== '')) room.checkPresent();
+    if (fenced.length > 0 && putsInto(command, (name) => fenced.includes(name)))
+      throw new EtcdError('namespace-dropping');
     this.admit(encoded.length);
     return encoded;
   }
 }
 
-function putsInto(operation: OperationRequest, namespaces: readonly string[]): boolean {
-  if (operation.kind === 'put') return namespaces.includes(Namespace.ofKey(operation.key, 'coordination').name);
+function putsInto(operation: OperationRequest, matches: (namespace: string) => boolean): boolean {
+  if (operation.kind === 'put') return matches(Namespace.ofKey(operation.key, 'coordination').name);
   if (operation.kind !== 'txn') return false;
-  return [...operation.success, ...operation.failure].some((inner) => putsInto(inner, namespaces));
+  return [...operation.success, ...operation.failure].some((inner) => putsInto(inner, matches));
 }

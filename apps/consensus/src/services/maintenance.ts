@@ -1,6 +1,7 @@
 import type { etcdserverpb } from '@synod/messages';
 import type { ServiceHandlers } from '@synod/rpc';
 import { SynodError } from '@synod/runtime';
+import { ABSENT_REASON } from '../alarms/member-room';
 import { EtcdError } from '../state/errors';
 import { hashHistory, hashState } from '../snapshot/snapshot-hash';
 import type { Alarm } from '../state/requests';
@@ -86,6 +87,7 @@ function statusOf(member: ServedMember): etcdserverpb.StatusResponse {
     raftTerm: String(promised.round),
     errors: [
       ...(leader === undefined ? [new EtcdError('no-leader').message] : []),
+      ...(host.room.isAbsent ? [ABSENT_REASON] : []),
       ...host.alarms.raised.map(describe),
     ],
     isLearner: member.isLearner,

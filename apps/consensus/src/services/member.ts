@@ -78,11 +78,12 @@ export class ServedMember {
    * @param ended receives the error that ends the stream, before the client does
    */
   async stream<T>(context: CallContext, work: () => Promise<T>, ended?: (error: EtcdError) => void): Promise<T> {
-    if (!wantsLeader(context)) return work().catch(rejectAsStatus);
-    const { leaderWatch } = this.host;
+    const { leaderWatch, room } = this.host;
+    if (!wantsLeader(context)) return room.whilePresent(work).catch(rejectAsStatus);
     try {
+      room.checkPresent();
       if (!leaderWatch.admits()) throw new EtcdError('no-leader');
-      return await leaderWatch.whileLed(work());
+      return await leaderWatch.whileLed(room.whilePresent(work));
     } catch (error) {
       if (error instanceof EtcdError) ended?.(error);
       throw asStatus(error);

@@ -112,14 +112,15 @@ export class StorageNode implements RequestNode {
     this.routing.store.onChange((change) => this.metadataChanged(change));
     const throttle = new Throttle(options, this.routing);
     const silentPeers = (): NodeId[] => (this.hosting ? this.replicas.replication.silentPeers() : []);
-    this.reach = new StorageReach(ports, { nodeId, routing: this.routing, timestamps, silentPeers });
+    const lacksRoom = (): string | undefined => this.replicas.replication.room.lacks();
+    this.reach = new StorageReach(ports, { nodeId, routing: this.routing, timestamps, silentPeers, lacksRoom });
     this.replicas = new ShardReplicas({ ...options, service: this.reach }, this.tasks, throttle, (shard) =>
       this.createHost(shard),
     );
     const self = { service: 'storage-shard', nodeId, incarnation, ...advertised } as const;
     this.registration = new Registration({ ...ports, coordination }, self, undefined, this.reach.links);
     this.admission = new Admission({ ...ports, coordination }, options);
-    this.space = new DiskSpace(options, this.routing, this.registration);
+    this.space = new DiskSpace(this, this.registration);
     this.quotas = new QuotaGuard(this, () => {
       meter.wake();
       this.tasks.wake();

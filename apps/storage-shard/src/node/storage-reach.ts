@@ -14,6 +14,7 @@ interface Parts {
   readonly timestamps: TimestampClient;
   /** Returns the storage nodes whose heartbeats do not arrive. */
   silentPeers(): readonly NodeId[];
+  lacksRoom?(): string | undefined;
 }
 
 /** Knows what a storage node cannot reach: the oracle, the members, and other nodes. */
@@ -68,6 +69,8 @@ export class StorageReach implements ServiceReach {
   }
 
   lacks(): string | undefined {
+    const room = this.parts.lacksRoom?.();
+    if (room !== undefined) return room;
     const { nodeId, routing, timestamps } = this.parts;
     // Small requests for timestamps may pass, although this node can neither use a relay nor stay registered for one.
     if (routing.routes.lacksRoute || this.silentRegisteredPeers().length > 0) this.members.suspect(nodeId);

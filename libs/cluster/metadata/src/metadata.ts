@@ -68,7 +68,7 @@ export interface NodeRegistration {
   readonly zone?: string | undefined;
   /** Capacity of a storage node relative to the other nodes. Default: 1. */
   readonly weight?: number | undefined;
-  /** Whether the disk of a storage node is too full to accept more data. */
+  /** Whether the disk of a storage node or a member is too full to accept more data. */
   readonly full?: boolean | undefined;
   /** Whether a storage node has found corruption. Such a node still votes, but neither serves nor leads. */
   readonly corrupt?: boolean | undefined;

@@ -1,10 +1,10 @@
 import { SynodError } from '@synod/runtime';
 import type { ShardId } from '@synod/two-phase-commit';
 
-/** Returns the `no-space` error, which rejects a write because one of the shard's replicas is on a full disk. */
+/** Returns the `no-space` error, which rejects a write because the shard needs the vote of a replica on a full disk. */
 export function noSpace(shard: ShardId, nodeId: string): SynodError {
   return new SynodError(
     'no-space',
-    `the disk of ${nodeId} is full, so shard ${shard} accepts only deletions; delete keys, enlarge the disk, or add a node (see \`synod node list\`)`,
+    `the disk of ${nodeId} is full, and shard ${shard} cannot do without it, so it accepts only deletions; delete keys, enlarge the disk, or add a node (see \`synod node list\`)`,
   );
 }

@@ -36,6 +36,7 @@ export { groupKeyOf, slotPrefix, stateRange, writeGroupState, type GroupState } 
 export { writeBootstrapLog } from './disk/bootstrap-log';
 export { readOfflineGroup, type OfflineGroup, type OfflineGroupOptions } from './disk/offline-group';
 export { StoppedLog, survivingLog, type SurvivingLog } from './disk/stopped-logs';
+export type { DiskReading, Room } from './disk/room';
 export type { Identity } from './links/peer-link';
 export { peerProtocol } from './links/peer-codec';
 export { CallCheck } from './peers/call-check';

@@ -43,6 +43,7 @@ import {
 import type { PeerClocks } from './peers/peer-clocks';
 import { Peers } from './peers/peers';
 import { RecoveredGroups } from './disk/recovered-groups';
+import { Room } from './disk/room';
 import { wrongDataFolderError, otherInitialMembersError, lostLogError, lostStoreError } from './startup-errors';
 import { type SnapshotInstallEvents, SnapshotInstalls } from './snapshots/snapshot-installs';
 import { SnapshotServer } from './snapshots/snapshot-server';
@@ -61,6 +62,7 @@ const TICKS_PER_ROUND_TRIP_MAX = 3;
  * chosen commands in one store transaction and answers the callers. Paxos promises and votes are sent only once they are durable.
  */
 export class ReplicaHost {
+  readonly room: Room;
   private readonly groups_ = new Map<GroupId, HostedGroup<unknown>>();
   private readonly dirty = new Set<HostedGroup<unknown>>();
   /** Latest catch-up request of each group that waits for the disk. */
@@ -101,7 +103,15 @@ export class ReplicaHost {
     this.load = new WriteLoad(ports.clock);
     this.erasures = new Erasures(store, ports.timers, (error) => this.fail(error));
     this.syncTime = new SyncTime(ports.clock);
+    this.room = new Room(ports.probes, {
+      nodeId: identity.nodeId,
+      groups: this.groups_,
+      isResponsive: (nodeId, incarnation) => this.isResponsive(nodeId, incarnation),
+      loggedBytes: () => this.log.appendedBytes,
+      pendingBytes: () => this.backlog.bytes,
+    });
     this.peers = new Peers(options, this.times, {
+      room: this.room,
       syncTime: this.syncTime,
       groups: this.groups_,
       archives: this.archives,
@@ -125,6 +135,7 @@ export class ReplicaHost {
     );
     const events: SnapshotInstallEvents = {
       turn: () => this.turn(),
+      awaitRoom: (group, bytes) => this.room.paceSnapshot(group, bytes),
       installed: ({ bootstrap, self, state }) =>
         options.observer?.installed(bootstrap.group, self, state.appliedThrough),
       storeFailed: (error) => this.fail(error),
@@ -301,6 +312,11 @@ export class ReplicaHost {
     return this.peers.isResponsive(nodeId, incarnation);
   }
 
+  /** Reports whether a peer is responsive, and has not left a group to the others because its disk is full. */
+  takesPart(id: GroupId, { nodeId = '', incarnation }: GroupMember): boolean {
+    return this.isResponsive(nodeId, incarnation) && !this.room.isAbsent(id, nodeId);
+  }
+
   /** Reports whether a peer could serve as the leader of a group, as far as its heartbeats tell; see `Fitness`. */
   mayLead(nodeId: NodeId, configuration: GroupConfiguration): boolean {
     return this.peers.fitness.mayLead(nodeId, configuration);
@@ -326,8 +342,7 @@ export class ReplicaHost {
     const group = this.groups_.get(id);
     if (group === undefined || this.options.moves === undefined) return 0;
     const isWhole = group.configuration.members.every(
-      ({ replicaId, nodeId = '', incarnation }) =>
-        replicaId === group.self.replicaId || this.isResponsive(nodeId, incarnation),
+      (member) => member.replicaId === group.self.replicaId || this.takesPart(id, member),
     );
     return isWhole ? this.load.pauseUs(workUs) : 0;
   }
@@ -499,6 +514,7 @@ export class ReplicaHost {
   }
 
   private fetchSnapshot(group: HostedGroup<unknown>, from: number): void {
+    if (!this.room.mayCatchUp(group)) return;
     // A moving replica prefers the leader as its source, because the leader reports the progress of the move.
     const leader = this.options.moves !== undefined && group.isLearner ? group.leaderNode() : undefined;
     const nodeId = leader !== undefined && this.isResponsive(leader) ? leader : group.nodeOf(from);
@@ -515,6 +531,7 @@ export class ReplicaHost {
   private send(group: HostedGroup<unknown>, { to, message }: Envelope): void {
     const from = group.self.replicaId;
     if (to === from) group.receive(from, message);
+    else if (!this.room.maySend(group, to, message)) return;
     else if (message.kind === 'catch-up') this.requestPage(group, { to, message });
     else this.peers.send(group, { to, message: group.durability.withDurableProgress(message) });
   }

@@ -1,5 +1,6 @@
 import { SynodError } from '@synod/runtime';
 import { type Anomaly, type Draws, verdictOf, type World } from '@synod/simulation';
+import type { ConsensusNode } from '../../../../apps/consensus/src/node';
 import { EtcdError } from '../../../../apps/consensus/src/state/errors';
 import { deleteRangeRequest, putRequest } from '../../../../apps/consensus/src/state/requests';
 import { Broken } from '../broken';
@@ -18,7 +19,7 @@ const NOTICED_US = SECOND_US;
 /** Pause before a client repeats a rejected put. */
 const RETRY_US = 200_000;
 
-/** Fills some disks at random times, and frees their space after a while. */
+/** Fills one disk or all at random times, and frees their space after a while. */
 export function fillDisks(world: World, draws: Draws, { leader, machines, withinUs }: FaultSetting): void {
   const endUs = world.now + withinUs;
   for (let count = draws.between(2, 3); count > 0; count--) {
@@ -27,21 +28,24 @@ export function fillDisks(world: World, draws: Draws, { leader, machines, within
     const freeBytes = draws.below(SPACE_LIMITS.reserveBytes);
     const anyone = draws.pick(machines);
     const prefersLeader = draws.chance(1, 2);
-    world.after(startUs, () => {
-      const { gauge } = (prefersLeader ? leader() : undefined) ?? anyone;
+    const fillsAll = draws.chance(1, 2);
+    const fill = ({ gauge }: Machine): void => {
       if (gauge.fullSince !== undefined || world.now >= endUs) return;
       const sinceUs = world.now;
       gauge.fill(sinceUs, freeBytes);
       world.after(forUs, () => {
         if (gauge.fullSince === sinceUs) gauge.empty();
       });
-    });
+    };
+    world.after(startUs, () =>
+      (fillsAll ? machines : [(prefersLeader ? leader() : undefined) ?? anyone]).forEach(fill),
+    );
   }
 }
 
 /**
- * Fills the disk of one member of a healthy cluster, and then kills that member or cuts it off. The others must accept writes again without
- * an operator (invariant `absent-member-blocks-nothing`). The member returns still full, and must raise its alarm again.
+ * Fills the disks of a healthy cluster until it lacks a quorum with room, and then frees all but one. That member is killed, is cut off or
+ * stays. The others must accept writes again without an operator (invariant `absent-member-blocks-nothing`).
  */
 export async function loseFullMember(
   cluster: ConsensusCluster,
@@ -56,7 +60,8 @@ export async function loseFullMember(
   const machines = cluster.machinesOf(leader);
   const victim = draws.pick(machines);
   const others = machines.filter((machine) => machine !== victim);
-  const alarmed = (): boolean => others.every(({ member }) => member?.host.alarms.isRaised('no-space') === true);
+  const alarmed = (): boolean =>
+    others.every(({ member }) => (member?.host.alarms.raised.length ?? 0) >= machines.length);
   const putAtOthers = async (): Promise<void> => {
     for (const machine of others) {
       const put = (): Promise<boolean> =>
@@ -73,23 +78,25 @@ export async function loseFullMember(
     { from: name, to: victim.name },
     { from: victim.name, to: name },
   ]);
-  const dies = draws.chance(2, 3);
+  const fate = draws.pick(['dies', 'is cut off', 'stays']);
 
-  victim.gauge.fill(world.now, 0);
+  for (const { gauge } of machines) gauge.fill(world.now, SPACE_LIMITS.reserveBytes - 1);
   await run.until('full-member-raises-alarm', alarmed);
-  if (dies) victim.node.kill(draws.pick(['process', 'power'] as const));
-  else world.network.cut(cuts);
+  if (fate === 'dies') victim.node.kill(draws.pick(['process', 'power'] as const));
+  if (fate === 'is cut off') world.network.cut(cuts);
+  for (const { gauge } of others) gauge.empty();
   await run.finished('absent-member-blocks-nothing', putAtOthers);
-  if (dies) victim.node.start();
-  else world.network.uncut(cuts);
-  await run.until('full-member-raises-alarm', alarmed);
+  if (fate === 'dies') victim.node.start();
+  if (fate === 'is cut off') world.network.uncut(cuts);
+  await run.until('full-node-counts-as-absent', () => victim.member?.host.room.isAbsent === true);
+  await run.finished('absent-member-blocks-nothing', putAtOthers);
   victim.gauge.empty();
   await run.finished('alarm-ends-with-space', putAtOthers);
 }
 
 /**
- * Workload that puts and deletes one key, mostly on members with a full disk. These members must reject writes that add data, but accept
- * writes that free space (invariant `reserve-is-for-making-room`).
+ * Workload that puts and deletes one key, mostly on members with a full disk. Such a member must reject writes that add data unless the
+ * others can do without it, and must accept writes that free space (invariant `reserve-is-for-making-room`).
  */
 export class Space implements Workload<MemberClient> {
   readonly name = 'space';
@@ -124,11 +131,16 @@ export class Space implements Workload<MemberClient> {
   private async put(host: MemberClient, full: Machine | undefined): Promise<void> {
     const { probes } = this.context.world;
     const since = full?.gauge.fullSince;
+    let isNeeded = false;
+    const put = ({ host: member }: ConsensusNode): Promise<unknown> => {
+      isNeeded = member.room.isBlocked && !member.alarms.isRaised('corrupt');
+      return member.put(putRequest(KEY, KEY), 'client');
+    };
     try {
-      await host.call('outcome-unknown', (node) => node.host.put(putRequest(KEY, KEY), 'client'), full);
+      await host.call('outcome-unknown', put, full);
       if (this.refused) probes.sometimes('put-accepted-after-full-disk');
       this.refused = false;
-      if (full !== undefined && full.gauge.fullSince === since) this.report('put-without-space', full);
+      if (isNeeded && full !== undefined && full.gauge.fullSince === since) this.report('put-without-space', full);
     } catch (error) {
       if (!(error instanceof EtcdError) || error.code !== 'no-space') throw error;
       this.refused = true;

@@ -1,3 +1,4 @@
+import type { Routing } from '@synod/routing';
 import { SynodError } from '@synod/runtime';
 import type { Draws } from '@synod/simulation';
 import { WAL_FOLDER } from '../../../../apps/storage-shard/src/maintenance/folders';
@@ -44,13 +45,22 @@ export async function rottenLog({ cluster, run, draws, victim, neighbour, storm 
   if (hasRotted) await run.until('corrupt-disk-heals', isReplaced);
 }
 
-/** Fills a storage node's disk, and frees the space later. All shards are affected, because the node has a replica of each. */
+/** Fills the disks of one storage node and then of another, and frees the space later. Each node has a replica of every shard. */
 export async function fullDisk({ cluster, disks, run, draws, victim, storm }: Scene): Promise<void> {
   const { client } = cluster.clients[0]?.host as ClientHost;
   const keys = Array.from({ length: 8 }, (_, index) => `space/${index}`);
-  const expectPuts = async (wanted: 'done' | 'no-space', fullNode?: string): Promise<void> => {
+  const expectPuts = async (wanted: 'done' | 'no-space'): Promise<void> => {
+    const running = cluster.storage.filter(({ host }) => host !== undefined).map(({ name }) => name);
+    const expected = running.map((name) => `${name} ${disks.full.has(name)}`).join();
+    const isKnownTo = (routing: Routing): boolean =>
+      routing
+        .nodes('storage-shard')
+        .map(({ nodeId, full }) => `${nodeId} ${full === true}`)
+        .join() === expected;
     const servers = [...cluster.storage, ...cluster.coordinators];
-    await run.until('space-is-announced', () => servers.every(({ host }) => host?.routing.fullNodeOf(0) === fullNode));
+    await run.until('space-is-announced', () =>
+      servers.every(({ host }) => host === undefined || isKnownTo(host.routing)),
+    );
     await run.finished('space-is-checked', async () => {
       // The puts and the deletions share batches.
       await Promise.all(
@@ -64,17 +74,21 @@ export async function fullDisk({ cluster, disks, run, draws, victim, storm }: Sc
     });
   };
   disks.full.add(victim.name);
-  await expectPuts('no-space', victim.name);
+  await expectPuts('done');
   await storm();
+  const second = draws.pick(cluster.storage.filter((node) => node !== victim));
   if (draws.chance(1, 2)) {
-    // A dead node's flag expires with its registration, and returns with the node.
-    victim.kill('process');
+    // The full node has fallen behind, and must vote again.
+    second.kill('process');
+    await expectPuts('no-space');
+    second.start();
+    await run.until('node-returns', () => cluster.healthy);
     await expectPuts('done');
-    victim.start();
-    await expectPuts('no-space', victim.name);
   }
+  disks.full.add(second.name);
+  await expectPuts('no-space');
+  await storm();
   disks.full.clear();
-  await run.until('space-is-announced', () => victim.host?.space.isFull === false);
   await expectPuts('done');
 }
 

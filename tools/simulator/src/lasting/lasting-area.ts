@@ -11,6 +11,7 @@ import { Bank } from '../workload/bank';
 import { KeyValueRegisters } from '../workload/key-value-registers';
 import { type ClientHost, sleep, type Tally } from '../workload/workload';
 import { EveryCall } from './every-call';
+import { FullDisks } from './full-disk';
 import { inject, type LastingFault, machineOf, widenToMachines } from './lasting-faults';
 import { withRightClocks, type WrongClock, WrongClocks } from './wrong-clocks';
 
@@ -57,6 +58,7 @@ class LastingArea {
   private readonly cluster: SimulatedCluster;
   private readonly nemesis: Nemesis;
   private readonly clocks: WrongClocks | undefined;
+  private readonly disks: FullDisks;
   private readonly run: SeedRun<ClientHost>;
   private readonly tally: Tally = { acknowledged: 0, unknown: 0, failed: 0 };
 
@@ -79,6 +81,7 @@ class LastingArea {
     this.nemesis = new Nemesis(this.world, this.clocks ? withRightClocks(plan) : plan, {
       leader: () => this.cluster.leader(),
     });
+    this.disks = new FullDisks(this.cluster, lasting.faults);
     const { world, nemesis, tally } = this;
     this.run = new SeedRun({
       world,
@@ -114,6 +117,7 @@ class LastingArea {
     application.checkSucceededSince(frozenUs, 'every-call-works-again');
 
     const steadyUs = world.now;
+    this.disks.mark();
     const before = new Map(cluster.watcher.campaigns);
     await world.run(steadyUs + STEADY_US);
     application.pause();
@@ -130,8 +134,10 @@ class LastingArea {
     newcomer.pause();
     this.checkLeadersRest(before);
 
+    const hasCaughtUp = this.disks.empty(lasting.usualFaultsUs === 0);
     this.nemesis.heal();
     await run.until('cluster-heals', () => cluster.healthy);
+    await run.until('full-node-catches-up', hasCaughtUp);
     await run.finish(host);
     await run.until('routes-return', () => this.brokenLinks().length === 0);
     checkShardDigests(world);
@@ -195,6 +201,7 @@ class LastingArea {
     this.nemesis.heal(names);
     widenToMachines(world);
     for (const fault of lasting.faults) inject(world, fault);
+    this.disks.fill();
   }
 
   /** Waits until no move is left among the machines of the core. The other moves need a node that may never answer. */

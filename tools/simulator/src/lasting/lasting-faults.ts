@@ -16,6 +16,7 @@ export const LINK_FAULTS = ['cut', 'one-way', 'firewall', 'narrow'] as const;
  * Fault of a whole machine:
  * - `off`, `frozen`: its processes have lost their power, or are suspended
  * - `hung-disk`: no file operation ends
+ * - `full-disk`: less than the reserve is free; see `FullDisks`
  * - `isolated`: it reaches only the clients
  * - `no-way-in`, `no-way-out`: a firewall drops all connections to it, or from it
  * - `closed-to-newcomers`: a firewall drops the new connections to it, and leaves the open ones
@@ -24,6 +25,7 @@ export const MACHINE_FAULTS = [
   'off',
   'frozen',
   'hung-disk',
+  'full-disk',
   'isolated',
   'no-way-in',
   'no-way-out',
@@ -67,6 +69,8 @@ export function inject(world: World, fault: LastingFault): void {
       return processesOn(world, fault.at).forEach((node) => node.pause());
     case 'hung-disk':
       return processesOn(world, fault.at).forEach((node) => node.disk.stop());
+    case 'full-disk':
+      return;
     case 'isolated':
       return network.cut(bothWays(outOf(world, fault.at).filter(({ to }) => world.node(to).role === 'server')));
     case 'no-way-in':

@@ -61,9 +61,9 @@ export const HEALING_MUTANTS: readonly Mutant[] = [
   {
     name: 'full-follower-is-ignored',
     area: 'healing',
-    breaks: 'A leader refuses new data if a follower has a full disk.',
+    breaks: 'A leader refuses new data if it needs the vote of a follower with a full disk.',
     file: 'apps/storage-shard/src/maintenance/disk/disk-space.ts',
-    find: 'this.routing.fullNodeOf(shard)',
+    find: 'room.blockerOf(groupOf(shard)) ?? routing.blockerOf(shard)',
     replace: 'undefined',
   },
   {

@@ -37,7 +37,8 @@ export function electionService(member: ServedMember, bids: BidAdmission): Servi
             if (place.present !== undefined && !place.present.value.equals(value)) {
               await asLeader(member, leader, [putRequest(place.key, value, { lease: leaseId })], context);
             }
-            return { header: header(await queue.waitForTurn(place, context.signal)), leader };
+            const revision = await host.room.whilePresent(() => queue.waitForTurn(place, context.signal));
+            return { header: header(revision), leader };
           } catch (error) {
             await queue.leave(place);
             throw error instanceof PlaceLost ? new StatusError(status.UNKNOWN, 'election: session expired') : error;

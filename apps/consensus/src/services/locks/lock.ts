@@ -28,7 +28,7 @@ export function lockService(member: ServedMember, bids: BidAdmission): ServiceHa
         const compete = async (): Promise<MessageTypes['v3lockpb.LockResponse']['input']> => {
           const place = await queue.enlist(await sessionLease(member, BigInt(lease), caller), POINT);
           try {
-            const revision = await queue.waitForTurn(place, context.signal);
+            const revision = await host.room.whilePresent(() => queue.waitForTurn(place, context.signal));
             return { header: header(revision), key: place.key };
           } catch (error) {
             // Remove the waiter from the queue. Otherwise a client that has disconnected could get the lock later.

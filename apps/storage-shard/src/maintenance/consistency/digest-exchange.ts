@@ -5,6 +5,7 @@ import { callWithin, SynodError } from '@synod/runtime';
 import type { ShardId } from '@synod/two-phase-commit';
 import type { TaskNode } from '../replicas/shard-replicas';
 import { digestCommand } from '../../state/digesting-machine';
+import { groupOf } from '../../state/shard-groups';
 import { nodeAt } from '../replicas/peer-addresses';
 
 /** Time limit for a follower to apply the `digest` command. A follower that takes longer is left out of the replica comparison. */
@@ -102,13 +103,15 @@ export class DigestExchange {
     return { kind: 'digest', hash, snapshotThrough: status.snapshotThrough, ...(listing && { listing }) };
   }
 
-  /** Reports whether the nodes of all other voters of a shard answer heartbeats. */
+  /** Reports whether the nodes of all other voters of a shard answer heartbeats, and follow its log. */
   areResponsive(shard: ShardId): boolean {
     const { groups, replication } = this.node.replicas;
     const group = groups.get(shard);
     return (group?.configuration.members ?? []).every(
-      ({ learner, replicaId, nodeId = '', incarnation }) =>
-        learner || replicaId === group?.status().replicaId || replication.isResponsive(nodeId, incarnation),
+      (member) =>
+        member.learner ||
+        member.replicaId === group?.status().replicaId ||
+        replication.takesPart(groupOf(shard), member),
     );
   }
 
@@ -116,10 +119,10 @@ export class DigestExchange {
     this.nodes.close();
   }
 
-  private async ask({ nodeId = '', incarnation }: GroupMember, request: DigestRequest): Promise<Digest | undefined> {
+  private async ask(voter: GroupMember, request: DigestRequest): Promise<Digest | undefined> {
     // Waiting for a node that is down would cost the whole time limit for each part.
-    if (!this.node.replicas.replication.isResponsive(nodeId, incarnation)) return undefined;
-    const address = this.node.routing.find('storage-shard', nodeId)?.address;
+    if (!this.node.replicas.replication.takesPart(groupOf(request.shard), voter)) return undefined;
+    const address = this.node.routing.find('storage-shard', voter.nodeId ?? '')?.address;
     const call = callWithin(this.ports.clock, ASK.tryTimeoutUs);
     return address === undefined ? undefined : this.nodes.ask(nodeAt(address), request, call, ASK);
   }

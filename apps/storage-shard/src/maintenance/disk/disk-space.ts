@@ -1,15 +1,16 @@
-import { noSpace, type Routing } from '@synod/routing';
+import { noSpace } from '@synod/routing';
 import { DiskReserve } from '@synod/membership';
 import { addsData, type Mutation, type Write } from '@synod/messages';
 import type { Registration } from '@synod/metadata';
+import { SynodError } from '@synod/runtime';
 import type { ShardId } from '@synod/two-phase-commit';
 import type { BackgroundTask } from '../background-task';
-import type { StorageNodeOptions } from '../node-options';
+import type { TaskNode } from '../replicas/shard-replicas';
+import { groupOf } from '../../state/shard-groups';
 
 /**
- * Task that stops new writes when a disk is full (invariant `reserve-is-for-making-room`).
- * Followers cannot reject log entries, so the leaders must reject the writes. A node with a full disk therefore sets a flag in its
- * registration, where the leaders see it.
+ * Task that measures the disk, and stops new writes to a shard that needs the vote of a full node (invariant `reserve-is-for-making-room`).
+ * The replicas act on the measurements; see `Room`. The flag in the registration is for coordinators, the planner and operators.
  */
 export class DiskSpace implements BackgroundTask {
   isFull = false;
@@ -17,11 +18,10 @@ export class DiskSpace implements BackgroundTask {
   private measuring = false;
 
   constructor(
-    private readonly options: Pick<StorageNodeOptions, 'nodeId' | 'ports' | 'space'>,
-    private readonly routing: Routing,
+    private readonly node: TaskNode,
     private readonly registration: Registration,
   ) {
-    const { space, ports } = options;
+    const { space, ports } = node.options;
     this.reserve = space && new DiskReserve(space, space.reserveBytes, ports.log);
   }
 
@@ -39,11 +39,16 @@ export class DiskSpace implements BackgroundTask {
 
   /**
    * Checks that there is enough disk space for the writes of a request. Always allows deletions.
-   * @throws {SynodError} `no-space` if the request adds data and a replica of the shard is on a full disk
+   * @throws {SynodError} `no-space` if the request adds data and the shard has no quorum with room; `unavailable` if it has one, but
+   * this leader is too full to write until it has handed over
    */
   check(shard: ShardId, writes: readonly (Mutation | Write)[]): void {
-    const fullNode = this.isFull ? this.options.nodeId : this.routing.fullNodeOf(shard);
-    if (fullNode !== undefined && writes.some(addsData)) throw noSpace(shard, fullNode);
+    const { replicas, routing, options } = this.node;
+    const { room } = replicas.replication;
+    const blocker = room.blockerOf(groupOf(shard)) ?? routing.blockerOf(shard);
+    if ((blocker === undefined && !room.isLow) || !writes.some(addsData)) return;
+    if (blocker !== undefined) throw noSpace(shard, blocker);
+    throw new SynodError('unavailable', `the disk of ${options.nodeId} is full, and it is handing over shard ${shard}`);
   }
 
   private async measure(reserve: DiskReserve): Promise<void> {
@@ -51,12 +56,13 @@ export class DiskSpace implements BackgroundTask {
     await reserve.measure();
     this.measuring = false;
     const full = this.isFull ? !reserve.hasRoomAgain : reserve.isInUse;
+    const { freeBytes, reserveBytes } = reserve;
+    this.node.replicas.replication.room.measured({ freeBytes, reserveBytes, isFull: full });
     if (full === this.isFull) return;
     this.isFull = full;
     this.registration.update({ full });
-    const { log } = this.options.ports;
-    const { freeBytes } = reserve;
-    if (full) log.warn('no space left: rejecting requests that add data', { freeBytes });
-    else log.info('there is space again: accepting requests that add data', { freeBytes });
+    const { log } = this.node.options.ports;
+    if (full) log.warn('no space left: this node takes no new data', { freeBytes });
+    else log.info('there is space again: this node takes new data', { freeBytes });
   }
 }

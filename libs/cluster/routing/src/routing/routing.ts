@@ -22,6 +22,7 @@ import {
   OLDER_RELEASE_ADVICE,
   OLDEST_STORE_VERSION,
   type Random,
+  storeSupports,
   SynodError,
   type Target,
 } from '@synod/runtime';
@@ -43,7 +44,7 @@ export class Routing {
   private readonly voters = new Map<ShardId, readonly string[]>();
   private readonly bootstrap: Promise<ClusterRecord>;
   /** Ids of the running storage nodes with a full disk. Cached, because every write checks this list. */
-  private fullNodes: readonly string[] | undefined;
+  private fullNodes: readonly NodeRegistration[] | undefined;
   private hasCluster = false;
   private known: ClusterRecord | undefined;
   private readonly descriptors: SpanPlacement[] = [];
@@ -190,9 +191,22 @@ export class Routing {
 
   /** Returns the id of a node that has a replica of the shard and a full disk; undefined if there is none. */
   fullNodeOf(shard: ShardId): string | undefined {
-    this.fullNodes ??= this.findFullNodes();
-    if (this.fullNodes.length === 0) return undefined;
-    return this.fullNodes.find((full) => this.membersOf(shard).some(({ nodeId }) => nodeId === full));
+    return this.fullAmong(this.membersOf(shard))[0]?.nodeId;
+  }
+
+  /**
+   * Returns the id of a full node that keeps a shard from accepting new data: the voters with room are no majority, or the node runs a
+   * release that would go on writing. Only the shard's leader also knows which voters are down.
+   */
+  blockerOf(shard: ShardId): string | undefined {
+    if ((this.fullNodes ??= this.findFullNodes()).length === 0) return undefined;
+    const members = this.reportOf(shard)?.members ?? [];
+    const older = this.fullAmong(members).find(
+      ({ storeVersion = 1 }) => !storeSupports(storeVersion, 'absent-when-full'),
+    );
+    const voters = members.filter(({ learner }) => !learner);
+    const full = this.fullAmong(voters);
+    return (older ?? (2 * full.length >= voters.length ? full[0] : undefined))?.nodeId;
   }
 
   /** Returns the last known members and leader of a shard; undefined while the shard is unknown. */
@@ -250,8 +264,13 @@ export class Routing {
     this.store.close();
   }
 
-  private findFullNodes(): string[] {
-    return this.directory.candidates('storage-shard').flatMap(({ nodeId, full }) => (full === true ? nodeId : []));
+  private fullAmong(members: readonly PlacedReplica[]): NodeRegistration[] {
+    this.fullNodes ??= this.findFullNodes();
+    return this.fullNodes.filter((full) => members.some(({ nodeId }) => nodeId === full.nodeId));
+  }
+
+  private findFullNodes(): NodeRegistration[] {
+    return this.directory.candidates('storage-shard').filter(({ full }) => full === true);
   }
 
   private async learnCluster(): Promise<ClusterRecord> {

@@ -63,7 +63,7 @@ function toWire(message: PeerMessage): peerV1.PeerMessage {
       };
     }
     case 'heartbeat': {
-      const { ledVersion, sentUs, echoUs, wallMs, sentBytes, receivedBytes, ...flags } = message;
+      const { ledVersion, full, sentUs, echoUs, wallMs, sentBytes, receivedBytes, ...flags } = message;
       const receipt = { ...(sentBytes && { sentBytes }), ...(receivedBytes && { receivedBytes }) };
       return {
         heartbeat: {
@@ -71,6 +71,7 @@ function toWire(message: PeerMessage): peerV1.PeerMessage {
           ...(sentUs && { sentUs }),
           ...(echoUs && { echoUs }),
           ...(wallMs && { wallMs }),
+          ...(full && { full }),
           ...receipt,
           ...flagsToWire(flags),
         },
@@ -105,14 +106,21 @@ const fromWire = fromWireByMember<peerV1.PeerMessage__Output, PeerMessage>('the 
     understands,
     ...(address === '' ? {} : { address }),
   }),
-  heartbeat: ({ ledVersion, sentUs, echoUs, wallMs, sentBytes, receivedBytes, ...flags }) => {
+  heartbeat: ({ ledVersion, full, sentUs, echoUs, wallMs, sentBytes, receivedBytes, ...flags }) => {
     const receipt = { sentBytes: Number(sentBytes) || undefined, receivedBytes: Number(receivedBytes) || undefined };
     const echo = {
       sentUs: Number(sentUs) || undefined,
       echoUs: Number(echoUs) || undefined,
       wallMs: Number(wallMs) || undefined,
     };
-    return { kind: 'heartbeat', ledVersion: Number(ledVersion), ...echo, ...receipt, ...flagsFromWire(flags) };
+    return {
+      kind: 'heartbeat',
+      ledVersion: Number(ledVersion),
+      ...(full && { full }),
+      ...echo,
+      ...receipt,
+      ...flagsFromWire(flags),
+    };
   },
   ledGroups: ({ version, groups }) => ({
     kind: 'led-groups',

@@ -57,7 +57,7 @@ export type PeerMessage =
       readonly address?: string;
     } & PeerRelease)
   /** Heartbeat, which shows that the sender is running. `ledVersion` changes whenever the sender starts or stops leading a group. */
-  | ({ readonly kind: 'heartbeat'; readonly ledVersion: number } & Echo & Receipt & FitnessFlags)
+  | ({ readonly kind: 'heartbeat'; readonly ledVersion: number; readonly full?: true } & Echo & Receipt & FitnessFlags)
   | { readonly kind: 'led-groups'; readonly version: number; readonly groups: readonly LedGroup[] }
   /** Request for the list of groups that a peer leads. Sent when the cached list is missing or stale. */
   | { readonly kind: 'led-groups-request' }

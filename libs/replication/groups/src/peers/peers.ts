@@ -2,6 +2,7 @@ import { Ticker, type Traffic } from '@synod/runtime';
 import type { Envelope, Message, ReplicaId } from '@synod/paxos';
 import type { GroupId, NodeId } from '../api';
 import { ActiveGroups } from './active-groups';
+import type { Room } from '../disk/room';
 import { FailureDetector } from './failure-detector';
 import { Fitness } from './fitness';
 import { LocalHealth } from './local-health';
@@ -17,6 +18,7 @@ interface Node {
   readonly groups: ReadonlyMap<GroupId, HostedGroup<unknown>>;
   readonly archives: Pick<LogArchives, 'page' | 'isDoneWith'>;
   readonly syncTime: { readonly us: number; readonly longestUs: number; readonly stalledUs: number };
+  readonly room: Pick<Room, 'isFull' | 'peerReported' | 'admit'>;
   /** Reports whether the backlog of disk writes is small enough to accept more log entries. */
   hasRoom(): boolean;
   /** Permanently stops a replica that was removed from its group. */
@@ -161,6 +163,7 @@ export class Peers {
       this.links.send(nodeId, {
         kind: 'heartbeat',
         ledVersion: this.ledVersion,
+        ...(this.node.room.isFull && { full: true }),
         ...this.roundTrips.echoFor(nodeId),
         ...this.fitness.flagsFor(nodeId),
       });
@@ -213,6 +216,7 @@ export class Peers {
         return;
       case 'heartbeat':
         this.roundTrips.received(peer.nodeId, message);
+        this.node.room.peerReported(peer.nodeId, message);
         this.fitness.received(peer.nodeId, message);
         if (!this.failures.hasLedGroups(peer.nodeId, message.ledVersion)) {
           this.links.send(peer.nodeId, { kind: 'led-groups-request' });
@@ -225,7 +229,9 @@ export class Peers {
       case 'group': {
         const group = this.node.groups.get(message.group);
         if (group === undefined || group.self.replicaId !== message.to) return; // A late message to a replica that is no longer on this node.
-        if (this.isFromMember(group, peer, message.from)) this.deliver(group, message.from, message.message);
+        if (!this.isFromMember(group, peer, message.from)) return;
+        const admitted = this.node.room.admit(group, message.message);
+        if (admitted !== undefined) this.deliver(group, message.from, admitted);
         return;
       }
       case 'removed': {

@@ -22,6 +22,8 @@ const REFUSALS_MAX = { voter: 6, learner: 24 };
 export interface SnapshotInstallEvents {
   /** Immediately processes all pending inputs of the replicas, and applies the chosen commands. */
   turn(): void;
+  /** Records the bytes of a chunk, and waits until the disk has room for more. */
+  awaitRoom(group: HostedGroup<unknown>, bytes: number): Promise<void>;
   installed(group: HostedGroup<unknown>): void;
   /** Called if writing to the store fails. */
   storeFailed(error: unknown): void;
@@ -118,7 +120,7 @@ export class SnapshotInstalls {
       request: { clusterId: this.clusterId, group: id, replicaId: group.self.replicaId },
       prefix: group.idlePrefix,
       isUseful: ({ appliedThrough }) => appliedThrough > group.state.appliedThrough,
-      pace: moves && ((bytes) => moves.pace(id, bytes)),
+      pace: async (bytes) => void (await Promise.all([moves?.pace(id, bytes), this.events.awaitRoom(group, bytes)])),
       bytesPerSecond: moves && (() => moves.bytesPerSecond(id)),
       complete: (snapshot) =>
         void this.install(group, snapshot).catch((error: unknown) => this.events.storeFailed(error)),

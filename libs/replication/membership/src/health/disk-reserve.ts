@@ -17,7 +17,7 @@ export class DiskReserve {
 
   constructor(
     private readonly gauge: { freeBytes(): Promise<number> },
-    private readonly reserveBytes: number,
+    readonly reserveBytes: number,
     private readonly log: Log,
   ) {}
 

@@ -28,9 +28,9 @@ export async function declare(context: Context, call: Call): Promise<void> {
     lacksSecret = false;
     const changed = stored?.dropping ? stored : withDeclaration(layout.name, stored, declared);
     if (changed === stored) return stored;
-    // A full node accepts a definition, so that a drop works. A new index would then stay half built.
+    // A shard without room accepts a definition, so that a drop works. A new index would then stay half built.
     const shard = store.routing.shardOf(layout.prefix);
-    const fullNode = store.routing.fullNodeOf(shard);
+    const fullNode = store.routing.blockerOf(shard);
     if (fullNode !== undefined) throw noSpace(shard, fullNode);
     age = stored === undefined ? 'new' : 'old';
     lacksSecret = !store.routing.store.supports('sealed-cursors');
