@@ -48,7 +48,7 @@ async function metric(name: string, address = place.endpoint, label = ''): Promi
 const usedBytes = (): Promise<number> => metric('synod_store_in_use_bytes');
 
 it('the doctor warns of a growing history, and its advice frees the space', async () => {
-  const env = { SYNOD_QUOTA_BACKEND_BYTES: String(16 * MIB) };
+  const env = { SYNOD_QUOTA_BACKEND_BYTES: String(16 * MIB), SYNOD_AUTO_COMPACTION_RETENTION: '0' };
   await restart(['--single', '--shards=16'], { env });
   const synod = await connect({ endpoints: [place.endpoint] });
   for (let count = 0; count < 50; count++) await synod.coordination.put('status', 'x'.repeat(100_000));

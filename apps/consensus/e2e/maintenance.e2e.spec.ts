@@ -29,7 +29,16 @@ const NO_SPACE = 'etcdserver: mvcc: database space exceeded';
 // With the default ping timeout, a slow member would fail a call long before the call's deadline.
 const channels = new GrpcChannels({ keepaliveTimeoutMs: DEADLINE_MS });
 let cluster: TestCluster;
-const flags = ['--state-check-seconds', '1', '--quota-backend-bytes', String(QUOTA), '--disk-reserve-bytes', '0'];
+const flags = [
+  '--state-check-seconds',
+  '1',
+  '--quota-backend-bytes',
+  String(QUOTA),
+  '--disk-reserve-bytes',
+  '0',
+  '--auto-compaction-retention',
+  '0',
+];
 
 beforeAll(async () => {
   cluster = await TestCluster.plan(3);

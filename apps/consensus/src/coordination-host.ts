@@ -24,6 +24,7 @@ import { AbsentMembers } from './alarms/absent-members';
 import { Alarms } from './alarms/alarms';
 import { CorruptionAlarm } from './alarms/corruption-alarm';
 import { LeaderWatch } from './requests/leader-watch';
+import { HistoryLimit } from './alarms/history-limit';
 import { LiveBytes } from './alarms/live-bytes';
 import { MemberRoom } from './alarms/member-room';
 import { Quota, type QuotaLimits, type StorageGauge } from './alarms/quota';
@@ -117,8 +118,8 @@ export interface CoordinationHostOptions {
 export interface MaintenanceOptions {
   /** Storage usage gauge and quota limits. If absent, no quota applies. */
   readonly storage?: { readonly gauge: StorageGauge; readonly limits: QuotaLimits };
-  /** Amount of history that automatic compaction keeps. If absent, there is no automatic compaction. */
-  readonly retention?: Retention | undefined;
+  /** Amount of history that automatic compaction keeps; `quota` for as much as the quota allows. If absent, nothing is compacted. */
+  readonly retention?: Retention | 'quota' | undefined;
   /** Delay between two corruption checks, which compare the members' states. */
   readonly digestPeriodUs?: number;
 }
@@ -210,7 +211,17 @@ export class CoordinationHost {
     this.gatekeeper = new Gatekeeper(authorities, store, tokens, readBarrier, identification, ports.tracer);
     const { storage, retention } = maintenance;
     const live = new LiveBytes(keySpaces, store, ports.timers);
-    this.quota = storage && new Quota(ports, storage.gauge, live, storage.limits, alarms, this.room, self);
+    const history =
+      storage !== undefined && retention === 'quota'
+        ? new HistoryLimit(ports.timers, {
+            keySpace,
+            store,
+            quotaBytes: storage.limits.quotaBytes,
+            freeBytes: () => this.quota?.freeBytes ?? Infinity,
+            compact: (revision) => this.compact(revision, false, 'service'),
+          })
+        : undefined;
+    this.quota = storage && new Quota(ports, storage.gauge, live, storage.limits, alarms, this.room, self, history);
     const { access, gate, gatekeeper, quota, room } = this;
     this.proposals = new Proposals({ access, gate, gatekeeper, limits, alarms, quota, room, fenced: options.fenced });
     const { proposals } = this;
@@ -233,7 +244,8 @@ export class CoordinationHost {
       corruption,
       new AbsentMembers(ports, { alarms, members, commands, electionTimeoutUs }),
       ...(quota === undefined ? [] : [quota]),
-      ...(retention === undefined ? [] : [new AutoCompaction(ports, retention, this)]),
+      ...(history === undefined ? [] : [history]),
+      ...(typeof retention === 'object' ? [new AutoCompaction(ports, retention, this)] : []),
     );
     if (security) tasks.add(new AuthBootstrap({ ...ports, ...security }, machine.authSpace, store, commands));
   }

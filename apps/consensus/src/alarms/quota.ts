@@ -3,6 +3,7 @@ import { type Clock, type Log, Ticker, type Timers } from '@synod/runtime';
 import type { BackgroundTask } from '../background-task';
 import { EtcdError } from '../state/errors';
 import type { Alarms } from './alarms';
+import type { HistoryLimit } from './history-limit';
 import type { LiveBytes } from './live-bytes';
 import type { MemberRoom } from './member-room';
 
@@ -46,6 +47,8 @@ export class Quota implements BackgroundTask {
   private readonly reserve: DiskReserve;
   /** Total bytes of the requests admitted since the store's size was last measured. */
   private admittedBytes = 0;
+  /** Whether commands were applied since the store's size was last measured. */
+  private hasApplied = false;
   private isDiskFull = false;
   private changing = false;
   private measuring = false;
@@ -61,6 +64,8 @@ export class Quota implements BackgroundTask {
     private readonly room: MemberRoom,
     /** Returns this member's etcd member id, which identifies it in alarms; 0n while it is not a member. */
     private readonly self: () => bigint,
+    /** Default compaction; undefined if the operator has chosen how much history to keep. */
+    private readonly history?: Pick<HistoryLimit, 'makeRoom'>,
   ) {
     this.reserve = new DiskReserve(gauge, limits.reserveBytes, ports.log);
     live.recount();
@@ -82,15 +87,21 @@ export class Quota implements BackgroundTask {
     return this.limits.quotaBytes;
   }
 
+  /** Number of bytes that the store may grow. While an alarm stands, it is counted from the size at which the alarm would end. */
+  get freeBytes(): number {
+    return (this.alarms.isRaised('no-space') ? RESUME_QUOTA_PART : 1) * this.limits.quotaBytes - this.live.value;
+  }
+
   /**
    * Checks a write request against the quota and the free disk space, and reserves space for it.
-   * @throws {EtcdError} `no-space` if the request does not fit
+   * @throws {EtcdError} `no-space` if the request does not fit; `too-many-requests` if it may fit after a compaction that is under way
    * @throws {SynodError} `unavailable` if it will fit once another member leads
    */
   admit(requestBytes: number): void {
     this.ticker.wake();
     const bytes = requestBytes + OVERHEAD_BYTES;
     const { reserve, room } = this;
+    if (this.usedBytes + bytes > this.limits.quotaBytes) this.makeRoom(bytes);
     const fitsDisk = reserve.fits(bytes);
     if (this.usedBytes + bytes > this.limits.quotaBytes || room.isBlocked || !(fitsDisk || room.canBeSpared)) {
       if (this.isFull(FULL_QUOTA_PART)) this.change('raise');
@@ -102,6 +113,7 @@ export class Quota implements BackgroundTask {
   }
 
   applied(): void {
+    this.hasApplied = true;
     this.ticker.wake();
   }
 
@@ -120,8 +132,24 @@ export class Quota implements BackgroundTask {
     return this.usage.inUseBytes + this.admittedBytes;
   }
 
+  /** Invariant `history-leaves-room`: by default, history causes neither an alarm nor the error `no-space`. */
+  private makeRoom(bytes: number): void {
+    if (this.history === undefined) return;
+    // The admitted requests may have replaced values that a compaction has removed since.
+    if (this.hasApplied) this.measureStore();
+    if (this.usedBytes + bytes > this.limits.quotaBytes && this.history.makeRoom())
+      throw new EtcdError('too-many-requests');
+  }
+
+  private measureStore(): void {
+    this.usage = this.gauge.usage(this.live.value);
+    this.admittedBytes = 0;
+    this.hasApplied = false;
+  }
+
   private isFull(quotaPart: number): boolean {
-    return this.usedBytes >= quotaPart * this.limits.quotaBytes || (this.isDiskFull && !this.room.canBeSpared);
+    if (this.isDiskFull && !this.room.canBeSpared) return true;
+    return this.usedBytes >= quotaPart * this.limits.quotaBytes && this.history?.makeRoom() !== true;
   }
 
   private get hasRoomAgain(): boolean {
@@ -139,8 +167,7 @@ export class Quota implements BackgroundTask {
     if (this.stopped) return;
     this.reportDisk();
     const before = this.usage;
-    this.usage = this.gauge.usage(this.live.value);
-    this.admittedBytes = 0;
+    this.measureStore();
     if (this.isFull(1)) this.change('raise');
     else if (this.hasRoomAgain) this.change('clear');
     // The store's size follows the writes with a delay.

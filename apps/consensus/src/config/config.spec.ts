@@ -198,7 +198,7 @@ describe("etcd's own flags", () => {
   });
 
   it('flags set the history and the amount of data that are kept', () => {
-    expect(read([])).toMatchObject({ retention: undefined, quotaBytes: 2 * 2 ** 30, notes: [] });
+    expect(read([])).toMatchObject({ retention: 'quota', quotaBytes: 2 * 2 ** 30, notes: [] });
     expect(read(['--auto-compaction-retention', '1h30m']).retention).toEqual({
       mode: 'periodic',
       periodUs: 5_400_000_000,

@@ -139,8 +139,9 @@ function tokensOf({ values, sources }: Read): TokenOptions {
   }
 }
 
-function retentionOf({ values, sources }: Read): Retention | undefined {
+function retentionOf({ values, sources }: Read): Retention | 'quota' | undefined {
   const { autoCompactionMode, autoCompactionRetention } = values;
+  if (autoCompactionRetention === undefined) return values.quotaBackendBytes < 0 ? undefined : 'quota';
   try {
     return readRetention(autoCompactionMode, autoCompactionRetention);
   } catch (error) {

@@ -78,7 +78,7 @@ const ATTACHED = Buffer.from('a');
 export const CLUSTER = Buffer.from('c');
 
 /** Size that the quota counts for each record beside its variable part: about that of its fixed fields. */
-const RECORD_BYTES = 32;
+export const RECORD_BYTES = 32;
 
 /**
  * Layout of the coordination store in a node's ordered store. Each record's key starts with the group's prefix, followed by:
