@@ -225,10 +225,10 @@ groups:
         expr: synod_disk_full == 1
         labels: { severity: critical }
         annotations:
-          summary: 'The disk of {{ $labels.node }} is full. Its shards refuse new data.'
+          summary: 'The disk of {{ $labels.node }} is full. The node counts as absent, or new data is refused.'
           action: >-
-            Enlarge the disk, delete keys, or add a storage node. See "The disk of a storage node" in
-            docs/operate/operations.md.
+            Free space on the disk, or enlarge it. `synod doctor` tells what the cluster still survives. See "A full
+            disk" in docs/operate/memory-and-disk.md.
 
       - alert: SynodDiskAlmostFull
         expr: synod_filesystem_free_bytes / synod_filesystem_size_bytes < 0.1
@@ -247,7 +247,7 @@ groups:
         annotations:
           summary: '{{ $labels.node }} uses {{ $value | humanizePercentage }} of its quota.'
           action: >-
-            Compact the history, or raise `--quota-backend-bytes`. See "Space" in docs/operate/operations.md.
+            Delete keys, or raise `--quota-backend-bytes`. See "Space" in docs/operate/operations.md.
 
       - alert: SynodNamespaceQuotaAlmostUsed
         expr: max by (cluster, quota) (synod_quota_used_ratio) >= 0.8

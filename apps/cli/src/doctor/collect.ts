@@ -194,7 +194,13 @@ async function viewOf(
   const names = members.map(({ name, peerURLs }) => name || peerURLs.join(','));
   const cutOff = await cutOffMembers(members, registered, { channels, endpoints, token });
   const nodes = [
-    ...registered.map(({ service, nodeId, address, httpAddress }) => ({ service, nodeId, address, httpAddress })),
+    ...registered.map(({ service, nodeId, address, httpAddress, full }) => ({
+      service,
+      nodeId,
+      address,
+      httpAddress,
+      full,
+    })),
     ...cutOff.map(({ service, nodeId, address, isPeerAddress }) =>
       isPeerAddress ? { service, nodeId, answersPeers: true } : { service, nodeId, address },
     ),

@@ -162,7 +162,14 @@ it.each<[string, Facts]>([
     'warning comparison-pending: 2 of 2 shards',
     withStore({ ...aStore(), settings: { ...aStore().settings, comparesAfterUpgrade: true } }),
   ],
-  ['problem disk-full: The disk of storage-shard-1', withStore(aStore(undefined, { full: true }))],
+  [
+    'problem disk-full: The disk of storage-shard-1 is full, so the cluster works without it, and survives no further failure.',
+    withStore(aStore(undefined, { full: true })),
+  ],
+  [
+    'problem disk-full: The disk of consensus-2 is full, so the cluster works without it, and survives no further failure.',
+    aCluster(/consensus-2/, { full: true, notReady: 'the disk of this member is full' }),
+  ],
   [
     'warning disk-nearly-full: The disk of storage-shard-1 has 3 GiB',
     withMetrics(`synod_filesystem_free_bytes ${3 * GIB}`),

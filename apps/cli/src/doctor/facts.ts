@@ -12,6 +12,8 @@ export interface KnownNode {
   /** Address for clients; absent for a member or storage node whose registration has expired. */
   readonly address?: string | undefined;
   readonly httpAddress?: string | undefined;
+  /** Whether the node's registration says that its disk is full. */
+  readonly full?: boolean | undefined;
   /** Whether this is a member without a registration that has answered at its peer port. */
   readonly answersPeers?: boolean | undefined;
 }

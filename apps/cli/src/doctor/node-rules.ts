@@ -1,5 +1,6 @@
 import { OVERLOAD_BEGINS, OVERLOAD_ENDS } from '@synod/runtime';
 import type { LogLine } from '@synod/sdk';
+import { memberEffect, storageEffect } from '../store/full-disks';
 import { SYNOD } from '../terminal';
 import { countText, sizeText } from '../units';
 import { callerText, dominantCallerText } from './caller-rules';
@@ -56,9 +57,11 @@ function down({ service, nodeId, address, down, logFile }: NodeFacts, { coordina
   );
 }
 
-function notReady({ nodeId, notReady }: NodeFacts, { coordination }: Facts): Finding | undefined {
+function notReady({ nodeId, notReady, full }: NodeFacts, { coordination }: Facts): Finding | undefined {
   // Without a majority no node can work.
   if (notReady === undefined || coordination.state !== 'available') return undefined;
+  // The finding about the disk has the better advice.
+  if (full === true) return undefined;
   return problem(
     'node-not-ready',
     `${nodeId} runs, but is not ready: ${notReady}.`,
@@ -80,19 +83,33 @@ function corruption({ nodeId, metrics }: NodeFacts, { coordination }: Facts): Fi
   return warning('quarantine', `${nodeId} has repaired a corrupt data folder.`, advice);
 }
 
-function diskSpace({ service, nodeId, metrics, settings }: NodeFacts, { coordination }: Facts): Finding | undefined {
+function diskSpace(node: NodeFacts, facts: Facts): Finding | undefined {
+  const { service, nodeId, metrics, settings } = node;
   const advice = `Enlarge the disk, delete keys${service === 'storage-shard' ? `, or add a storage node. "${SYNOD} usage" shows what takes the room` : ' and compact'}.`;
-  const running = coordination.state === 'available' ? coordination.store.running : [];
-  if (running.some((each) => each.nodeId === nodeId && each.full === true)) {
-    return problem('disk-full', `The disk of ${nodeId} is full, so its shards refuse new data.`, advice);
+  const effect = effectOfFullDisk(node, facts);
+  if (effect !== undefined) {
+    const cure = `Free space on its disk, or enlarge it; the node then catches up by itself. Deleting keys helps only while new data is refused. See "A full disk" in docs/operate/memory-and-disk.md.`;
+    return problem('disk-full', `The disk of ${nodeId} is full, so ${effect}.`, cure);
   }
   const [freeBytes, reserveBytes] = [
     totalOf(metrics, 'synod_filesystem_free_bytes'),
     Number(settings?.['diskReserveBytes']),
   ];
   if (freeBytes === undefined || !(freeBytes < RESERVES_MIN * reserveBytes)) return undefined;
-  const what = `The disk of ${nodeId} has ${sizeText(freeBytes)} left. Below ${sizeText(reserveBytes)}, new data is refused.`;
+  const what = `The disk of ${nodeId} has ${sizeText(freeBytes)} left. Below ${sizeText(reserveBytes)}, it takes no new data.`;
   return warning('disk-nearly-full', what, advice);
+}
+
+/** Returns undefined unless the node's disk is full. */
+function effectOfFullDisk({ service, nodeId, full }: NodeFacts, { coordination, nodes }: Facts): string | undefined {
+  if (coordination.state !== 'available') return undefined;
+  const { store } = coordination;
+  if (service === 'storage-shard')
+    return store.running.some((each) => each.nodeId === nodeId && each.full === true)
+      ? storageEffect(store, nodeId)
+      : undefined;
+  const members = nodes.filter((each) => each.service === 'consensus');
+  return full === true ? memberEffect(members.map((each) => each.down === undefined && each.full !== true)) : undefined;
 }
 
 function quota({ nodeId, metrics }: NodeFacts): Finding | undefined {
@@ -101,7 +118,7 @@ function quota({ nodeId, metrics }: NodeFacts): Finding | undefined {
   return warning(
     'quota-nearly-used',
     `${nodeId} uses ${sizeText(used)} of its quota of ${sizeText(limit)}.`,
-    'Compact the history (--auto-compaction-retention), delete keys, or raise --quota-backend-bytes.',
+    'Delete keys, or raise --quota-backend-bytes. If --auto-compaction-retention is set, shorten it or leave it out.',
   );
 }
 

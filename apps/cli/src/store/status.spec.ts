@@ -186,7 +186,9 @@ describe('synod status', () => {
   it('reports a full disk', () => {
     const store = aStore(['a']);
     const full = { ...store, running: store.running.map((node) => ({ ...node, full: true })) };
-    expect(problemsOf(statusOf(full))).toEqual(['the disk of a is full']);
+    expect(problemsOf(statusOf(full))).toEqual([
+      expect.stringMatching(/^the disk of a is full, so \d+ of \d+ shards refuse new data$/),
+    ]);
     expect(summarizeNodes(full)).toMatchObject([{ health: 'full' }]);
   });
 });

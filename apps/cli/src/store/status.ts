@@ -28,6 +28,7 @@ import { show, viewCommand, type ViewOptions } from './admin-api';
 import { alarmText, type RaisedAlarm, readAlarms } from './alarms';
 import { backupHints, backupText } from './backups';
 import { offsetText, THIS_MACHINE, WRONG_CLOCK_MS, wrongClocks } from './clocks';
+import { memberEffect, storageEffect } from './full-disks';
 import { linksText } from './links';
 import { haltOf, MoveProgress } from './move-progress';
 import { type NodeSummary, summarizeNodes } from './node-summary';
@@ -42,6 +43,8 @@ export interface Status extends ClusterStatus {
   readonly nodes: readonly (ClusterStatus['nodes'][number] & Release)[];
   readonly alarms: readonly RaisedAlarm[];
   readonly backups: readonly AgedBackup[];
+  /** Names of the consensus members that vote. */
+  readonly voters?: readonly string[];
   /** Members that run, but are missing from `nodes`. */
   readonly cutOff?: readonly CutOffMember[];
   /** Nodes to which this machine has no direct link. */
@@ -68,11 +71,11 @@ async function status(options: ViewOptions & { readonly check?: boolean }): Prom
     const children = new Set(splitsOf(state.store).map(({ child }) => child));
     const serving = state.shards.filter(({ shard, leader }) => leader !== undefined || !children.has(shard));
     const led = serving.filter(({ shard, leader }) => leader !== undefined && !children.has(shard));
-    const [nodes, alarms, backups, cutOff, unwritable, timeAheadMs] = await Promise.all([
+    const [nodes, alarms, backups, members, unwritable, timeAheadMs] = await Promise.all([
       withReleases(state.nodes, target, client.etcd.token),
       readAlarms(client.etcd),
       readBackups(client.etcd),
-      findCutOff(client, target, state),
+      findMembers(client, target, state),
       options.check === true ? client.store.unwritable(led.map(({ shard }) => shard)) : undefined,
       options.check === true ? readTimeAhead(client) : undefined,
     ]);
@@ -83,7 +86,7 @@ async function status(options: ViewOptions & { readonly check?: boolean }): Prom
       nodes,
       alarms,
       backups: aged,
-      cutOff,
+      ...members,
       unwritable,
       timeAheadMs,
       indirect: client.store.routing.routes.broken(),
@@ -106,7 +109,9 @@ async function status(options: ViewOptions & { readonly check?: boolean }): Prom
   const moves = remainingMoves(store).length;
   const data = { cluster, nodes, shards, moves, alarms, problems, backups, hints, brokenLinks: links, unwritable };
   show(options, data, statusText(found, process.stdout));
-  const needsDoctor = alarms.length + links.length + (unwritable?.length ?? 0) + clockProblems(found).length > 0;
+  const needsDoctor =
+    alarms.length + links.length + (unwritable?.length ?? 0) + clockProblems(found).length + fullDisksOf(found).length >
+    0;
   const next = shards.disputed > 0 ? 'disputes' : needsDoctor ? 'doctor' : 'node list';
   if (options.check === true && problems.length > 0) throw new Error(`${problems.join('; ')}; see "${SYNOD} ${next}"`);
 }
@@ -132,10 +137,28 @@ function clockProblems({ nodes, timeAheadMs = 0 }: Status): string[] {
   ];
 }
 
-async function findCutOff({ etcd }: Client, target: Target, { nodes }: ClusterStatus): Promise<CutOffMember[]> {
+async function findMembers(
+  { etcd }: Client,
+  target: Target,
+  { nodes }: ClusterStatus,
+): Promise<Pick<Status, 'voters' | 'cutOff'>> {
   const { members } = await etcd.read(CLUSTER.MemberList, {});
   const { endpoints } = target;
-  return withChannels(target, (channels) => cutOffMembers(members, nodes, { channels, endpoints, token: etcd.token }));
+  const cutOff = await withChannels(target, (channels) =>
+    cutOffMembers(members, nodes, { channels, endpoints, token: etcd.token }),
+  );
+  return { cutOff, voters: members.filter(({ isLearner }) => !isLearner).map(({ name }) => name) };
+}
+
+function fullDisksOf({ nodes, store, voters = [] }: Status): string[] {
+  const members = nodes.filter(({ service }) => service === 'consensus');
+  const haveRoom = voters.map((voter) => members.some(({ nodeId, full }) => nodeId === voter && full !== true));
+  return [...members, ...store.running]
+    .filter(({ full }) => full === true)
+    .map(({ service, nodeId }) => {
+      const effect = service === 'consensus' ? memberEffect(haveRoom) : storageEffect(store, nodeId);
+      return `the disk of ${nodeId} is full, so ${effect}`;
+    });
 }
 
 function hintsOf({ store, backups, indirect = [] }: Status): string[] {
@@ -161,7 +184,7 @@ export function problemsOf(found: Status): string[] {
     ...affecting(underReplicated(store).length, 'are under-replicated'),
     ...affecting(disputedShards(store).length, 'do not serve rows in which their replicas differ'),
     ...store.running.filter(({ corrupt }) => corrupt === true).map(({ nodeId }) => `the disk of ${nodeId} is corrupt`),
-    ...store.running.filter(({ full }) => full === true).map(({ nodeId }) => `the disk of ${nodeId} is full`),
+    ...fullDisksOf(found),
     ...found.alarms.map((alarm) => `the ${alarmText(alarm)}`),
     ...groupLinks(linksOf(found)).map(linksText),
     ...clockProblems(found),

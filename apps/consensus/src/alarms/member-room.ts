@@ -9,7 +9,8 @@ export const ABSENT_REASON = 'the disk of this member is full, so the other memb
  * on that state as unavailable, and clients go to another member.
  */
 export class MemberRoom {
-  private wasFull = false;
+  /** Whether this member's disk was full at the latest reading. */
+  isFull = false;
   private readonly waiting = new Set<(error: SynodError) => void>();
 
   constructor(
@@ -35,8 +36,8 @@ export class MemberRoom {
   measured(reading: DiskReading): void {
     this.room?.measured(reading);
     if (this.isAbsent) for (const fail of this.waiting) fail(absent());
-    if (reading.isFull === this.wasFull) return;
-    this.wasFull = reading.isFull;
+    if (reading.isFull === this.isFull) return;
+    this.isFull = reading.isFull;
     this.fullChanged?.(reading.isFull);
   }
 

@@ -41,6 +41,9 @@ export function exposeNode(metrics: Metrics, node: ConsensusNode, repair: SelfRe
     'Number of alarms that are raised in the cluster.',
     () => host.alarms.raised.length,
   );
+  metrics.gauge('synod_disk_full', 'Whether the free space is below the reserve.', [], () => [
+    { labels: {}, value: Number(host.room.isFull) },
+  ]);
   exposeLinks(metrics, node.linkReport);
   metrics.gauge('synod_harm_found', 'Whether this process has found corruption in its data folder.', [], () => [
     { labels: {}, value: repair.corruption === undefined ? 0 : 1 },

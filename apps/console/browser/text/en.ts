@@ -73,7 +73,7 @@ export const EN = {
     brokenLinks: (count: number) => `${count} links between nodes are broken.`,
     overloaded: (count: number) => `${counted(count, 'overloaded node refuses', 'overloaded nodes refuse')} requests.`,
     full: (count: number) =>
-      `${counted(count, 'node with a full disk refuses', 'nodes with full disks refuse')} new data.`,
+      `${counted(count, 'node with a full disk takes', 'nodes with full disks take')} no new data.`,
     fullQuota: (namespace: string) =>
       `The namespace ${namespace} has used up its quota, so writes that add data to it fail.`,
     fullQuotas: (count: number) =>

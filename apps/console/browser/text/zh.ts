@@ -70,7 +70,7 @@ export const ZH: Words = {
     brokenLink: (first, second) => `${first} 与 ${second} 之间的链路已中断。`,
     brokenLinks: (count) => `节点之间有 ${count} 条链路已中断。`,
     overloaded: (count) => `${count} 个节点过载，正在拒绝请求。`,
-    full: (count) => `${count} 个节点磁盘已满，正在拒绝新数据。`,
+    full: (count) => `${count} 个节点磁盘已满，不再写入新数据。`,
     fullQuota: (namespace) => `命名空间 ${namespace} 的配额已用完，向其中新增数据的写入会失败。`,
     fullQuotas: (count) => `${count} 个命名空间的配额已用完，向其中新增数据的写入会失败。`,
     loadHidden: '查看是否过载需要“operate”权限。',

@@ -25,7 +25,7 @@ export interface ClusterView {
   /** Whether the store is replicated and has data, but no backup. */
   lacksBackup: boolean;
   brokenLinks: LinkGroupView[];
-  /** Ids of the nodes that refuse new data. */
+  /** Ids of the nodes whose disks are full. */
   fullNodes: string[];
   /** Namespaces that have used up their quotas, among those that the visitor may see. */
   fullNamespaces: string[];
