@@ -6,13 +6,12 @@ import { TestCluster } from './test-cluster';
 
 const KV = serviceDefinition('etcdserverpb.KV');
 const LOCK = serviceDefinition('v3lockpb.Lock');
-const NO_SPACE = 'etcdserver: mvcc: database space exceeded';
 /** Flags that make every disk look full. */
 const FULL = ['--disk-reserve-bytes', String(2 ** 50)];
 const ROOMY = ['--disk-reserve-bytes', '0'];
 
-// Invariant `absent-member-blocks-nothing`.
-it('the alarm of a full member fails status --check, and ends by itself when the member dies', async () => {
+// Invariant `full-node-counts-as-absent`.
+it('a full member stops no put, and fails status --check until it is back with room', async () => {
   const channels = new GrpcChannels({ keepaliveTimeoutMs: DEADLINE_MS });
   const call = callerOver(channels);
   const cluster = await TestCluster.plan(3);
@@ -32,18 +31,20 @@ it('the alarm of a full member fails status --check, and ends by itself when the
   const put = (): Promise<unknown> => outcomeOf(call(first, KV.Put, { key: Buffer.from('k') }));
   const check = () => synod(['status', '--check', '--json', '--endpoints', endpoints]);
   try {
-    await cluster.ready();
-    await eventually('a put to be rejected', async () => (await put()) === NO_SPACE);
-    const { code, output } = await eventually('the alarm to be the only problem', async () => {
+    const problem = 'the disk of n3 is full, so the cluster works without it, and survives no further failure';
+    const { code } = await eventually('the disk to be the only problem', async () => {
       const checked = await check();
-      return checked.output.includes('"problems":["the alarm NOSPACE is raised for n3"]') && checked;
+      return checked.output.includes(`"problems":["${problem}"]`) && checked;
     });
     expect(code).toBe(1);
-    expect(output).toContain('"alarms":[{"type":"NOSPACE","member":"n3"}]');
+    expect(await put()).toBe('done');
+    await call(first, LOCK.Lock, { name: Buffer.from('lock') });
+    await expect(call(full, KV.Range, { key: Buffer.from('k') })).rejects.toMatchObject({ kind: 'unavailable' });
 
     await full?.kill('SIGKILL');
-    await eventually('a put to be accepted', async () => (await put()) === 'done');
-    await call(first, LOCK.Lock, { name: Buffer.from('lock') });
+    full?.start([...ROOMY, '--founding-storage-nodes', '1']);
+    await cluster.ready();
+    expect(await call(full, KV.Range, { key: Buffer.from('k') })).toMatchObject({ count: '1' });
     await eventually('a healthy status', async () => (await check()).code === 0);
   } finally {
     await storage.end('SIGKILL');

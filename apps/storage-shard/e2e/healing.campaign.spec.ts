@@ -118,9 +118,12 @@ it('a second node with the id of a running node is refused', async () => {
   expect(twin.log).toContain('is already running at');
 });
 
-it('a node below its disk reserve stops puts and allows deletions', async () => {
-  await stop(storage(0));
-  start(storage(0), ['--disk-reserve-bytes', String(Number.MAX_SAFE_INTEGER)]);
+it('a second node below its disk reserve stops puts and allows deletions', async () => {
+  for (const index of [0, 1]) {
+    await client.kv.put('k', 'v');
+    await stop(storage(index));
+    await start(storage(index), ['--disk-reserve-bytes', String(Number.MAX_SAFE_INTEGER)]).logged('no space left');
+  }
   await eventually('a refused put', async () => !(await succeeds(client.kv.put('k', 'v'))));
   await expect(client.kv.put('k', 'v')).rejects.toMatchObject({ kind: 'no-space' });
   await client.kv.delete('k');

@@ -1,8 +1,10 @@
+import { NAMESPACE_MARKS } from '@synod/messages';
+import { nodeCodec, nodeKey } from '@synod/metadata';
 import { type SimNode, World } from '@synod/simulation';
 import { ConsensusNode } from '../node';
 import { EtcdError } from '../state/errors';
 import type { Alarm } from '../state/requests';
-import { put } from '../testing/state-bench';
+import { get, put, remove } from '../testing/state-bench';
 import { ABSENT_AFTER_ELECTIONS, STOPS_WITHIN_ELECTIONS } from './absent-members';
 
 const NAMES = ['n1', 'n2', 'n3'];
@@ -15,7 +17,8 @@ const ENDED_SECONDS = ABSENT_AFTER_ELECTIONS + 2;
 class Cluster {
   readonly world = new World({ seed: 1 });
   readonly fullDisks = new Set<string>();
-  inUseBytes = 0;
+  /** Members that have used up their quota. */
+  readonly fullStores = new Set<string>();
   private readonly machines = new Map<string, SimNode<ConsensusNode>>();
   private readonly joined = new Set<string>();
 
@@ -43,7 +46,7 @@ class Cluster {
   }
 
   async fill(name: string): Promise<void> {
-    this.fullDisks.add(name);
+    this.fullStores.add(name);
     await this.pass(1);
     expect([this.alarms, await this.put()]).toEqual([[`${name} no-space`], 'no-space']);
   }
@@ -80,7 +83,7 @@ class Cluster {
     return [...seen];
   }
 
-  private async settle<T>(promise: Promise<T>): Promise<T> {
+  async settle<T>(promise: Promise<T>): Promise<T> {
     let settled = false;
     const mark = (): void => void (settled = true);
     promise.then(mark, mark);
@@ -90,7 +93,7 @@ class Cluster {
 
   private add(nodeId: string): SimNode<ConsensusNode> {
     const gauge = {
-      usage: () => ({ fileBytes: this.inUseBytes, inUseBytes: this.inUseBytes }),
+      usage: () => ({ fileBytes: 0, inUseBytes: this.fullStores.has(nodeId) ? LIMITS.quotaBytes : 0 }),
       freeBytes: () => Promise.resolve(this.fullDisks.has(nodeId) ? 0 : Infinity),
     };
     const machine = this.world.addNode(nodeId, async (ports) => {
@@ -162,11 +165,63 @@ describe('the NOSPACE alarm of a member', () => {
 
   it('leaves the quota in force when it ends, because the other members hold the same data', async () => {
     const cluster = await Cluster.start();
-    cluster.inUseBytes = LIMITS.quotaBytes;
+    for (const name of NAMES) cluster.fullStores.add(name);
     await cluster.pass(1);
     cluster.machine('n3').kill('power');
     await cluster.pass(ENDED_SECONDS);
     expect([cluster.alarms, await cluster.put()]).toEqual([['n1 no-space', 'n2 no-space'], 'no-space']);
+  });
+});
+
+// Invariant `full-node-counts-as-absent`.
+describe('a full disk', () => {
+  const revisions = (cluster: Cluster): bigint[] => NAMES.map((name) => cluster.node(name).host.revision);
+
+  it.each(['n1', 'n3'])('of one member stops no put, and the member catches up afterwards: %s', async (name) => {
+    const cluster = await Cluster.start();
+    cluster.fullDisks.add(name);
+    expect(await cluster.alarmsDuring(8)).toEqual(['']);
+    const { host } = cluster.node(name);
+    expect([await cluster.put(), host.isLeader, host.revision]).toEqual(['done', false, 1n]);
+    const registration = cluster.node('n2').coordination.range(nodeKey('consensus', name));
+    expect(nodeCodec.decode((await cluster.settle(registration)).entries[0]!).full).toBe(true);
+    cluster.fullDisks.clear();
+    await cluster.pass(2);
+    expect(revisions(cluster)).toEqual([2n, 2n, 2n]);
+  });
+
+  it('makes its member forward puts, and refuse whatever needs its stale state', async () => {
+    const cluster = await Cluster.start();
+    const { host } = cluster.node('n3');
+    const ended = jest.fn();
+    host.room.whilePresent(() => new Promise(() => undefined)).catch(ended);
+    cluster.fullDisks.add('n3');
+    await cluster.pass(2);
+    const unavailable = { kind: 'unavailable' };
+    expect(ended).toHaveBeenCalledWith(expect.objectContaining(unavailable));
+    expect(await cluster.settle(host.put(put('k', 'v'), 'client'))).toMatchObject({ revision: 2n });
+    await expect(cluster.settle(host.range(get('k')))).rejects.toMatchObject(unavailable);
+    const { first, last } = NAMESPACE_MARKS.coordination;
+    await expect(cluster.settle(host.put(put(`${first}shop${last}k`, 'v'), 'client'))).rejects.toMatchObject(
+      unavailable,
+    );
+  });
+
+  it.each(['is full too', 'dies'])('stops puts and no deletion if a second member %s', async (fate) => {
+    const cluster = await Cluster.start();
+    cluster.fullDisks.add('n3');
+    await cluster.pass(2);
+    await cluster.put();
+    if (fate === 'dies') cluster.machine('n1').kill('power');
+    else cluster.fullDisks.add('n1');
+    await cluster.pass(8);
+    expect(await cluster.put()).toBe('no-space');
+    const deleted = cluster.node('n2').host.deleteRange(remove('k'), 'client');
+    expect(await cluster.settle(deleted)).toMatchObject({ deleted: 1n });
+    if (fate === 'dies') cluster.machine('n1').start();
+    else cluster.fullDisks.delete('n1');
+    await cluster.pass(ENDED_SECONDS + 2);
+    expect([cluster.alarms, await cluster.put()]).toEqual([[], 'done']);
   });
 });
 

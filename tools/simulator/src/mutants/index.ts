@@ -22,6 +22,7 @@ import { QUEUE_MUTANTS } from './queues';
 import { RELATION_MUTANTS } from './relations';
 import { SDK_MUTANTS } from './sdk';
 import { SHARED_WRITE_MUTANTS } from './shared-writes';
+import { SPACE_MUTANTS } from './space';
 import { SPANS_MUTANTS } from './spans';
 import { SHARD_CONTENTS_MUTANTS } from './shard-contents';
 import { SPLITS_MUTANTS } from './splits';
@@ -45,6 +46,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...IDLE_MUTANTS,
   ...LASTING_MUTANTS,
   ...CLOCK_MUTANTS,
+  ...SPACE_MUTANTS,
   ...OVERLOAD_MUTANTS,
   ...ELASTIC_MUTANTS,
   ...JOINT_MUTANTS,

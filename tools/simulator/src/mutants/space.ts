@@ -1,0 +1,153 @@
+import type { Mutant } from './mutant';
+
+const ROOM = 'libs/replication/groups/src/disk/room.ts';
+const ROOM_SPEC = 'libs/replication/groups/src/disk/room.sim.spec.ts';
+const HISTORY = 'apps/consensus/src/alarms/history-limit.ts';
+const HISTORY_SPEC = 'apps/consensus/src/alarms/history-limit.spec.ts';
+const MEMBERS_SPEC = 'apps/consensus/src/alarms/absent-members.sim.spec.ts';
+const STALE_STATE = 'makes its member forward puts, and refuse whatever needs its stale state';
+
+/** Bugs in the handling of full disks, and of the history that fills a quota. */
+export const SPACE_MUTANTS: readonly Mutant[] = [
+  {
+    name: 'one-full-disk-stops-puts',
+    area: 'links',
+    breaks: 'A group accepts new data while a quorum has room.',
+    file: ROOM,
+    find: 'if (group === undefined || this.hasQuorumWithRoom(group)) return undefined;',
+    replace: 'if (group === undefined) return undefined;',
+    livenessChecks: ['every-call-works-again'],
+  },
+  {
+    name: 'full-node-goes-on-writing',
+    area: 'links',
+    breaks: 'A full node stores nothing while the others form a quorum with room.',
+    file: ROOM,
+    find: 'return group !== undefined && group.leaderNode() !== nodeId && this.hasQuorumWithRoom(group);',
+    replace: 'return false;',
+    livenessChecks: ['every-call-works-again'],
+  },
+  {
+    name: 'full-leader-stays',
+    area: 'links',
+    breaks: 'A full leader hands over to a voter with room.',
+    file: ROOM,
+    find: "return 'room on its disk';",
+    replace: 'return undefined;',
+    livenessChecks: ['every-call-works-again'],
+  },
+  {
+    name: 'all-full-nodes-are-unfit',
+    area: 'links',
+    breaks: 'If all disks are full, every node may lead.',
+    file: ROOM,
+    find: 'configuration.members.some(this.hasRoom)',
+    replace: 'true',
+    test: { file: ROOM_SPEC, title: 'a full node is unfit to lead, unless all are full' },
+  },
+  {
+    name: 'needed-full-node-stays-away',
+    area: 'links',
+    breaks: 'A full node votes if the others form no quorum with room.',
+    file: ROOM,
+    find: 'group.leaderNode() !== nodeId && this.hasQuorumWithRoom(group)',
+    replace: 'group.leaderNode() !== nodeId',
+    test: { file: ROOM_SPEC, title: 'a full follower votes if the others form no quorum with room' },
+  },
+  {
+    name: 'leader-feeds-a-full-node',
+    area: 'links',
+    breaks: 'A leader sends no entry to a full node that it can do without.',
+    file: ROOM,
+    find: "kind === 'accept' && ",
+    replace: 'false && ',
+    test: { file: ROOM_SPEC, title: 'a full follower that does not hear the other follower gets no new data' },
+  },
+  {
+    name: 'full-node-catches-up-at-any-cost',
+    area: 'links',
+    breaks: 'A full node catches up with at most half of its free space.',
+    file: ROOM,
+    find: ' && this.catchUpBytes < this.freeBytes',
+    replace: '',
+    test: {
+      file: ROOM_SPEC,
+      title: 'a full follower that is needed again catches up only with a part of its free space',
+    },
+  },
+  {
+    name: 'lagging-full-node-is-elected',
+    area: 'links',
+    breaks: 'A full node wins no election against a member that has more of the log.',
+    file: ROOM,
+    find: 'return { ...message, granted: false };',
+    replace: 'return message;',
+    test: { file: ROOM_SPEC, title: 'a full follower that lags leaves the election to one that has the log' },
+  },
+  {
+    name: 'writes-between-readings-are-free',
+    area: 'links',
+    breaks: 'A node subtracts its writes from the latest reading of its disk.',
+    file: ROOM,
+    find: ' - COPIES * (this.writtenBytes - this.writtenAtReading)',
+    replace: '',
+    test: {
+      file: ROOM_SPEC,
+      title: 'a follower that catches up stops before it has used up its reserve, without a new reading',
+    },
+  },
+  {
+    name: 'snapshot-ignores-a-full-disk',
+    area: 'links',
+    breaks: 'The download of a snapshot waits for room.',
+    file: ROOM,
+    find: '!group.isStopped && !this.mayCatchUp(group)',
+    replace: 'false',
+    test: { file: ROOM_SPEC, title: 'the download of a snapshot waits while the disk is full' },
+  },
+  {
+    name: 'absent-member-keeps-its-waiters',
+    area: 'consensus',
+    breaks: 'A member that becomes absent ends its watches and its waits for locks.',
+    file: 'apps/consensus/src/alarms/member-room.ts',
+    find: 'for (const fail of this.waiting) fail(absent());',
+    replace: 'void 0;',
+    test: { file: MEMBERS_SPEC, title: STALE_STATE },
+  },
+  {
+    name: 'absent-member-trusts-its-fences',
+    area: 'consensus',
+    breaks: 'An absent member forwards no put into a namespace, because it cannot know of a drop.',
+    file: 'apps/consensus/src/requests/proposals.ts',
+    find: "(name) => name !== ''",
+    replace: '() => false',
+    test: { file: MEMBERS_SPEC, title: STALE_STATE },
+  },
+  {
+    name: 'history-waits-for-a-full-quota',
+    area: 'consensus',
+    breaks: 'By default, the history takes no more of the quota than it leaves free.',
+    file: HISTORY,
+    find: 'if (this.options.freeBytes() <= this.options.quotaBytes / 2) this.checkAfter(0);',
+    replace: 'void 0;',
+    test: { file: HISTORY_SPEC, title: 'locks never fill the quota, and a watch misses none of them' },
+  },
+  {
+    name: 'whole-history-is-compacted',
+    area: 'consensus',
+    breaks: 'The default compaction keeps the newer half of the history.',
+    file: HISTORY,
+    find: 'this.compact(historyBytes / 2);',
+    replace: 'this.compact(historyBytes);',
+    test: { file: HISTORY_SPEC, title: 'the history keeps a quarter to a half of what the keys leave' },
+  },
+  {
+    name: 'burst-of-history-is-no-space',
+    area: 'consensus',
+    breaks: 'A write that waits for a compaction is told to repeat, and raises no alarm.',
+    file: 'apps/consensus/src/alarms/quota.ts',
+    find: "throw new EtcdError('too-many-requests');",
+    replace: 'return;',
+    test: { file: HISTORY_SPEC, title: 'a burst of overwrites is slowed down, and raises no alarm' },
+  },
+];
