@@ -114,7 +114,7 @@ it('a repeat of a pipeline gets the same job, although its default time is later
   expect((await submit()).id).toBe(first.id);
 });
 
-it('a client without the secret of the account starts no code or job on files, and sees nothing that they have read', async () => {
+it('a client without the secret of the account starts and stops no code or job on files, and sees nothing that they have read', async () => {
   const input = path.join(folder, 'private.txt');
   writeFileSync(input, 'a-private-value');
   const file = program('reads.ts', `defineJob({ map({ value }) { console.log(value); throw new Error(value); } })`);
@@ -131,6 +131,7 @@ it('a client without the secret of the account starts no code or job on files, a
     stranger('retry', job.id),
   ]);
   for (const output of refused) expect(output).toContain('only from the account that runs it');
+  expect(await stranger('cancel', job.id)).toContain('only the account that runs the cluster may cancel');
   expect(await stranger('logs', job.id)).toContain('only the account that runs the cluster');
 
   await using client = await openClient({ endpoints: cluster.endpoints });

@@ -28,7 +28,7 @@ import {
 import { type mapreduceV1, required, serviceDefinition } from '@synod/messages';
 import { nodeKey, type Service } from '@synod/metadata';
 import { GrpcChannels, proveOwner } from '@synod/rpc';
-import type { CalledMethod } from '@synod/runtime';
+import type { CalledMethod, SynodError } from '@synod/runtime';
 
 const { SubmitJob, GetJob, CancelJob, GetJobLogs } = serviceDefinition('synod.mapreduce.v1.MapReduce');
 const { Range } = serviceDefinition('etcdserverpb.KV');
@@ -62,23 +62,25 @@ afterAll(async () => {
 });
 
 /** Starts a node with the flags that `synod up` gives it. */
-function launch(node: ProcessPlan): LoggedProcess {
+function launch(node: ProcessPlan, env: Record<string, string> = {}): LoggedProcess {
   const flags = flagsOf(plan, node, pathOf(node.id));
   if (node.service === 'mapreduce-worker') flags.push('--slots', '1');
-  return new LoggedProcess(node.id, { program: builtProgram(node.service), flags });
+  return new LoggedProcess(node.id, { program: builtProgram(node.service), flags, env });
 }
 
 /** Starts or restarts the node with the given id, and waits until it is ready. */
-async function start(id: string): Promise<void> {
+async function start(id: string, env: Record<string, string> = {}): Promise<void> {
   await nodes.get(id)?.end('SIGKILL');
   const node = launch(
     required(
       plan.processes.find((each) => each.id === id),
       id,
     ),
+    env,
   );
   nodes.set(id, node);
-  await node.logged('"message":"ready"');
+  // The workers do not connect to a master with another secret.
+  if (env['SYNOD_SECRET_FILE'] === undefined) await node.logged('"message":"ready"');
 }
 
 const nodesOf = (service: Service): [string, LoggedProcess][] => [...nodes].filter(([id]) => id.startsWith(service));
@@ -293,6 +295,26 @@ describe('a job on three workers', () => {
   });
 });
 
+it('masters that have lost the secret name the remedy, and keep the jobs for its return', async () => {
+  const job = await halfWay('secret');
+  const masters = nodesOf('mapreduce-master');
+  await Promise.all(masters.map(([, node]) => node.end('SIGKILL')));
+  await Promise.all(masters.map(([id]) => start(id, { SYNOD_SECRET_FILE: pathOf('new-secret') })));
+  const answer = () =>
+    channels
+      .callUnary(address, GetJob, { jobId: job.jobId }, CALL)
+      .catch((error: SynodError) => !['unavailable', 'not-leader'].includes(error.kind) && error);
+  expect(await eventually('an answer', answer)).toMatchObject({
+    kind: 'failed-precondition',
+    message: expect.stringContaining(
+      `such as ${job.jobId}, under a secret other than ${pathOf('new-secret')}`,
+    ) as string,
+  });
+  await Promise.all(masters.map(([id]) => start(id)));
+  openGate('secret');
+  await unharmed(job);
+});
+
 describe('a link that appears after the plan', () => {
   // A data folder is closed, also inside a job folder.
   const closed = (): string => pathOf('mapreduce-master-1');
@@ -368,7 +390,7 @@ describe('a program that misbehaves', () => {
     const [cancelled, orphans] = await Promise.all([familyOn('mapreduce-worker-1'), familyOn('mapreduce-worker-3')]);
     await nodes.get('mapreduce-worker-3')?.end('SIGKILL');
     await eventually('the orphans to end', () => !orphans.some(isAlive));
-    await channels.callUnary(address, CancelJob, { jobId }, CALL);
+    await channels.callUnary(address, CancelJob, { jobId }, signed(address, CancelJob, { jobId }));
     await eventually('the cancelled processes to end', () => !cancelled.some(isAlive));
     await ended(jobId);
   });

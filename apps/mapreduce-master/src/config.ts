@@ -31,6 +31,9 @@ const SETTINGS = {
   codeFromUsers: switchSetting(
     "take code from all users with --jobs, not only from root; it can read what the workers' account can",
   ),
+  dropSealedJobs: switchSetting(
+    'give up the unfinished jobs of a lost secret, which otherwise keep all jobs from running',
+  ),
   scratch: z
     .string({ error: 'a folder or an s3:// URL is wanted' })
     .optional()

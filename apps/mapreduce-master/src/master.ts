@@ -17,14 +17,15 @@ export interface RemoteLeader {
 }
 
 /** Dependencies of a master whose journal lies in the coordination service. */
-export interface SharedJournal extends Pick<SealingParts, 'formerSecrets'> {
+export interface SharedJournal extends Pick<SealingParts, 'formerSecrets' | 'dropSealedJobs'> {
   /** Resolves when no master of the previous release can return. */
   readonly finalized: Promise<void>;
 }
 
 /** MapReduce master. Tracks which master is the leader, and creates a new `Leader` object each time this master is elected. */
 export class Master implements Candidate {
-  private known: Leader | string | undefined;
+  /** The leader, or its address. An error if this master was elected, but cannot read the journal. */
+  private known: Leader | string | SynodError | undefined;
   private reachable = true;
   private unchanged = sharedController();
 
@@ -45,6 +46,7 @@ export class Master implements Candidate {
   /** Returns the reason why a job submitted to this master would not start; undefined if it would start. */
   obstacle(): string | undefined {
     if (this.known === undefined) return 'no master leads';
+    // The launcher must not wait for a master that lacks the secret. The rest of the cluster works, and each call names the remedy.
     return this.hasWorkers ? this.leader?.term.writer?.obstacle : 'no worker is connected';
   }
 
@@ -74,13 +76,19 @@ export class Master implements Candidate {
     const { known, reachable } = this;
     if (known === undefined)
       throw new SynodError('unavailable', 'no master leads; check that the coordination service has a quorum');
+    if (known instanceof SynodError) throw known;
     return known instanceof Leader ? known : { address: known, reachable, ended: this.unchanged.signal };
   }
 
-  private leaderOf(term: Term, entries: ReadonlyMap<string, string>): Leader {
+  private leaderOf(term: Term, entries: ReadonlyMap<string, string>): Leader | SynodError {
     const { parts, shared } = this;
     if (shared === undefined) return new Leader(parts, term, entries);
     const journal = new SealedJournal({ ...parts, ...shared }, term.journal);
+    const refusal = journal.refusalOf(entries);
+    if (refusal !== undefined) {
+      parts.log.error(refusal.message);
+      return refusal;
+    }
     const leader = new Leader(parts, { ...term, journal }, journal.open(entries));
     shared.finalized
       .then(() => (term.ended.aborted ? undefined : journal.finishUpgrade()))
@@ -88,7 +96,7 @@ export class Master implements Candidate {
     return leader;
   }
 
-  private change(known: Leader | string | undefined): void {
+  private change(known: Master['known']): void {
     this.known = known;
     this.reachable = true;
     this.unchanged.abort();

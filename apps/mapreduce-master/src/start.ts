@@ -60,7 +60,14 @@ export async function startMapReduceMaster(context: ServiceContext): Promise<Run
       fileSystem: filesOf(context.env),
       store: cluster?.store ?? noStore,
     };
-    const master = new Master(parts, cluster && { formerSecrets: existingSecrets, finalized: cluster.finalized });
+    const master = new Master(
+      parts,
+      cluster && {
+        formerSecrets: existingSecrets,
+        dropSealedJobs: config.dropSealedJobs,
+        finalized: cluster.finalized,
+      },
+    );
     node.readiness.follow(() => master.obstacle());
     exposeMaster(node.metrics, master);
 

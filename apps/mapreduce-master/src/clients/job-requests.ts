@@ -10,6 +10,7 @@ import type { Leader } from '../leader/leader';
 import { digestOf } from '../leader/request-ids';
 import { checkSharedOutputs, GUARDED, merging, storeOutputsOf } from '../outputs';
 import {
+  cancelRefused,
   checkRoot,
   hasCode,
   HIDDEN_RECORD,
@@ -154,6 +155,8 @@ export class JobRequests {
   async cancel({ jobId }: mapreduceV1.CancelJobRequest__Output): Promise<mapreduceV1.CancelJobResponse> {
     const { user } = this.permit;
     const found = await this.find(jobId);
+    const { strangerTo } = this.call;
+    if (strangerTo !== undefined && isPrivate(found.spec)) throw cancelRefused(strangerTo);
     // A pipeline cannot succeed without one of its stages.
     const whole = (found.outcome === undefined ? parentOf(found) : undefined) ?? jobId;
     this.leader.cancel(whole, user === undefined ? 'cancelled by a client' : `cancelled by user ${user.name}`);

@@ -1,4 +1,4 @@
-// A job with code or files acts with the rights of the cluster's account. Only that account may start it, and see what it has read.
+// A job with code or files acts with the rights of the cluster's account. Only that account may start or stop it, and see what it has read.
 // In a secure cluster, the job folders confine the files, and only root may send code.
 import { type Permit, Rights } from '@synod/access';
 import type { mapreduceV1 } from '@synod/messages';
@@ -34,6 +34,13 @@ export function startRefused({ secret }: Owner): SynodError {
   return new SynodError(
     'permission-denied',
     `a cluster without users takes code, and jobs on files, only from the account that runs it; submit as that account with "synod mr" or an SDK of release 0.6.0 or later, or set SYNOD_SECRET_FILE to a copy of ${secret.file}; other clients sign the call, see "Code and files" in docs/develop/grpc.md`,
+  );
+}
+
+export function cancelRefused({ secret }: Owner): SynodError {
+  return new SynodError(
+    'permission-denied',
+    `only the account that runs the cluster may cancel code, or a job on files; as that account, use "synod mr cancel", or the address of the console that was printed at its start; or set SYNOD_SECRET_FILE to a copy of ${secret.file}`,
   );
 }
 

@@ -10,9 +10,9 @@ const OWNER = { secret, isRequired: true };
 let stored: Map<string, string>;
 beforeEach(() => void (stored = new Map()));
 
-function journalOf(owner: Owner | undefined): SealedJournal {
+function journalOf(owner: Owner | undefined, dropSealedJobs = false): SealedJournal {
   return new SealedJournal(
-    { log: silentLog, owner, formerSecrets: () => [secret] },
+    { log: silentLog, owner, dropSealedJobs, formerSecrets: () => [secret] },
     {
       load: () => Promise.resolve(new Map(stored)),
       put: (key, value) => void stored.set(key, value),
@@ -50,4 +50,16 @@ it('a cluster that becomes secure keeps the jobs of format 1', async () => {
   const plain = [['scheduler/roster', '{"kind":"roster","workers":[]}']];
   expect([...(await journalOf(undefined).load())]).toEqual(plain);
   expect([...stored]).toEqual(plain);
+});
+
+it('only unfinished jobs in a journal that does not open at all stop a master', () => {
+  const former = journalOf({ ...OWNER, secret: new OwnerSecret('b', '') });
+  former.put('scheduler/ended/old-1/view', '{}');
+  expect(journalOf(OWNER).refusalOf(stored)).toBeUndefined();
+  former.put('scheduler/running/count-1/submitted', '{}');
+  for (const owner of [OWNER, undefined])
+    expect(journalOf(owner).refusalOf(stored)?.message).toContain('such as count-1,');
+  expect(journalOf(OWNER, true).refusalOf(stored)).toBeUndefined();
+  journalOf(OWNER).put('scheduler/roster', '{}');
+  expect(journalOf(OWNER).refusalOf(stored)).toBeUndefined();
 });

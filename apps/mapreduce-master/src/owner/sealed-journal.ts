@@ -1,12 +1,13 @@
 import { jobKeys } from '@synod/metadata';
 import type { OwnerSecret } from '@synod/rpc';
-import { FORMATS, type Log } from '@synod/runtime';
+import { FORMATS, type Log, SynodError } from '@synod/runtime';
 import type { Owner } from '@synod/service-kit';
 import type { Journal } from '../journal/journal';
 
 /** Start of a sealed value. No plain value has it: those are JSON or base64. */
 const SEALED = `sealed:${FORMATS.sealedJournal}:`;
 const MARK = jobKeys.sealed.subarray(jobKeys.journal.length).toString();
+const RUNNING = jobKeys.running.subarray(jobKeys.journal.length).toString();
 
 export interface SealingParts {
   readonly log: Log;
@@ -14,6 +15,8 @@ export interface SealingParts {
   readonly owner?: Owner | undefined;
   /** Returns the secrets for entries from a time when the cluster had an owner. */
   readonly formerSecrets: () => readonly OwnerSecret[];
+  /** Value of `--drop-sealed-jobs`. */
+  readonly dropSealedJobs?: boolean;
 }
 
 /**
@@ -36,10 +39,29 @@ export class SealedJournal implements Journal {
     return this.open(await this.stored.load());
   }
 
+  /**
+   * Returns the error for a journal whose unfinished jobs this master cannot read; undefined if it may open the journal. Entries that
+   * another account has added do not count, as long as any entry opens.
+   */
+  refusalOf(loaded: ReadonlyMap<string, string>): SynodError | undefined {
+    const secrets = this.secrets();
+    const sealed = [...loaded].filter(([, value]) => value.startsWith(SEALED));
+    const jobs = new Set(
+      sealed.flatMap(([key]) => (key.startsWith(RUNNING) ? key.slice(RUNNING.length).split('/', 1) : [])),
+    );
+    if (jobs.size === 0 || this.parts.dropSealedJobs === true) return undefined;
+    if (sealed.some(([key, value]) => unseal(secrets, key, value) !== undefined)) return undefined;
+    const own = secrets[0] === undefined ? 'that this master lacks' : `other than ${secrets[0].file}`;
+    return new SynodError(
+      'failed-precondition',
+      `the journal has unfinished jobs, such as ${[...jobs][0]}, under a secret ${own}; restore the former secret or name it in SYNOD_SECRET_FILE, and restart the masters and workers; to give up all earlier jobs instead, restart the masters once with --drop-sealed-jobs (SYNOD_DROP_SEALED_JOBS=true)`,
+    );
+  }
+
   /** Returns the trustworthy ones of the loaded entries, and erases the others. */
   open(loaded: ReadonlyMap<string, string>): ReadonlyMap<string, string> {
-    const { owner, formerSecrets, log } = this.parts;
-    const secrets = owner === undefined ? formerSecrets() : [owner.secret];
+    const { owner, log } = this.parts;
+    const secrets = this.secrets();
     const entries = new Map<string, string>();
     const foreign: string[] = [];
     for (const [key, value] of loaded) {
@@ -55,13 +77,10 @@ export class SealedJournal implements Journal {
       }
     }
     if (foreign.length > 0)
-      log.error(
-        'the job journal has entries without the seal of this account; their jobs are dropped, so submit them again',
-        {
-          entries: foreign.length,
-          secret: owner?.secret.file,
-        },
-      );
+      log.error('the job journal has entries without the seal of this account; they are dropped', {
+        entries: foreign.length,
+        secret: owner?.secret.file,
+      });
     for (const key of foreign) this.stored.erase(key);
     for (const [key, text] of entries) {
       // An erasure takes all keys with its prefix. And in a cluster that no longer has an owner, the next master may lack the secret.
@@ -95,6 +114,11 @@ export class SealedJournal implements Journal {
 
   flush(): Promise<void> {
     return this.stored.flush();
+  }
+
+  private secrets(): readonly OwnerSecret[] {
+    const { owner, formerSecrets } = this.parts;
+    return owner === undefined ? formerSecrets() : [owner.secret];
   }
 }
 
