@@ -253,6 +253,19 @@ it('a user without a right to any collection cannot list them', async () => {
   await expect(stranger.collections()).rejects.toMatchObject({ kind: 'permission-denied' });
 });
 
+it('an operator without a right in the store is told the flags that each command needs', async () => {
+  await cluster.printed('role add operators --operate');
+  await cluster.printed('user add otto --role operators --no-password');
+  await cluster.printed('certs add user otto');
+  const refusalOf = (line: string) => cluster.printed(`${line} --user otto`, 1);
+  expect(await refusalOf('collection list')).toContain('--read-collection NAME');
+  expect(await refusalOf('locate --queue mail')).toContain('--queue NAME');
+  expect(await refusalOf('namespace list')).toContain('--coordination --read-all');
+  await cluster.printed('role grant operators --read-all');
+  await cluster.printed('role grant operators --coordination --read-all');
+  await eventually('the rights', () => cluster.printed('namespace list --user otto').catch(() => false));
+});
+
 it('a backup holds all namespaces, and a restore refuses a cluster in which only a namespace has keys', async () => {
   const saved = path.join(cluster.place.folder, 'saved');
   await cluster.printed(['backup', 'save', saved]);

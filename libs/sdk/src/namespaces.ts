@@ -1,5 +1,5 @@
 import { findNamespaces, Namespace, type ScanRange } from '@synod/messages';
-import { UNLIMITED } from '@synod/runtime';
+import { SynodError, UNLIMITED } from '@synod/runtime';
 import type { Client } from './client';
 import { readFirst } from './coordination/ranges';
 
@@ -17,9 +17,18 @@ export async function listNamespaces({ store, etcd }: Client, call = UNLIMITED):
     findNamespaces('keys', firstKey),
     store.spans.exists(call).then((exists) => (exists ? findNamespaces('collections', firstKey) : [])),
     findNamespaces('coordination', firstCoordinationKey),
-  ]);
+  ]).catch(explainRefusal);
   const { fenced = [] } = store.routing.store.settings;
   return namesOf([...found.flat(), ...fenced.map((name) => Namespace.of(name))]);
+}
+
+function explainRefusal(cause: unknown): never {
+  if (!(cause instanceof SynodError) || cause.kind !== 'permission-denied') throw cause;
+  throw new SynodError(
+    'permission-denied',
+    'listing all namespaces needs the right to read all keys; an administrator can grant it with `synod role grant ROLE --read-all` and `synod role grant ROLE --coordination --read-all`, or one namespace with `synod role grant ROLE --namespace NAME`',
+    { cause },
+  );
 }
 
 function namesOf(namespaces: readonly Namespace[]): string[] {

@@ -106,8 +106,11 @@ function errorOf(check: () => void): SynodError | undefined {
   }
 }
 
+const NO_STORE_RIGHT =
+  'that needs a right in the store, which --operate and --jobs do not give; an administrator can grant one with `synod role grant ROLE` and --read-collection NAME, --collection NAME, --queue NAME, --read PREFIX, --write PREFIX or --read-all';
+
 function remedyFor(audiences: readonly Audience[]): string | undefined {
-  if (audiences.includes('store-user')) return grantHint('--read PREFIX --write PREFIX');
+  if (audiences.includes('store-user')) return NO_STORE_RIGHT;
   if (audiences.includes('submitter')) return grantHint('--jobs');
   if (audiences.includes('administrator')) return 'only users with the role root may';
   return audiences.includes('operator') ? grantHint('--operate') : undefined;
