@@ -77,7 +77,7 @@ describe('a condition', () => {
       { id: 1, points: [{ near: { p0: true } }, ...times(340_000, () => ({}))] },
     ]);
     expect((await step(things, someOf(8))).count).toBe(1);
-    await expect(step(things, someOf(9))).rejects.toThrow(TOO_MUCH);
+    await expect(step(things, someOf(9))).rejects.toMatchObject({ details: { reason: 'value-too-large' } });
   });
 
   it('with many comparisons pays nothing for the large fields that it does not read', async () => {

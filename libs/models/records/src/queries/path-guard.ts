@@ -69,7 +69,7 @@ export class PathGuard {
     if (!(error instanceof FieldError || error instanceof QueryError)) return error;
     const { layout, plan } = this;
     const key = layout.keyText(plan.definition.key, layout.placeOf(row.key));
-    return layout.error(error.kind, `${error.message} (at the record ${key})`);
+    return layout.error(error.kind, `${error.message} (at the record ${key})`, error.details);
   }
 }
 

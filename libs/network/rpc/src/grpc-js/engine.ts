@@ -8,6 +8,7 @@ import {
   type ServerInterceptor,
 } from '@grpc/grpc-js';
 import type { ServiceName } from '@synod/messages';
+import { DEADLINE_MS_MAX } from '../client/built-in-calls';
 import type { RpcLimits } from '../limits';
 import { quietGrpc } from '../quiet-grpc';
 import type { AnyMethod, AnyService, Route, ServerEngine } from '../server/server-engine';
@@ -54,7 +55,8 @@ export class GrpcJsEngine implements ServerEngine {
       'grpc.max_receive_message_length': limits.messageBytesMax,
       'grpc.max_concurrent_streams': limits.connectionStreamsMax,
       'grpc.keepalive_time_ms': SERVER_PING_PERIODS * limits.keepaliveTimeMs,
-      'grpc.keepalive_timeout_ms': limits.keepaliveTimeoutMs,
+      // A timer of Node with a longer delay fires at once.
+      'grpc.keepalive_timeout_ms': Math.min(limits.keepaliveTimeoutMs, DEADLINE_MS_MAX),
       'grpc.enable_channelz': 0,
     });
     this.longDeadlines = hideLongDeadlines(this.server);
