@@ -1,4 +1,11 @@
-import { LinkReport, NodeDirectory, Registration, UpgradeWatch } from '@synod/metadata';
+import {
+  isCordoned,
+  LinkReport,
+  NodeDirectory,
+  Registration,
+  type UnreachableNode,
+  UpgradeWatch,
+} from '@synod/metadata';
 import {
   type Cancel,
   NodeRemoved,
@@ -104,8 +111,7 @@ export class ConsensusNode {
     this.links = new LeaderLinks(
       { ...ports, transport: peerTransport, urgentTransport },
       membership.addresses,
-      (member) => replicas.isResponsive(member),
-      () => tasks.leaderChanged(),
+      replicas,
     );
     const clocks = new MemberClocks({
       clock: ports.clock,
@@ -149,13 +155,13 @@ export class ConsensusNode {
     this.cuts = new Cuts(this.host, options.store, this.timestamps);
     const peerAddress = ownPeerAddress(options);
     const self = { service: 'consensus', nodeId, incarnation, peerAddress, ...options.advertised } as const;
-    this.linkReport = new LinkReport(ports.clock, () =>
+    const silentMembers = (): UnreachableNode[] =>
       membership.members.flatMap(({ nodeId: member = nodeId }) =>
-        member === nodeId || (replicas.isResponsive(member) && !this.links.cannotCall(member))
+        member === nodeId || (replicas.isResponsive(member) && !replicas.cannotCall(member))
           ? []
           : { service: 'consensus', nodeId: member },
-      ),
-    );
+      );
+    this.linkReport = new LinkReport(ports.clock, silentMembers, () => replicas.sickPeers());
     this.registration = new Registration({ ...ports, coordination }, self, undefined, this.linkReport);
     this.directory = new NodeDirectory({ ...ports, coordination }, 'consensus');
     this.rejoin = new Rejoin(ports, incarnation, membership, (action, operation) =>
@@ -215,9 +221,9 @@ export class ConsensusNode {
       walFolder: WAL_FOLDER,
       flushing: 'lazy',
       service: {
-        lacks: () => replicas.room.lacks(),
-        cannotCall: (member) => node.links.cannotCall(member),
-        diskChanged: () => node.tasks.leaderChanged(),
+        isCordoned: () => isCordoned(node.upgrade.cordoned, { nodeId, address: options.advertised.address }),
+        probe: (probe) => (probe.kind === 'peer' ? node.links.answers(probe.nodeId) : Promise.resolve(true)),
+        changed: () => node.tasks.leaderChanged(),
       },
     });
     if (options.joined && replicas.loggedGroups().length === 0)
@@ -321,7 +327,10 @@ export class ConsensusNode {
   /** Transfers leadership to another connected member, so that the cluster need not wait for an election timeout. */
   async transferLeadership(): Promise<void> {
     const { group } = this.host;
-    for (const { nodeId } of group.status().members) {
+    const isFit = ({ nodeId }: { nodeId: NodeId }): boolean =>
+      this.replicas.mayLead(nodeId, this.membership.configuration);
+    const fitFirst = group.status().members.toSorted((a, b) => Number(isFit(b)) - Number(isFit(a)));
+    for (const { nodeId } of fitFirst) {
       if (!this.host.isLeader) return;
       if (nodeId === this.nodeId || !this.membership.isHeard(nodeId)) continue;
       const { kind } = await group.transferLeadership(nodeId);

@@ -135,6 +135,7 @@ export const STORE_VERSIONS = [
       'raised-revisions',
       'sealed-cursors',
       'absent-when-full',
+      'cordons',
     ],
   },
 ] as const;

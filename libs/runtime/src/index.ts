@@ -64,6 +64,7 @@ export {
   type WaitPorts,
 } from './call';
 export { Patience } from './time/patience';
+export { Probation } from './time/probation';
 export { Backoff } from './requests/backoff';
 export {
   type Delivery,

@@ -187,6 +187,8 @@ function administrationProbes() {
       at,
       methods: {
         DrainNode: only(['operator', 'root'], { nodeId: absent }),
+        CordonNodes: only(['operator', 'root'], { names: [absent] }),
+        UncordonNodes: only(['operator', 'root'], { names: [absent] }),
         UndrainNode: only(['operator', 'root'], { nodeId: absent }),
         RemoveNode: only(['operator', 'root'], { nodeId: absent }),
         ChangeSettings: only(['operator', 'root'], {}),

@@ -35,7 +35,10 @@ it('a follower sends renewals and read barriers while its connection for command
   const urgent = jest.fn(() => true);
   const transports = { transport: transportOf(() => true), urgentTransport: transportOf(urgent) };
   const ports = { ...transports, clock: time, timers: time, random: systemRandom, log: silentLog };
-  const links = new LeaderLinks(ports, new Map([['n1', 'n1:1']]));
+  const links = new LeaderLinks(ports, new Map([['n1', 'n1:1']]), {
+    cannotCall: () => false,
+    suspect: () => undefined,
+  });
   const ended = Promise.allSettled([
     links.ask('n1', { kind: 'propose', command: encodeCommand(put('k', 'v'), NOBODY) }, SECOND),
     links.ask('n1', { kind: 'keep-alive', lease: 1n }, SECOND),

@@ -9,7 +9,7 @@ import {
   type Tracer,
   type Transport,
 } from '@synod/runtime';
-import { CallCheck, type NodeId, VALUE_BYTES_MAX } from '@synod/groups';
+import { type NodeId, VALUE_BYTES_MAX } from '@synod/groups';
 import type { LeaderOperations } from '../leader/leader-operations';
 import { forwardProtocol, type LeaderRequest, type LeaderResponse } from '../leader/leader-requests';
 import { addsData } from '../state/alarm';
@@ -74,18 +74,14 @@ export class LeaderLinks implements LeaderLink {
   private readonly spares = new Map<NodeId, Link>();
   /** Connections for renewals and read barriers. */
   private readonly urgent = new Map<NodeId, Link>();
-  private readonly checks: CallCheck;
 
   constructor(
     private readonly ports: LinkPorts,
     /** Peer address of each member, by node id. Updated when the members change. */
     private readonly addresses: ReadonlyMap<NodeId, string>,
-    isResponsive: (member: NodeId) => boolean = () => false,
-    /** Called when `cannotCall` has become true for a member. */
-    failed: () => void = () => undefined,
-  ) {
-    this.checks = new CallCheck(ports.timers, { answers: (member) => this.answers(member), isResponsive, failed });
-  }
+    /** Prober that runs `answers` and remembers its results. */
+    private readonly checks: Pick<LeaderLink, 'cannotCall' | 'suspect'>,
+  ) {}
 
   cannotCall(member: NodeId): boolean {
     return this.checks.cannotCall(member);
@@ -151,7 +147,7 @@ export class LeaderLinks implements LeaderLink {
   }
 
   /** Reports whether a large request gets any sign of life from a member, on a connection of its own. */
-  private async answers(member: NodeId): Promise<boolean> {
+  async answers(member: NodeId): Promise<boolean> {
     const address = this.addresses.get(member);
     if (address === undefined) return false;
     const stream = new RequestStream(this.ports, { ...this.protocol, travelsAlone: true }, address, false);
@@ -171,7 +167,6 @@ export class LeaderLinks implements LeaderLink {
   }
 
   close(): void {
-    this.checks.stop();
     for (const { stream } of [...this.links.values(), ...this.spares.values(), ...this.urgent.values()]) stream.close();
   }
 }

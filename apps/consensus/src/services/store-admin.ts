@@ -32,6 +32,8 @@ export function storeAdminService(member: ServedMember, { olderClients, security
   return {
     DrainNode: ({ nodeId }) => admin.drain(nodeId).then(() => ({})),
     UndrainNode: ({ nodeId }) => admin.undrain(nodeId).then(() => ({})),
+    CordonNodes: ({ names }) => admin.cordon(names).then(() => ({})),
+    UncordonNodes: ({ names }) => admin.uncordon(names).then(() => ({})),
     RemoveNode: ({ nodeId }) => admin.remove(nodeId).then(() => ({})),
     ChangeSettings: (request) => admin.changeSettings(settingsChangeOf(request)).then(() => ({})),
     SplitShard: async ({ shard, slot }) => {

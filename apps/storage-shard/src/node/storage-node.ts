@@ -2,7 +2,7 @@ import { identifyWith, Permit } from '@synod/access';
 import { checkUnfenced, type BootstrappedCluster, foundSpan, Registration, type StoreChange } from '@synod/metadata';
 import { type Caller, Patience, serveRequests, SynodError, URGENT, type Work } from '@synod/runtime';
 import { type AnswerTo, storageProtocol, type StorageRequest, type StorageResponse } from '@synod/messages';
-import type { GroupStatus, NodeId, ReconfigurableGroup } from '@synod/groups';
+import type { GroupStatus, NodeId, ReconfigurableGroup, ReplicaHost } from '@synod/groups';
 import { DirectClient, RecentReader, Routing, ShardRouter, SnapshotHolds, TimestampClient } from '@synod/routing';
 import { checkRowsSupported, StoreWatches } from '@synod/store-client';
 import type { ShardId } from '@synod/two-phase-commit';
@@ -111,9 +111,8 @@ export class StorageNode implements RequestNode {
     this.routing.onChange(() => this.tasks.wake());
     this.routing.store.onChange((change) => this.metadataChanged(change));
     const throttle = new Throttle(options, this.routing);
-    const silentPeers = (): NodeId[] => (this.hosting ? this.replicas.replication.silentPeers() : []);
-    const lacksRoom = (): string | undefined => this.replicas.replication.room.lacks();
-    this.reach = new StorageReach(ports, { nodeId, routing: this.routing, timestamps, silentPeers, lacksRoom });
+    const peers = (): ReplicaHost | undefined => (this.hosting ? this.replicas.replication : undefined);
+    this.reach = new StorageReach(ports, { nodeId, advertised, routing: this.routing, timestamps, peers });
     this.replicas = new ShardReplicas({ ...options, service: this.reach }, this.tasks, throttle, (shard) =>
       this.createHost(shard),
     );
@@ -131,7 +130,7 @@ export class StorageNode implements RequestNode {
     this.vacancies = new Vacancies(this.replicas);
     this.mover = new Mover(this, this.digests);
     const sizes = new ShardSizes(this);
-    this.tasks.add(this.admission, this.space, this.digests, this.withdrawal, this.vacancies, this.reach);
+    this.tasks.add(this.admission, this.space, this.digests, this.withdrawal, this.vacancies);
     this.tasks.add(new PromptChecks(this, this.digests), this.mover, throttle, new Reconciler(this));
     this.tasks.add(sizes, new Reporter(this, sizes, this.digests, this.mover));
     this.tasks.add({ start: () => void fenceOlderReleases(this).catch(options.failed) }, new PeerAddresses(this));

@@ -1,7 +1,7 @@
-import { CallCheck, type NodeId, type ServiceReach } from '@synod/groups';
-import { LinkReport, type UnreachableNode } from '@synod/metadata';
+import type { NodeId, Probe, ReplicaHost, ServiceReach } from '@synod/groups';
+import { isCordoned, LinkReport, type UnreachableNode } from '@synod/metadata';
 import type { Routing, TimestampClient } from '@synod/routing';
-import { type Clock, SynodError, type Timers } from '@synod/runtime';
+import { type Clock, SynodError } from '@synod/runtime';
 
 /** Wait for a timestamp after which this node tells its peers. Most elections of an oracle end sooner. */
 const TIMESTAMP_US = 1_500_000;
@@ -10,41 +10,28 @@ const REDIRECTS = { lastingUs: 1_500_000, pauseUsMax: 6_000_000 } as const;
 
 interface Parts {
   readonly nodeId: NodeId;
+  readonly advertised: { readonly address: string };
   readonly routing: Routing;
   readonly timestamps: TimestampClient;
-  /** Returns the storage nodes whose heartbeats do not arrive. */
-  silentPeers(): readonly NodeId[];
-  lacksRoom?(): string | undefined;
+  /** Returns undefined until the replicas have started. */
+  peers(): Pick<ReplicaHost, 'silentPeers' | 'sickPeers' | 'suspect'> | undefined;
 }
 
 /** Knows what a storage node cannot reach: the oracle, the members, and other nodes. */
 export class StorageReach implements ServiceReach {
   readonly links: LinkReport;
-  private isAsking = false;
-  /** Checks whether the members can relay clients to a peer. */
-  private readonly relays: CallCheck;
-  /** Checks whether this node can call most members. Its only subject is this node. */
-  private readonly members: CallCheck;
   /** Times of the first and the latest redirect in a row, by the leader's address. */
   private readonly redirects = new Map<string, { readonly firstUs: number; readonly latestUs: number }>();
 
   constructor(
-    private readonly ports: { readonly clock: Clock; readonly timers: Timers },
+    private readonly ports: { readonly clock: Clock },
     private readonly parts: Parts,
   ) {
-    this.links = new LinkReport(ports.clock, () => this.silentNodes());
-    const { routing } = parts;
-    this.relays = new CallCheck(ports.timers, {
-      answers: async (nodeId) => {
-        const node = routing.find('storage-shard', nodeId);
-        return node === undefined || !(await routing.routes.isHiddenFromMembers(node));
-      },
-      isResponsive: (nodeId) => !parts.silentPeers().includes(nodeId),
-    });
-    this.members = new CallCheck(ports.timers, {
-      answers: async () => !(await routing.routes.isCutOffFromMembers()),
-      isResponsive: () => true,
-    });
+    this.links = new LinkReport(
+      ports.clock,
+      () => this.silentNodes(),
+      () => parts.peers()?.sickPeers() ?? [],
+    );
   }
 
   /** Notes a refusal that sends a client to a leader. The client may have come from there, so the leader must learn if nobody can call it. */
@@ -60,52 +47,59 @@ export class StorageReach implements ServiceReach {
     this.redirects.set(address, { firstUs: isLasting ? latestUs : firstUs, latestUs });
     routing.routes.suspect(address);
     const leader = isLasting ? routing.routes.registeredAt(address) : undefined;
-    if (leader !== undefined) this.relays.suspect(leader.nodeId);
-  }
-
-  stop(): void {
-    this.relays.stop();
-    this.members.stop();
+    if (leader !== undefined) this.parts.peers()?.suspect(leader.nodeId);
   }
 
   lacks(): string | undefined {
-    const room = this.parts.lacksRoom?.();
-    if (room !== undefined) return room;
-    const { nodeId, routing, timestamps } = this.parts;
-    // Small requests for timestamps may pass, although this node can neither use a relay nor stay registered for one.
-    if (routing.routes.lacksRoute || this.silentRegisteredPeers().length > 0) this.members.suspect(nodeId);
-    if (timestamps.waitUs < TIMESTAMP_US) return this.members.cannotCall(nodeId) ? 'calls to most members' : undefined;
+    return this.lacksTimestamps ? 'timestamps' : undefined;
+  }
+
+  isCordoned(): boolean {
+    const { nodeId, advertised, routing } = this.parts;
+    return isCordoned(routing.store.settings.cordoned, { nodeId, address: advertised.address });
+  }
+
+  hasRoute(nodeId: NodeId): boolean {
+    return !this.parts.routing.routes.isBroken('storage-shard', nodeId);
+  }
+
+  doubts(): Probe[] {
+    const probes: Probe[] = [];
     // A node that has handed over needs no timestamps, and would never learn that the oracle is back.
-    this.askOracle();
-    return 'timestamps';
+    if (this.lacksTimestamps) probes.push({ kind: 'oracle' });
+    // Small requests for timestamps may pass, although this node can neither use a relay nor stay registered for one.
+    if (this.parts.routing.routes.lacksRoute || this.silentRegisteredPeers().length > 0)
+      probes.push({ kind: 'members' });
+    return probes;
   }
 
-  /** An idle node would otherwise take over without knowing that it gets no timestamps either. */
-  peerBecameUnfit(): void {
-    this.askOracle();
+  async probe(probe: Probe): Promise<boolean> {
+    const { routing } = this.parts;
+    switch (probe.kind) {
+      case 'oracle':
+        return this.getsTimestamp();
+      case 'members':
+        return !(await routing.routes.isCutOffFromMembers());
+      case 'peer': {
+        // `hasRoute` covers this node's own link. A client needs a member that can relay it to the peer.
+        const node = routing.find('storage-shard', probe.nodeId);
+        return node === undefined || !(await routing.routes.isHiddenFromMembers(node));
+      }
+    }
   }
 
-  /**
-   * A hand-over needs the word of a majority, which a follower that clients seldom ask would give late. An unfit leader names its
-   * followers, so its possible successors are checked too.
-   */
-  peerBecameCutOff(from: NodeId): void {
-    if (from !== this.parts.nodeId) this.relays.suspect(from);
+  private get lacksTimestamps(): boolean {
+    return this.parts.timestamps.waitUs >= TIMESTAMP_US;
   }
 
-  cannotCall(nodeId: NodeId): boolean {
-    return this.relays.cannotCall(nodeId) || this.parts.routing.routes.isBroken('storage-shard', nodeId);
-  }
-
-  private askOracle(): void {
-    if (this.isAsking) return;
-    this.isAsking = true;
-    void this.parts.timestamps
-      .next()
-      .catch((error: unknown) => {
-        if (!(error instanceof SynodError)) throw error;
-      })
-      .then(() => (this.isAsking = false));
+  private async getsTimestamp(): Promise<boolean> {
+    try {
+      await this.parts.timestamps.next();
+      return true;
+    } catch (error) {
+      if (!(error instanceof SynodError)) throw error;
+      return false;
+    }
   }
 
   private silentNodes(): UnreachableNode[] {
@@ -118,6 +112,7 @@ export class StorageReach implements ServiceReach {
   private silentRegisteredPeers(): NodeId[] {
     const { routing } = this.parts;
     if (routing.cluster === undefined) return [];
-    return this.parts.silentPeers().filter((nodeId) => routing.find('storage-shard', nodeId) !== undefined);
+    const silent = this.parts.peers()?.silentPeers() ?? [];
+    return silent.filter((nodeId) => routing.find('storage-shard', nodeId) !== undefined);
   }
 }

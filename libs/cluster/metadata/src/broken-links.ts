@@ -1,7 +1,8 @@
-import { type NodeRegistration, type Service, SERVICES } from './metadata';
+import { isOnAny, sickMachines } from './avoided-nodes';
+import { hostOf, type NodeRegistration, type Service, SERVICES } from './metadata';
 
 /** Running node, with the nodes that it cannot reach if it has published them. */
-export type LinkedNode = Pick<NodeRegistration, 'service' | 'nodeId' | 'address' | 'unreachable'>;
+export type LinkedNode = Pick<NodeRegistration, 'service' | 'nodeId' | 'address' | 'unreachable' | 'sickPeers'>;
 
 export interface LinkEnd {
   readonly service: Service;
@@ -25,15 +26,19 @@ export interface LinkGroup {
 }
 
 /**
- * Returns each broken link once, sorted by service and id. A report about a node that does not run is no broken link.
+ * Returns each broken link once, sorted by service and id. A report about a node that does not run is no broken link. Neither is
+ * one by or about a sick machine, which `sickMachines` names as the cause.
  * @param running registered nodes, and the members that run without a registration
  */
 export function brokenLinks(running: readonly LinkedNode[]): BrokenLink[] {
-  const nodes = running.toSorted(
-    (a, b) =>
-      SERVICES.indexOf(a.service) - SERVICES.indexOf(b.service) ||
-      a.nodeId.localeCompare(b.nodeId, 'en', { numeric: true }),
-  );
+  const sick = sickMachines(running);
+  const nodes = running
+    .filter((node) => !isOnAny(sick, node))
+    .toSorted(
+      (a, b) =>
+        SERVICES.indexOf(a.service) - SERVICES.indexOf(b.service) ||
+        a.nodeId.localeCompare(b.nodeId, 'en', { numeric: true }),
+    );
   const reportsOf = (from: LinkedNode, to: LinkedNode): NonNullable<LinkedNode['unreachable']> =>
     from.unreachable?.filter(({ service, nodeId }) => service === to.service && nodeId === to.nodeId) ?? [];
   return nodes.flatMap((first, index) =>
@@ -61,5 +66,5 @@ export function groupLinks(links: readonly BrokenLink[]): LinkGroup[] {
 }
 
 function endOf({ service, nodeId, address }: LinkedNode): LinkEnd {
-  return { service, nodeId, host: address.replace(/:\d+$/, '').toLowerCase() };
+  return { service, nodeId, host: hostOf(address) };
 }

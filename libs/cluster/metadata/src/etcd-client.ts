@@ -326,6 +326,10 @@ export class EtcdCoordination implements Coordination {
     };
   }
 
+  avoid(isAvoided: (address: string) => boolean): void {
+    this.members.avoids = isAvoided;
+  }
+
   /** Ends all watches, streams and retries. The connections stay open, because they belong to the caller. */
   close(): void {
     this.failover.close();

@@ -38,6 +38,7 @@ export {
 } from './metadata';
 export { LinkReport } from './link-report';
 export { agreedMs, type Clocks, majorityMs, majorityOf } from './majority-time';
+export { avoidedNodes, isCordoned, isOnAny, type SickMachine, sickMachines } from './avoided-nodes';
 export { type BrokenLink, brokenLinks, groupLinks, type LinkGroup } from './broken-links';
 export { type CutOffMember, cutOffMembers } from './cut-off-members';
 export { createJobToken, isJobToken, jobTokenKey } from './job-token';

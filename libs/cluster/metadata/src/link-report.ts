@@ -1,10 +1,10 @@
 import type { Clock } from '@synod/runtime';
-import { UNREACHABLE_MAX, type UnreachableNode } from './metadata';
+import { type SickPeer, UNREACHABLE_MAX, type UnreachableNode } from './metadata';
 
 /** Time after which a silent node counts as unreachable. The registration of a node that is down has expired by then. */
 const SILENT_US = 11_000_000;
 
-/** Decides which broken links a node publishes. Each change of a registration goes to every client, so a node that merely stops causes none. */
+/** Decides which broken links and sick peers a node publishes. Each change of a registration goes to every client, so a node that merely stops causes none. */
 export class LinkReport {
   private silentSinceUs = new Map<string, number>();
 
@@ -12,6 +12,7 @@ export class LinkReport {
   constructor(
     private readonly clock: Clock,
     private readonly silent: () => readonly UnreachableNode[],
+    readonly sickPeers: () => readonly SickPeer[] = () => [],
   ) {}
 
   /** Returns the nodes that answer only through a relay, and those that were silent at every call for a while. */

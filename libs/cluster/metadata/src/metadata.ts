@@ -76,6 +76,21 @@ export interface NodeRegistration {
   readonly storeVersion?: number | undefined;
   /** Nodes to which this node has no working link, at most `UNREACHABLE_MAX`. A consensus member also lists members that are down. */
   readonly unreachable?: readonly UnreachableNode[] | undefined;
+  /** Nodes of the same service whose heartbeats this node and another one keep missing, at most `UNREACHABLE_MAX`. */
+  readonly sickPeers?: readonly SickPeer[] | undefined;
+}
+
+export const SYMPTOMS = ['loses-packets', 'stalls', 'comes-and-goes'] as const;
+export type Symptom = (typeof SYMPTOMS)[number];
+
+export interface SickPeer {
+  readonly nodeId: string;
+  readonly symptom: Symptom;
+}
+
+/** Returns the host of `host:port`, in lower case. */
+export function hostOf(address: string): string {
+  return address.replace(/:\d+$/, '').toLowerCase();
 }
 
 export const UNREACHABLE_MAX = 32;
@@ -196,6 +211,10 @@ export const nodeCodec: MetadataCodec<NodeRegistration> = codec(
     storeVersion: z.int().min(1).optional(),
     unreachable: z
       .array(z.object({ service: z.enum(SERVICES), nodeId: name, via: name.optional() }))
+      .max(UNREACHABLE_MAX)
+      .optional(),
+    sickPeers: z
+      .array(z.object({ nodeId: name, symptom: z.enum(SYMPTOMS) }))
       .max(UNREACHABLE_MAX)
       .optional(),
   }),

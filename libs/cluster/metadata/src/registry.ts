@@ -47,7 +47,7 @@ export class Registration {
     node: NodeRegistration,
     /** Called when `registered` may have changed. */
     private readonly changed: () => void = () => undefined,
-    /** Source of the field `unreachable`, which is read at each renewal. */
+    /** Source of the fields `unreachable` and `sickPeers`, which are read at each renewal. */
     private readonly links?: LinkReport,
   ) {
     this.current = { storeVersion: STORE_VERSION, ...withReachableHttp(node) };
@@ -113,9 +113,10 @@ export class Registration {
   }
 
   private reportLinks(): void {
-    const unreachable = this.links?.unreachable() ?? [];
-    if (JSON.stringify(unreachable) === JSON.stringify(this.current.unreachable ?? [])) return;
-    this.current = { ...this.current, unreachable: unreachable.length > 0 ? unreachable : undefined };
+    const found = { unreachable: orAbsent(this.links?.unreachable()), sickPeers: orAbsent(this.links?.sickPeers()) };
+    const { unreachable, sickPeers } = this.current;
+    if (JSON.stringify(found) === JSON.stringify({ unreachable, sickPeers })) return;
+    this.current = { ...this.current, ...found };
     this.announced = false;
   }
 
@@ -267,6 +268,10 @@ export class NodeDirectory {
 function withReachableHttp(node: NodeRegistration): NodeRegistration {
   const port = /^(?:0\.0\.0\.0|\[[0:]+\])(:\d+)$/.exec(node.httpAddress ?? '')?.[1];
   return port === undefined ? node : { ...node, httpAddress: node.address.replace(/:\d+$/, port) };
+}
+
+function orAbsent<T>(list: readonly T[] | undefined): readonly T[] | undefined {
+  return list?.length === 0 ? undefined : list;
 }
 
 function ignoreUnreachable(error: unknown): void {

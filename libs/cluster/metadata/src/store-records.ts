@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { codec, type MetadataCodec, name, reserved, type ShardPlacement, weight } from './metadata';
+import { codec, type MetadataCodec, name, printable, reserved, type ShardPlacement, weight } from './metadata';
 
 export { STORE_VERSION } from '@synod/runtime';
 
@@ -33,6 +33,8 @@ export interface StoreSettings {
   readonly hasQuotas?: boolean | undefined;
   /** Names of the namespaces that are being dropped; absent if there is none. Only `setFence` sets it. */
   readonly fenced?: readonly string[] | undefined;
+  /** Node ids and hosts that an operator has cordoned; absent if there is none. Only `StoreAdmin.cordon` sets it. */
+  readonly cordoned?: readonly string[] | undefined;
   /** Number of storage nodes that count for splits, if they are more than `replicas`. Only the planner sets it; see `Growth`. */
   readonly lastingNodes?: number | undefined;
 }
@@ -190,6 +192,7 @@ export const settingsCodec: MetadataCodec<StoreSettings> = codec(
     autoSplits: z.boolean().optional(),
     hasQuotas: z.boolean().optional(),
     fenced: z.array(z.string()).optional(),
+    cordoned: z.array(printable).optional(),
     lastingNodes: positive.optional(),
   }),
 );

@@ -74,15 +74,18 @@ export class TimestampClient {
   constructor(
     private readonly ports: ClientPorts,
     endpoints: () => readonly string[],
-    routing?: Pick<Routing, 'service' | 'zones' | 'routes'>,
+    routing?: Pick<Routing, 'service' | 'zones' | 'routes' | 'avoids'>,
   ) {
     this.failover = new FailoverClient({ ...ports, routes: routing?.routes }, oracleProtocol());
     const members = (this.members = routing?.service('consensus', 0));
     // A forwarded port may have the address that another member has registered, and a hint to that member would then never be followed.
     const candidates = ports.isTunnelled === true && members !== undefined ? () => members.candidates() : endpoints;
     this.oracle = { name: 'the timestamp oracle', candidates, led: true, leader: undefined };
-    this.attesters = new Attesters(ports.clock, routing?.zones.isNear ?? (() => false), (address, timeoutUs) =>
-      this.attest(address, timeoutUs),
+    this.attesters = new Attesters(
+      ports.clock,
+      routing?.zones.isNear ?? (() => false),
+      (address, timeoutUs) => this.attest(address, timeoutUs),
+      routing?.avoids,
     );
     this.patience = new Patience(ports.clock, FIRST_TRY.us);
   }

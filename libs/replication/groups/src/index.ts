@@ -39,5 +39,6 @@ export { StoppedLog, survivingLog, type SurvivingLog } from './disk/stopped-logs
 export type { DiskReading, Room } from './disk/room';
 export type { Identity } from './links/peer-link';
 export { peerProtocol } from './links/peer-codec';
-export { CallCheck } from './peers/call-check';
-export type { ServiceReach } from './options';
+export type { ServiceReach } from './fitness/fitness';
+export type { Probe } from './fitness/prober';
+export type { SickPeer } from './fitness/table';

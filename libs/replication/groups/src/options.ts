@@ -11,7 +11,8 @@ import {
   type Replica,
 } from '@synod/paxos';
 import type { Clock, Disk, Log, PointStore, Probes, Random, Timers, Tracer, Transport } from '@synod/runtime';
-import type { GroupId, Member, GroupConfiguration, NodeId } from './api';
+import type { GroupId, Member, GroupConfiguration } from './api';
+import type { ServiceReach } from './fitness/fitness';
 import type { Identity, PeerProtocol } from './links/peer-link';
 import type { PeerRelease } from './links/peer-messages';
 
@@ -132,20 +133,6 @@ export interface MoveOptions {
   readonly bytesPerSecond: (group: GroupId) => number;
   /** Returns the free space of the disk beyond its reserve. */
   readonly spareBytes: () => Promise<number>;
-}
-
-/** Facts about what a node's service reaches besides the connections of Paxos. Each heartbeat asks for them. */
-export interface ServiceReach {
-  /** Returns the name of something that every leader needs, and that this node cannot get at present. */
-  lacks?(): string | undefined;
-  /** Reports whether this node's calls do not reach a peer directly. */
-  cannotCall(nodeId: NodeId): boolean;
-  /** Called when a peer begins to say that it is unfit, and may soon hand over to this node. */
-  peerBecameUnfit?(): void;
-  /** Called when a peer begins to say that it is cut off from a node. That may be this node. */
-  peerBecameCutOff?(from: NodeId): void;
-  /** Called when `ReplicaHost.hasHungDisk` has changed. */
-  diskChanged?(): void;
 }
 
 export interface ReplicaHostOptions {

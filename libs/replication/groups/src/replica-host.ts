@@ -26,6 +26,8 @@ import type {
 import { Backlog } from './disk/backlog';
 import { LazyFlushes } from './disk/lazy-flushes';
 import { putGroupState, readGroupState, slotPrefix } from './disk/group-states';
+import { reachesLess } from './fitness/judge';
+import type { SickPeer } from './fitness/table';
 import { HostedGroup } from './hosted-group';
 import { Erasures } from './moves/erasures';
 import { LogArchives } from './moves/log-archives';
@@ -317,19 +319,34 @@ export class ReplicaHost {
     return this.isResponsive(nodeId, incarnation) && !this.room.isAbsent(id, nodeId);
   }
 
-  /** Reports whether a peer could serve as the leader of a group, as far as its heartbeats tell; see `Fitness`. */
+  /** Reports whether a peer is fit to lead a group, as far as the heartbeats tell; see `judge`. */
   mayLead(nodeId: NodeId, configuration: GroupConfiguration): boolean {
     return this.peers.fitness.mayLead(nodeId, configuration);
   }
 
   /** Reports whether a peer is cut off from a node that this one reaches, as far as its heartbeats tell. */
   reachesLess(nodeId: NodeId): boolean {
-    return this.peers.fitness.reachesLess(nodeId);
+    return reachesLess(this.peers.fitness.table, nodeId);
+  }
+
+  /** Checks in the background whether calls reach a peer, because a request to it got no answer. */
+  suspect(nodeId: NodeId): void {
+    this.peers.fitness.suspect(nodeId);
+  }
+
+  /** Reports whether calls do not reach a peer, although its heartbeats may arrive. */
+  cannotCall(nodeId: NodeId): boolean {
+    return this.peers.fitness.table.cannotCall(nodeId);
+  }
+
+  /** Returns the peers whose heartbeats this node and another one keep missing. */
+  sickPeers(): SickPeer[] {
+    return this.peers.fitness.table.sickPeers();
   }
 
   /** Whether a write to the log has not ended for seconds. The node then applies nothing, so its state falls behind. */
   get hasHungDisk(): boolean {
-    return this.peers.fitness.hasHungDisk;
+    return this.peers.fitness.table.hasHungDisk;
   }
 
   /** Returns the peers whose heartbeats do not arrive. */

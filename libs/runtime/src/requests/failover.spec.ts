@@ -87,3 +87,35 @@ it.each<ErrorKind>(['overloaded', 'unavailable'])(
     expect(answered).toBe(1_000);
   },
 );
+
+describe('a target without a leader', () => {
+  const SECOND_US = 1_000_000;
+
+  function bench(avoids?: (address: string) => boolean) {
+    const time = new SteppedTime();
+    const random = { below: () => 0, bytes: (length: number) => Buffer.alloc(length) };
+    const failover = new Failover({ ...time.ports, random });
+    const target = { name: 'the service', candidates: () => ['a', 'b'], led: false, leader: undefined, avoids };
+    const answering = (down?: string): Promise<string> =>
+      failover.run(target, callWithin(time, SECOND_US), { effect: 'read', tryTimeoutUs: SECOND_US }, (address) =>
+        address === down ? Promise.reject(new SynodError('unavailable', 'no')) : Promise.resolve(address),
+      );
+    return { time, failover, answering };
+  }
+
+  it('asks an avoided node only if no other answers', async () => {
+    const { answering } = bench((address) => address === 'a');
+    expect([await answering(), await answering('b')]).toEqual(['b', 'a']);
+  });
+
+  it('passes over an unsteady node, for twice as long after a relapse', async () => {
+    const { time, failover, answering } = bench();
+    const secondsUntilAsked = async (): Promise<number> => {
+      failover.markUnsteady('a');
+      let seconds = 0;
+      for (; (await answering()) === 'b'; seconds++) time.nowUs += SECOND_US;
+      return seconds;
+    };
+    expect([await secondsUntilAsked(), await secondsUntilAsked()]).toEqual([10, 20]);
+  });
+});

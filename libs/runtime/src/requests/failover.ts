@@ -3,6 +3,7 @@ import { abortError, type Call, pause, waitFor } from '../call';
 import type { TokenSource } from '../network/caller';
 import type { Clock, Timers } from '../time/clock';
 import { SynodError } from '../errors';
+import { Probation } from '../time/probation';
 import { RetryBudget } from '../overload/retry-budget';
 import type { Random } from '../random/random';
 import { mayResend } from './retry';
@@ -17,6 +18,8 @@ export interface Target {
   readonly led: boolean;
   /** Address of the node that answered last, or that another node named as the leader. `Failover` maintains it. */
   leader: string | undefined;
+  /** Reports whether a node should be asked last. Only for requests that any candidate can answer. */
+  avoids?: ((address: string) => boolean) | undefined;
 }
 
 /**
@@ -81,6 +84,8 @@ const LOGINS_MAX = 3;
 export class Failover {
   /** Time at which each node was last found down. */
   private readonly down = new Map<string, number>();
+  /** Memory of the nodes that have fallen silent, even briefly. They are asked last, for a time that grows with each relapse. */
+  private readonly unsteady = new Map<string, Probation>();
   /** Budget of each node at which a request was retried. */
   private readonly budgets = new Map<string, RetryBudget>();
   private readonly closing = new AbortController();
@@ -192,6 +197,14 @@ export class Failover {
   /** Records that a node's connection has broken or fallen silent. */
   markDown(address: string): void {
     this.down.set(address, this.ports.clock.monotonicUs());
+    this.markUnsteady(address);
+  }
+
+  /** Records that a node has been silent for a while, although it may have answered in the end. */
+  markUnsteady(address: string): void {
+    this.unsteady
+      .getOrInsertComputed(address, () => new Probation(AVOID_US))
+      .recordFault(this.ports.clock.monotonicUs());
   }
 
   markUp(address: string): void {
@@ -239,13 +252,25 @@ export class Failover {
   /** Returns the address to try next; undefined if every usable node was tried in this round. */
   private choose(target: Target, tried: readonly string[]): string | undefined {
     const { leader } = target;
-    if (leader !== undefined && !tried.includes(leader)) {
+    if (leader !== undefined && !tried.includes(leader) && target.avoids?.(leader) !== true) {
       if (this.downForUs(leader) > DOUBT_US) return leader;
       this.doubted?.(leader);
     }
     const candidates = target.candidates();
     const usable = candidates.filter((address) => this.downForUs(address) > AVOID_US);
-    return (usable.length > 0 ? usable : candidates).find((address) => !tried.includes(address));
+    let lastResort: string | undefined;
+    for (const address of usable.length > 0 ? usable : candidates) {
+      if (tried.includes(address)) continue;
+      if (!this.isAvoided(target, address)) return address;
+      lastResort ??= address;
+    }
+    return lastResort;
+  }
+
+  private isAvoided(target: Target, address: string): boolean {
+    if (target.avoids?.(address) === true) return true;
+    // A target with a leader stays with the node that has answered, and so needs no memory.
+    return !target.led && this.unsteady.get(address)?.isRunning(this.ports.clock.monotonicUs()) === true;
   }
 
   /** Returns the time since a node was last found down; infinity if the node is not known to be down. */

@@ -43,6 +43,9 @@ const LONG_TRY = { every: 3, silenceUs: 4_000_000 };
 /** Usual time for which a heartbeat proves that the server works on a request. */
 const PROGRESS_US = 4 * CHECK_US;
 
+/** Number of silent checks in a row that make a lapse: two or three of the server's heartbeats are missing. */
+const LAPSE_CHECKS = 3;
+
 /** Delay of a check from which this process counts as having stalled. */
 const STALL_US = 50_000;
 
@@ -89,6 +92,9 @@ export class RequestStream<Req, Res extends { readonly kind: string }> {
   readonly token: string | undefined;
   /** Time of the latest message from the server, or at which the present connection was opened. */
   quietSinceUs = 0;
+  /** Number of times that the server has answered only after a silence. The handshakes of a connection do not count. */
+  lapses = 0;
+  private hasAnswered = false;
   private connection: Connection<Numbered<Req>> | undefined;
   private readonly waiting = new Map<number, Waiting<Exclude<Res, ErrorResponse>>>();
   private readonly credit: WriteCredit;
@@ -345,6 +351,8 @@ export class RequestStream<Req, Res extends { readonly kind: string }> {
     this.silentConnections = 0;
     // Checks do not run while this process is paused, so its own pause is not held against the server.
     this.patience.recordDelay(this.silentChecks * CHECK_US);
+    if (this.silentChecks >= LAPSE_CHECKS && this.hasAnswered) this.lapses++;
+    this.hasAnswered = true;
     this.silentChecks = 0;
     this.unanswered = false;
     const { body } = response;
@@ -373,6 +381,7 @@ export class RequestStream<Req, Res extends { readonly kind: string }> {
 
   private disconnect(reason: string, rejection?: SynodError): void {
     this.connection = undefined;
+    this.hasAnswered = false;
     this.unanswered = false;
     this.cancelCheck?.();
     this.cancelCheck = undefined;

@@ -103,6 +103,8 @@ export class End implements Connection<unknown> {
   private greetingArrived = false;
   private flushing = false;
   private isStalled = false;
+  /** Time at which the last lost packet gets through. The later packets of the stream wait for it. */
+  private resentUs = 0;
 
   constructor(
     private readonly connection: SimConnection,
@@ -211,7 +213,9 @@ export class End implements Connection<unknown> {
     const { peer } = this;
     if (peer === undefined || this.isStalled) return;
     this.inTransit.push(packet);
-    this.link.carry(peer.inc, this.arrive);
+    const { now } = this.connection.context.time;
+    this.resentUs = Math.max(this.resentUs, now + this.link.drawResendsUs());
+    this.link.carry(peer.inc, this.arrive, this.resentUs - now);
   }
 
   private readonly arrive = (): void => {

@@ -8,6 +8,9 @@ interface Held {
   readonly run: () => void;
 }
 
+/** Time after which TCP first sends a lost packet again. It doubles with each further loss. */
+const RESEND_US = 200_000;
+
 /** One direction of the network between two machines. Each message has a random delay. No message arrives while a fault blocks the link. */
 export class Link {
   readonly draws: Draws;
@@ -17,6 +20,8 @@ export class Link {
   dropsDials = false;
   /** Size of the largest packet that arrives. A larger one stalls its connection for good, as after a wrong MTU. */
   packetBytesMax = Infinity;
+  /** Share of the packets of streams that are lost, in thousandths. TCP sends them again. */
+  lossPermille = 0;
   private cuts = 0;
   private clogs = 0;
   private held: Held[] = [];
@@ -47,9 +52,16 @@ export class Link {
     return this.delayMinUs + this.draws.exponential(this.delayMeanUs);
   }
 
+  /** Returns the time that the losses of one packet cost. */
+  drawResendsUs(): number {
+    let totalUs = 0;
+    while (this.lossPermille > 0 && this.draws.chance(this.lossPermille, 1000)) totalUs = 2 * totalUs + RESEND_US;
+    return totalUs;
+  }
+
   /** Calls `run` after a random network delay. The link may be blocked by then, so `run` must check `holds()` before it delivers anything. */
-  carry(owner: Owner, run: () => void): void {
-    this.time.schedule(this.drawDelayUs(), owner, run);
+  carry(owner: Owner, run: () => void, resendsUs = this.drawResendsUs()): void {
+    this.time.schedule(resendsUs + this.drawDelayUs(), owner, run);
   }
 
   /**
@@ -86,6 +98,7 @@ export class Link {
     this.clogs = 0;
     this.dropsDials = false;
     this.packetBytesMax = Infinity;
+    this.lossPermille = 0;
     this.release();
   }
 

@@ -128,6 +128,11 @@ export class Network {
     for (const { from, to } of directions) this.link(from, to).packetBytesMax = packetBytesMax;
   }
 
+  /** Loses a share of the packets on some links, until `clear` is called. Streams lose nothing by that, but are held up. */
+  lose(directions: readonly Direction[], permille: number): void {
+    for (const { from, to } of directions) this.link(from, to).lossPermille = permille;
+  }
+
   /** Delays messages on some links until `unclog` is called. */
   clog(directions: readonly Direction[]): void {
     for (const { from, to } of directions) this.link(from, to).addClog();

@@ -2,6 +2,7 @@ import { Draws } from '@synod/simulation';
 import { drawLogLimits } from '../log-limits';
 import type { LastingCase } from './lasting-area';
 import { type LastingFault, LINK_FAULTS, type Machine, MACHINE_FAULTS } from './lasting-faults';
+import { SICK_FAULTS } from './sick-machines';
 import { drawWrongClocks } from './wrong-clocks';
 
 const MACHINES = [1, 2, 3, 4, 5];
@@ -32,6 +33,7 @@ export function drawnCase(seed: number): LastingCase {
 }
 
 function faultsOf(machine: number, draws: Draws): LastingFault[] {
+  if (draws.chance(1, 5)) return [{ kind: draws.pick(SICK_FAULTS), at: machine }];
   if (draws.chance(1, 4)) return [{ kind: draws.pick(MACHINE_FAULTS), at: machine }];
   const others = draws.shuffled<Machine>([...MACHINES.filter((other) => other !== machine), 'client']);
   return others.slice(0, draws.between(1, others.length - 1)).map((other) => {

@@ -6,6 +6,7 @@ import { type ClientHost, endOfFailure, sleep, type WorkloadContext } from '../w
 /** Time limit of one call. */
 const CALL_MS = 5_000;
 const LIMITS = { timeoutMs: CALL_MS };
+const QUICK_US = 1_000_000;
 const PAUSE_US = 1_000_000;
 /** Keys that lie in all four shards of a cluster. */
 const KEYS = ['a', 'b', 'c', 'd', 'e', 'f'];
@@ -25,6 +26,8 @@ export class EveryCall {
   private readonly outcomes = new Map<string, Outcomes>();
   /** Callbacks by the text that a watch or the worker must receive. */
   private readonly awaited = new Map<string, () => void>();
+  /** Kind and start of each call that has ended, and whether it has succeeded within a second. */
+  private readonly ended: { readonly kind: string; readonly startUs: number; readonly isQuick: boolean }[] = [];
   private items: Collection | undefined;
   private loops = 0;
   private isPaused = false;
@@ -105,6 +108,14 @@ export class EveryCall {
     this.blame(kinds, check);
   }
 
+  /** @throws {Broken} `check` unless a share of the calls that began since a time have succeeded within a second */
+  checkQuickSince(sinceUs: number, shareMin: number, check: string): void {
+    const calls = this.ended.filter(({ startUs }) => startUs >= sinceUs);
+    const slow = calls.filter(({ isQuick }) => !isQuick).map(({ kind, startUs }) => `${kind} at ${startUs} µs`);
+    if (slow.length > (1 - shareMin) * calls.length)
+      throw new Broken('liveness', check, `${slow.length} of ${calls.length} calls were slow: ${slow.join(', ')}`);
+  }
+
   private blame(kinds: readonly string[], check: string): void {
     if (kinds.length === 0) return;
     const lines = kinds.map((kind) => `${kind}: ${this.outcomes.get(kind)?.failure?.message ?? 'no answer'}`);
@@ -126,6 +137,7 @@ export class EveryCall {
         tally[endOfFailure(error) === 'fail' ? 'failed' : 'unknown']++;
         outcomes.failure = { startUs, message: `at ${startUs} µs, ${(error as SynodError).message}` };
       }
+      this.ended.push({ kind, startUs, isQuick: outcomes.succeededUs === startUs && world.now - startUs < QUICK_US });
       await sleep(this.host, PAUSE_US + this.host.random.below(PAUSE_US));
     } while (!this.isPaused);
     this.loops--;

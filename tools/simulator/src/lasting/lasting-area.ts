@@ -1,4 +1,5 @@
 import { remainingMoves, type StoreState, type UnreachableNode } from '@synod/metadata';
+import type { Cancel } from '@synod/runtime';
 import { drawFaultPlan, Nemesis, type SimNode, World } from '@synod/simulation';
 import { Broken } from '../broken';
 import { DATAGRAM_PROTOCOLS, serversOf } from '../cluster-area';
@@ -12,19 +13,27 @@ import { KeyValueRegisters } from '../workload/key-value-registers';
 import { type ClientHost, sleep, type Tally } from '../workload/workload';
 import { EveryCall } from './every-call';
 import { FullDisks } from './full-disk';
-import { inject, type LastingFault, machineOf, widenToMachines } from './lasting-faults';
+import { inject, isSickness, type LastingFault, machineOf, widenToMachines } from './lasting-faults';
+import { checkLeadsNothing } from './sick-machines';
 import { withRightClocks, type WrongClock, WrongClocks } from './wrong-clocks';
 
 const SECOND_US = 1_000_000;
 /** Time for which calls go on after the limit, and must all succeed. */
 const STEADY_US = 3 * SECOND_US;
+/** The same beside a single sick machine, and share of those calls that must end within a second. */
+const SICK = { steadyUs: 18 * SECOND_US, quickShare: 0.97 } as const;
 /** Time without calls afterwards. It spans the expiry of a registration, and two tries of the balancer. */
 const REST_US = 20 * SECOND_US;
 /** Most changes of its leader that a group may have after the limit. */
 const LEADER_CHANGES_MAX = 2;
 const POLL_US = 500_000;
 
-export const LASTING_STATES = ['route-relayed', 'route-direct-again', 'unfit-leader-handed-over'];
+export const LASTING_STATES = [
+  'route-relayed',
+  'route-direct-again',
+  'unfit-leader-handed-over',
+  'sick-leader-handed-over',
+];
 
 /** Cluster with the faults that stay. */
 export interface LastingCase {
@@ -110,7 +119,7 @@ class LastingArea {
     this.clocks?.start();
     run.startClients([host]);
     await world.run(world.now + lasting.usualFaultsUs);
-    this.freeze();
+    const endFaults = this.freeze();
     const frozenUs = world.now;
     const drained = lasting.drains && insist(host, () => cluster.admin.drain(`storage-${lasting.drains}`));
     await world.run(frozenUs + lasting.limitUs);
@@ -119,11 +128,14 @@ class LastingArea {
     const steadyUs = world.now;
     this.disks.mark();
     const before = new Map(cluster.watcher.campaigns);
-    await world.run(steadyUs + STEADY_US);
+    const sick = lasting.faults.length === 1 ? lasting.faults.find(isSickness) : undefined;
+    await world.run(steadyUs + (sick === undefined ? STEADY_US : SICK.steadyUs));
+    if (sick !== undefined) checkLeadsNothing(cluster, sick.at);
     application.pause();
     await run.endClients();
     await run.until('clients-answered', () => !application.isBusy);
     application.checkNoneFailedSince(steadyUs, 'no-call-fails-after-the-limit');
+    if (sick !== undefined) application.checkQuickSince(steadyUs, SICK.quickShare, 'sick-machine-slows-few-calls');
     await run.until('no-orphan-intents', () => this.inDoubt() === 0);
     if (drained) await run.finished('moves-go-on', () => drained.then(() => this.movesEnded(host)));
 
@@ -135,6 +147,7 @@ class LastingArea {
     this.checkLeadersRest(before);
 
     const hasCaughtUp = this.disks.empty(lasting.usualFaultsUs === 0);
+    for (const end of endFaults) end();
     this.nemesis.heal();
     await run.until('cluster-heals', () => cluster.healthy);
     await run.until('full-node-catches-up', hasCaughtUp);
@@ -191,7 +204,7 @@ class LastingArea {
   }
 
   /** Heals the core, leaves the other machines as they are, and adds the lasting faults. */
-  private freeze(): void {
+  private freeze(): Cancel[] {
     const { world, lasting } = this;
     const healed = [...world.nodes.values()].filter((node) => [...lasting.core, 'client'].includes(machineOf(node)));
     const names = new Set(healed.map(({ name }) => name));
@@ -200,8 +213,9 @@ class LastingArea {
     names.delete('client-2');
     this.nemesis.heal(names);
     widenToMachines(world);
-    for (const fault of lasting.faults) inject(world, fault);
+    const endFaults = lasting.faults.map((fault) => inject(world, fault));
     this.disks.fill();
+    return endFaults;
   }
 
   /** Waits until no move is left among the machines of the core. The other moves need a node that may never answer. */

@@ -1,4 +1,6 @@
+import type { Cancel } from '@synod/runtime';
 import type { Direction, SimNode, World } from '@synod/simulation';
+import { SICK_FAULTS, sicken, type SickFault } from './sick-machines';
 
 /** Number of a machine, from 1, or the machine of all clients. Machine 2 runs `consensus-2`, `storage-2` and `coordinator-2`. */
 export type Machine = number | 'client';
@@ -36,6 +38,7 @@ export const MACHINE_FAULTS = [
 export type LastingFault =
   | { readonly kind: (typeof LINK_FAULTS)[number]; readonly from: Machine; readonly to: Machine }
   | { readonly kind: (typeof MACHINE_FAULTS)[number]; readonly at: number }
+  | SickFault
   /** Cut between two processes, as if each had a machine of its own. */
   | { readonly kind: 'process-cut'; readonly a: string; readonly b: string };
 
@@ -50,7 +53,19 @@ export function processesOn(world: World, machine: Machine): SimNode<unknown>[] 
   return [...world.nodes.values()].filter((node) => machineOf(node) === machine);
 }
 
-export function inject(world: World, fault: LastingFault): void {
+export function isSickness(fault: LastingFault): fault is SickFault {
+  return SICK_FAULTS.some((kind) => kind === fault.kind);
+}
+
+/** Begins a fault. Call the returned function before the healing, because some faults keep coming back. */
+export function inject(world: World, fault: LastingFault): Cancel {
+  if (isSickness(fault))
+    return sicken(world, fault.kind, processesOn(world, fault.at), bothWays(outOf(world, fault.at)));
+  injectOnce(world, fault);
+  return () => undefined;
+}
+
+function injectOnce(world: World, fault: Exclude<LastingFault, SickFault>): void {
   const { network } = world;
   switch (fault.kind) {
     case 'cut':

@@ -10,6 +10,6 @@ it('the seeds of the gate are different cases', () => {
 });
 
 it('the seeds of a campaign have every fault on every link and machine, with every placement', () => {
-  // Six directed links with four faults, and three machines with fourteen, each with three oracles and four placements of the leaders.
-  expect(casesOf(6 * SMALL_CASES).size).toBe((6 * 4 + 3 * 14) * 3 * 4);
+  // Six directed links with four faults, and three machines with eighteen, each with three oracles and four placements of the leaders.
+  expect(casesOf(6 * SMALL_CASES).size).toBe((6 * 4 + 3 * 18) * 3 * 4);
 });

@@ -1,6 +1,7 @@
 import { DEFAULT_LOG_LIMITS } from '@synod/groups';
 import type { LastingCase } from './lasting-area';
 import { type LastingFault, LINK_FAULTS, MACHINE_FAULTS } from './lasting-faults';
+import { SICK_FAULTS } from './sick-machines';
 
 type Order = readonly [number, number, number];
 
@@ -22,6 +23,7 @@ function casesFor([a, b, c]: Order): Pick<LastingCase, 'faults' | 'placement'>[]
     { kind: 'one-way', from: a, to: 'client' },
     { kind: 'narrow', from: a, to: 'client' },
     ...MACHINE_FAULTS.map((kind) => ({ kind, at: a })),
+    ...SICK_FAULTS.map((kind) => ({ kind, at: a })),
   ];
   const placements = [a, b, c].flatMap((oracle) => [undefined, a, b, c].map((leaders) => ({ oracle, leaders })));
   // The faults vary first, so that a few seeds already have every kind.

@@ -15,6 +15,7 @@ import { JOBS_MUTANTS } from './jobs';
 import { PIPELINE_MUTANTS } from './pipelines';
 import { JOINT_MUTANTS } from './joint';
 import { LASTING_MUTANTS } from './lasting';
+import { SICKNESS_MUTANTS } from './sickness';
 import { LIVE_QUERY_MUTANTS } from './live-queries';
 import type { Mutant } from './mutant';
 import { OVERLOAD_MUTANTS } from './overload';
@@ -47,6 +48,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...LASTING_MUTANTS,
   ...CLOCK_MUTANTS,
   ...SPACE_MUTANTS,
+  ...SICKNESS_MUTANTS,
   ...OVERLOAD_MUTANTS,
   ...ELASTIC_MUTANTS,
   ...JOINT_MUTANTS,

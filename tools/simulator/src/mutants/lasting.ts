@@ -2,8 +2,10 @@ import type { Mutant } from './mutant';
 
 const ROUTES = 'libs/cluster/routing/src/routing/routes.ts';
 const ROUTES_SPEC = 'libs/cluster/routing/src/routing/routes.spec.ts';
-const FITNESS = 'libs/replication/groups/src/peers/fitness.ts';
-const FITNESS_SPEC = 'libs/replication/groups/src/peers/fitness.sim.spec.ts';
+const FITNESS = 'libs/replication/groups/src/fitness/fitness.ts';
+const JUDGE = 'libs/replication/groups/src/fitness/judge.ts';
+const TABLE = 'libs/replication/groups/src/fitness/table.ts';
+const FITNESS_SPEC = 'libs/replication/groups/src/fitness/fitness.sim.spec.ts';
 const STORAGE_REACH = 'apps/storage-shard/src/node/storage-reach.ts';
 const STORAGE_SPEC = 'apps/storage-shard/src/node/storage-reach.sim.spec.ts';
 const ORACLE_SPEC = 'apps/consensus/src/cluster/timestamp-service.sim.spec.ts';
@@ -51,7 +53,7 @@ export const LASTING_MUTANTS: readonly Mutant[] = [
     area: 'links',
     breaks: 'A leader that could serve nobody hands over.',
     file: FITNESS,
-    find: 'void group.transferLeadership(to).then(() => this.resignWithoutQuorum(group));',
+    find: 'void this.transfer(group, successors[causes.length % successors.length] as NodeId);',
     replace: '',
     livenessChecks: CALLS_FAIL,
   },
@@ -59,26 +61,26 @@ export const LASTING_MUTANTS: readonly Mutant[] = [
     name: 'unfit-node-takes-over',
     area: 'links',
     breaks: 'An unfit leader hands over only to a fit voter.',
-    file: FITNESS,
-    find: 'return unfit !== true && hasMajority(',
-    replace: 'return hasMajority(',
+    file: JUDGE,
+    find: 'says.unfit === true || !reachesQuorum',
+    replace: '!reachesQuorum',
     test: { file: FITNESS_SPEC, title: 'no leadership moves while all nodes lack the same' },
   },
   {
     name: 'node-without-majority-may-lead',
     area: 'lasting',
     breaks: 'Nobody transfers a leadership to a node that hears too few voters.',
-    file: FITNESS,
-    find: 'const { unfit, cutOff = [] } = this.flags.get(nodeId) ?? NO_FLAGS;',
-    replace: 'const [unfit, cutOff] = [this.flags.get(nodeId)?.unfit, [] as string[]];',
+    file: JUDGE,
+    find: ' || !reachesQuorum(says, configuration)',
+    replace: '',
     test: { file: FITNESS_SPEC, title: 'a node that hears too few voters of a group may not lead it' },
   },
   {
     name: 'deaf-voter-is-chosen',
     area: 'lasting',
     breaks: 'An unfit leader hands over only to a voter that hears it.',
-    file: FITNESS,
-    find: 'if (this.flags.get(nodeId)?.cannotVote === true) return false;',
+    file: JUDGE,
+    find: "if (says.cannotVote === true) return 'unfit';",
     replace: '',
     test: { file: FITNESS_SPEC, title: 'an unfit leader passes over a voter that does not hear it' },
   },
@@ -86,9 +88,9 @@ export const LASTING_MUTANTS: readonly Mutant[] = [
     name: 'flapping-link-counts-at-once',
     area: 'lasting',
     breaks: 'A link that has caused a hand-over counts again only after it has worked for a while.',
-    file: FITNESS,
-    find: 'return [...new Set([...cutOff, ...this.probation.keys()])];',
-    replace: 'return [...new Set(cutOff)];',
+    file: TABLE,
+    find: 'if (isBroken || isOnProbation) cutOff',
+    replace: 'if (isBroken) cutOff',
     test: {
       file: FITNESS_SPEC,
       title: 'a node that has handed over may lead again only after its links have worked for a while',
@@ -110,8 +112,8 @@ export const LASTING_MUTANTS: readonly Mutant[] = [
     name: 'balancer-ignores-broken-links',
     area: 'lasting',
     breaks: 'The balancer moves no leadership to a node that reaches less than the leader.',
-    file: FITNESS,
-    find: 'return cutOff.some((other) => this.node.isResponsive(other) &&',
+    file: JUDGE,
+    find: 'return cutOff.some((other) => table.isHeard(other) &&',
     replace: 'return cutOff.some((other) => other === nodeId &&',
     test: {
       file: FITNESS_SPEC,
@@ -123,8 +125,8 @@ export const LASTING_MUTANTS: readonly Mutant[] = [
     area: 'lasting',
     breaks: 'A leader whose proposals can get no quorum resigns if its transfer fails.',
     file: FITNESS,
-    find: "if (group.leads && mayWaitForEver) group.push({ kind: 'resign' });",
-    replace: 'void mayWaitForEver;',
+    find: "if (mustResign(this.table, group)) return group.push({ kind: 'resign' });",
+    replace: '',
     test: { file: FITNESS_SPEC, title: 'a leader whose hung disk blocks a proposal and the transfer resigns' },
   },
   {
@@ -165,7 +167,7 @@ export const LASTING_MUTANTS: readonly Mutant[] = [
     area: 'lasting',
     breaks: 'A node that could not promise grants no pre-vote.',
     file: 'libs/replication/groups/src/peers/peers.ts',
-    find: "if (message.kind === 'pre-vote' && this.fitness.hasHungDisk) return;",
+    find: "if (message.kind === 'pre-vote' && this.fitness.table.hasHungDisk) return;",
     replace: '',
     test: { file: FITNESS_SPEC, title: 'a node whose disk hangs grants no pre-vote, not even to its former leader' },
   },
@@ -185,9 +187,9 @@ export const LASTING_MUTANTS: readonly Mutant[] = [
     name: 'deaf-leader-stays',
     area: 'lasting',
     breaks: 'An idle leader that hears no majority steps down, although its followers hear it.',
-    file: FITNESS,
-    find: 'if (lacks === undefined && cutOff.length === 0) {',
-    replace: 'if (lacks === undefined && oneWay.length === 0) {',
+    file: TABLE,
+    find: 'const isBroken = heardAs === undefined || (',
+    replace: 'const isBroken = heardAs !== undefined && (',
     test: { file: FITNESS_SPEC, title: 'an idle leader that is heard but hears nobody makes way' },
   },
   {
@@ -207,9 +209,9 @@ export const LASTING_MUTANTS: readonly Mutant[] = [
     area: 'lasting',
     breaks:
       'A member that can no longer call its leader ends its open streams. It could not fetch a snapshot for them.',
-    file: 'apps/consensus/src/requests/leader-link.ts',
-    find: 'isResponsive, failed }',
-    replace: 'isResponsive }',
+    file: 'apps/consensus/src/node.ts',
+    find: 'changed: () => node.tasks.leaderChanged(),',
+    replace: 'changed: () => undefined,',
     test: {
       file: 'apps/consensus/src/node.sim.spec.ts',
       title: 'a follower that can no longer call its leader ends the streams that are already open',
@@ -219,9 +221,9 @@ export const LASTING_MUTANTS: readonly Mutant[] = [
     name: 'cut-off-leader-never-learns',
     area: 'lasting',
     breaks: 'An unfit leader that hears no majority steps down, although it proposes nothing.',
-    file: FITNESS,
-    find: 'void group.quorumBarrier();',
-    replace: 'continue;',
+    file: JUDGE,
+    find: "return hasLinks() ? STAY : { kind: 'confirm' };",
+    replace: 'return STAY;',
     test: { file: FITNESS_SPEC, title: 'an idle leader that lacks something and is cut off steps down' },
   },
   {
@@ -240,12 +242,12 @@ export const LASTING_MUTANTS: readonly Mutant[] = [
     name: 'idle-node-takes-itself-for-fit',
     area: 'links',
     breaks: 'A node asks the oracle when a peer says that it is unfit.',
-    file: STORAGE_REACH,
-    find: 'peerBecameUnfit(): void {\n    this.askOracle();',
-    replace: 'peerBecameUnfit(): void {',
+    file: JUDGE,
+    find: "if (news.unfit === true && before.unfit !== true) probes.push({ kind: 'oracle' });",
+    replace: '',
     test: {
-      file: STORAGE_SPEC,
-      title: 'an outage of the oracle moves no leadership, although only one node has noticed it',
+      file: FITNESS_SPEC,
+      title: 'a leader that lacks something spreads its groups over the other nodes, and may lead again afterwards',
     },
   },
   {
@@ -273,9 +275,9 @@ export const LASTING_MUTANTS: readonly Mutant[] = [
     name: 'slow-leader-stays-behind-a-cut',
     area: 'lasting',
     breaks: 'A leader with a slow disk hands over if it is cut off from a running node.',
-    file: FITNESS,
-    find: 'if (this.node.syncTime.us < SLOW_US) return undefined;',
-    replace: 'if (SLOW_US > 0) return undefined;',
+    file: TABLE,
+    find: 'syncTime.us >= SLOW_US &&',
+    replace: 'syncTime.us < 0 &&',
     test: { file: FITNESS_SPEC, title: 'a leader with a slow disk hands over if it is cut off from a running node' },
   },
   {
@@ -294,12 +296,12 @@ export const LASTING_MUTANTS: readonly Mutant[] = [
     name: 'each-follower-finds-out-alone',
     area: 'lasting',
     breaks: 'A node checks a peer from which another peer is cut off.',
-    file: STORAGE_REACH,
-    find: 'if (from !== this.parts.nodeId) this.relays.suspect(from);',
-    replace: '',
+    file: JUDGE,
+    find: 'if (other !== table.self && ',
+    replace: "if (other === '' && ",
     test: {
-      file: STORAGE_SPEC,
-      title: 'a leader that the members cannot call hands over, although clients ask only one of its followers',
+      file: FITNESS_SPEC,
+      title: 'a node checks a peer from which another peer is cut off',
     },
   },
   {
@@ -319,7 +321,7 @@ export const LASTING_MUTANTS: readonly Mutant[] = [
     area: 'lasting',
     breaks: 'A leader that lacks a route, and cannot call most members, is unfit.',
     file: STORAGE_REACH,
-    find: 'routing.routes.lacksRoute ||',
+    find: 'this.parts.routing.routes.lacksRoute ||',
     replace: '',
     test: {
       file: STORAGE_SPEC,

@@ -8,7 +8,9 @@ const read = (file: string) => readFileSync(path.join(WORKSPACE, file), 'utf8');
 const projectOf = (file: string): string =>
   existsSync(path.join(WORKSPACE, file, 'project.json')) ? file : projectOf(path.dirname(file));
 // The hunt finds a test by its whole title.
+// The title of a text trace is the name of its file.
 const hasTitle = ({ file, title }: DirectedTest) =>
+  existsSync(path.join(WORKSPACE, projectOf(file), 'testdata', path.basename(path.dirname(file)), title)) ||
   ["'", '"'].some((quote) => read(file).includes(`${quote}${title}${quote}`));
 
 it('the text that a mutant replaces occurs exactly once in its file', () => {

@@ -35,6 +35,8 @@ const AUDITED: Table = {
   },
   'synod.consensus.v1.StoreAdmin': {
     DrainNode: ({ nodeId }) => ({ storageNode: nodeId }),
+    CordonNodes: ({ names }) => ({ names: names.join(' ') }),
+    UncordonNodes: ({ names }) => ({ names: names.join(' ') }),
     UndrainNode: ({ nodeId }) => ({ storageNode: nodeId }),
     RemoveNode: ({ nodeId }) => ({ storageNode: nodeId }),
     ChangeSettings: (request) => settingsChangeOf(request),

@@ -1,4 +1,5 @@
 import { planPlacement, planSwaps, relieveLeaders, type RingNode, spreadLeaders } from '@synod/consistent-hashing';
+import { avoidedNodes } from '../avoided-nodes';
 import { invariant } from '@synod/invariant';
 import { isSameFolder, nextStep } from './move';
 import {
@@ -47,7 +48,9 @@ export function planTargets(state: StoreState, hotspots?: ReadonlySet<string>): 
   const gaps = findGaps(state, roster);
   const started = state.settings.paused ? undefined : startMoves(gaps, roster, wantedReplicas(state));
   const moves = gaps.map((gap) => gap.running ?? started?.get(gap));
-  const candidates = gaps.map((gap) => leaderCandidates(gap, moves[gap.shard], roster, state.settings.leaderZone));
+  const avoided = avoidedNodes(state.running, state.settings.cordoned).map(({ nodeId }) => nodeId);
+  const wishes = { avoided, leaderZone: state.settings.leaderZone };
+  const candidates = gaps.map((gap) => leaderCandidates(gap, moves[gap.shard], roster, wishes));
   const incumbents = gaps.map((gap) => incumbentOf(gap, candidates[gap.shard] ?? []));
   const rates = gaps.map(({ report }) => report.load ?? 0);
   const leaders = relieveLeaders(candidates, spreadLeaders(candidates, incumbents), rates, hotspots);
@@ -253,11 +256,13 @@ function leaderCandidates(
   gap: Gap,
   move: ShardMove | undefined,
   roster: Roster,
-  leaderZone: string | undefined,
+  { avoided, leaderZone }: { readonly avoided: readonly string[]; readonly leaderZone: string | undefined },
 ): string[] {
-  const candidates = gap.voters
+  const able = gap.voters
     .filter((voter) => roster.isUp(voter) && roster.isActive(voter) && voter.replicaId !== move?.remove)
     .map(({ nodeId }) => nodeId);
+  const fit = able.filter((id) => !avoided.includes(id));
+  const candidates = fit.length > 0 ? fit : able;
   // A new leader would start a running copy from the beginning.
   const pinned = gap.running?.add && incumbentOf(gap, candidates);
   if (pinned !== undefined) return [pinned];

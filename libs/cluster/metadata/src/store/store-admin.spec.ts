@@ -147,3 +147,29 @@ describe('split', () => {
     await expectRefusal(bench, bench.admin.split(1, 3_000), /at most 65536 shards/);
   });
 });
+
+describe('cordon', () => {
+  const leaders = async (bench: PlannerBench) =>
+    new Set((await bench.state()).shards.map(({ target, report }) => target?.leader ?? report.leader));
+
+  it('takes the leaderships of a node, moves no replica, and can be undone', async () => {
+    const bench = await PlannerBench.bootstrapped(3);
+    await bench.admin.cordon(['s1']);
+    await bench.wait(5);
+    expect(await leaders(bench)).toEqual(new Set(['s2', 's3']));
+    expect((await bench.state()).shards.filter(({ target }) => target?.move)).toEqual([]);
+    await bench.admin.uncordon(['s1']);
+    await bench.wait(5);
+    expect(await leaders(bench)).toContain('s1');
+    expect((await bench.state()).settings.cordoned).toBeUndefined();
+  });
+
+  it.each([
+    [[], /name at least one/],
+    [['s1', 's9'], /no running node has the id or the host "s9"/],
+    [['s1', 's2', 's3'], /no running storage node would be left/],
+  ])('is refused for %j', async (names, message) => {
+    const bench = await PlannerBench.bootstrapped(3);
+    await expectRefusal(bench, bench.admin.cordon(names), message);
+  });
+});

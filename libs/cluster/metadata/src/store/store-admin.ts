@@ -1,6 +1,7 @@
 import { SLOT_COUNT } from '@synod/consistent-hashing';
 import { placeOfSlot } from '@synod/messages';
-import { OLDER_RELEASE_ADVICE, OLDEST_STORE_VERSION, SynodError } from '@synod/runtime';
+import { OLDER_RELEASE_ADVICE, OLDEST_STORE_VERSION, storeSupports, SynodError } from '@synod/runtime';
+import { isCordoned } from '../avoided-nodes';
 import type { Coordination, Operation } from '../port';
 import { isRefused } from '../registry';
 import {
@@ -17,7 +18,10 @@ import { orderSplit } from './split-orders';
 import { readStoreState, type StoreSnapshot, type StoreState, wantedReplicas } from './store-state';
 
 export type SettingsChange = Partial<
-  Omit<StoreSettings, 'storeVersion' | 'comparesAfterUpgrade' | 'autoSplits' | 'hasQuotas' | 'fenced' | 'lastingNodes'>
+  Omit<
+    StoreSettings,
+    'storeVersion' | 'comparesAfterUpgrade' | 'autoSplits' | 'hasQuotas' | 'fenced' | 'cordoned' | 'lastingNodes'
+  >
 >;
 
 interface Change {
@@ -27,6 +31,11 @@ interface Change {
 
 /** Maximum number of attempts for a command that conflicts with concurrent commands. */
 const ATTEMPTS_MAX = 8;
+const CORDONS_MAX = 100;
+const LEADING_SERVICES = [
+  ['consensus', 'member'],
+  ['storage-shard', 'storage node'],
+] as const;
 const DAY_MS = 86_400_000;
 const REPLICA_COUNTS = [1, 3, 5, 7];
 const RANGES = [
@@ -80,6 +89,35 @@ export class StoreAdmin {
         );
       }
       return { node: { ...node, state: 'removed' } };
+    });
+  }
+
+  /** @param names node ids, and hosts that nodes advertise */
+  cordon(names: readonly string[]): Promise<void> {
+    return this.change((state) => {
+      const { settings, registrations } = state;
+      if (!storeSupports(settings.storeVersion, 'cordons'))
+        refuse('cannot cordon during an upgrade; run `synod upgrade finalize` first');
+      checkNames(state, names);
+      const cordoned = [...new Set([...(settings.cordoned ?? []), ...names])].sort();
+      if (cordoned.length > CORDONS_MAX) refuse(`cannot cordon more than ${CORDONS_MAX} names; uncordon some first`);
+      for (const [service, noun] of LEADING_SERVICES) {
+        const running = registrations.filter((node) => node.service === service);
+        if (running.some((node) => isCordoned(names, node)) && running.every((node) => isCordoned(cordoned, node)))
+          refuse(`cannot cordon ${names.join(', ')}: no running ${noun} would be left to lead; see \`synod status\``);
+      }
+      return { settings: { cordoned } };
+    });
+  }
+
+  uncordon(names: readonly string[]): Promise<void> {
+    return this.change((state) => {
+      checkNames(state, names);
+      const cordoned = state.settings.cordoned?.filter((name) => !names.includes(name)) ?? [];
+      const left = state.registrations.find((node) => isCordoned(names, node) && isCordoned(cordoned, node));
+      const by = left && cordoned.filter((name) => isCordoned([name], left)).join(' ');
+      if (by) refuse(`${left.nodeId} would stay cordoned; run \`synod node uncordon ${names.join(' ')} ${by}\``);
+      return { settings: { cordoned: cordoned.length === 0 ? undefined : cordoned } };
     });
   }
 
@@ -168,6 +206,18 @@ function findNode({ nodes }: StoreState, nodeId: string): StoreNode {
     'not-found',
     `there is no storage node ${JSON.stringify(nodeId.slice(0, 128))}; see \`synod node list\``,
   );
+}
+
+function checkNames({ settings, nodes, registrations }: StoreSnapshot, names: readonly string[]): void {
+  if (names.length === 0) throw new SynodError('invalid-argument', 'name at least one node or host');
+  const isKnown = (name: string): boolean =>
+    settings.cordoned?.includes(name) === true ||
+    nodes.some(({ nodeId }) => nodeId === name) ||
+    registrations.some((node) => isCordoned([name], node));
+  const unknown = names.find((name) => !isKnown(name));
+  if (unknown === undefined) return;
+  const quoted = JSON.stringify(unknown.slice(0, 128));
+  throw new SynodError('not-found', `no running node has the id or the host ${quoted}; see \`synod status\``);
 }
 
 function checkEnoughRemain(state: StoreState, leaving: StoreNode, verb: string): void {

@@ -36,6 +36,8 @@ export class UpgradeWatch {
   private readonly cluster: RangeMirror;
   /** Names of the namespaces that have a fence, from the same copy of the settings. */
   fenced: readonly string[] = [];
+  /** Cordoned node ids and hosts, from the same copy. */
+  cordoned: readonly string[] | undefined;
   private readonly settings: RangeMirror;
   private readonly directory: NodeDirectory;
   private reportedVersion = 0;
@@ -92,7 +94,9 @@ export class UpgradeWatch {
   }
 
   private look(): void {
-    this.fenced = decodeIfValid(settingsCodec, this.settings.get(settingsKey()))?.fenced ?? [];
+    const settings = decodeIfValid(settingsCodec, this.settings.get(settingsKey()));
+    this.fenced = settings?.fenced ?? [];
+    this.cordoned = settings?.cordoned;
     if (this.isStopped || !this.cluster.ready || !this.settings.ready || !this.directory.ready) return;
     const { storeVersion = 0 } = this;
     const refused = this.directory.refusedNodes();

@@ -1,5 +1,6 @@
 import { SLOT_HASH } from '@synod/consistent-hashing';
 import {
+  avoidedNodes,
   type ClusterRecord,
   type Coordination,
   initialReport,
@@ -45,6 +46,8 @@ export class Routing {
   private readonly bootstrap: Promise<ClusterRecord>;
   /** Ids of the running storage nodes with a full disk. Cached, because every write checks this list. */
   private fullNodes: readonly NodeRegistration[] | undefined;
+  /** Addresses of the sick and the cordoned nodes. Cached, because every commit and every read checks them. */
+  private avoided: ReadonlySet<string> | undefined;
   private hasCluster = false;
   private known: ClusterRecord | undefined;
   private readonly descriptors: SpanPlacement[] = [];
@@ -61,12 +64,14 @@ export class Routing {
   ) {
     this.directory = new NodeDirectory(ports);
     this.directory.onChange(() => (this.fullNodes = undefined));
+    this.directory.onChange(() => (this.avoided = undefined));
     this.zones = new Zones(this.directory, ports.zone);
     this.routes = new Routes(ports, this.directory);
     this.view = new PlacementView(ports);
     this.store = new StoreView(ports);
     for (const source of [this.directory, this.view]) source.onChange(() => this.voters.clear());
     this.store.onChange((change) => this.follow(change));
+    ports.coordination.avoid?.(this.avoids);
     this.bootstrap = this.learnCluster();
     // Callers of `ready` receive the error from the same promise. This handler only prevents an unhandled rejection.
     this.bootstrap.catch(() => undefined);
@@ -129,6 +134,14 @@ export class Routing {
     return shard >= (this.known?.shardCount ?? Infinity) + this.descriptors.length;
   }
 
+  /** Reports whether a node is sick or cordoned. */
+  readonly avoids = (address: string): boolean => {
+    this.avoided ??= new Set(
+      avoidedNodes(this.directory.candidates(), this.store.settings.cordoned).map((node) => node.address),
+    );
+    return this.avoided.has(address);
+  };
+
   shardOf(key: Uint8Array): ShardId {
     return this.map.shardOf(key);
   }
@@ -160,6 +173,7 @@ export class Routing {
       ...this.shard(shard),
       candidates: () => this.zones.nearestFirst(rotated(this.addressesOf(shard), salt)),
       leader: undefined,
+      avoids: this.avoids,
     };
   }
 
@@ -176,7 +190,7 @@ export class Routing {
     };
     refresh();
     this.directory.onChange(refresh);
-    return { name: service, candidates: () => known, led: false, leader: undefined };
+    return { name: service, candidates: () => known, led: false, leader: undefined, avoids: this.avoids };
   }
 
   /** Returns the initial members of a shard; undefined while they are unknown. */
@@ -291,6 +305,7 @@ export class Routing {
   }
 
   private follow({ shards, hasSpans }: StoreChange): void {
+    if (shards === undefined) this.avoided = undefined;
     if (shards === undefined) this.voters.clear();
     else for (const shard of shards) this.voters.delete(shard);
     if (!hasSpans || this.known === undefined) return;

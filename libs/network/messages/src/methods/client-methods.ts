@@ -153,6 +153,8 @@ export const CLIENT_METHODS: {
   'synod.consensus.v1.StoreAdmin': {
     DrainNode: STORE_ADMIN,
     UndrainNode: STORE_ADMIN,
+    CordonNodes: STORE_ADMIN,
+    UncordonNodes: STORE_ADMIN,
     RemoveNode: STORE_ADMIN,
     ChangeSettings: STORE_ADMIN,
     SplitShard: row(OPERATORS, 'refused', SMALL, 'administrator'),

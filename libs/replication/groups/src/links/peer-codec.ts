@@ -73,7 +73,7 @@ function toWire(message: PeerMessage): peerV1.PeerMessage {
           ...(wallMs && { wallMs }),
           ...(full && { full }),
           ...receipt,
-          ...flagsToWire(flags),
+          ...setFlags(flags),
         },
       };
     }
@@ -119,7 +119,7 @@ const fromWire = fromWireByMember<peerV1.PeerMessage__Output, PeerMessage>('the 
       ...(full && { full }),
       ...echo,
       ...receipt,
-      ...flagsFromWire(flags),
+      ...setFlags(flags),
     };
   },
   ledGroups: ({ version, groups }) => ({
@@ -135,26 +135,20 @@ const fromWire = fromWireByMember<peerV1.PeerMessage__Output, PeerMessage>('the 
   },
 });
 
-function flagsToWire({ unfit, cannotCall, cannotVote, cutOff }: FitnessFlags): peerV1.Heartbeat {
+/** Returns the flags that are set. They have the same form on the wire. */
+function setFlags(
+  flags: FitnessFlags | Pick<peerV1.Heartbeat__Output, keyof FitnessFlags>,
+): FitnessFlags & Pick<peerV1.Heartbeat, keyof FitnessFlags> {
+  const { unfit, cannotCall, cannotVote, cutOff, unsteady, findsSick, cordoned, starved } = flags;
   return {
     ...(unfit && { unfit }),
     ...(cannotCall && { cannotCall }),
     ...(cannotVote && { cannotVote }),
-    ...(cutOff && { cutOff: [...cutOff] }),
-  };
-}
-
-function flagsFromWire({
-  unfit,
-  cannotCall,
-  cannotVote,
-  cutOff,
-}: Pick<peerV1.Heartbeat__Output, keyof FitnessFlags>): FitnessFlags {
-  return {
-    ...(unfit && { unfit }),
-    ...(cannotCall && { cannotCall }),
-    ...(cannotVote && { cannotVote }),
-    ...(cutOff.length > 0 && { cutOff }),
+    ...(cutOff !== undefined && cutOff.length > 0 && { cutOff: [...cutOff] }),
+    ...(unsteady !== undefined && unsteady.length > 0 && { unsteady: [...unsteady] }),
+    ...(findsSick && { findsSick }),
+    ...(cordoned && { cordoned }),
+    ...(starved && { starved }),
   };
 }
 

@@ -41,6 +41,13 @@ export interface FitnessFlags {
   readonly cannotVote?: true | undefined;
   /** Peers that the sender does not hear or cannot exchange calls with, or that cannot vote for it. */
   readonly cutOff?: readonly NodeId[] | undefined;
+  /** Peers whose heartbeats have lately been far less regular than those of the others. */
+  readonly unsteady?: readonly NodeId[] | undefined;
+  /** Whether the sender knows of enough nodes that find the receiver unsteady. */
+  readonly findsSick?: true | undefined;
+  readonly cordoned?: true | undefined;
+  /** Whether the sender is short of processor time; see `LocalHealth`. */
+  readonly starved?: true | undefined;
 }
 
 export type GroupMessage = Extract<PeerMessage, { kind: 'group' }>;

@@ -17,17 +17,37 @@ async function aGroup(seed: number) {
     await wait(3_000_000);
     return hasSteppedDown || group.status().role !== 'leader';
   };
-  return { stall, wait };
+  return { cluster, stall, wait };
 }
 
 describe.each([1, 2, 3])('a group (seed %i)', (seed) => {
-  it.each(['leader', 'follower'] as const)('learns to wait for every %s that stalls, and forgets it', async (role) => {
+  it('learns to wait for followers that stall, and forgets it', async () => {
     const { stall, wait } = await aGroup(seed);
     const losses = [];
-    for (let count = 0; count < 12; count++) losses.push(await stall(role));
+    for (let count = 0; count < 12; count++) losses.push(await stall('follower'));
     expect(losses[0]).toBe(true);
     expect(losses.slice(3)).not.toContain(true);
     await wait(30_000_000);
-    expect(await stall(role)).toBe(true);
+    expect(await stall('follower')).toBe(true);
+  });
+
+  // A leader that stalls more often than the others is sick, and hands over.
+  it('learns to wait for its leader if all nodes stall in turn, and forgets it', async () => {
+    const { cluster, stall, wait } = await aGroup(seed);
+    const losses = [];
+    for (let count = 0; count < 12; count++) {
+      losses.push(await stall('leader'));
+      for (const node of cluster.nodes.filter(({ host }) => host?.group !== cluster.leader)) {
+        node.pause();
+        await wait(1_700_000);
+        node.resume();
+      }
+      // The followers' patience for their own stalls has faded by then.
+      await wait(9_000_000);
+    }
+    expect(losses[0]).toBe(true);
+    expect(losses.slice(1)).not.toContain(true);
+    await wait(30_000_000);
+    expect(await stall('leader')).toBe(true);
   });
 });

@@ -52,6 +52,7 @@ export class FailureDetector {
     private readonly ports: { readonly clock: Clock; readonly random: Random },
     private readonly syncTime: { readonly us: number },
     private readonly health: { readonly patienceUs: number },
+    private readonly fitness: { readonly sick: readonly NodeId[] },
   ) {}
 
   /**
@@ -178,7 +179,9 @@ export class FailureDetector {
 
   /** Returns the length of the silence after which a peer counts as dead. */
   private silenceLimitUs(nodeId: NodeId): number {
-    return this.electionTimeoutUs + Math.max(this.health.patienceUs, this.patiences.get(nodeId)?.extraUs ?? 0);
+    // Patience saves needless elections. An election that replaces a sick leader is not needless.
+    const earnedUs = this.fitness.sick.includes(nodeId) ? 0 : (this.patiences.get(nodeId)?.extraUs ?? 0);
+    return this.electionTimeoutUs + Math.max(this.health.patienceUs, earnedUs);
   }
 
   /** Reports whether the presumed leader has stepped down. Decides from the list of led groups that the leader's node last reported. */

@@ -4,7 +4,7 @@ import type { GroupId, NodeId } from '../api';
 import { ActiveGroups } from './active-groups';
 import type { Room } from '../disk/room';
 import { FailureDetector } from './failure-detector';
-import { Fitness } from './fitness';
+import { Fitness } from '../fitness/fitness';
 import { LocalHealth } from './local-health';
 import { PeerRoundTrips } from './peer-round-trips';
 import type { HostedGroup } from '../hosted-group';
@@ -18,7 +18,7 @@ interface Node {
   readonly groups: ReadonlyMap<GroupId, HostedGroup<unknown>>;
   readonly archives: Pick<LogArchives, 'page' | 'isDoneWith'>;
   readonly syncTime: { readonly us: number; readonly longestUs: number; readonly stalledUs: number };
-  readonly room: Pick<Room, 'isFull' | 'peerReported' | 'admit'>;
+  readonly room: Pick<Room, 'isFull' | 'lacks' | 'peerReported' | 'admit'>;
   /** Reports whether the backlog of disk writes is small enough to accept more log entries. */
   hasRoom(): boolean;
   /** Permanently stops a replica that was removed from its group. */
@@ -54,7 +54,14 @@ export class Peers {
     this.health = new LocalHealth(quietHeartbeatUs(times), times.electionTimeoutUs);
     this.fitness = new Fitness(
       ports,
-      { ...node, health: this.health, isResponsive: this.isResponsive.bind(this), silent: () => this.silent() },
+      {
+        ...node,
+        nodeId: identity.nodeId,
+        electionTimeoutUs: times.electionTimeoutUs,
+        health: this.health,
+        peers: () => [...new Set([...this.links.knownNodes(), ...this.links.connectedNodes()])],
+        heardAs: (nodeId) => (this.isResponsive(nodeId) ? this.links.peer(nodeId)?.incarnation : undefined),
+      },
       service,
     );
     const events: PeerEvents = {
@@ -63,7 +70,14 @@ export class Peers {
       processEnded: (nodeId) => this.peerEnded(nodeId),
     };
     this.links = new PeerLinks(identity, peerProtocol, ports, events, release);
-    this.failures = new FailureDetector(identity.nodeId, times.electionTimeoutUs, ports, node.syncTime, this.health);
+    this.failures = new FailureDetector(
+      identity.nodeId,
+      times.electionTimeoutUs,
+      ports,
+      node.syncTime,
+      this.health,
+      this.fitness.table,
+    );
   }
 
   /** Starts to send heartbeats and to watch the leaders. */
@@ -146,6 +160,7 @@ export class Peers {
   stop(): void {
     this.stopped = true;
     this.ticker?.stop();
+    this.fitness.stop();
     this.links.stop();
   }
 
@@ -157,7 +172,7 @@ export class Peers {
   private heartbeat(): boolean {
     const connected = this.links.connectedNodes();
     this.roundTrips.update(connected);
-    this.fitness.update(connected);
+    this.fitness.update();
     for (const nodeId of connected) {
       if (this.sentLedVersion.get(nodeId) !== this.ledVersion) this.sendLedGroups(nodeId);
       this.links.send(nodeId, {
@@ -165,7 +180,7 @@ export class Peers {
         ledVersion: this.ledVersion,
         ...(this.node.room.isFull && { full: true }),
         ...this.roundTrips.echoFor(nodeId),
-        ...this.fitness.flagsFor(nodeId),
+        ...this.fitness.table.flagsFor(nodeId),
       });
     }
     const nowUs = this.ports.clock.monotonicUs();
@@ -189,6 +204,7 @@ export class Peers {
     this.active.touchFollowersOf(peer.nodeId);
     this.failures.recordConnection(peer.nodeId);
     this.roundTrips.connected(peer.nodeId);
+    this.fitness.table.recordConnection(peer.nodeId);
     this.failures.forgetLedGroups(peer.nodeId);
     this.sentLedVersion.delete(peer.nodeId);
     this.wake();
@@ -245,7 +261,7 @@ export class Peers {
     // A transfer costs several syncs here, and a leader with a slow disk would have to step down again.
     if (message.kind === 'take-over' && this.node.syncTime.longestUs > this.times.electionTimeoutUs) return;
     // No promise would follow. A candidate that needs this one would campaign for ever, and keep the others from electing anybody.
-    if (message.kind === 'pre-vote' && this.fitness.hasHungDisk) return;
+    if (message.kind === 'pre-vote' && this.fitness.table.hasHungDisk) return;
     const hasEntries = message.kind === 'accept' || message.kind === 'catch-up-reply';
     if (hasEntries && !this.node.hasRoom()) return this.ports.probes.sometimes('backlog-full');
     // Votes above a gap would fill the memory, and would block the truncation of the node's log.

@@ -1,9 +1,14 @@
+import { noProbes, silentLog } from '@synod/runtime';
+import { SteppedTime } from '@synod/runtime/testing';
 import type { GroupConfiguration, NodeId } from '../api';
 import type { HostedGroup } from '../hosted-group';
 import type { FitnessFlags } from '../links/peer-messages';
-import { Fitness } from '../peers/fitness';
+import { Fitness } from '../fitness/fitness';
+import { reachesLess } from '../fitness/judge';
+import type { Probe } from '../fitness/prober';
 
 const HEARTBEAT_US = 250_000;
+const RESEND_US = 200_000;
 
 interface ScriptedPeer {
   isHeard: boolean;
@@ -11,6 +16,8 @@ interface ScriptedPeer {
   flags: FitnessFlags;
   /** Length of the peer's log in every group. */
   progress: number;
+  /** Number of heartbeats of which one is sent again; 0 if none is. */
+  losesEvery: number;
 }
 
 /**
@@ -30,18 +37,27 @@ interface ScriptedPeer {
  * | starved 0.5 | gives n1 half a second of patience for its own delays |
  * | log n2 7 | sets the length of a peer's log |
  * | transfers fail | lets all transfers fail |
+ * | loses n2 3 | holds up every third heartbeat of a peer; none without a number |
+ * | reconnects n2 | replaces the connection to a peer |
+ * | cordon | cordons n1 |
+ * | doubts members | lets the service ask for a probe of `members`, `oracle` or a peer |
+ * | failing-probes members n2 | sets the probes that fail |
  * | show probes | shows the probes from now on |
  * | tells n2 | shows the flags of a heartbeat to a peer |
+ * | sick | shows the peers that n1 publishes as sick |
  * | asks n2 | shows what the balancer learns about a peer |
  */
 export class FitnessTrace {
-  private nowUs = 0;
+  private readonly time = new SteppedTime();
   private output: string[] = [];
   private readonly peers = new Map<NodeId, ScriptedPeer>();
   private readonly groups = new Map<string, HostedGroup<unknown>>();
   private readonly syncTime = { us: 0, stalledUs: 0 };
   private readonly health = { patienceUs: 0 };
   private lacks: string | undefined;
+  private isCordoned = false;
+  private readonly doubts: Probe[] = [];
+  private failingProbes: readonly string[] = [];
   private transfersFail = false;
   private showsProbes = false;
   private readonly fitness = this.createFitness();
@@ -67,7 +83,7 @@ export class FitnessTrace {
     switch (verb) {
       case 'nodes':
         for (let index = 2; index <= Number(word); index++)
-          this.peers.set(`n${index}`, { isHeard: true, hasRoute: true, flags: {}, progress: 0 });
+          this.peers.set(`n${index}`, { isHeard: true, hasRoute: true, flags: {}, progress: 0, losesEvery: 0 });
         return;
       case 'lead':
         return words.forEach((name) => this.lead(name));
@@ -104,11 +120,29 @@ export class FitnessTrace {
       case 'show':
         this.showsProbes = true;
         return;
+      case 'loses':
+        peer.losesEvery = Number(rest[0] ?? 0);
+        return;
+      case 'reconnects':
+        return this.fitness.table.recordConnection(word);
+      case 'cordon':
+        this.isCordoned = true;
+        return;
+      case 'doubts':
+        this.doubts.push(word === 'members' || word === 'oracle' ? { kind: word } : { kind: 'peer', nodeId: word });
+        return;
+      case 'failing-probes':
+        this.failingProbes = words;
+        return;
+      case 'sick': {
+        const sick = this.fitness.table.sickPeers().map(({ nodeId, symptom }) => `${nodeId} ${symptom}`);
+        return this.note(`sick: ${sick.join(', ') || 'nobody'}`);
+      }
       case 'tells':
-        return this.note(`to ${word}: ${formatFlags(this.fitness.flagsFor(word))}`);
+        return this.note(`to ${word}: ${formatFlags(this.fitness.table.flagsFor(word))}`);
       case 'asks': {
         const mayLead = this.fitness.mayLead(word, this.configuration());
-        const less = this.fitness.reachesLess(word) ? ', reaches less' : '';
+        const less = reachesLess(this.fitness.table, word) ? ', reaches less' : '';
         return this.note(`${word} ${mayLead ? 'may' : 'may not'} lead${less}`);
       }
       default:
@@ -117,33 +151,44 @@ export class FitnessTrace {
   }
 
   private async heartbeat(): Promise<void> {
-    this.nowUs += HEARTBEAT_US;
-    for (const [nodeId, { isHeard, flags }] of this.peers) if (isHeard) this.fitness.received(nodeId, flags);
-    this.fitness.update([...this.peers.keys()]);
-    await Promise.resolve();
+    const { time, fitness } = this;
+    time.nowUs += HEARTBEAT_US;
+    for (const [nodeId, peer] of this.peers) {
+      if (!peer.isHeard) continue;
+      const isLost = peer.losesEvery > 0 && (time.nowUs / HEARTBEAT_US) % peer.losesEvery === 0;
+      fitness.received(nodeId, { ...peer.flags, sentUs: time.nowUs - (isLost ? RESEND_US : 0) });
+    }
+    fitness.update();
+    await time.turn();
   }
 
   private createFitness(): Fitness {
-    const ignore = (): void => undefined;
-    const ports = {
-      clock: { monotonicUs: () => this.nowUs, wallMs: () => 0 },
-      log: { debug: ignore, info: ignore, warn: ignore, error: ignore },
-      probes: { sometimes: ignore },
-    };
     const { groups, syncTime, health, peers } = this;
-    const isResponsive = (nodeId: NodeId): boolean => peers.get(nodeId)?.isHeard === true;
-    const silent = (): NodeId[] => [...peers.keys()].filter((nodeId) => !isResponsive(nodeId));
-    const probe = (subject: string): void => {
-      if (this.showsProbes && subject !== 'n1') this.note(`probe ${subject}`);
+    const node = {
+      nodeId: 'n1',
+      electionTimeoutUs: 1_000_000,
+      groups,
+      syncTime,
+      health,
+      room: { lacks: () => undefined },
     };
     return new Fitness(
-      ports,
-      { groups, syncTime, health, isResponsive, silent },
+      { ...this.time.ports, log: silentLog, probes: noProbes },
+      {
+        ...node,
+        peers: () => [...peers.keys()],
+        heardAs: (nodeId) => (peers.get(nodeId)?.isHeard === true ? nodeId : undefined),
+      },
       {
         lacks: () => this.lacks,
-        cannotCall: (nodeId) => peers.get(nodeId)?.hasRoute === false,
-        peerBecameUnfit: () => probe('oracle'),
-        peerBecameCutOff: probe,
+        isCordoned: () => this.isCordoned,
+        hasRoute: (nodeId) => peers.get(nodeId)?.hasRoute === true,
+        doubts: () => this.doubts.splice(0),
+        probe: (probe) => {
+          const subject = probe.kind === 'peer' ? probe.nodeId : probe.kind;
+          if (this.showsProbes) this.note(`probe ${subject}`);
+          return Promise.resolve(!this.failingProbes.includes(subject));
+        },
       },
     );
   }
@@ -174,7 +219,7 @@ export class FitnessTrace {
   }
 
   private note(effect: string): void {
-    this.output.push(`${(this.nowUs / 1e6).toFixed(2).padStart(6)} s  ${effect}`);
+    this.output.push(`${(this.time.nowUs / 1e6).toFixed(2).padStart(6)} s  ${effect}`);
   }
 }
 

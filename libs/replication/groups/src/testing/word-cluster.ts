@@ -9,8 +9,8 @@ import {
   type LogLimits,
   type ReplicationTimes,
   type ReplicationObserver,
-  type ServiceReach,
 } from '../options';
+import type { ServiceReach } from '../fitness/fitness';
 import { ReplicaHost } from '../replica-host';
 
 /** State machine that stores a list of words. `apply` appends a word and returns the new number of words. */

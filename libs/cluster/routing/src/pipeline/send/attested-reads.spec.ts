@@ -10,6 +10,7 @@ const LEAD = { round: 5, replica: 2, attesters: [1, 3] };
 /** Shard n is led by node n % 3. */
 const routingOf = (voters: string[]) => ({
   zones: new Zones({ candidates: () => [], onChange: () => () => undefined }, undefined),
+  avoids: () => false,
   firstNodeOf: (shard: number) => NODES[shard % 3]!,
   shard: (shard: number) => ({ name: '', led: true, leader: NODES[shard % 3], candidates: () => voters }),
 });

@@ -66,12 +66,15 @@ export class AttestedReads {
 
   constructor(
     private readonly ports: Pick<ClientPorts, 'clock' | 'timers' | 'tracer'>,
-    private readonly routing: Pick<Routing, 'shard' | 'zones' | 'firstNodeOf'>,
+    private readonly routing: Pick<Routing, 'shard' | 'zones' | 'avoids' | 'firstNodeOf'>,
     /** Sends a request to one node, once. */
     private readonly ask: (address: string, request: RequestOf<'attest'>, timeoutUs: number) => Promise<Attested>,
   ) {
-    this.attesters = new Attesters(ports.clock, routing.zones.isNear, (address, timeoutUs) =>
-      this.probe(address, timeoutUs),
+    this.attesters = new Attesters(
+      ports.clock,
+      routing.zones.isNear,
+      (address, timeoutUs) => this.probe(address, timeoutUs),
+      routing.avoids,
     );
   }
 

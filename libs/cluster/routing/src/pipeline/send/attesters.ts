@@ -24,6 +24,8 @@ export class Attesters {
     private readonly isNear: (address: string) => boolean,
     /** Asks a node for any attestation. */
     private readonly probe: (address: string, timeoutUs: number) => Promise<unknown>,
+    /** Reports whether a node is sick or cordoned. */
+    private readonly isAvoided: (address: string) => boolean = () => false,
   ) {
     this.patience = new Patience(clock, LIMIT.usMin, LIMIT.usMax);
   }
@@ -46,7 +48,8 @@ export class Attesters {
     let bestRank = -1;
     for (const voter of voters) {
       if (voter === leader || (this.failures.size > 0 && this.isFailing(voter))) continue;
-      const rank = (this.isNear(voter) ? 2 : 0) + (awake?.has(voter) === true ? 1 : 0);
+      const rank =
+        (this.isAvoided(voter) ? 0 : 4) + (this.isNear(voter) ? 2 : 0) + (awake?.has(voter) === true ? 1 : 0);
       if (rank <= bestRank) continue;
       best = voter;
       bestRank = rank;

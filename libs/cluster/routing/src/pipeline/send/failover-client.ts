@@ -86,6 +86,7 @@ export class FailoverClient<Req extends Message, Res extends Message> {
   ): Promise<AnswerTo<R>> {
     this.closed.throwIfAborted();
     const stream = this.stream(address);
+    const { lapses } = stream;
     try {
       const answer = await stream.request(request, {
         timeoutUs,
@@ -98,6 +99,7 @@ export class FailoverClient<Req extends Message, Res extends Message> {
       checkAnswer(this.declarationOf(request), request, answer, address);
       return answer as Message as AnswerTo<R>;
     } finally {
+      if (stream.lapses > lapses) this.failover.markUnsteady(address);
       if (stream.isOpen) this.failover.markUp(address);
       else if (this.streams.get(address) === stream) this.markDown(address);
       if (stream.inflight === 0 && this.retired.delete(stream)) stream.close();

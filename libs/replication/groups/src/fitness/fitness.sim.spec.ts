@@ -10,12 +10,17 @@ async function bench(network: Partial<NetworkShape> = {}) {
   /** Links as `from>to`. */
   const blocked = new Set<string>();
   const told: string[] = [];
+  const probed: string[] = [];
   const cluster = new WordCluster(1, {
     network,
     serviceOf: (name) => ({
       lacks: () => (lacking.has(name) ? 'timestamps' : undefined),
-      cannotCall: (peer) => blocked.has(`${name}>${peer}`),
-      peerBecameUnfit: () => void told.push(name),
+      hasRoute: (peer) => !blocked.has(`${name}>${peer}`),
+      probe: (probe) => {
+        if (probe.kind === 'oracle') told.push(name);
+        if (probe.kind === 'peer') probed.push(`${name}>${probe.nodeId}`);
+        return Promise.resolve(true);
+      },
     }),
   });
   await cluster.awaitLeaders();
@@ -30,7 +35,7 @@ async function bench(network: Partial<NetworkShape> = {}) {
       members: voters.map((nodeId, index) => ({ replicaId: index + 1, nodeId, learner: false })),
     });
   expect(await leadersAfter(1)).toEqual(['n1', 'n2', 'n3', 'n1']);
-  return { cluster, lacking, blocked, told, leadersAfter, mayLead };
+  return { cluster, lacking, blocked, told, probed, leadersAfter, mayLead };
 }
 
 it('a leader that lacks something spreads its groups over the other nodes, and may lead again afterwards', async () => {
@@ -75,6 +80,14 @@ it('a node that has handed over may lead again only after its links have worked 
   blocked.clear();
   await leadersAfter(7);
   expect(mayLead('n1')).toBe(true);
+});
+
+it('a node checks a peer from which another peer is cut off', async () => {
+  const { blocked, probed, leadersAfter } = await bench();
+  probed.length = 0;
+  blocked.add('n2>n1');
+  await leadersAfter(2);
+  expect(probed).toContain('n3>n1');
 });
 
 it('a leader that exchanges calls with a majority stays', async () => {
