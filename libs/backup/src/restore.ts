@@ -8,6 +8,7 @@ import { type CoordinationMoment, savedCoordination } from './coordination-state
 import { readPart, type SavedRow } from './part';
 import type { OnProgress } from './progress';
 import { RestoreMarker } from './restore-marker';
+import { readRestoreTime } from './restore-time';
 import { fetchParts, type Scratch } from './scratch';
 import { inWorkers } from './workers';
 import { CollectionRows } from './collection-rows';
@@ -150,9 +151,7 @@ async function writeDeferred(
 
 /** Returns the milliseconds left until a key expires, rounded up. Concurrent calls share one request to the timestamp oracle. */
 async function remainingMs({ timestamps }: StoreClient, timestamp: Timestamp, deadline: Timestamp): Promise<number> {
-  const now = await timestamps.next();
-  // A slow clock in the new cluster must not lengthen a time to live.
-  const present = now > timestamp ? now : timestamp;
+  const { presentTs: present } = await readRestoreTime(timestamps, timestamp);
   return Math.min(Number((deadline - present - 1n) >> LOGICAL_BITS) + 1, TTL_MS_MAX);
 }
 

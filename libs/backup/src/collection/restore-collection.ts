@@ -10,6 +10,7 @@ import { SynodError } from '@synod/runtime';
 import { allowsCursorSecrets, type StoreClient, withCursorSecret } from '@synod/store-client';
 import type { SavedRow } from '../part';
 import type { OnProgress } from '../progress';
+import { readRestoreTime } from '../restore-time';
 import { bytesOf, checkFree, Reservation, storedDefinition } from './reservation';
 import { isContent, type RowSource, savedDefinition } from './saved-collection';
 
@@ -85,9 +86,8 @@ async function fill(
 ): Promise<Pick<RestoredCollection, 'records' | 'expired'>> {
   const { source, from, onProgress } = copy;
   const counts = { records: 0, expired: 0 };
-  const nowTs = await store.timestamps.next();
-  // A slow clock in another cluster must not lengthen a time to live.
-  const clockLag = source.timestamp > nowTs ? source.timestamp - nowTs : 0n;
+  const { nowTs, presentTs } = await readRestoreTime(store.timestamps, source.timestamp);
+  const clockLag = presentTs - nowTs;
   let pending = { writes: [] as Write[], bytes: 0 };
   const flush = async (): Promise<void> => {
     // If a record expired before its entries were written, they would stay for ever.
