@@ -94,3 +94,15 @@ it(
     await expect(storeOf(client, 'a').set('k', 'v', NaN)).rejects.toThrow('ttlMs is NaN');
   }),
 );
+
+it(
+  'a key exists although the clock of this machine has passed its deadline',
+  inMemory(async (client) => {
+    // The time of this cluster is in 1970.
+    const store = storeOf(client, 'a');
+    await store.set('k', 'v', 60_000);
+    // Keyv 6 reads the capabilities first, which adds its methods.
+    expect(store.capabilities).toBeUndefined();
+    expect(await (store as KeyvBridgeStore).has?.('k')).toBe(true);
+  }),
+);

@@ -1,6 +1,6 @@
 // The module `synod/keyv` of the package.
 import { EventEmitter } from 'node:events';
-import type { CallOptions, Synod } from 'synod';
+import { type CallOptions, type Synod, timeOf } from 'synod';
 import { callOptionsOf, connectionOf, invalid } from './arguments';
 import { isHashed, keyOf, TTL_MS_MAX } from './keys';
 import { usePrefix } from './prefixes';
@@ -122,9 +122,14 @@ export class SynodKeyvStore extends EventEmitter {
 
   /** Reports whether a key exists. Compares its deadline, because a read may show a key for a second longer. */
   private async holds(key: string): Promise<boolean> {
-    const { kv } = await this.connection;
-    const entry = await kv.getEntry(this.keyOf(key), this.call);
-    return entry !== undefined && (entry.expiresAt?.getTime() ?? Infinity) > Date.now();
+    const synod = await this.connection;
+    const entry = await synod.kv.getEntry(this.keyOf(key), this.call);
+    if (entry === undefined) return false;
+    const endMs = entry.expiresAt?.getTime() ?? Infinity;
+    // This machine's clock may be ahead, so only the cluster's time can say no.
+    return (
+      endMs > Date.now() || synod.snapshot(({ timestamp }) => Promise.resolve(endMs > timeOf(timestamp)), this.call)
+    );
   }
 
   private async read(key: string): Promise<string | undefined> {
