@@ -94,12 +94,17 @@ export class Examiner {
   }
 
   private async pages(node: KnownNode): Promise<Shown> {
+    const sentMs = Date.now();
     const [ready, metrics] = await Promise.all([
       this.attempt(node, 'clock', () => this.page(node, READYZ)),
       this.attempt(node, 'metrics', () => this.metrics(node)),
     ]);
     if (ready === undefined) return { metrics };
-    return { notReady: ready.ok ? undefined : reasonsIn(ready.text), clockAheadMs: ready.clockAheadMs, metrics };
+    // A node of 0.5.0 shows its clock only in the header `Date`, which is coarse.
+    const seconds = metrics?.find(({ name }) => name === 'synod_clock_seconds')?.value;
+    const clockAheadMs =
+      seconds === undefined ? ready.clockAheadMs : leastOffsetMs(seconds * 1_000, sentMs, Date.now());
+    return { notReady: ready.ok ? undefined : reasonsIn(ready.text), clockAheadMs, metrics };
   }
 
   /** Asks the client port for the content of the pages, because a tunnel reaches no other port. */
