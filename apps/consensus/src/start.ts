@@ -1,4 +1,4 @@
-import { reportQuarantine, type SelfRepair } from '@synod/membership';
+import { awaitStartingRoom, reportQuarantine, type SelfRepair } from '@synod/membership';
 import { formatUrl } from '@synod/rpc';
 import { type Disk, type Log, openDisk, type Store } from '@synod/runtime';
 import {
@@ -45,6 +45,8 @@ export async function startConsensus(context: ServiceContext): Promise<Running> 
     await servers.listen();
 
     const storage = new NodeStorage(data, config, node.ports.scheduler);
+    await awaitStartingRoom(storage, ports, (reason) => readiness.follow(() => reason));
+    readiness.follow(() => 'waiting for all initial members');
     await checkFolder(node, storage, disk, servers);
     const { quotaBytes, diskReserveBytes: reserveBytes, retention, stateCheckUs: periodUs } = config;
     const damage = new DamageWatch({ folder: storage, periodUs, end: node.end, ports });

@@ -1,6 +1,6 @@
 import { identifyWith } from '@synod/access';
 import { ACCOUNTS_SERVICE } from '@synod/accounts';
-import { reportQuarantine } from '@synod/membership';
+import { awaitStartingRoom, reportQuarantine } from '@synod/membership';
 import { openDisk } from '@synod/runtime';
 import { ClusterLink, commonOptions, openNode, type Running, type ServiceContext, timedDisk } from '@synod/service-kit';
 import { accountsService } from './node/activity/accounts-service';
@@ -43,6 +43,7 @@ export async function startStorageShard(context: ServiceContext): Promise<Runnin
       cacheBytes: config.cacheBytes,
       scheduler: ports.scheduler,
     });
+    await awaitStartingRoom(storage, ports, (reason) => node.readiness.follow(() => reason));
     const store = await storage.openStore((corruption) =>
       recoverDisk(corruption, {
         self: data.version,

@@ -34,6 +34,10 @@ export class NodeStorage {
     return { incarnation, joined: clusterId !== undefined, ...(returnsTo === undefined ? {} : { returnsTo }) };
   }
 
+  get reserveBytes(): number {
+    return this.config.diskReserveBytes;
+  }
+
   /** Whether the settings let this member replace its data with a copy from other members. */
   get repairsFromPeers(): boolean {
     return this.config.repairFromPeers && this.config.initialMembers.length > 1;

@@ -15,6 +15,6 @@ export { DiskReserve } from './health/disk-reserve';
 export { Scrubber } from './health/scrubber';
 export { hashRecord, type RecordHash, SetHash } from './health/set-hash';
 export { compareDigests, type DigestVerdict } from './health/digest-verdict';
-export { awaitRoom } from './health/await-room';
+export { awaitRoom, awaitStartingRoom } from './health/await-room';
 export { SelfRepair, type SelfRepairOptions, type Standing } from './health/self-repair';
 export { type CorruptFolder, corruptFolder, freeBytesOf, notRepaired, reportQuarantine } from './health/quarantine';
