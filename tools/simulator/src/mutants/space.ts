@@ -106,6 +106,18 @@ export const SPACE_MUTANTS: readonly Mutant[] = [
     test: { file: ROOM_SPEC, title: 'the download of a snapshot waits while the disk is full' },
   },
   {
+    name: 'older-full-node-counts-as-absent',
+    area: 'links',
+    breaks: 'A full node of the previous release stops new data, because it would go on writing.',
+    file: 'libs/cluster/routing/src/routing/routing.ts',
+    find: "!storeSupports(storeVersion, 'absent-when-full')",
+    replace: 'false',
+    test: {
+      file: 'libs/cluster/routing/src/routing/routing.spec.ts',
+      title: 'a full node stops new data only if it runs the previous release, or if a second one is full',
+    },
+  },
+  {
     name: 'absent-member-keeps-its-waiters',
     area: 'consensus',
     breaks: 'A member that becomes absent ends its watches and its waits for locks.',

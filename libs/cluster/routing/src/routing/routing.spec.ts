@@ -1,4 +1,13 @@
-import { clusterCodec, clusterKey, nodesPrefix, spanCodec, spanKey, storePrefix } from '@synod/metadata';
+import {
+  clusterCodec,
+  clusterKey,
+  nodeCodec,
+  nodeKey,
+  nodesPrefix,
+  spanCodec,
+  spanKey,
+  storePrefix,
+} from '@synod/metadata';
 import type { StorageRequest } from '@synod/messages';
 import { type Numbered, SynodError } from '@synod/runtime';
 import { MemoryNodes, storageAddress, STORAGE_NODES } from '../testing/memory-nodes';
@@ -173,4 +182,20 @@ it.each([
   outage.mockRestore();
   await cluster.time.until(routing.ready());
   expect(routing.storeState()?.running).toHaveLength(STORAGE_NODES.length);
+});
+
+it('a full node stops new data only if it runs the previous release, or if a second one is full', async () => {
+  const cluster = new MemoryNodes();
+  const { routing } = cluster.client();
+  await cluster.time.until(routing.ready());
+  const [first = '', second = ''] = STORAGE_NODES;
+  const fill = async (nodeId: string, storeVersion: number): Promise<string | undefined> => {
+    const node = { ...routing.find('storage-shard', nodeId)!, full: true, storeVersion };
+    cluster.coordination.put(nodeKey('storage-shard', nodeId), nodeCodec.encode(node));
+    await cluster.time.advance(1_000);
+    return routing.blockerOf(0);
+  };
+  expect(await fill(first, 7)).toBe(first);
+  expect(await fill(first, 8)).toBeUndefined();
+  expect(await fill(second, 8)).toBe(first);
 });
