@@ -95,6 +95,18 @@ describe('a new node', () => {
   });
 });
 
+it('a full node leads nothing, and no other voter leaves its shards until it is drained', () => {
+  const store = aStore(3);
+  store.start(aStorageNode('s4'));
+  store.step();
+  store.start(aStorageNode('s1', { full: true }));
+  store.settle();
+  expect([held(store)['s2'], held(store)['s3'], led(store)['s1']]).toEqual([32, 32, undefined]);
+  store.mark('s1', { state: 'draining' });
+  store.settle();
+  expect(held(store)).toEqual({ s2: 32, s3: 32, s4: 32 });
+});
+
 describe('a draining node', () => {
   it.each([4, 5, 7])('among %i gives up its leaderships first, and only its own replicas move', (nodeCount) => {
     const store = aStore(nodeCount);

@@ -98,7 +98,8 @@ function findGaps(state: StoreState, roster: Roster): Gap[] {
   const present = shards.map(({ holders }) => holders);
   const byCount = wantedPlacement(state, roster, present);
   const placement = shards.some(({ running }) => running !== undefined) ? byCount : withSwaps(state, roster, byCount);
-  const health = (voter: ShardMember): number => Number(roster.isUp(voter)) - Number(roster.isLost(voter));
+  const health = (voter: ShardMember): number =>
+    Number(roster.isUp(voter) && !roster.isFull(voter)) - Number(roster.isLost(voter));
   return shards.map(({ report, target, voters, running, staying, holders }, shard) => {
     const wanted = placement[shard] ?? [];
     const missing = wanted
@@ -140,8 +141,10 @@ function canSucceed(report: ShardReport, move: ShardMove, roster: Roster): boole
   if (step === undefined) return false;
   if (move.add !== undefined && !roster.canReceive(move.add)) return false;
   const voters = votersOf(report);
-  // A running voter leaves only after a comparison of all voters. A lost voter would never answer.
-  const isBlocked = step.kind === 'remove' && voters.some((voter) => roster.isLost(voter));
+  // A running voter leaves only after a comparison of all voters. A lost voter would never answer, nor would a full one.
+  const isBlocked = voters.some(
+    (voter) => (step.kind === 'remove' && roster.isLost(voter)) || roster.isAbsent(voter, voters),
+  );
   return (move.add !== undefined && !isBlocked) || mayRemove(voters, move.remove, roster);
 }
 
@@ -246,9 +249,9 @@ function nextMove(
   return receiver && { version, add: { nodeId: receiver.nodeId, incarnation: receiver.incarnation }, remove };
 }
 
-/** Reports whether a replica may be removed from its shard. A running voter must not be removed while another voter is down. */
+/** Reports whether a replica may be removed from its shard. A running voter must not be removed while another is down or absent. */
 function mayRemove(voters: readonly ShardMember[], replicaId: number | undefined, roster: Roster): boolean {
-  const up = voters.filter((voter) => roster.isUp(voter));
+  const up = voters.filter((voter) => roster.isUp(voter) && !roster.isAbsent(voter, voters));
   return up.length === voters.length || up.every((voter) => voter.replicaId !== replicaId);
 }
 
@@ -260,6 +263,7 @@ function leaderCandidates(
 ): string[] {
   const able = gap.voters
     .filter((voter) => roster.isUp(voter) && roster.isActive(voter) && voter.replicaId !== move?.remove)
+    .filter((voter) => !roster.isAbsent(voter, gap.voters))
     .map(({ nodeId }) => nodeId);
   const fit = able.filter((id) => !avoided.includes(id));
   const candidates = fit.length > 0 ? fit : able;

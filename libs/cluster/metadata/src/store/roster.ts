@@ -44,6 +44,13 @@ export class Roster {
     return !this.isUp(folder) && (!this.isCurrent(folder) || node?.gone === true || node?.state === 'removed');
   }
 
+  /** Reports whether a voter has left its shard to the others, because its disk is full and they form a majority with room. */
+  isAbsent(voter: NodeFolder, voters: readonly NodeFolder[]): boolean {
+    return (
+      this.isFull(voter) && 2 * voters.filter((each) => this.canVote(each) && !this.isFull(each)).length > voters.length
+    );
+  }
+
   canReceive(folder: NodeFolder): boolean {
     return this.isUp(folder) && this.isActive(folder) && !this.isFull(folder);
   }
