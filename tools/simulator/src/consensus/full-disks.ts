@@ -62,17 +62,15 @@ export async function loseFullMember(
   const others = machines.filter((machine) => machine !== victim);
   const alarmed = (): boolean =>
     others.every(({ member }) => (member?.host.alarms.raised.length ?? 0) >= machines.length);
+  const putAt = (machine: Machine): Promise<boolean> =>
+    client
+      .call('outcome-unknown', (node) => node.host.put(putRequest(KEY, KEY), 'client'), machine)
+      .then(
+        () => true,
+        () => false,
+      );
   const putAtOthers = async (): Promise<void> => {
-    for (const machine of others) {
-      const put = (): Promise<boolean> =>
-        client
-          .call('outcome-unknown', (node) => node.host.put(putRequest(KEY, KEY), 'client'), machine)
-          .then(
-            () => true,
-            () => false,
-          );
-      while (!(await put())) await client.pause(RETRY_US);
-    }
+    for (const machine of others) while (!(await putAt(machine))) await client.pause(RETRY_US);
   };
   const cuts = others.flatMap(({ name }) => [
     { from: name, to: victim.name },
@@ -81,6 +79,12 @@ export async function loseFullMember(
   const fate = draws.pick(['dies', 'is cut off', 'stays']);
 
   for (const { gauge } of machines) gauge.fill(world.now, SPACE_LIMITS.reserveBytes - 1);
+  await world.run(world.now + 2 * NOTICED_US);
+  await run.finished('full-member-answers', async () => {
+    for (const machine of machines)
+      if (await putAt(machine))
+        throw new Broken('invariant', 'reserve-is-for-making-room', `${machine.name} has accepted a put`);
+  });
   await run.until('full-member-raises-alarm', alarmed);
   if (fate === 'dies') victim.node.kill(draws.pick(['process', 'power'] as const));
   if (fate === 'is cut off') world.network.cut(cuts);

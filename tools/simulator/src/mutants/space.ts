@@ -118,6 +118,18 @@ export const SPACE_MUTANTS: readonly Mutant[] = [
     },
   },
   {
+    name: 'move-waits-for-an-absent-voter',
+    area: 'links',
+    breaks: 'No move removes a running voter while another is absent, because their comparison would never end.',
+    file: 'libs/cluster/metadata/src/store/plan-targets.ts',
+    find: 'roster.isUp(voter) && !roster.isAbsent(voter, voters));',
+    replace: 'roster.isUp(voter));',
+    test: {
+      file: 'libs/cluster/metadata/src/store/plan-targets.spec.ts',
+      title: 'a full node leads nothing, and no other voter leaves its shards until it is drained',
+    },
+  },
+  {
     name: 'absent-member-keeps-its-waiters',
     area: 'consensus',
     breaks: 'A member that becomes absent ends its watches and its waits for locks.',
