@@ -10,9 +10,12 @@ it.each([
 ])('a start with a reserve of $reserveBytes bytes waits through the readings $readings', async (disk) => {
   const left = [...disk.readings];
   const waits = jest.fn();
-  const timers = { after: (_: number, then: () => void) => (queueMicrotask(then), () => undefined) };
+  const after = (_: number, then: () => void): (() => void) => {
+    queueMicrotask(then);
+    return () => undefined;
+  };
   const freeBytes = (): Promise<number> => Promise.resolve(left.shift() ?? Infinity);
-  await awaitStartingRoom({ ...disk, freeBytes }, { timers, log: silentLog }, waits);
+  await awaitStartingRoom({ ...disk, freeBytes }, { timers: { after }, log: silentLog }, waits);
   expect(left).toEqual([]);
   expect(waits).toHaveBeenCalledTimes(disk.readings.length > 1 ? 1 : 0);
 });
