@@ -43,7 +43,7 @@ export class SimDisk {
   private readonly fate: Draws;
   private readonly failures = new Map<
     DiskWork,
-    { readonly code: string; readonly failed: (isForgotten: boolean) => void }
+    { readonly code: string; readonly failed: (isForgotten: boolean, removed?: string) => void }
   >();
   /** Mean extra sync latency during a slow-disk fault; otherwise 0. */
   private slowUs = 0;
@@ -90,9 +90,14 @@ export class SimDisk {
   /**
    * Makes the next disk operation of the given kind fail.
    * @param code OS error code, such as `ENOSPC` or `EIO`
-   * @param failed called on the failure; `isForgotten` is true if a failed sync may have dropped data that no later sync will write
+   * @param failed called on the failure; `isForgotten` is true if a failed sync may have dropped data that no later sync will write, and
+   * `removed` names the file if the operation was a removal
    */
-  failNext(work: DiskWork, code: string, failed: (isForgotten: boolean) => void = () => undefined): void {
+  failNext(
+    work: DiskWork,
+    code: string,
+    failed: (isForgotten: boolean, removed?: string) => void = () => undefined,
+  ): void {
     this.failures.set(work, { code, failed });
   }
 
@@ -126,8 +131,9 @@ export class SimDisk {
   /**
    * Runs a disk operation after a random delay. The promise never settles if the process dies first.
    * @param forget callback that discards the unsynced writes after a failed file sync
+   * @param removed name of the file that the operation removes
    */
-  call<T>(inc: Incarnation, work: DiskWork, effect: () => T, forget?: Forget): Promise<T> {
+  call<T>(inc: Incarnation, work: DiskWork, effect: () => T, forget?: Forget, removed?: string): Promise<T> {
     if (inc.state === 'dead') return new Promise(() => undefined);
     return new Promise((resolve, reject) => {
       const call: Call = { work, effect: () => void effect() };
@@ -144,7 +150,7 @@ export class SimDisk {
           if (failure !== undefined) {
             const isForgotten = forget !== undefined && this.fate.chance(3, 4);
             if (isForgotten) forget(this.fate.pick(LOSS_PATTERNS), this.fate);
-            failure.failed(isForgotten);
+            failure.failed(isForgotten, removed);
             throw errno(failure.code, `${work} on ${this.name}`);
           }
           const result = effect();
@@ -220,13 +226,14 @@ class DiskPort implements Disk {
 
   async remove(name: string): Promise<void> {
     const { parts, leaf } = splitName(name);
-    return this.disk.call(this.inc, 'write', () => {
+    const remove = (): void => {
       const folder = this.folderOf(parts, name);
       const entry = folder.seen.get(leaf);
       if (entry === undefined) throw errno('ENOENT', name);
       if (entry instanceof Folder) throw errno('EISDIR', name);
       this.disk.folders.change([{ folder, name: leaf, entry: undefined }]);
-    });
+    };
+    return this.disk.call(this.inc, 'write', remove, undefined, name);
   }
 
   async rename(from: string, to: string): Promise<void> {

@@ -1,4 +1,5 @@
 import type { Draws, World } from '@synod/simulation';
+import { TABLES_FOLDER } from '../../../../apps/consensus/src/data-format';
 import { Broken } from '../broken';
 import type { Machine } from './machine';
 
@@ -27,7 +28,10 @@ export class FailingDisks {
       this.world.after(atUs, () => {
         if (machine.member === undefined || machine.failing !== undefined) return;
         machine.failing = { backAfterUs, ...(darkAfterUs === undefined ? {} : { darkAfterUs }) };
-        machine.node.disk.failNext(work, code, (isForgotten) => this.failed(machine, isForgotten));
+        machine.node.disk.failNext(work, code, (isForgotten, removed) => {
+          // The file of an unused table does no harm, and the next start removes it.
+          if (removed?.startsWith(`${TABLES_FOLDER}/`) !== true) this.failed(machine, isForgotten);
+        });
       });
     }
   }
