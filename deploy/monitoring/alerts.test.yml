@@ -97,6 +97,29 @@ tests:
         eval_time: 2m
         exp_samples: [{ labels: '{node="m1", peer="m2"}', value: 1 }]
 
+  - name: a node is sick, so its links are not reported; another one recovers at once
+    interval: 1m
+    input_series:
+      - { series: 'synod_sick_node{service="consensus", node="m1", peer="m2", symptom="stalls"}', values: _ 1x30 }
+      - {
+          series: 'synod_sick_node{service="storage-shard", node="s1", peer="s2", symptom="stalls"}',
+          values: _ 1 stale,
+        }
+      - { series: 'synod_unreachable_node{node="m1", peer_service="consensus", peer="m2"}', values: _ 1x30 }
+      - { series: 'synod_unreachable_node{node="m2", peer_service="consensus", peer="m1"}', values: _ 1x30 }
+      - { series: 'synod_ready{service="consensus", node="m1"}', values: 1x30 }
+      - { series: 'synod_ready{service="consensus", node="m2"}', values: 1x30 }
+    promql_expr_test:
+      - expr: &SynodNodeSick sum by (peer) (ALERTS{alertname="SynodNodeSick", alertstate="firing"})
+        eval_time: 1m
+        exp_samples: []
+      - expr: *SynodNodeSick
+        eval_time: 2m
+        exp_samples: [{ labels: '{peer="m2"}', value: 1 }]
+      - expr: *SynodLinkBroken
+        eval_time: 3m
+        exp_samples: []
+
   - name: one clock of three jumps by eight hours; another is a few seconds off, and that of Prometheus is wrong
     interval: 1m
     input_series:

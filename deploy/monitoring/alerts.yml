@@ -46,11 +46,23 @@ groups:
           action: >-
             Read `/readyz` at {{ $labels.instance }}: the answer names the reason.
 
+      - alert: SynodNodeSick
+        expr: count by (cluster, service, peer) (synod_sick_node) > 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.peer }} loses packets, stalls, or comes and goes.'
+          action: >-
+            It leads nothing while others can. `synod doctor` names the machine and the symptom. See "Sick machines" in
+            docs/operate/operations.md.
+
       # A member also reports members that are down. So the other end must export metrics, whether it is ready or not.
       - alert: SynodLinkBroken
         expr: |
           synod_unreachable_node == 1 and on (cluster, peer_service, peer)
             label_replace(label_replace(synod_ready, "peer", "$1", "node", "(.*)"), "peer_service", "$1", "service", "(.*)")
+            unless on (cluster, peer) synod_sick_node
+            unless on (cluster, node) label_replace(synod_sick_node, "node", "$1", "peer", "(.*)")
         for: 1m
         labels: { severity: warning }
         annotations:

@@ -220,11 +220,11 @@ describe('dashboards and alerts', () => {
         ) && all
       );
     });
-    // A healthy cluster declares this gauge, but has no series of it.
-    expect(await scrape(cluster.processes[0]?.address ?? '', certsDir)).toContain(
-      '# TYPE synod_unreachable_node gauge',
-    );
+    // A healthy cluster declares these gauges, but has no series of them.
+    const page = await scrape(cluster.processes[0]?.address ?? '', certsDir);
+    for (const name of ['synod_unreachable_node', 'synod_sick_node']) expect(page).toContain(`# TYPE ${name} gauge`);
     series.push(
+      ...seriesIn('synod_sick_node{peer="b",symptom="stalls",service="consensus",node="a"} 1'),
       ...seriesIn('synod_unreachable_node{peer_service="consensus",peer="b",service="consensus",node="a"} 1'),
     );
   });

@@ -2,6 +2,7 @@ import { CONSOLE } from '@synod/certificates';
 import {
   disputedShards,
   groupLinks,
+  isOnAny,
   Roster,
   uncomparedShards,
   type Service,
@@ -18,7 +19,7 @@ import { linksText } from '../store/links';
 import { SYNOD } from '../terminal';
 import { countText } from '../units';
 import { type Facts, type Finding, problem, warning } from './facts';
-import { majoritiesOnOneMachine } from './machine-rules';
+import { cordons, majoritiesOnOneMachine, sickness } from './machine-rules';
 import { totalOf } from './samples';
 import { dueSplits, heldSplits } from './split-rules';
 
@@ -40,12 +41,14 @@ const NEEDED: readonly (readonly [Service, string])[] = [
 /** Rules about the cluster as a whole, the most fundamental first. */
 export const CLUSTER_RULES: readonly ((facts: Facts) => Finding[])[] = [
   coordinationService,
+  sickness,
   nodesOutOfReach,
   links,
   alarms,
   ofStore(shards),
   ofStore(writes),
   ofStore(majoritiesOnOneMachine),
+  ofStore(cordons),
   ofStore(comparisons),
   ofStore(missingServices),
   ofStore(haltedMoves),
@@ -97,8 +100,8 @@ function coordinationService({ coordination, nodes }: Facts): Finding[] {
   }
 }
 
-function nodesOutOfReach({ nodes }: Facts): Finding[] {
-  const hidden = nodes.filter(({ outOfReach }) => outOfReach !== undefined);
+function nodesOutOfReach({ nodes, sickMachines = [] }: Facts): Finding[] {
+  const hidden = nodes.filter((node) => node.outOfReach !== undefined && !isOnAny(sickMachines, node));
   const [first] = hidden;
   if (first === undefined) return [];
   return [

@@ -4,6 +4,8 @@ import { ORDERED_SPAN, serviceDefinition, slotsOf } from '@synod/messages';
 import {
   type BrokenLink,
   brokenLinks,
+  type SickMachine,
+  sickMachines,
   cutOffMembers,
   LOGICAL_BITS,
   type NodeRegistration,
@@ -104,6 +106,7 @@ export function collect(target: Target, local: LocalCluster | undefined, scope: 
         backups,
         rights,
         nodes,
+        sickMachines: view?.sick,
         brokenLinks: view?.links,
         unwritable: await probing,
         ...(await workOf(coordination, nodes, inside, examiner)),
@@ -175,7 +178,7 @@ async function viewOf(
   { endpoints }: Target,
   channels: Channels,
   token: string | undefined,
-): Promise<{ nodes: KnownNode[]; links: BrokenLink[] }> {
+): Promise<{ nodes: KnownNode[]; links: BrokenLink[]; sick: SickMachine[] }> {
   const options = { deadlineMs: DEADLINE_MS, idempotent: true, metadata: token === undefined ? {} : { token } };
   const { key, rangeEnd } = prefixRange(nodesPrefix());
   const [{ members }, { kvs }] = await Promise.all([
@@ -206,7 +209,7 @@ async function viewOf(
     ),
     ...names.map((nodeId) => ({ service: 'consensus', nodeId }) as const),
   ];
-  return { nodes, links: brokenLinks([...registered, ...cutOff]) };
+  return { nodes, links: brokenLinks([...registered, ...cutOff]), sick: sickMachines(registered) };
 }
 
 /** Leaves out the shards without a running majority, which have a finding of their own, and the children of splits, which have no keys yet. */

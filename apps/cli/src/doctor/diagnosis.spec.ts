@@ -81,6 +81,16 @@ it('the doctor names both ends of a broken link, and advises starting neither', 
   expect(findings.map(({ advice }) => advice).join()).not.toMatch(/\bstart\b/i);
 });
 
+it('the doctor names a sick machine, and not the nodes that have missed the examination on it', () => {
+  const facts = aCluster(/consensus-2/, { down: 'the connection dropped' });
+  const nodes = [{ service: 'consensus', nodeId: 'consensus-2' }] as const;
+  const findings = diagnose({ ...facts, sickMachines: [{ host: 'm2', nodes, symptom: 'loses-packets' }] });
+  expect(findings.map(({ rule, what }) => `${rule}: ${what.split('.')[0]}`)).toEqual([
+    'machine-sick: The machine m2 (consensus-2) loses packets',
+  ]);
+  expect(findings[0]?.advice).not.toMatch(/firewall/);
+});
+
 it('the doctor allows that a member whose address it does not know may run', () => {
   const facts = aCluster(/consensus-2/, { address: undefined, down: 'its registration has expired' });
   expect(diagnose(facts)).toMatchObject([

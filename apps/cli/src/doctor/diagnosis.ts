@@ -1,4 +1,4 @@
-import type { AgedBackup } from '@synod/metadata';
+import { type AgedBackup, isOnAny } from '@synod/metadata';
 import { backupHints, backupText } from '../store/backups';
 import { colorsOf, type TextStream } from '../terminal';
 import { countText } from '../units';
@@ -11,10 +11,14 @@ import { NODE_RULES } from './node-rules';
 
 /** Applies all rules. Returns the problems first, then the warnings. */
 export function diagnose(facts: Facts): Finding[] {
+  // A sick node misses an examination now and then. The finding about its machine names the cause.
+  const nodes = facts.nodes.map((node) =>
+    isOnAny(facts.sickMachines ?? [], node) ? { ...node, down: undefined, notReady: undefined } : node,
+  );
   const findings = [
     ...CLUSTER_RULES.flatMap((rule) => rule(facts)),
     ...CALLER_RULES.flatMap((rule) => rule(facts)),
-    ...NODE_RULES.flatMap((rule) => facts.nodes.flatMap((node) => rule(node, facts) ?? [])),
+    ...NODE_RULES.flatMap((rule) => nodes.flatMap((node) => rule(node, facts) ?? [])),
     ...GROWTH_RULES.flatMap((rule) => rule(facts) ?? []),
     ...excessRights(facts),
   ];

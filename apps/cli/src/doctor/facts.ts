@@ -1,6 +1,6 @@
 import type { TopRow } from '@synod/accounts';
 import type { ListedCertificate } from '@synod/certificates';
-import type { AgedBackup, BrokenLink, Quota, Service, SpannedState } from '@synod/metadata';
+import type { AgedBackup, BrokenLink, SickMachine, Quota, Service, SpannedState } from '@synod/metadata';
 import type { LogLine, QueueCounts } from '@synod/sdk';
 import type { RaisedAlarm } from '../store/alarms';
 import type { Sample } from './samples';
@@ -95,6 +95,7 @@ export interface Facts {
   /** Backups that the cluster knows; absent if they could not be read. */
   readonly backups?: readonly AgedBackup[] | undefined;
   readonly nodes: readonly NodeFacts[];
+  readonly sickMachines?: readonly SickMachine[] | undefined;
   readonly brokenLinks?: readonly BrokenLink[] | undefined;
   /** Shards that have a running majority, but have failed a probe of their writes. */
   readonly unwritable?: readonly { readonly shard: number; readonly reason: string }[] | undefined;

@@ -1,8 +1,26 @@
 import { type StoreState, votersOf } from '@synod/metadata';
-import { type Facts, type Finding, warning } from './facts';
+import { cordonText, sicknessAdvice, sicknessText } from '../store/sick-machines';
+import { SYNOD } from '../terminal';
+import { type Facts, type Finding, problem, warning } from './facts';
 
 const LISTED_SHARDS_MAX = 10;
 const OWN_MACHINE = ['127.0.0.1', '[::1]'];
+
+export function sickness({ sickMachines = [] }: Facts): Finding[] {
+  return sickMachines.map((machine) =>
+    problem(
+      'machine-sick',
+      `${sicknessText(machine).replace(/^the/, 'The')}. It leads nothing while others can, but another failure would slow or stop the cluster.`,
+      `${sicknessAdvice(machine)} It leads again after a time of health; see "Sick machines" in docs/operate/operations.md.`,
+    ),
+  );
+}
+
+export function cordons({ settings: { cordoned } }: StoreState): Finding[] {
+  if (cordoned === undefined) return [];
+  const advice = `When the work there is done, run "${SYNOD} node uncordon" with ${cordoned.length === 1 ? 'that name' : 'those names'}.`;
+  return [warning('cordoned', `${cordonText(cordoned)}, so the other nodes carry more load.`, advice)];
+}
 
 /** Reports each machine that holds the majority of a shard or of the consensus members, if the cluster has several machines. */
 export function majoritiesOnOneMachine({ shards }: StoreState, { nodes }: Facts): Finding[] {

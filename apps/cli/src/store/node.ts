@@ -11,6 +11,7 @@ import { SYNOD } from '../terminal';
 import { countText, durationText, sizeText } from '../units';
 import { ADMIN, fetchStore, order, show, viewCommand, type ViewOptions } from './admin-api';
 import { addLocalNode, dropLocalNode, localPlan } from '../local-nodes';
+import { cordonCommand, uncordonCommand } from './cordon';
 import { Forecast } from './forecast';
 import { followMoves } from './moves';
 import { type NodeSummary, summarizeNodes } from './node-summary';
@@ -34,13 +35,15 @@ export function nodeCommand(): Command {
       .option('--no-wait', 'return before the replicas have moved; Ctrl-C also lets the moves continue');
   const data = ['--data <folder>', 'folder of "synod up"', DEFAULT_FOLDER] as const;
   return new Command('node')
-    .description('List, add, drain and remove storage nodes.')
+    .description('List, add, drain and remove storage nodes, and cordon machines.')
     .addCommand(viewCommand('list', 'Show the storage nodes and their replicas.').action(list))
     .addCommand(
       moving('add', 'Start one more storage node in a running "synod up", and say which shards will move.')
         .option(...data)
         .action(add),
     )
+    .addCommand(cordonCommand())
+    .addCommand(uncordonCommand())
     .addCommand(moving('drain', 'Move all replicas off a node.').argument('<node>').action(drain))
     .addCommand(
       moving('undrain', 'Let a drained or removed node hold replicas again.').argument('<node>').action(undrain),
@@ -56,8 +59,18 @@ export function nodeCommand(): Command {
 async function list(options: ViewOptions): Promise<void> {
   const nodes = summarizeNodes(await fetchStore(options));
   const heading = ['node', 'address', 'state', 'health', 'zone', 'weight', 'replicas', 'leads', 'data'];
-  const rows = nodes.map(({ node, address, state, health, zone, weight, replicas, leaders, bytes }) =>
-    [node, address ?? '-', state, health, zone ?? '-', weight, replicas, leaders, sizeText(bytes)].map(String),
+  const rows = nodes.map(({ node, address, state, cordoned, health, zone, weight, replicas, leaders, bytes }) =>
+    [
+      node,
+      address ?? '-',
+      cordoned ? `${state}, cordoned` : state,
+      health,
+      zone ?? '-',
+      weight,
+      replicas,
+      leaders,
+      sizeText(bytes),
+    ].map(String),
   );
   show(options, { nodes }, table([heading, ...rows]));
 }

@@ -8,9 +8,11 @@ import {
   cutOffMembers,
   disputedShards,
   groupLinks,
+  isOnAny,
   readBackups,
   remainingMoves,
   SERVICES,
+  sickMachines,
   uncomparedShards,
   underReplicated,
   type UnreachableNode,
@@ -33,6 +35,7 @@ import { linksText } from './links';
 import { haltOf, MoveProgress } from './move-progress';
 import { type NodeSummary, summarizeNodes } from './node-summary';
 import { type Release, withReleases } from './releases';
+import { cordonText, sicknessText } from './sick-machines';
 import { splitsOf } from './splits/split-progress';
 
 const CLUSTER = serviceDefinition('etcdserverpb.Cluster');
@@ -59,7 +62,7 @@ export function statusCommand(): Command {
   return viewCommand('status', 'Show the nodes, and whether every shard has a leader and all its replicas.')
     .option(
       '--check',
-      'exit with 1 if a shard gives no answer, cannot write, has no leader or too few replicas, a link is broken, rows are disputed, a disk is full, a clock is wrong, or an alarm is raised',
+      'exit with 1 if a shard gives no answer, cannot write, has no leader or too few replicas, a machine is sick, a link is broken, rows are disputed, a disk is full, a clock is wrong, or an alarm is raised',
     )
     .action(status);
 }
@@ -95,6 +98,7 @@ async function status(options: ViewOptions & { readonly check?: boolean }): Prom
   const { cluster, store, alarms, backups, unwritable } = found;
   const nodes = found.nodes.map(({ clockAheadMs: _, ...node }) => node);
   const links = linksOf(found);
+  const sick = sickMachines(found.nodes);
   const hints = hintsOf(found);
   const problems = problemsOf(found);
   const shards = {
@@ -108,9 +112,18 @@ async function status(options: ViewOptions & { readonly check?: boolean }): Prom
   };
   const moves = remainingMoves(store).length;
   const data = { cluster, nodes, shards, moves, alarms, problems, backups, hints, brokenLinks: links, unwritable };
-  show(options, data, statusText(found, process.stdout));
+  show(
+    options,
+    { ...data, sickMachines: sick, cordoned: store.settings.cordoned ?? [] },
+    statusText(found, process.stdout),
+  );
   const needsDoctor =
-    alarms.length + links.length + (unwritable?.length ?? 0) + clockProblems(found).length + fullDisksOf(found).length >
+    alarms.length +
+      sick.length +
+      links.length +
+      (unwritable?.length ?? 0) +
+      clockProblems(found).length +
+      fullDisksOf(found).length >
     0;
   const next = shards.disputed > 0 ? 'disputes' : needsDoctor ? 'doctor' : 'node list';
   if (options.check === true && problems.length > 0) throw new Error(`${problems.join('; ')}; see "${SYNOD} ${next}"`);
@@ -161,9 +174,12 @@ function fullDisksOf({ nodes, store, voters = [] }: Status): string[] {
     });
 }
 
-function hintsOf({ store, backups, indirect = [] }: Status): string[] {
+function hintsOf({ store, nodes, backups, indirect = [] }: Status): string[] {
+  const sick = sickMachines(nodes);
   // A node that no member relays to may simply be down.
-  const relayed = indirect.filter(({ via }) => via !== undefined).map(({ nodeId }) => escapeBytes(Buffer.from(nodeId)));
+  const relayed = indirect
+    .filter((node) => node.via !== undefined && !isOnAny(sick, node))
+    .map(({ nodeId }) => escapeBytes(Buffer.from(nodeId)));
   const hint = `this machine reaches ${relayed.sort().join(', ')} only through a consensus member`;
   return [...backupHints(store, backups), ...(relayed.length === 0 ? [] : [hint])];
 }
@@ -186,6 +202,7 @@ export function problemsOf(found: Status): string[] {
     ...store.running.filter(({ corrupt }) => corrupt === true).map(({ nodeId }) => `the disk of ${nodeId} is corrupt`),
     ...fullDisksOf(found),
     ...found.alarms.map((alarm) => `the ${alarmText(alarm)}`),
+    ...sickMachines(found.nodes).map(sicknessText),
     ...groupLinks(linksOf(found)).map(linksText),
     ...clockProblems(found),
   ];
@@ -204,6 +221,8 @@ export function statusText(found: Status, stream: TextStream): string {
   if (remainingMoves(store).length > 0) summary.push(yellow(new MoveProgress().observe(store, 0).text));
   else if (halt !== undefined) summary.push(yellow(`moves and repairs are ${halt}`));
   if (disputedShards(store).length > 0) summary.push(red(`name the right copy of the rows; see "${SYNOD} disputes"`));
+  const { cordoned } = store.settings;
+  if (cordoned !== undefined) summary.push(yellow(`${cordonText(cordoned)}; see "${SYNOD} node uncordon"`));
   const splitting = splitsOf(store).length;
   if (splitting > 0) summary.push(yellow(`${countText(splitting, 'split')} in progress; see "${SYNOD} shards"`));
   const uncompared = uncomparedShards(store).length;

@@ -34,6 +34,7 @@ function judge(
   const overloaded = nodes.filter(({ vitals }) => vitals?.overloaded).length;
   const [fullNamespace, ...otherFull] = cluster.fullNamespaces;
   const problems = [
+    cluster.sick.length > 0 && words.sick(cluster.sick),
     first !== undefined && (links.length === 1 ? words.brokenLink(...first.nodes) : words.brokenLinks(links.length)),
     count('silent') > 0 && words.silent(count('silent'), nodes.length),
     count('not-ready') > 0 && words.notReady(count('not-ready')),

@@ -69,6 +69,7 @@ export const EN = {
     notReady: (count: number) => `${counted(count, 'node is', 'nodes are')} not ready.`,
     unanswered: (count: number) => `No answer from the last known leader of ${counted(count, 'shard', 'shards')}.`,
     weakened: (count: number) => `${counted(count, 'shard lacks', 'shards lack')} a replica.`,
+    sick: (names: string[]) => `${names.join(', ')} ${names.length === 1 ? 'keeps' : 'keep'} missing heartbeats.`,
     brokenLink: (first: string, second: string) => `The link between ${first} and ${second} is broken.`,
     brokenLinks: (count: number) => `${count} links between nodes are broken.`,
     overloaded: (count: number) => `${counted(count, 'overloaded node refuses', 'overloaded nodes refuse')} requests.`,

@@ -67,6 +67,7 @@ export const ZH: Words = {
     notReady: (count) => `${count} 个节点未就绪。`,
     unanswered: (count) => `${count} 个分片最近已知的领导者没有应答。`,
     weakened: (count) => `${count} 个分片缺少副本。`,
+    sick: (names) => `${names.join('、')} 的心跳反复中断。`,
     brokenLink: (first, second) => `${first} 与 ${second} 之间的链路已中断。`,
     brokenLinks: (count) => `节点之间有 ${count} 条链路已中断。`,
     overloaded: (count) => `${count} 个节点过载，正在拒绝请求。`,

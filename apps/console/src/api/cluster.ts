@@ -25,6 +25,8 @@ export interface ClusterView {
   /** Whether the store is replicated and has data, but no backup. */
   lacksBackup: boolean;
   brokenLinks: LinkGroupView[];
+  /** Hosts of the sick machines, and ids of the other sick nodes. */
+  sick: string[];
   /** Ids of the nodes whose disks are full. */
   fullNodes: string[];
   /** Namespaces that have used up their quotas, among those that the visitor may see. */

@@ -6,6 +6,7 @@ import {
   type CutOffMember,
   cutOffMembers,
   groupLinks,
+  sickMachines,
   type PasswordCredentials,
   type Quota,
   readStoreState,
@@ -99,6 +100,7 @@ export class Observer {
       backups: (this.layout?.backups ?? []).map((backup) => withAge(backup, Date.now())),
       lacksBackup: this.layout?.lacksBackup ?? false,
       brokenLinks: this.brokenLinks(),
+      sick: this.sick(),
       fullNodes: this.fullNodes(),
       fullNamespaces: this.full.namespaces,
       problemCount: this.isOperator ? this.examinations.problemCount(this.state()) : 0,
@@ -168,11 +170,16 @@ export class Observer {
   private state(): string {
     const nodes = this.roster.list().map(({ health, vitals }) => [health, vitals?.overloaded === true]);
     const full = [this.fullNodes(), this.full.namespaces];
-    return JSON.stringify([nodes, this.layout?.registered.length, full, this.brokenLinks()]);
+    return JSON.stringify([nodes, this.layout?.registered.length, full, this.brokenLinks(), this.sick()]);
   }
 
   private fullNodes(): string[] {
     return (this.layout?.registered ?? []).filter(({ full }) => full === true).map(({ nodeId }) => nodeId);
+  }
+
+  private sick(): string[] {
+    const registered = this.failure === undefined ? (this.layout?.registered ?? []) : [];
+    return sickMachines(registered).flatMap(({ host, nodes }) => host ?? nodes.map(({ nodeId }) => nodeId));
   }
 
   private brokenLinks(): LinkGroupView[] {

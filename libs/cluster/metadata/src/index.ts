@@ -34,6 +34,7 @@ export {
   type PlacedReplica,
   type Service,
   type ShardPlacement,
+  type Symptom,
   type UnreachableNode,
 } from './metadata';
 export { LinkReport } from './link-report';
