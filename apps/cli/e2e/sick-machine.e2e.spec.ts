@@ -23,18 +23,22 @@ function firstNodeWhere(what: string, holds: (node: NodeSummary) => boolean) {
   });
 }
 
-/** Suspends processes half of the time, until the result is disposed of. */
-function stall(...ids: string[]): AsyncDisposable {
+/** Suspends processes half of the time, until `work` has ended. */
+async function whileStalling(ids: string[], work: () => Promise<void>): Promise<void> {
   const pids = cluster.processes.filter(({ id }) => ids.includes(id)).map(({ pid }) => pid);
   const ending = new AbortController();
-  const stalling = (async () => {
+  const stall = async (): Promise<void> => {
     while (!ending.signal.aborted)
       for (const signal of ['SIGSTOP', 'SIGCONT'] as const) {
         for (const pid of pids) process.kill(pid, signal);
         await pause(STALL_MS);
       }
-  })();
-  return { [Symbol.asyncDispose]: () => (ending.abort(), stalling) };
+  };
+  const stalling = stall();
+  await work().finally(() => {
+    ending.abort();
+    return stalling;
+  });
 }
 
 beforeAll(async () => {
@@ -62,8 +66,7 @@ it('a cordon takes the oracle and the shards off a machine, and moves no replica
 });
 
 it('a machine that is suspended half of the time leads nothing, and the tools name it', async () => {
-  {
-    await using _ = stall('consensus-1', 'storage-shard-1');
+  await whileStalling(['consensus-1', 'storage-shard-1'], async () => {
     await firstNodeWhere(
       'a sick node without leaderships',
       ({ health, leaders }) => health === 'sick' && leaders === 0,
@@ -75,6 +78,6 @@ it('a machine that is suspended half of the time leads nothing, and the tools na
     const { findings } = JSON.parse((await synod('doctor', '--json')).out.toString()) as Diagnosis;
     const problems = findings.filter(({ severity }) => severity === 'problem');
     expect(problems.map(({ rule }) => rule)).toEqual(['machine-sick', 'machine-sick']);
-  }
+  });
   await firstNodeWhere('the return of its shards', ({ health, leaders }) => health === 'up' && leaders > 0);
 });
