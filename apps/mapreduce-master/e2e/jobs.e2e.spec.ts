@@ -310,6 +310,13 @@ it('masters that have lost the secret name the remedy, and keep the jobs for its
       `such as ${job.jobId}, under a secret other than ${pathOf('new-secret')}`,
     ) as string,
   });
+  // A worker with the new secret becomes ready, so that a launcher does not wait for ever.
+  const [client = 0, http = 0] = await freePorts(2);
+  const worker = launch(
+    { service: 'mapreduce-worker', id: 'renewed', ports: { client, http } },
+    { SYNOD_SECRET_FILE: pathOf('new-secret') },
+  );
+  await worker.logged('"message":"ready"').finally(() => worker.end('SIGTERM'));
   await Promise.all(masters.map(([id]) => start(id)));
   openGate('secret');
   await unharmed(job);

@@ -87,6 +87,9 @@ export class Master implements Candidate {
     const refusal = journal.refusalOf(entries);
     if (refusal !== undefined) {
       parts.log.error(refusal.message);
+      // The workers register, but get no tasks. Otherwise they would not be ready, and `synod up` would never start the cluster.
+      parts.sessions.open(term.epoch, () => undefined);
+      term.ended.addEventListener('abort', () => parts.sessions.close());
       return refusal;
     }
     const leader = new Leader(parts, { ...term, journal }, journal.open(entries));
