@@ -207,6 +207,17 @@ describe('a full disk', () => {
     );
   });
 
+  it('of a member that does not hear the other follower raises no alarm', async () => {
+    const cluster = await Cluster.start();
+    cluster.fullDisks.add('n3');
+    await cluster.pass(2);
+    cluster.world.network.cut([
+      { from: 'n2', to: 'n3' },
+      { from: 'n3', to: 'n2' },
+    ]);
+    expect([await cluster.alarmsDuring(15), await cluster.put()]).toEqual([[''], 'done']);
+  });
+
   it.each(['is full too', 'dies'])('stops puts and no deletion if a second member %s', async (fate) => {
     const cluster = await Cluster.start();
     cluster.fullDisks.add('n3');

@@ -28,6 +28,11 @@ export class MemberRoom {
     return this.room?.canBeSpared(CONSENSUS_GROUP) === true;
   }
 
+  /** Whether this member's lack of room must stop new data. A full follower with broken links cannot tell that from its own view. */
+  get isNeeded(): boolean {
+    return this.room === undefined || this.isBlocked || (!this.isFull && !this.canBeSpared);
+  }
+
   /** Whether a full member must vote, so that no member may add data. */
   get isBlocked(): boolean {
     return this.room?.blockerOf(CONSENSUS_GROUP) !== undefined;

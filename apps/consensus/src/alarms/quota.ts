@@ -103,7 +103,7 @@ export class Quota implements BackgroundTask {
     const { reserve, room } = this;
     if (this.usedBytes + bytes > this.limits.quotaBytes) this.makeRoom(bytes);
     const fitsDisk = reserve.fits(bytes);
-    if (this.usedBytes + bytes > this.limits.quotaBytes || room.isBlocked || !(fitsDisk || room.canBeSpared)) {
+    if (this.usedBytes + bytes > this.limits.quotaBytes || room.isBlocked || (!fitsDisk && room.isNeeded)) {
       if (this.isFull(FULL_QUOTA_PART)) this.change('raise');
       throw new EtcdError('no-space');
     }
@@ -148,7 +148,7 @@ export class Quota implements BackgroundTask {
   }
 
   private isFull(quotaPart: number): boolean {
-    if (this.isDiskFull && !this.room.canBeSpared) return true;
+    if (this.isDiskFull && this.room.isNeeded) return true;
     return this.usedBytes >= quotaPart * this.limits.quotaBytes && this.history?.makeRoom() !== true;
   }
 

@@ -130,6 +130,15 @@ export const SPACE_MUTANTS: readonly Mutant[] = [
     },
   },
   {
+    name: 'full-follower-trusts-its-own-links',
+    area: 'consensus',
+    breaks: 'A full follower stops new data for a silent member only if the leader asks for its votes.',
+    file: ROOM,
+    find: '!knowsLeadersView && ',
+    replace: 'false && ',
+    test: { file: ROOM_SPEC, title: 'a full follower that does not hear the other follower gets no new data' },
+  },
+  {
     name: 'absent-member-keeps-its-waiters',
     area: 'consensus',
     breaks: 'A member that becomes absent ends its watches and its waits for locks.',

@@ -72,6 +72,7 @@ it('a full follower that does not hear the other follower gets no new data', asy
   ]);
   await cluster.pass(3);
   await cluster.writeMib(4);
+  expect(cluster.room(2).blockerOf('g0')).toBeUndefined();
   await cluster.pass(2);
   expect(cluster.count(2)).toBeLessThan(2 * WORDS_PER_MIB);
 });

@@ -6,6 +6,8 @@ import { entryBytes } from '../links/link-load';
 
 /** Disk space that one byte of a log entry takes, because it goes into the log and into the store. */
 const COPIES = 2;
+/** Number of readings for which an entry from a leader shows that it needs this full node. */
+const ASKED_READINGS = 4;
 
 type Group = HostedGroup<unknown>;
 
@@ -44,6 +46,8 @@ export class Room {
   private snapshotBytes = 0;
   /** Disk space that catching up has taken since the disk became full. */
   private catchUpBytes = 0;
+  /** Number of readings since a leader last asked this node for a vote while it was full. */
+  private readingsSinceAsked = Infinity;
   private readonly fullPeers = new Set<NodeId>();
   /** Downloads of snapshots that wait for the next reading. */
   private paused: (() => void)[] = [];
@@ -66,6 +70,7 @@ export class Room {
   /** Takes a new reading. The service must call this regularly. */
   measured(reading: DiskReading): void {
     this.reading = reading;
+    this.readingsSinceAsked++;
     this.writtenAtReading = this.writtenBytes - this.node.pendingBytes() / COPIES;
     if (!this.isFull) this.catchUpBytes = 0;
     for (const resume of this.paused.splice(0)) resume();
@@ -90,6 +95,10 @@ export class Room {
     if (this.fullPeers.size === 0 && !this.isFull) return undefined;
     const group = this.node.groups.get(id);
     if (group === undefined || this.hasQuorumWithRoom(group)) return undefined;
+    // The leader may hear voters that are silent here, and then asks no full node for its vote.
+    const knowsLeadersView = group.replica.role === 'leader' || this.readingsSinceAsked <= ASKED_READINGS;
+    if (!knowsLeadersView && hasQuorum(group.configuration, (member) => !this.isUp(member) || this.hasRoom(member)))
+      return undefined;
     return group.configuration.members.find((member) => !member.learner && this.isUp(member) && !this.hasRoom(member))
       ?.nodeId;
   }
@@ -112,6 +121,7 @@ export class Room {
   admit(group: Group, message: Message): Message | undefined {
     if (!this.isFull) return message;
     if (this.isAbsent(group.bootstrap.group)) return void this.probes.sometimes('full-node-absent');
+    if (message.kind === 'accept') this.readingsSinceAsked = 0;
     // A leader must catch up at any cost, so a member that has more of the log should win the election.
     if (message.kind === 'pre-vote-reply' && message.chosenThrough > group.replica.chosenThrough)
       return { ...message, granted: false };
