@@ -43,7 +43,7 @@ function cordon(names: string[], options: EndpointOptions & { readonly wait: boo
 function uncordon(names: string[], options: EndpointOptions): Promise<void> {
   return withClient(options, async ({ etcd }) => {
     await order(etcd, ADMIN.UncordonNodes, { names });
-    say(`uncordoned ${names.join(', ')}`);
+    say(`no cordon holds for ${names.join(', ')}`);
   });
 }
 

@@ -29,11 +29,13 @@ interface AdminParts {
 export function storeAdminService(member: ServedMember, { olderClients, security }: AdminParts = {}): Handlers {
   const { node } = member;
   const admin = new StoreAdmin(node.coordination);
+  const members = (): { nodeId: string; address: string }[] =>
+    [...node.membership.addresses].map(([nodeId, address]) => ({ nodeId, address }));
   return {
     DrainNode: ({ nodeId }) => admin.drain(nodeId).then(() => ({})),
     UndrainNode: ({ nodeId }) => admin.undrain(nodeId).then(() => ({})),
-    CordonNodes: ({ names }) => admin.cordon(names).then(() => ({})),
-    UncordonNodes: ({ names }) => admin.uncordon(names).then(() => ({})),
+    CordonNodes: ({ names }) => admin.cordon(names, members()).then(() => ({})),
+    UncordonNodes: ({ names }) => admin.uncordon(names, members()).then(() => ({})),
     RemoveNode: ({ nodeId }) => admin.remove(nodeId).then(() => ({})),
     ChangeSettings: (request) => admin.changeSettings(settingsChangeOf(request)).then(() => ({})),
     SplitShard: async ({ shard, slot }) => {

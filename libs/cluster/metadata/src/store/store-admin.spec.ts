@@ -164,9 +164,15 @@ describe('cordon', () => {
     expect((await bench.state()).settings.cordoned).toBeUndefined();
   });
 
+  it('takes the host of a member that is down', async () => {
+    const bench = await PlannerBench.bootstrapped(3);
+    await bench.admin.cordon(['m2', '10.0.0.2'], [{ nodeId: 'm2', address: '10.0.0.2:2380' }]);
+    expect((await bench.state()).settings.cordoned).toEqual(['10.0.0.2', 'm2']);
+  });
+
   it.each([
     [[], /name at least one/],
-    [['s1', 's9'], /no running node has the id or the host "s9"/],
+    [['s1', 's9'], /no known node has the id or the host "s9"/],
     [['s1', 's2', 's3'], /no running storage node would be left/],
   ])('is refused for %j', async (names, message) => {
     const bench = await PlannerBench.bootstrapped(3);

@@ -2,6 +2,7 @@ import { SLOT_COUNT } from '@synod/consistent-hashing';
 import { placeOfSlot } from '@synod/messages';
 import { OLDER_RELEASE_ADVICE, OLDEST_STORE_VERSION, storeSupports, SynodError } from '@synod/runtime';
 import { isCordoned } from '../avoided-nodes';
+import type { NodeRegistration } from '../metadata';
 import type { Coordination, Operation } from '../port';
 import { isRefused } from '../registry';
 import {
@@ -23,6 +24,8 @@ export type SettingsChange = Partial<
     'storeVersion' | 'comparesAfterUpgrade' | 'autoSplits' | 'hasQuotas' | 'fenced' | 'cordoned' | 'lastingNodes'
   >
 >;
+
+type NamedNode = Pick<NodeRegistration, 'nodeId' | 'address'>;
 
 interface Change {
   readonly settings?: Partial<StoreSettings>;
@@ -92,13 +95,16 @@ export class StoreAdmin {
     });
   }
 
-  /** @param names node ids, and hosts that nodes advertise */
-  cordon(names: readonly string[]): Promise<void> {
+  /**
+   * @param names node ids, and hosts that nodes advertise
+   * @param members consensus members, by which a machine is known while it is down
+   */
+  cordon(names: readonly string[], members: readonly NamedNode[] = []): Promise<void> {
     return this.change((state) => {
       const { settings, registrations } = state;
       if (!storeSupports(settings.storeVersion, 'cordons'))
         refuse('cannot cordon during an upgrade; run `synod upgrade finalize` first');
-      checkNames(state, names);
+      checkNames(state, names, members);
       const cordoned = [...new Set([...(settings.cordoned ?? []), ...names])].sort();
       if (cordoned.length > CORDONS_MAX) refuse(`cannot cordon more than ${CORDONS_MAX} names; uncordon some first`);
       for (const [service, noun] of LEADING_SERVICES) {
@@ -110,9 +116,9 @@ export class StoreAdmin {
     });
   }
 
-  uncordon(names: readonly string[]): Promise<void> {
+  uncordon(names: readonly string[], members: readonly NamedNode[] = []): Promise<void> {
     return this.change((state) => {
-      checkNames(state, names);
+      checkNames(state, names, members);
       const cordoned = state.settings.cordoned?.filter((name) => !names.includes(name)) ?? [];
       const left = state.registrations.find((node) => isCordoned(names, node) && isCordoned(cordoned, node));
       const by = left && cordoned.filter((name) => isCordoned([name], left)).join(' ');
@@ -208,16 +214,20 @@ function findNode({ nodes }: StoreState, nodeId: string): StoreNode {
   );
 }
 
-function checkNames({ settings, nodes, registrations }: StoreSnapshot, names: readonly string[]): void {
+function checkNames(
+  { settings, nodes, registrations }: StoreSnapshot,
+  names: readonly string[],
+  members: readonly NamedNode[],
+): void {
   if (names.length === 0) throw new SynodError('invalid-argument', 'name at least one node or host');
   const isKnown = (name: string): boolean =>
     settings.cordoned?.includes(name) === true ||
     nodes.some(({ nodeId }) => nodeId === name) ||
-    registrations.some((node) => isCordoned([name], node));
+    [...registrations, ...members].some((node) => isCordoned([name], node));
   const unknown = names.find((name) => !isKnown(name));
   if (unknown === undefined) return;
   const quoted = JSON.stringify(unknown.slice(0, 128));
-  throw new SynodError('not-found', `no running node has the id or the host ${quoted}; see \`synod status\``);
+  throw new SynodError('not-found', `no known node has the id or the host ${quoted}; see \`synod status\``);
 }
 
 function checkEnoughRemain(state: StoreState, leaving: StoreNode, verb: string): void {
