@@ -65,7 +65,9 @@ function notReady({ nodeId, notReady, full }: NodeFacts, { coordination }: Facts
   return problem(
     'node-not-ready',
     `${nodeId} runs, but is not ready: ${notReady}.`,
-    'If the node has just started, wait. Otherwise read its log, and check that it reaches the other nodes.',
+    answersPeers === true
+      ? 'Read its log. A member that waits for room on a full disk looks like one that is cut off from the others.'
+      : 'If the node has just started, wait. Otherwise read its log, and check that it reaches the other nodes.',
   );
 }
 

@@ -77,6 +77,15 @@ export const SICKNESS_MUTANTS: readonly Mutant[] = [
     test: trace('equal-sickness.txt'),
   },
   {
+    name: 'probation-ends-despite-lapses',
+    area: 'lasting',
+    breaks: 'One lapse restarts the probation of an unsteady peer.',
+    file: `${FITNESS}/table.ts`,
+    find: "? 'any' : 'many'",
+    replace: "? 'many' : 'many'",
+    test: trace('lapse-on-probation.txt'),
+  },
+  {
     name: 'starved-node-is-a-witness',
     area: 'lasting',
     breaks: 'A node that stalls itself finds no peer unsteady.',

@@ -13,14 +13,14 @@ const RESEND_US = 200_000;
 /** Share of `RESEND_US` by which a resent heartbeat may seem early, because the one before it was a little late. */
 const JITTER = 0.25;
 /** Points of an outage of any length. One outage alone is below every limit. */
-const OUTAGE_POINTS = 7;
+const OUTAGE_POINTS = 5;
 /** Spans of time, with the points from which a peer is unsteady: two outages in the first, or three in the second. */
 const WINDOWS = [
-  { us: 15_000_000, points: 10 },
-  { us: 120_000_000, points: 20 },
+  { us: 15_000_000, points: 7 },
+  { us: 120_000_000, points: 15 },
 ] as const;
 /** Factor by which an unsteady peer has more points than the sound ones. */
-const CONTRAST = 5;
+const CONTRAST = 10;
 
 interface Lapse {
   readonly atUs: number;
@@ -73,16 +73,17 @@ export class Lapses {
   }
 
   /**
-   * Reports whether this peer has many lapses, while enough others have far fewer. If all links are bad, the cause is this node, or one
+   * Reports whether this peer has lapses, while enough others have far fewer. If all links are bad, the cause is this node, or one
    * that all machines share. Invariant `equal-sickness-moves-nothing`.
    * @param others lapses of the other peers that are heard
    * @param soundCount number of peers that this node needs for a majority
+   * @param needed number of lapses that this peer must have
    */
-  standsOut(others: readonly Lapses[], soundCount: number, nowUs: number): boolean {
+  standsOut(others: readonly Lapses[], soundCount: number, needed: 'many' | 'any', nowUs: number): boolean {
     return WINDOWS.some((window) => {
       const points = this.pointsSince(nowUs - window.us);
       const sound = others.filter((other) => CONTRAST * other.pointsSince(nowUs - window.us) <= points);
-      return points >= window.points && sound.length >= soundCount;
+      return points >= (needed === 'many' ? window.points : 1) && sound.length >= soundCount;
     });
   }
 

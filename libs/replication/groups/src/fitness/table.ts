@@ -211,7 +211,9 @@ export class FitnessTable {
     // A node that stalls itself is no witness. The peer may be short of processor time for the same reason.
     if (this.patienceUs >= this.outageUs) return false;
     const others = this.heardRows().flatMap((other) => (other === row ? [] : other.lapses));
-    return row.lapses.standsOut(others, Math.ceil(this.rows.size / 2), nowUs);
+    // A probation is a time of health, so one lapse restarts it.
+    const needed = row.peerProbation.isRunning(nowUs) ? 'any' : 'many';
+    return row.lapses.standsOut(others, Math.ceil(this.rows.size / 2), needed, nowUs);
   }
 
   private findSick(): NodeId[] {
