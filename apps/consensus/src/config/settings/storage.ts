@@ -11,10 +11,10 @@ const retention = z
   .refine((text) => /^(\d+|(\d+(\.\d+)?(ns|us|µs|ms|s|m|h))+)$/.test(text), {
     error: 'a number, or a duration such as 1h30m, is wanted',
   })
-  .optional()
   .describe(
     'history that automatic compaction keeps: hours, a duration such as 1h30m, or a number of revisions; 0 keeps everything; default: as much as the quota allows',
-  );
+  )
+  .optional();
 
 /** Amount of data that a member keeps, and the checks of that data. */
 export const STORAGE_SETTINGS = {
