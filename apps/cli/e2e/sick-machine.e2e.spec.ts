@@ -58,6 +58,10 @@ it('a cordon takes the oracle and the shards off a machine, and moves no replica
   expect((await storageNodes())[0]).toMatchObject({ cordoned: true, leaders: 0, replicas });
   expect((await synod('status')).out.toString()).toContain('consensus-1, storage-shard-1 are cordoned');
 
+  expect((await synod('node', 'cordon', ...names)).output).not.toContain('do not stop');
+  names.push('storage-shard-2');
+  expect((await synod('node', 'cordon', ...names)).output).toContain('do not stop them yet');
+  expect((await synod('node', 'uncordon', '127.0.0.1')).err).toContain(`uncordon 127.0.0.1 ${names.join(' ')}`);
   const all = await synod('node', 'cordon', '127.0.0.1');
   expect([all.code, all.err]).toEqual([1, expect.stringContaining('no running member would be left')]);
 

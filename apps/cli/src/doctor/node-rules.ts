@@ -57,7 +57,7 @@ function down({ service, nodeId, address, down, logFile }: NodeFacts, { coordina
   );
 }
 
-function notReady({ nodeId, notReady, full }: NodeFacts, { coordination }: Facts): Finding | undefined {
+function notReady({ nodeId, notReady, full, answersPeers }: NodeFacts, { coordination }: Facts): Finding | undefined {
   // Without a majority no node can work.
   if (notReady === undefined || coordination.state !== 'available') return undefined;
   // The finding about the disk has the better advice.

@@ -1,7 +1,7 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { Command } from 'commander';
 import { serviceDefinition } from '@synod/messages';
-import { type EtcdCoordination, isCordoned, readStoreState } from '@synod/metadata';
+import { type EtcdCoordination, isCordoned, readStoreState, votersOf } from '@synod/metadata';
 import { SynodError } from '@synod/runtime';
 import { escapeBytes } from '../format';
 import { type EndpointOptions, withClient, withEndpoints } from '../session';
@@ -37,6 +37,8 @@ function cordon(names: string[], options: EndpointOptions & { readonly wait: boo
     if (options.wait) await awaitHandOver(etcd, names);
     const leads = options.wait ? '; nothing is led from there' : '';
     say(`cordoned ${names.join(', ')}${leads}; undo it with "${SYNOD} node uncordon ${names.join(' ')}"`);
+    if (await areNeeded(etcd, names))
+      say(`do not stop them yet: without them, a shard or the members have no majority; see "${SYNOD} status"`);
   });
 }
 
@@ -75,6 +77,19 @@ async function ledBy(etcd: EtcdCoordination, names: readonly string[]): Promise<
     ...(oracle === undefined || isNamed('consensus', oracle) ? ['the oracle'] : []),
     ...(count > 0 ? [countText(count, 'shard')] : []),
   ];
+}
+
+/** Reports whether a group that has one of the named nodes would have no running majority without them. */
+async function areNeeded(etcd: EtcdCoordination, names: readonly string[]): Promise<boolean> {
+  const [{ shards, registrations }, { members }] = await Promise.all([readStoreState(etcd), etcd.read(MemberList, {})]);
+  const dependsOnThem = (service: string, voters: readonly string[]): boolean => {
+    const running = registrations.filter((node) => node.service === service && voters.includes(node.nodeId));
+    const others = running.filter((node) => !isCordoned(names, node) && node.full !== true);
+    return running.some((node) => isCordoned(names, node)) && 2 * others.length <= voters.length;
+  };
+  const voters = members.flatMap(({ name, isLearner }) => (isLearner ? [] : name));
+  const votersOfShards = shards.map(({ report }) => votersOf(report).map(({ nodeId }) => nodeId));
+  return dependsOnThem('consensus', voters) || votersOfShards.some((ids) => dependsOnThem('storage-shard', ids));
 }
 
 function say(line: string): void {

@@ -120,9 +120,12 @@ export class StoreAdmin {
     return this.change((state) => {
       checkNames(state, names, members);
       const cordoned = state.settings.cordoned?.filter((name) => !names.includes(name)) ?? [];
-      const left = state.registrations.find((node) => isCordoned(names, node) && isCordoned(cordoned, node));
-      const by = left && cordoned.filter((name) => isCordoned([name], left)).join(' ');
-      if (by) refuse(`${left.nodeId} would stay cordoned; run \`synod node uncordon ${names.join(' ')} ${by}\``);
+      const named = state.registrations.filter((node) => isCordoned(names, node));
+      const others = cordoned.filter((name) => named.some((node) => isCordoned([name], node)));
+      if (others.length > 0)
+        refuse(
+          `nodes would stay cordoned under other names; run \`synod node uncordon ${[...names, ...others].join(' ')}\``,
+        );
       return { settings: { cordoned: cordoned.length === 0 ? undefined : cordoned } };
     });
   }
