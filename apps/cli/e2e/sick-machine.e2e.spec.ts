@@ -53,7 +53,7 @@ it('a cordon takes the oracle and the shards off a machine, and moves no replica
   const names = ['consensus-1', 'storage-shard-1'];
   expect(await synod('node', 'cordon', ...names)).toMatchObject({
     code: 0,
-    output: expect.stringContaining('nothing is led from there') as string,
+    output: expect.stringContaining('nor a shard is led from there') as string,
   });
   expect((await storageNodes())[0]).toMatchObject({ cordoned: true, leaders: 0, replicas });
   expect((await synod('status')).out.toString()).toContain('consensus-1, storage-shard-1 are cordoned');

@@ -14,11 +14,14 @@ const { Status } = serviceDefinition('etcdserverpb.Maintenance');
 /** Time limit for the leaderships to move. It allows for three failed transfers in a row. */
 const HAND_OVER_MS = 20_000;
 const POLL_MS = 200;
-const NAMES = ['<node-or-host...>', 'ids of nodes of any service, or the hosts of whole machines'] as const;
+const NAMES = [
+  '<node-or-host...>',
+  'ids of members, storage nodes or coordinators, or the hosts of whole machines',
+] as const;
 
 export function cordonCommand(): Command {
   return withEndpoints(new Command('cordon'))
-    .description('Take all leaderships and callers off nodes or machines, without moving data.')
+    .description("Take the oracle, the shards' leaders and the callers off nodes or machines, without moving data.")
     .argument(...NAMES)
     .option('--no-wait', 'return before the leaderships have moved')
     .action(cordon);
@@ -35,7 +38,7 @@ function cordon(names: string[], options: EndpointOptions & { readonly wait: boo
   return withClient(options, async ({ etcd }) => {
     await order(etcd, ADMIN.CordonNodes, { names });
     if (options.wait) await awaitHandOver(etcd, names);
-    const leads = options.wait ? '; nothing is led from there' : '';
+    const leads = options.wait ? '; neither the oracle nor a shard is led from there' : '';
     say(`cordoned ${names.join(', ')}${leads}; undo it with "${SYNOD} node uncordon ${names.join(' ')}"`);
     if (await areNeeded(etcd, names))
       say(`do not stop them yet: without them, a shard or the members have no majority; see "${SYNOD} status"`);

@@ -164,6 +164,13 @@ describe('cordon', () => {
     expect((await bench.state()).settings.cordoned).toBeUndefined();
   });
 
+  it('is refused for a master, which it would not affect', async () => {
+    const bench = await PlannerBench.bootstrapped(3);
+    bench.start('m1', { service: 'mapreduce-master' });
+    await bench.wait(1);
+    await expectRefusal(bench, bench.admin.cordon(['m1']), /does not affect masters/);
+  });
+
   it('takes the host of a member that is down', async () => {
     const bench = await PlannerBench.bootstrapped(3);
     await bench.admin.cordon(['m2', '10.0.0.2'], [{ nodeId: 'm2', address: '10.0.0.2:2380' }]);

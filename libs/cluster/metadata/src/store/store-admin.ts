@@ -105,6 +105,15 @@ export class StoreAdmin {
       if (!storeSupports(settings.storeVersion, 'cordons'))
         refuse('cannot cordon during an upgrade; run `synod upgrade finalize` first');
       checkNames(state, names, members);
+      const ofJobs = (name: string): boolean => {
+        const named = registrations.filter((node) => isCordoned([name], node));
+        return named.length > 0 && named.every(({ service }) => service.startsWith('mapreduce-'));
+      };
+      const futile = names.find(ofJobs);
+      if (futile !== undefined)
+        refuse(
+          `cannot cordon ${futile}: a cordon does not affect masters and workers; stop them, and the others take over`,
+        );
       const cordoned = [...new Set([...(settings.cordoned ?? []), ...names])].sort();
       if (cordoned.length > CORDONS_MAX) refuse(`cannot cordon more than ${CORDONS_MAX} names; uncordon some first`);
       for (const [service, noun] of LEADING_SERVICES) {
