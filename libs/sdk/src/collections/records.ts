@@ -265,8 +265,12 @@ export class ScopedRecords<S extends Scope = Scope>
   /** @param expiry expiry that the caller has passed */
   private edit(edit: Edit, expiry: Expiry | undefined, call: Call): Promise<Replacement | undefined> {
     const { scope } = this;
-    const checking = expiry?.deadline === undefined ? undefined : scope.checkDeadline(expiry.deadline, call);
-    return checking === undefined ? scope.edit(edit, call) : checking.then(() => scope.edit(edit, call));
+    const deadline = expiry?.deadline;
+    if (deadline === undefined) return scope.edit(edit, call);
+    // The check may wait for a timestamp. It does so in the turn of the write, so that no later write of the record overtakes this one.
+    const decide: Edit['decide'] = (...args) =>
+      scope.checkDeadline(deadline, call)?.then(() => edit.decide(...args)) ?? edit.decide(...args);
+    return scope.edit({ ...edit, decide }, call);
   }
 
   private insertOf(draft: Draft, expiry: Expiry): Insert {
