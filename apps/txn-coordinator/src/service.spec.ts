@@ -86,7 +86,7 @@ it.each([
 
 it('Execute runs one branch over several shards, reads the past, and refuses the future', async () => {
   const cluster = new MemoryCluster();
-  const { transactions } = new CoordinatorNode({
+  const { transactions, thin } = new CoordinatorNode({
     identity: { nodeId: 'c', incarnation: 'c', address: 'c:2700' },
     ports: { ...cluster.ports('c:2700'), probes: noProbes, coordination: cluster.coordination },
     guard: openGuard,
@@ -94,7 +94,7 @@ it('Execute runs one branch over several shards, reads the past, and refuses the
     fault: () => undefined,
   });
   const { channels, address, stop } = await served(
-    {},
+    { futureTimes: thin.futureTimes },
     {
       run: (...args) => cluster.time.until(transactions.run(...args)),
       read: (...args) => cluster.time.until(transactions.read(...args)),

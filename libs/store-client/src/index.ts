@@ -32,4 +32,4 @@ export { definitionsAt } from './collections/span-definitions';
 // Reads and writes of queues.
 export { Executor, perform, planOf, type TransitionPlan } from './queues/executor';
 export { BARE_COUNTS, findQueues, type FoundQueue, readPage } from './queues/pages';
-export { comesEarly, FutureTimes, type Present } from './future-times';
+export { comesEarly, FutureTimes, type Present } from './transactions/future-times';

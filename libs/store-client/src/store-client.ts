@@ -29,7 +29,7 @@ import {
 import { type Call, callWithin, conceal, onAbort, type Random, SynodError, UNLIMITED } from '@synod/runtime';
 import type { ShardId, Timestamp } from '@synod/two-phase-commit';
 import { Committer } from './transactions/committer';
-import { FutureTimes } from './future-times';
+import { FutureTimes } from './transactions/future-times';
 import { SpreadWrites } from './spread/spread-writes';
 import { SnapshotReader } from './transactions/snapshot-reader';
 import { TransactionClient } from './transactions/transaction-client';

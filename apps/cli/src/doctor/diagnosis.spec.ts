@@ -2,7 +2,7 @@ import { DEFAULT_SETTINGS, SERVICES, STORE_VERSION, type SpannedState, withAge }
 import { diagnose, diagnosisOf, diagnosisText } from './diagnosis';
 import type { Facts, NodeFacts } from './facts';
 import { parseSamples } from './samples';
-import { leastOffsetMs } from './status-page';
+import { leastOffsetMs } from '../store/clocks';
 
 const NOW_MS = Date.parse('2030-01-01');
 const DAY_MS = 86_400_000;

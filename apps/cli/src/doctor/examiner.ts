@@ -6,7 +6,8 @@ import type { NodeAddress, NodeClient } from '@synod/sdk';
 import type { Target } from '../session';
 import type { Facts, KnownNode, NodeFacts } from './facts';
 import { parseSamples, type Sample } from './samples';
-import { fetchPage, leastOffsetMs } from './status-page';
+import { leastOffsetMs } from '../store/clocks';
+import { fetchPage } from './status-page';
 
 const HEALTH = serviceDefinition('grpc.health.v1.Health');
 const NODE = serviceDefinition('synod.node.v1.Node');

@@ -3,11 +3,10 @@ import http, { type IncomingMessage } from 'node:http';
 import https from 'node:https';
 import { checkServerIdentity, type PeerCertificate } from 'node:tls';
 import { hostNames, parseAddress, type TlsFiles } from '@synod/rpc';
+import { leastOffsetMs } from '../store/clocks';
 
 /** Maximum length of a response body, so that an untrusted server cannot exhaust this process's memory. */
 const PAGE_LENGTH_MAX = 16 * 2 ** 20;
-/** Resolution of the header `Date`. */
-const DATE_STEP_MS = 1_000;
 
 export interface StatusPage {
   readonly ok: boolean;
@@ -51,10 +50,4 @@ export async function fetchPage(
     if (text.length > PAGE_LENGTH_MAX) throw new Error(`${path} is too long`);
   }
   return { ok: response.statusCode === 200, text: text.trim(), clockAheadMs };
-}
-
-/** Returns how far `dateMs` lies outside the interval from `sentMs` to `receivedMs`, so a slow response never looks like clock skew. */
-export function leastOffsetMs(dateMs: number, sentMs: number, receivedMs: number): number | undefined {
-  if (Number.isNaN(dateMs)) return undefined;
-  return dateMs > receivedMs ? dateMs - receivedMs : Math.min(0, dateMs + DATE_STEP_MS - sentMs);
 }

@@ -1,5 +1,7 @@
 import { durationText } from '../units';
 
+/** Resolution of the header `Date`. */
+const DATE_STEP_MS = 1_000;
 /** Offset from which a clock, or the cluster's time, is a problem. Each change of the consensus leader may move the latter by 3 s. */
 export const WRONG_CLOCK_MS = 60_000;
 export const THIS_MACHINE = 'this machine';
@@ -33,4 +35,10 @@ export function wrongClocks(nodes: readonly ClockedNode[], limitMs: number): { n
 /** Returns a text such as "8h ahead of". */
 export function offsetText(offsetMs: number): string {
   return `${durationText(Math.round(Math.abs(offsetMs) / 1_000) * 1_000)} ${offsetMs > 0 ? 'ahead of' : 'behind'}`;
+}
+
+/** Returns how far `dateMs` lies outside the interval from `sentMs` to `receivedMs`, so a slow response never looks like clock skew. */
+export function leastOffsetMs(dateMs: number, sentMs: number, receivedMs: number): number | undefined {
+  if (Number.isNaN(dateMs)) return undefined;
+  return dateMs > receivedMs ? dateMs - receivedMs : Math.min(0, dateMs + DATE_STEP_MS - sentMs);
 }

@@ -1,7 +1,7 @@
 import { serviceDefinition } from '@synod/messages';
 import { listening } from '@synod/rpc';
 import { type NodeAddress, NodeClient } from '@synod/sdk';
-import { leastOffsetMs } from '../doctor/status-page';
+import { leastOffsetMs } from './clocks';
 import { type Target, withChannels } from '../session';
 
 const { GetVitals } = serviceDefinition('synod.node.v1.Node');

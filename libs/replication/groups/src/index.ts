@@ -36,9 +36,8 @@ export { groupKeyOf, slotPrefix, stateRange, writeGroupState, type GroupState } 
 export { writeBootstrapLog } from './disk/bootstrap-log';
 export { readOfflineGroup, type OfflineGroup, type OfflineGroupOptions } from './disk/offline-group';
 export { StoppedLog, survivingLog, type SurvivingLog } from './disk/stopped-logs';
-export type { DiskReading, Room } from './disk/room';
+export type { DiskReading, Room } from './peers/room';
 export type { Identity } from './links/peer-link';
 export { peerProtocol } from './links/peer-codec';
-export type { ServiceReach } from './fitness/fitness';
-export type { Probe } from './fitness/prober';
+export type { Probe, ServiceReach } from './service-reach';
 export type { SickPeer } from './fitness/table';

@@ -12,7 +12,7 @@ import {
 } from '@synod/paxos';
 import type { Clock, Disk, Log, PointStore, Probes, Random, Timers, Tracer, Transport } from '@synod/runtime';
 import type { GroupId, Member, GroupConfiguration } from './api';
-import type { ServiceReach } from './fitness/fitness';
+import type { ServiceReach } from './service-reach';
 import type { Identity, PeerProtocol } from './links/peer-link';
 import type { PeerRelease } from './links/peer-messages';
 

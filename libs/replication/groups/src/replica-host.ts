@@ -45,7 +45,7 @@ import {
 import type { PeerClocks } from './peers/peer-clocks';
 import { Peers } from './peers/peers';
 import { RecoveredGroups } from './disk/recovered-groups';
-import { Room } from './disk/room';
+import { Room } from './peers/room';
 import { wrongDataFolderError, otherInitialMembersError, lostLogError, lostStoreError } from './startup-errors';
 import { type SnapshotInstallEvents, SnapshotInstalls } from './snapshots/snapshot-installs';
 import { SnapshotServer } from './snapshots/snapshot-server';

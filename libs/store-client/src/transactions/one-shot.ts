@@ -10,7 +10,7 @@ import {
 import type { Bytes } from '@synod/routing';
 import { SynodError } from '@synod/runtime';
 import type { Timestamp } from '@synod/two-phase-commit';
-import type { FutureTimes } from '../future-times';
+import type { FutureTimes } from './future-times';
 import type { Transaction, TransactionRow } from './transaction';
 
 export type Condition =

@@ -5,8 +5,8 @@ const ORACLE = 'libs/cluster/metadata/src/oracle.ts';
 const ORACLE_SPEC = 'libs/cluster/metadata/src/oracle.spec.ts';
 const MEMBER = 'apps/consensus/src/cluster/member-clocks.ts';
 const MEMBER_SPEC = 'apps/consensus/src/cluster/member-clocks.spec.ts';
-const FUTURE = 'libs/store-client/src/future-times.ts';
-const FUTURE_SPEC = 'libs/store-client/src/future-times.spec.ts';
+const FUTURE = 'libs/store-client/src/transactions/future-times.ts';
+const FUTURE_SPEC = 'libs/store-client/src/transactions/future-times.spec.ts';
 
 export const CLOCK_MUTANTS: readonly Mutant[] = [
   {

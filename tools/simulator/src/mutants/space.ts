@@ -1,7 +1,7 @@
 import type { Mutant } from './mutant';
 
-const ROOM = 'libs/replication/groups/src/disk/room.ts';
-const ROOM_SPEC = 'libs/replication/groups/src/disk/room.sim.spec.ts';
+const ROOM = 'libs/replication/groups/src/peers/room.ts';
+const ROOM_SPEC = 'libs/replication/groups/src/peers/room.sim.spec.ts';
 const HISTORY = 'apps/consensus/src/alarms/history-limit.ts';
 const HISTORY_SPEC = 'apps/consensus/src/alarms/history-limit.spec.ts';
 const MEMBERS_SPEC = 'apps/consensus/src/alarms/absent-members.sim.spec.ts';

@@ -8,29 +8,15 @@ import { type Clock, type Log, Probation, type Probes, type Timers } from '@syno
 import type { GroupConfiguration, NodeId } from '../api';
 import type { HostedGroup } from '../hosted-group';
 import type { Echo, FitnessFlags } from '../links/peer-messages';
+import type { Probe, ServiceReach } from '../service-reach';
 import { type Cause, hasConcern, judge, mustResign, probesFor, standingOf } from './judge';
-import { type Probe, Prober } from './prober';
+import { Prober } from './prober';
 import { FitnessTable, HUNG_US } from './table';
 
 /** Pause after a hand-over. A transfer ends within an election timeout. */
 const RETRY_US = 1_250_000;
 
 type Group = HostedGroup<unknown>;
-
-/** Facts about a node's service, which each heartbeat asks for. Only `probe` has effects. */
-export interface ServiceReach {
-  /** Returns the name of something that every leader needs, and that this node cannot get at present. */
-  lacks?(): string | undefined;
-  isCordoned?(): boolean;
-  /** Reports whether the service knows a direct way for its calls to a peer. Default: true. */
-  hasRoute?(nodeId: NodeId): boolean;
-  /** Returns the probes that the service's own failures call for. */
-  doubts?(): readonly Probe[];
-  /** Runs a probe, and reports whether it has passed. */
-  probe(probe: Probe): Promise<boolean>;
-  /** Called when `ReplicaHost.hasHungDisk` has changed, or `ReplicaHost.cannotCall` has become true for a peer. */
-  changed?(): void;
-}
 
 interface Node {
   readonly nodeId: NodeId;

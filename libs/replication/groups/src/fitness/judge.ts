@@ -8,7 +8,7 @@
 import { hasQuorum } from '@synod/paxos';
 import type { GroupConfiguration, NodeId } from '../api';
 import type { FitnessFlags } from '../links/peer-messages';
-import type { Probe } from './prober';
+import type { Probe } from '../service-reach';
 import type { FitnessTable } from './table';
 
 /** Time for which a leader is unfit before it hands over. Meanwhile a relay may be found, or the peers may find that they are unfit too. */

@@ -1,16 +1,9 @@
 import type { Cancel, Timers } from '@synod/runtime';
 import type { NodeId } from '../api';
+import type { Probe } from '../service-reach';
 
 /** Pause between two equal probes. */
 const PAUSE_US = 1_000_000;
-
-/**
- * Question that heartbeats cannot answer:
- * - `peer`: whether calls reach a peer whose heartbeats arrive. They do not behind a firewall that blocks one direction.
- * - `members`: whether this node can call most consensus members, and so can count on a relay
- * - `oracle`: whether this node gets timestamps
- */
-export type Probe = { readonly kind: 'peer'; readonly nodeId: NodeId } | { readonly kind: 'members' | 'oracle' };
 
 interface Parts {
   /** Runs a probe, and reports whether it has passed. */

@@ -2,7 +2,7 @@ import { Ticker, type Traffic } from '@synod/runtime';
 import type { Envelope, Message, ReplicaId } from '@synod/paxos';
 import type { GroupId, NodeId } from '../api';
 import { ActiveGroups } from './active-groups';
-import type { Room } from '../disk/room';
+import type { Room } from './room';
 import { FailureDetector } from './failure-detector';
 import { Fitness } from '../fitness/fitness';
 import { LocalHealth } from './local-health';

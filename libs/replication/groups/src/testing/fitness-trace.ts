@@ -5,7 +5,7 @@ import type { HostedGroup } from '../hosted-group';
 import type { FitnessFlags } from '../links/peer-messages';
 import { Fitness } from '../fitness/fitness';
 import { reachesLess } from '../fitness/judge';
-import type { Probe } from '../fitness/prober';
+import type { Probe } from '../service-reach';
 
 const HEARTBEAT_US = 250_000;
 const RESEND_US = 200_000;

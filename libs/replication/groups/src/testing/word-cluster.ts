@@ -10,7 +10,7 @@ import {
   type ReplicationTimes,
   type ReplicationObserver,
 } from '../options';
-import type { ServiceReach } from '../fitness/fitness';
+import type { ServiceReach } from '../service-reach';
 import { ReplicaHost } from '../replica-host';
 
 /** State machine that stores a list of words. `apply` appends a word and returns the new number of words. */

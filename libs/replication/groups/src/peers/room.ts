@@ -120,7 +120,10 @@ export class Room {
   /** Returns the message that a replica gets for one from a peer; undefined if it gets none. */
   admit(group: Group, message: Message): Message | undefined {
     if (!this.isFull) return message;
-    if (this.isAbsent(group.bootstrap.group)) return void this.probes.sometimes('full-node-absent');
+    if (this.isAbsent(group.bootstrap.group)) {
+      this.probes.sometimes('full-node-absent');
+      return undefined;
+    }
     if (message.kind === 'accept') this.readingsSinceAsked = 0;
     // A leader must catch up at any cost, so a member that has more of the log should win the election.
     if (message.kind === 'pre-vote-reply' && message.chosenThrough > group.replica.chosenThrough)

@@ -2,7 +2,7 @@ import { LOGICAL_BITS } from '@synod/metadata';
 import type { ClientPorts, TimestampClient } from '@synod/routing';
 import { type Call, SynodError, waitFor } from '@synod/runtime';
 import type { Timestamp } from '@synod/two-phase-commit';
-import type { Transaction } from './transactions/transaction';
+import type { Transaction } from './transaction';
 
 /** Time by which a deadline or due time may come too early. An election moves the cluster's time by up to 3 s. */
 const EARLY_MS_MAX = 5_000;
