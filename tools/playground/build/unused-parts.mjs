@@ -34,7 +34,7 @@ const CLIENT = [
   [/routing.src.key-value.scan\.ts$/, EMPTY],
 ];
 
-/** No chapter has users, locks, elections, a tunnel, queues, collections or probes of writes. @type {readonly UnusedPart[]} */
+/** No chapter has users, locks, elections, a tunnel, queues, collections, quotas, backups or probes of writes. @type {readonly UnusedPart[]} */
 const NODES = [
   [
     /consensus.src.services.(auth|locks.lock|locks.election|tunnel.tunnel)\.ts$/,
@@ -47,6 +47,9 @@ const NODES = [
   ],
   [/storage-shard.src.leader.writes.increment-planner\.ts$/, 'module.exports = { IncrementPlanner: class {} };'],
   [/storage-shard.src.leader.pipeline.write-probe\.ts$/, 'module.exports = { WriteProbe: class {} };'],
+  [/consensus.src.services.backup\.ts$/, 'export const backupService = () => ({});'],
+  [/consensus.src.backup.cuts\.ts$/, 'export class Cuts { journal = {} }'],
+  [/storage-shard.src.maintenance.usage.quota-meter\.ts$/, 'export class QuotaMeter { wake() {} }'],
   [/storage-shard.src.requests.kinds.query\.ts$/, 'export const query = {};'],
 ];
 
