@@ -157,8 +157,15 @@ where(hasDuckDb, '@duckdb/node-api in NODE_PATH', 'SQL on a cluster', () => {
   it('Ctrl-C cancels a running query, and its files go', async () => {
     const query = `${ENDLESS} -- ${place.folder}`;
     const running = sql(query, ...SHOP);
-    const hasDatabase = (): boolean =>
-      readdirSync(place.data, { recursive: true, encoding: 'utf8' }).some((name) => name.endsWith('.sql'));
+    const hasDatabase = (): boolean => {
+      try {
+        return readdirSync(place.data, { recursive: true, encoding: 'utf8' }).some((name) => name.endsWith('.sql'));
+      } catch (error) {
+        // The cluster has removed a folder during the walk.
+        if ((error as NodeJS.ErrnoException).code === 'ENOENT') return hasDatabase();
+        throw error;
+      }
+    };
     await eventually('a database', hasDatabase);
     for (const pid of processesNaming(query)) process.kill(pid, 'SIGINT');
     expect(await running).toMatchObject({ code: 1, err: 'error: cancelled by a client\n' });
