@@ -102,6 +102,8 @@ export class EtcdCoordination implements Coordination {
   private readonly sharedWatches: EtcdWatches;
   /** Open streams, by the member's address and the token. */
   private readonly kvStreams = new Map<string, KvStream>();
+  /** Streams of watches that were opened at a member which was not avoided then. */
+  private readonly watchStreams = new Set<{ readonly address: string; readonly leave: () => void }>();
   private readonly renewalStreams = new Map<string, RenewalStream>();
   /** Login that a rejected call has started. All rejected calls share it. */
   private relogin: Promise<void> | undefined;
@@ -328,6 +330,8 @@ export class EtcdCoordination implements Coordination {
 
   avoid(isAvoided: (address: string) => boolean): void {
     this.members.avoids = isAvoided;
+    if (this.members.candidates().every(isAvoided)) return;
+    for (const { address, leave } of [...this.watchStreams]) if (isAvoided(address)) leave();
   }
 
   /** Ends all watches, streams and retries. The connections stay open, because they belong to the caller. */
@@ -341,7 +345,7 @@ export class EtcdCoordination implements Coordination {
       timers: this.ports.timers,
       session: this.session,
       failover: (signal, serve) =>
-        this.attempts(BLOCKING, { ...UNLIMITED, signal }, (address) => serve(this.memberAt(address))),
+        this.attempts(BLOCKING, { ...UNLIMITED, signal }, (address) => serve(this.memberForWatches(address))),
     });
     this.watches.add(watches);
     return watches;
@@ -358,6 +362,21 @@ export class EtcdCoordination implements Coordination {
     const stream = streams.get(key) ?? open(this.memberAt(address), () => streams.delete(key));
     streams.set(key, stream);
     return stream;
+  }
+
+  /** Returns a member whose stream also ends when that member becomes avoided. The watches then resume at another one. */
+  private memberForWatches(address: string): Member {
+    const member = this.memberAt(address);
+    const observe: Member['observe'] = (end) => {
+      const stream = { address, leave: () => end(new SynodError('unavailable', `${address} is sick or cordoned`)) };
+      if (this.members.avoids?.(address) !== true) this.watchStreams.add(stream);
+      const stop = member.observe(end);
+      return () => {
+        this.watchStreams.delete(stream);
+        stop();
+      };
+    };
+    return { ...member, observe };
   }
 
   private memberAt(address: string): Member {

@@ -98,6 +98,6 @@ export interface Coordination {
    * @returns function that ends the watch
    */
   watch(range: WatchRange, handler: WatchHandler): () => void;
-  /** Sends further calls to the members for which `isAvoided` is true only if no other answers. Absent inside a member. */
+  /** Uses the members for which `isAvoided` is true only if no other answers, and moves the watches off them. Absent inside a member. */
   avoid?(isAvoided: (address: string) => boolean): void;
 }

@@ -17,6 +17,7 @@ it(
         });
         await synod.coordination.put('key', `${round}`);
       };
+      const events = (await synod.coordination.watch('key'))[Symbol.asyncIterator]();
       await work(0);
       expect(() => checkLeadsNothing(cluster, machine)).toThrow(/shard \d.*the oracle/);
 
@@ -28,6 +29,8 @@ it(
       for (const name of names) cluster.world.node(name).pause();
       const startUs = cluster.world.now;
       for (let round = 2; round < 10; round++) await work(round);
+      for (let round = 0; round < 10; round++)
+        expect(await events.next()).toMatchObject({ value: { entry: { value: `${round}` } } });
       expect(cluster.world.now - startUs).toBeLessThan(500_000);
 
       for (const name of names) cluster.world.node(name).resume();

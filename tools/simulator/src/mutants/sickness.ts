@@ -86,6 +86,15 @@ export const SICKNESS_MUTANTS: readonly Mutant[] = [
     test: trace('lapse-on-probation.txt'),
   },
   {
+    name: 'silence-counts-as-health',
+    area: 'lasting',
+    breaks: 'A probation does not end while the peer is silent.',
+    file: `${FITNESS}/table.ts`,
+    find: 'if (row.heardAs === undefined) row.peerProbation.recordFault(nowUs);',
+    replace: '',
+    test: trace('silence-on-probation.txt'),
+  },
+  {
     name: 'starved-node-is-a-witness',
     area: 'lasting',
     breaks: 'A node that stalls itself finds no peer unsteady.',

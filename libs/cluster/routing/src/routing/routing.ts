@@ -47,7 +47,10 @@ export class Routing {
   /** Ids of the running storage nodes with a full disk. Cached, because every write checks this list. */
   private fullNodes: readonly NodeRegistration[] | undefined;
   /** Addresses of the sick and the cordoned nodes. Cached, because every commit and every read checks them. */
-  private avoided: ReadonlySet<string> | undefined;
+  private avoided: ReadonlySet<string> = new Set();
+  /** Last registration of each member. A sick member often loses it, but still takes calls. */
+  private readonly members = new Map<string, NodeRegistration>();
+  private readonly coordination: Coordination;
   private hasCluster = false;
   private known: ClusterRecord | undefined;
   private readonly descriptors: SpanPlacement[] = [];
@@ -64,14 +67,14 @@ export class Routing {
   ) {
     this.directory = new NodeDirectory(ports);
     this.directory.onChange(() => (this.fullNodes = undefined));
-    this.directory.onChange(() => (this.avoided = undefined));
+    this.coordination = ports.coordination;
+    this.directory.onChange(() => this.updateAvoided());
     this.zones = new Zones(this.directory, ports.zone);
     this.routes = new Routes(ports, this.directory);
     this.view = new PlacementView(ports);
     this.store = new StoreView(ports);
     for (const source of [this.directory, this.view]) source.onChange(() => this.voters.clear());
     this.store.onChange((change) => this.follow(change));
-    ports.coordination.avoid?.(this.avoids);
     this.bootstrap = this.learnCluster();
     // Callers of `ready` receive the error from the same promise. This handler only prevents an unhandled rejection.
     this.bootstrap.catch(() => undefined);
@@ -135,12 +138,7 @@ export class Routing {
   }
 
   /** Reports whether a node is sick or cordoned. */
-  readonly avoids = (address: string): boolean => {
-    this.avoided ??= new Set(
-      avoidedNodes(this.directory.candidates(), this.store.settings.cordoned).map((node) => node.address),
-    );
-    return this.avoided.has(address);
-  };
+  readonly avoids = (address: string): boolean => this.avoided.has(address);
 
   shardOf(key: Uint8Array): ShardId {
     return this.map.shardOf(key);
@@ -304,8 +302,20 @@ export class Routing {
     return cluster;
   }
 
+  private updateAvoided(): void {
+    const registered = this.directory.candidates();
+    for (const node of registered) if (node.service === 'consensus') this.members.set(node.nodeId, node);
+    const missing = [...this.members.values()].filter(({ nodeId }) => this.find('consensus', nodeId) === undefined);
+    // The reports in an expired registration are outdated.
+    const known = [...registered, ...missing.map((member) => ({ ...member, sickPeers: undefined }))];
+    const avoided = new Set(avoidedNodes(known, this.store.settings.cordoned).map(({ address }) => address));
+    if (avoided.symmetricDifference(this.avoided).size === 0) return;
+    this.avoided = avoided;
+    this.coordination.avoid?.(this.avoids);
+  }
+
   private follow({ shards, hasSpans }: StoreChange): void {
-    if (shards === undefined) this.avoided = undefined;
+    if (shards === undefined) this.updateAvoided();
     if (shards === undefined) this.voters.clear();
     else for (const shard of shards) this.voters.delete(shard);
     if (!hasSpans || this.known === undefined) return;

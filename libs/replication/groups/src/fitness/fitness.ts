@@ -34,6 +34,8 @@ interface Node {
 export class Fitness {
   readonly table: FitnessTable;
   private readonly prober: Prober;
+  /** False before the first update. Heartbeats may arrive earlier, while the service cannot yet run a probe. */
+  private hasStarted = false;
   private pauseEndUs = 0;
   /** Pause after the failed transfers of each group. A transfer holds the group's writes back, which a cordoned leader must not do often. */
   private readonly failedTransfers = new WeakMap<Group, Probation>();
@@ -66,6 +68,7 @@ export class Fitness {
   }
 
   received(nodeId: NodeId, heartbeat: FitnessFlags & Echo): void {
+    if (!this.hasStarted) return;
     for (const probe of probesFor(this.table, nodeId, heartbeat)) this.prober.start(probe);
     this.table.recordHeartbeat(nodeId, heartbeat, this.ports.clock.monotonicUs());
   }
@@ -73,6 +76,7 @@ export class Fitness {
   /** Fills the table, and carries out the verdicts. Called before each round of heartbeats. */
   update(): void {
     const nowUs = this.ports.clock.monotonicUs();
+    this.hasStarted = true;
     this.observe(nowUs);
     if (nowUs < this.pauseEndUs || !hasConcern(this.table, nowUs)) return;
     const causes: Cause[] = [];

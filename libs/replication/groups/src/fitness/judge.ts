@@ -72,8 +72,10 @@ export function standingOf(table: FitnessTable, nodeId: NodeId, configuration: G
   return says.cordoned === true || table.sick.includes(nodeId) ? 'last-resort' : 'fit';
 }
 
-/** Reports whether a peer is cut off from a node that this one reaches. */
+/** Reports whether a peer is cut off from a node that this one reaches, or has an unsteady link to this one. */
 export function reachesLess(table: FitnessTable, nodeId: NodeId): boolean {
+  // A peer that has just come back may be sick, but the second witness has not said so yet.
+  if (table.peer(nodeId)?.hasNewLapse === true || table.own.unsteady?.includes(nodeId) === true) return true;
   const { cutOff = [] } = table.peer(nodeId)?.says ?? {};
   return cutOff.some((other) => table.isHeard(other) && table.own.cutOff?.includes(other) !== true);
 }

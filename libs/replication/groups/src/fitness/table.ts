@@ -44,6 +44,8 @@ export interface SickPeer {
 export interface PeerRow extends Link {
   /** Flags in the peer's latest heartbeat. */
   readonly says: FitnessFlags;
+  /** Whether a lapse has ended since the latest observation. */
+  readonly hasNewLapse: boolean;
 }
 
 interface Row extends PeerRow {
@@ -202,7 +204,10 @@ export class FitnessTable {
     for (const row of this.rows.values()) {
       if (row.hasNewLapse && this.standsOut(row, nowUs)) row.peerProbation.recordFault(nowUs);
       row.hasNewLapse = false;
-      if (row.peerProbation.isRunning(nowUs) && !row.lapses.isGone(nowUs)) unsteady.push(row.nodeId);
+      if (!row.peerProbation.isRunning(nowUs) || row.lapses.isGone(nowUs)) continue;
+      // Silence is no health.
+      if (row.heardAs === undefined) row.peerProbation.recordFault(nowUs);
+      unsteady.push(row.nodeId);
     }
     return unsteady;
   }

@@ -84,7 +84,7 @@ export class FitnessTrace {
       case 'nodes':
         for (let index = 2; index <= Number(word); index++)
           this.peers.set(`n${index}`, { isHeard: true, hasRoute: true, flags: {}, progress: 0, losesEvery: 0 });
-        return;
+        return this.fitness.update();
       case 'lead':
         return words.forEach((name) => this.lead(name));
       case 'pass':
