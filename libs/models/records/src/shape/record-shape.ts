@@ -14,6 +14,14 @@ export interface FieldShape {
   readonly texts: readonly string[] | undefined;
 }
 
+/** Fields of the objects that a path can have. */
+export interface ObjectShape {
+  /** Names that the schema lists. */
+  readonly names: ReadonlySet<string>;
+  /** Whether the schema provides for other names too, as a map does. */
+  readonly isOpen: boolean;
+}
+
 const TYPES = new Map<unknown, ValueType | 'object'>([
   ['integer', 'number'],
   ...(['boolean', 'number', 'bigint', 'date', 'string', 'bytes', 'object'] as const).map(
@@ -33,6 +41,7 @@ const ANY: Member = { schema: {} };
 
 export class RecordShape {
   private readonly known = new Map<string, FieldShape>();
+  private readonly knownObjects = new Map<string, ObjectShape>();
 
   constructor(readonly schema: JsonSchema) {}
 
@@ -45,6 +54,14 @@ export class RecordShape {
     const field = fieldShapeOf(this.membersOf(schemas));
     if (this.known.size < KNOWN_PATHS_MAX) this.known.set(path, field);
     return field;
+  }
+
+  /** @param steps names that lead to the objects, without the positions in arrays */
+  objectAt(steps: readonly string[]): ObjectShape {
+    const id = JSON.stringify(steps);
+    const object = this.knownObjects.get(id) ?? objectShapeOf(this.membersOf(this.schemasAt(steps)));
+    if (this.knownObjects.size < KNOWN_PATHS_MAX) this.knownObjects.set(id, object);
+    return object;
   }
 
   /** Returns the schemas of a path under all its readings, because the name of a field may have dots. */
@@ -121,5 +138,15 @@ function fieldShapeOf(members: readonly Member[]): FieldShape {
   return {
     types: new Set(members.flatMap(({ type }) => type ?? [])),
     texts: lists.includes(undefined) ? undefined : lists.flat().filter((value) => typeof value === 'string'),
+  };
+}
+
+function objectShapeOf(members: readonly Member[]): ObjectShape {
+  const objects = members.filter(({ type }) => type === 'object').map(({ schema }) => schema);
+  const isOpen = ({ properties, patternProperties, additionalProperties }: JsonSchema): boolean =>
+    patternProperties !== undefined || (additionalProperties ?? properties === undefined) !== false;
+  return {
+    names: new Set(objects.flatMap(({ properties }) => (isPlain(properties) ? Object.keys(properties) : []))),
+    isOpen: objects.length === 0 || objects.some(isOpen),
   };
 }
