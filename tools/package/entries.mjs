@@ -40,6 +40,7 @@ export const ENTRIES = {
       'one',
       'many',
       'countOf',
+      'ref',
     ],
     types: [
       'libs/runtime/src/errors.ts',

@@ -47,11 +47,18 @@ export const ERROR_REASONS = [
   'collection-dropping',
   'collection-restoring',
   'declaration-differs',
+  'declaration-outdated',
+  'rule-broken',
   'index-not-found',
   'index-not-ready',
   'record-not-found',
   'record-exists',
   'unique-violation',
+  'shape-mismatch',
+  'needs-raw',
+  'check-failed',
+  'parent-missing',
+  'record-referenced',
   'version-mismatch',
   'condition-failed',
   'update-operator',
@@ -101,6 +108,8 @@ export class SynodError extends Error {
       readonly reason?: ErrorReason;
       readonly collection?: string;
       readonly index?: string;
+      /** Name of a check or a reference. */
+      readonly rule?: string;
       /** Field of a record. */
       readonly field?: string;
       readonly queue?: string;

@@ -49,8 +49,9 @@ export const FORMATS = {
   /**
    * Keys and values of a collection, which clients write. Its definition carries the number for all its rows.
    * 2: its restore may be unfinished. 3: an index may have `where` or `ignoreCase`. 4: also words, directions, `hasWords` or `some`.
+   * 5: a version, a shape, checks or references, which need store version 8. A definition without them keeps format 4.
    */
-  collectionRows: 4,
+  collectionRows: 5,
   /** Rule that divides a text into words. The word indexes of `collectionRows` 4 follow rule 1. */
   wordRule: 1,
   /** Prefixes of the keys and collections of a namespace, which clients write. Another layout would get other prefixes. */
@@ -136,6 +137,7 @@ export const STORE_VERSIONS = [
       'sealed-cursors',
       'absent-when-full',
       'cordons',
+      'collection-rules',
     ],
   },
 ] as const;

@@ -65,7 +65,9 @@ export type {
   UniqueValues,
   UpdateManyOptions,
   Widened,
+  OpenOptions,
 } from './api/collections';
+export type { Reference, ReferenceBuilder, ReferenceOptions, RuleDeclarations, RuleInfo } from './api/rules';
 export type {
   ConditionOptions,
   KeyArgument,
@@ -123,6 +125,7 @@ export type {
 export type { FindOptions, QueryPlan, RelationPlan, SelectedRecord } from './api/queries';
 export type { AggregateOptions, EachPath, GroupTotals, Period, PeriodField } from './api/totals';
 export { dayOf, monthOf, weekOf } from './collections/periods';
+export { ref } from './collections/rules';
 export { countOf, many, one } from './collections/relations/builders';
 export type {
   IncludeOptions,

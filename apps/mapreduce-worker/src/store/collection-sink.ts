@@ -118,7 +118,7 @@ export class CollectionSink implements StoreSink {
   refusal(_key: Buffer, value: Buffer): string | undefined {
     try {
       const draft = this.draftOf(value);
-      planWrite(this.collection.layout, this.definition, draft.place, undefined, { draft });
+      planWrite(this.collection, this.definition, draft.place, undefined, { draft });
       return undefined;
     } catch (error) {
       if (isRefusal(error)) return error.message;

@@ -29,6 +29,8 @@ export {
   contradicts,
   decide,
   isFinal,
+  ANY_VERSION,
+  passesLiveCheck,
   validate,
   prepare,
   resolve,

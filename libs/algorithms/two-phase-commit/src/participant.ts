@@ -23,6 +23,14 @@ export interface Read {
   readonly live?: true;
 }
 
+/** Version in a live check that stands for any version of a key that exists. The oracle never issues it. */
+export const ANY_VERSION: Timestamp = 1n;
+
+/** @param actual version of the key's value; 0 if it has none */
+export function passesLiveCheck(expected: Timestamp, actual: Timestamp): boolean {
+  return actual === expected || (expected === ANY_VERSION && actual !== 0n);
+}
+
 /** Keys that a commit attempt reads and writes on one shard. */
 export interface Work<V> {
   readonly attempt: TxnAttempt;
@@ -115,7 +123,7 @@ function conflict<V>(view: ShardView, { attempt, reads, writes, ranges = [] }: W
   for (const { key, version, live } of reads) {
     if (live) {
       // Invariant `live-checks-are-exact`: the version may be of any age, so a missing row may be a value that was deleted and collected.
-      if (view.valueVersion(key) === version) continue;
+      if (passesLiveCheck(version, view.valueVersion(key))) continue;
       // The intent may be a deletion that its client already knows to be committed.
       const holder = view.intent(key);
       return refused(holder === undefined ? { kind: 'mismatch', key } : { kind: 'locked', key, holder });

@@ -5,7 +5,7 @@
 //   4. publish  removes the mark
 // The entries are computed from the records. Copies would include those of expired records and of half-dropped indexes.
 import { isDefinitionKey, type Write } from '@synod/messages';
-import { type Definition, jsonOf, type Layout, parseStored, planRestoredWrite, RECORDS } from '@synod/records';
+import { type Definition, jsonOf, type Layout, parseStored, planRows, RECORDS } from '@synod/records';
 import { SynodError } from '@synod/runtime';
 import { allowsCursorSecrets, type StoreClient, withCursorSecret } from '@synod/store-client';
 import type { SavedRow } from '../part';
@@ -124,5 +124,5 @@ function writesOf({ from, to, definition }: Copy, row: SavedRow): Write[] {
   const replacement = { draft: { place, json, record: parseStored(json) }, expiry: { deadline: row.deadline } };
   const indexes = definition.indexes.filter(({ state }) => state === 'ready');
   // The record comes last, so that no flush writes it before its entries.
-  return planRestoredWrite(to, { ...definition, indexes }, place, undefined, replacement).writes.toReversed();
+  return planRows(to, { ...definition, indexes }, place, undefined, replacement).writes.toReversed();
 }

@@ -1,6 +1,6 @@
 import { ORDERED_PREFIX, ORDERED_SPAN } from '@synod/messages';
 import { rowText, spanText } from './bounds';
-import { withDeclaration } from './definition';
+import { withDeclaration } from './rules/declaring';
 import { indexPlace, Layout } from './layout';
 import { encodeElement } from './tuple';
 

@@ -44,7 +44,8 @@ export async function checkCollection(
   return found;
 }
 
-async function* rowsUnder(
+/** Yields the records, or the entries of one index, in small batches. */
+export async function* rowsUnder(
   view: RowView,
   layout: Layout,
   head: Place,

@@ -16,6 +16,16 @@ export interface OpenCollection {
   readonly layout: Layout;
   readonly reader: CollectionReader;
   readonly declared: Declaration;
+  /** Absent for a writer that has none of the application's code, such as a job or a leader. */
+  readonly writer?: Writer | undefined;
+}
+
+/** Parts of the application's code that a writer runs before it plans a write. */
+export interface Writer {
+  readonly hasSchema: boolean;
+  readonly hasDerive: boolean;
+  /** Whether the caller has asked to write without them, and without the stored shape. */
+  readonly isRaw: boolean;
 }
 
 export interface KnownDefinition {

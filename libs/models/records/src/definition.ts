@@ -1,9 +1,10 @@
 import { FORMATS, OLDEST_FORMATS, SynodError } from '@synod/runtime';
 import { type Condition, EVERYTHING } from './conditions/condition';
 import { parseCondition } from './conditions/condition-json';
-import { implies } from './conditions/implication';
 import { collectionError } from './field-error';
 import { orderText, type SortField } from './ordering';
+import type { Check, DeclaredCheck, DeclaredReference, Reference } from './rules/rule';
+import type { JsonSchema } from './shape/record-shape';
 
 /** Index as an application declares it. */
 export interface DeclaredIndex {
@@ -25,6 +26,20 @@ export interface DeclaredIndex {
 export interface Declaration {
   readonly key: readonly string[];
   readonly indexes: readonly DeclaredIndex[];
+  /** Number that the application raises with each release that changes the declaration; absent for 0. */
+  readonly version?: number | undefined;
+  /** Shape of the application's schema; `unknown` if the schema's library gives none. */
+  readonly shape?: JsonSchema | 'unknown' | undefined;
+  /** Whether the application computes fields at every write. */
+  readonly derives?: true | undefined;
+  readonly checks?: readonly DeclaredCheck[] | undefined;
+  readonly references?: readonly DeclaredReference[] | undefined;
+}
+
+/** Index or rule that was dropped at the present version. */
+export interface Dropped {
+  readonly kind: 'index' | 'check' | 'reference';
+  readonly part: DeclaredIndex | DeclaredCheck | DeclaredReference;
 }
 
 export interface Index extends DeclaredIndex {
@@ -37,11 +52,17 @@ export interface Index extends DeclaredIndex {
 }
 
 /**
- * Stored shape of a collection. Every write depends on the version of this row, and so keeps exactly these indexes, whatever its process has
+ * Stored form of a collection's declarations. Every write depends on the version of this row, and so keeps exactly these indexes, whatever its process has
  * declared (invariant `index-equals-records`).
  */
 export interface Definition extends Declaration {
   readonly indexes: readonly Index[];
+  readonly checks?: readonly Check[] | undefined;
+  readonly references?: readonly Reference[] | undefined;
+  /** Names of the collections with a reference to this one. */
+  readonly referrers?: readonly string[] | undefined;
+  readonly dropped?: readonly Dropped[] | undefined;
+  /** Id of the next index or rule. */
   readonly nextId: number;
   /**
    * Key that encrypts the cursors of queries, in base64. It never changes, and no description or export of the collection may contain it.
@@ -60,6 +81,11 @@ export const INDEXES_MAX = 64;
 export const INDEX_FIELDS_MAX = 16;
 /** Options of an index that list fields. */
 export const INDEX_LISTS = ['ignoreCase', 'descending', 'nullsHigh', 'words'] as const;
+/** Name of the hidden index on the key of a collection that has referrers. See rules/references.ts. */
+export const KEY_INDEX = 'ref:';
+/** Fields that need format 5. A definition without them keeps format 4, which release 0.5.0 reads during an upgrade. */
+const RULE_FIELDS = ['version', 'shape', 'derives', 'checks', 'references', 'referrers', 'dropped'] as const;
+const FORMAT_WITHOUT_RULES = 4;
 const NAME = /^[\p{L}\p{N}_][\p{L}\p{N}_.-]{0,63}$/u;
 
 const conditions = new WeakMap<DeclaredIndex, Condition>();
@@ -69,6 +95,11 @@ export function whereOf(index: DeclaredIndex | undefined): Condition {
   if (index?.where === undefined) return EVERYTHING;
   if (!conditions.has(index)) conditions.set(index, parseCondition(index.where));
   return conditions.get(index) as Condition;
+}
+
+/** Reports whether an index serves a reference, and comes and goes with it. No declared name has a colon. */
+export function isHiddenIndex({ name }: Pick<DeclaredIndex, 'name'>): boolean {
+  return name.startsWith(KEY_INDEX);
 }
 
 /** Returns a copy of the declared parts of an index. */
@@ -107,7 +138,7 @@ export function fieldTextsOf(index: DeclaredIndex): string[] {
   return index.words === undefined ? texts : [...texts, `words of ${index.words.join(' and ')}`];
 }
 
-/** Checks the name of a collection or an index. */
+/** Checks the name of a collection, an index or a rule. */
 export function checkName(name: unknown, what: string): asserts name is string {
   if (typeof name === 'string' && NAME.test(name)) return;
   const rule = '1 to 64 letters, digits and the signs _ . -, and begins with no dot or dash';
@@ -123,7 +154,9 @@ export function encodeDefinition(definition: Definition): Buffer {
   const indexes = definition.indexes.map((index) =>
     index.state === 'building' ? { ...index, entersArrays: true } : index,
   );
-  return Buffer.from(JSON.stringify({ format: FORMATS.collectionRows, ...definition, indexes }));
+  const hasRules = RULE_FIELDS.some((field) => definition[field] !== undefined);
+  const format = hasRules ? FORMATS.collectionRows : FORMAT_WITHOUT_RULES;
+  return Buffer.from(JSON.stringify({ format, ...definition, indexes }));
 }
 
 /**
@@ -159,34 +192,6 @@ export function checkNotRestoring(collection: string, definition: Definition | u
   });
 }
 
-/**
- * Returns the definition with the declared indexes added; `stored` itself if it has them all.
- * @throws {SynodError} `failed-precondition` if the declaration contradicts it
- */
-export function withDeclaration(collection: string, stored: Definition | undefined, declared: Declaration): Definition {
-  let definition = stored ?? { key: declared.key, indexes: [], nextId: 1 };
-  checkSameKey(collection, definition, declared);
-  for (const index of declared.indexes) {
-    const { indexes, nextId } = definition;
-    const existing = indexes.find(({ name }) => name === index.name);
-    if (existing !== undefined) checkSameIndex(collection, existing, index);
-    else {
-      const added = { ...index, id: nextId, state: stored === undefined ? 'ready' : 'building' } as const;
-      definition = { ...definition, indexes: [...indexes, added], nextId: nextId + 1 };
-    }
-  }
-  if (definition.indexes.length <= INDEXES_MAX) return definition;
-  throw collectionError(collection, 'invalid-argument', `it would have over ${INDEXES_MAX} indexes`);
-}
-
-/** Returns the definition with which the build of an index ends; `stored` itself if another process has ended it. */
-export function withReadyIndex(stored: Definition, index: Index): Definition {
-  const at = stored.indexes.findIndex(({ id, state }) => id === index.id && state === 'building');
-  return at < 0
-    ? stored
-    : { ...stored, indexes: stored.indexes.with(at, { ...asDeclared(index), id: index.id, state: 'ready' }) };
-}
-
 export function checkSameKey(collection: string, stored: Declaration, declared: Declaration): void {
   const [was, is] = [JSON.stringify(stored.key), JSON.stringify(declared.key)];
   if (was === is) return;
@@ -194,26 +199,4 @@ export function checkSameKey(collection: string, stored: Declaration, declared: 
   throw collectionError(collection, 'failed-precondition', `its key is ${was}, but ${is} is declared; ${advice}`, {
     reason: 'declaration-differs',
   });
-}
-
-function checkSameIndex(collection: string, stored: DeclaredIndex, declared: DeclaredIndex): void {
-  if (shapeText(stored) === shapeText(declared) && hasSameRecords(stored, declared)) return;
-  const [was, is] = [stored, declared].map((index) => shapeText(index) + (index.where ? ` where ${index.where}` : ''));
-  const problem = `its index ${stored.name} is ${was}, but ${is} is declared; give the new index another name`;
-  throw collectionError(collection, 'failed-precondition', problem, {
-    reason: 'declaration-differs',
-    index: stored.name,
-  });
-}
-
-function shapeText(index: DeclaredIndex): string {
-  const { unique, ignoreCase } = index;
-  const fields = fieldTextsOf({ ...index, ignoreCase: [] });
-  const folded = ignoreCase ? ` ignoring the case of ${JSON.stringify(ignoreCase)}` : '';
-  return (unique ? 'unique ' : '') + JSON.stringify(fields) + folded;
-}
-
-/** Compares the conditions of two indexes by meaning, so that a program may reorder the parts of an `anyOf`. */
-function hasSameRecords(a: DeclaredIndex, b: DeclaredIndex): boolean {
-  return a.where === b.where || (implies(whereOf(a), whereOf(b)) && implies(whereOf(b), whereOf(a)));
 }

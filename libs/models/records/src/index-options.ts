@@ -15,7 +15,7 @@ export function withIndexOptions(
   { name, fields, unique }: Pick<DeclaredIndex, 'name' | 'fields' | 'unique'>,
   given: { readonly [Option in 'where' | (typeof INDEX_LISTS)[number]]?: unknown },
 ): DeclaredIndex {
-  const where = given.where === undefined ? undefined : whereText(given.where, `indexes.${name}.where`);
+  const where = given.where === undefined ? undefined : storedCondition(given.where, `indexes.${name}.where`);
   const listed = (option: keyof typeof given): readonly string[] =>
     listedFields(fields, `indexes.${name}.${option}`, given[option]);
   const index = asDeclared({
@@ -41,8 +41,11 @@ function wordFields(given: unknown, option: string): string[] {
   return [...new Set(given as string[])].sort();
 }
 
-/** @param given a condition, or its JSON as `describe` returns it */
-function whereText(given: unknown, option: string): string | undefined {
+/**
+ * Returns the text in which a definition stores a condition; undefined if the condition matches every record.
+ * @param given a condition, or its JSON as `describe` returns it
+ */
+export function storedCondition(given: unknown, option: string): string | undefined {
   try {
     // Every writer parses the stored text, so a text that cannot be parsed must fail here.
     const condition = parseCondition(typeof given === 'string' ? given : conditionText(conditionOf(given)));

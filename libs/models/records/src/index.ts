@@ -36,13 +36,13 @@ export {
   fieldTextsOf,
   lacksArrayMarks,
   whereOf,
-  withDeclaration,
-  withReadyIndex,
+  isHiddenIndex,
   INDEX_FIELDS_MAX,
   namesDirection,
 } from './definition';
+export { type Info, infoOf } from './info';
 export { isOrdering, orderedField, Ordering } from './ordering';
-export { withIndexOptions } from './index-options';
+export { storedCondition, withIndexOptions } from './index-options';
 export { checkIndexPaths } from './index-paths';
 export {
   decodeEntry,
@@ -88,8 +88,49 @@ export { doubtAbout } from './conditions/unclear-paths';
 export { restrictionOf } from './conditions/implication';
 
 // Fields and types that a schema allows.
-export { RecordShape } from './shape/record-shape';
+export { type JsonSchema, RecordShape } from './shape/record-shape';
+export { checkedShape } from './shape/checked-shape';
 export { ShapeCheck, typesText } from './shape/shape-check';
+
+// Checks and references, and the changes of a definition.
+export {
+  asDeclaredReference,
+  type Check,
+  type DeclaredCheck,
+  type DeclaredReference,
+  DELETE_ACTIONS,
+  isBrokenRule,
+  type Reference,
+} from './rules/rule';
+export { findViolations, type RuleTest, testOf } from './rules/violations';
+export { conditionOfCheck } from './rules/checks';
+export {
+  childRange,
+  childSources,
+  isEnforced,
+  keyEntryOf,
+  parentMissing,
+  parentPlace,
+  readyChildSource,
+  siblingOf,
+} from './rules/references';
+export {
+  isOutdated,
+  PART_LISTS,
+  type PartKind,
+  withDeclaration,
+  withDropped,
+  withoutPart,
+  withReadyIndex,
+} from './rules/declaring';
+export {
+  addReferences,
+  type Definitions,
+  keyIndexOf,
+  removeReference,
+  withChildIndexes,
+  withoutReferences,
+} from './rules/linking';
 
 // Plans.
 export { ALL_RECORDS, type Query, queryOf } from './plans/query';
@@ -115,7 +156,7 @@ export {
   type StoredRow,
   storedRowOf,
 } from './step-view';
-export { CollectionReader, type OpenCollection, readDefinitions } from './collection-reader';
+export { CollectionReader, type OpenCollection, readDefinitions, type Writer } from './collection-reader';
 export { newCursorSecret } from './queries/cursor-seal';
 export { type FoundPage, PAGE_RECORDS, type PageRequest, readFirst, readPage } from './queries/page';
 export { countMatches, Execution, explainQuery, type QueryScope, rehearse, WASTE } from './queries/execution';
@@ -156,7 +197,7 @@ export {
   joinMutations,
   mutationOf,
   planEntries,
-  planRestoredWrite,
+  planRows,
   planWrite,
   type Replacement,
   type WritePlan,

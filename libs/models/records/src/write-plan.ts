@@ -1,5 +1,14 @@
-import { checkConditional, type ConditionalWrite, expires, type Expiry, type Row, type Write } from '@synod/messages';
+import {
+  checkConditional,
+  type ConditionalWrite,
+  expires,
+  type Expiry,
+  type ReadVersion,
+  type Row,
+  type Write,
+} from '@synod/messages';
 import { SynodError } from '@synod/runtime';
+import { ANY_VERSION } from '@synod/two-phase-commit';
 import type { OpenCollection } from './collection-reader';
 import { matchesAsIndexed } from './conditions/condition';
 import { topNamesOf } from './conditions/unclear-paths';
@@ -9,7 +18,11 @@ import type { Draft } from './draft';
 import { checkIndexPaths, checkIndexWork } from './index-paths';
 import { decodeEntry, type IndexEntry, jsonOf, type Layout, type Place, recordOf } from './layout';
 import { type Fields, stringifyValue } from './record-json';
-import { unpacked } from './tuple';
+import { enforceChecks } from './rules/checks';
+import { changedParents, checkMayExpire, type NamedParent } from './rules/references';
+import { isBrokenRule } from './rules/rule';
+import { checkShape } from './shape/guard';
+import { packed, unpacked } from './tuple';
 
 const DUPLICATES_NAMED = 10;
 
@@ -30,7 +43,7 @@ export interface Edit {
 }
 
 /** Rows that change with one record. */
-export interface WritePlan {
+export interface RowPlan {
   /** Write of the record, and then those of its entries. */
   readonly writes: readonly Write[];
   /** Unique entries among the writes. No other record may own them. */
@@ -39,28 +52,51 @@ export interface WritePlan {
   readonly doubtful: readonly IndexEntry[];
 }
 
-/** Returns the writes that replace a record, and keep all indexes of a definition (invariant `index-equals-records`). */
+/** Rows that change with one record, and the rules that depend on other records. */
+export interface WritePlan extends RowPlan {
+  /** Parents that the record names anew. They must exist at the commit. */
+  readonly parents: readonly NamedParent[];
+  /** Whether the write deletes a record that may have children. */
+  readonly deletesParent: boolean;
+}
+
+/**
+ * Returns the writes that replace a record. Every writer of records passes here, so this is where a definition's indexes and rules are kept.
+ * @throws {SynodError} if the record breaks a rule, or does not fit an index
+ */
 export function planWrite(
-  layout: Layout,
+  collection: Pick<OpenCollection, 'layout' | 'writer'>,
   definition: Definition,
   place: Place,
   row: Row | undefined,
   replacement: Replacement,
 ): WritePlan {
-  const { draft } = replacement;
-  if (draft) checkIndexWork(layout, definition.indexes, draft.record, draft.json.length);
-  return planRestoredWrite(layout, definition, place, row, replacement);
+  const { layout } = collection;
+  const { draft, expiry = {} } = replacement;
+  const before = row && recordOf(row);
+  if (draft) {
+    checkShape(collection, definition, draft, before);
+    enforceChecks(layout, definition, draft);
+    checkMayExpire(layout, definition, place, expiry);
+    checkIndexWork(layout, definition.indexes, draft.record, draft.json.length);
+  }
+  const parents = changedParents(layout, definition, place, before, draft?.record);
+  const { writes, taken, doubtful } = planRows(layout, definition, place, before, replacement);
+  const deletesParent = row !== undefined && draft === undefined && definition.referrers !== undefined;
+  return { writes, taken, doubtful, parents, deletesParent };
 }
 
-/** Plans as `planWrite` does, but without a limit on the work. A backup may hold any record that an earlier release has accepted. */
-export function planRestoredWrite(
+/**
+ * Returns the writes that keep all indexes of a definition (invariant `index-equals-records`). Only a restore calls this function by itself,
+ * because a backup may hold any record that an earlier release or declaration has accepted.
+ */
+export function planRows(
   layout: Layout,
   definition: Definition,
   place: Place,
-  row: Row | undefined,
+  before: Fields | undefined,
   { draft, expiry = {} }: Replacement,
-): WritePlan {
-  const before = row && recordOf(row);
+): RowPlan {
   // An expiring record lists all its entries.
   const indexes =
     before && draft && !expires(expiry)
@@ -121,40 +157,49 @@ export function storedEntries(layout: Layout, index: Index, place: Place, record
 
 /**
  * Returns the write of a record as one conditional mutation, by the known definition; undefined if it needs a transaction. It checks the
- * definition, the record and the new unique entries, in this order.
+ * definition, the record, the new unique entries and the new parents, in this order.
  */
 export function mutationOf(
-  { layout, reader: { known } }: Pick<OpenCollection, 'layout' | 'reader'>,
+  collection: Pick<OpenCollection, 'layout' | 'reader' | 'writer'>,
   place: Place,
   row: Row | undefined,
   replacement: Replacement,
 ): ConditionalWrite | undefined {
+  const { layout } = collection;
+  const { known } = collection.reader;
   if (known === undefined || lacksArrayMarks(known.definition)) return undefined;
   try {
-    const { writes, taken, doubtful } = planWrite(layout, known.definition, place, row, replacement);
-    if (doubtful.length > 0) return undefined;
+    const plan = planWrite(collection, known.definition, place, row, replacement);
+    const { writes, taken, parents } = plan;
+    if (plan.doubtful.length > 0 || plan.deletesParent) return undefined;
     const key = layout.keyAt(place);
     const checks = [
       { key: layout.prefix, version: known.version },
       { key, version: row?.version ?? 0n },
       ...taken.map((entry) => ({ key: layout.keyAt(entry.place), version: 0n })),
     ];
-    const mutation = { kind: 'conditional', key, checks, writes } as const;
+    for (const parent of parents) if (parent.key) checks.push({ key: parent.key, version: ANY_VERSION });
+    const mutation = {
+      kind: 'conditional',
+      key,
+      checks: parents.length > 0 ? distinct(checks) : checks,
+      writes,
+    } as const;
     checkConditional(mutation, 'the write');
     return mutation;
   } catch (error) {
-    // A transaction may be larger, and the index that refuses the record may have been dropped.
-    if (error instanceof SynodError && error.kind === 'invalid-argument') return undefined;
+    // A transaction may be larger, and the index or rule that refuses the record may have been dropped.
+    if (isBrokenRule(error) || (error instanceof SynodError && error.kind === 'invalid-argument')) return undefined;
     throw error;
   }
 }
 
-/** Joins results of `mutationOf` with one definition. Returns undefined if they are too large together, or compete for a unique entry. */
+/** Joins inserts of `mutationOf` with one definition. Returns undefined if they are too large together, or compete for a unique entry. */
 export function joinMutations(parts: readonly (ConditionalWrite | undefined)[]): ConditionalWrite | undefined {
   const [first] = parts;
   if (parts.length === 1) return first;
   if (first === undefined || !parts.every((part) => part !== undefined)) return undefined;
-  const checks = parts.flatMap((part) => (part === first ? part.checks : part.checks.slice(1)));
+  const checks = distinct(parts.flatMap((part) => (part === first ? part.checks : part.checks.slice(1))));
   const joined = { ...first, checks, writes: parts.flatMap(({ writes }) => writes) };
   try {
     checkConditional(joined, 'the write');
@@ -163,6 +208,16 @@ export function joinMutations(parts: readonly (ConditionalWrite | undefined)[]):
     if (error instanceof SynodError && error.kind === 'invalid-argument') return undefined;
     throw error;
   }
+}
+
+/** Leaves one check of each parent, and none of a parent that the same write inserts. That insert checks that the entry is still free. */
+function distinct(checks: ReadVersion[]): ReadVersion[] {
+  const parents = checks.filter(({ version }) => version === ANY_VERSION);
+  if (parents.length === 0) return checks;
+  const others = checks.filter(({ version }) => version !== ANY_VERSION);
+  const byKey = new Map(parents.map((check) => [packed(check.key), check]));
+  for (const { key } of others) byKey.delete(packed(key));
+  return [...others, ...byKey.values()];
 }
 
 /** Returns the writes that add stored records to an index that is being built. */
@@ -226,6 +281,8 @@ async function checkUnique(
 
 /** Adds the key of a record to an error about its fields. */
 export function atRecord({ layout, declared }: OpenCollection, row: Row, error: unknown): unknown {
+  // The error of a rule names its record already.
+  if (isBrokenRule(error)) return error;
   if (!(error instanceof SynodError) || !['invalid-argument', 'already-exists'].includes(error.kind)) return error;
   const key = layout.keyText(declared.key, layout.placeOf(row.key));
   return new SynodError(error.kind, `${error.message} (at the record ${key})`, error.details);

@@ -1,6 +1,6 @@
 import { slotOf } from '@synod/consistent-hashing';
 import { ByteReader, SynodError, tooLarge } from '@synod/runtime';
-import type { TxnAttempt, TxnHandle } from '@synod/two-phase-commit';
+import { ANY_VERSION, type TxnAttempt, type TxnHandle } from '@synod/two-phase-commit';
 import { type ConditionalWrite, type Mutation, mutationBytes } from './rows/mutation';
 import { expires, type Expiry, type Footprint, type ReadRange, type ReadVersion, type Write } from './rows/transaction';
 import {
@@ -151,7 +151,10 @@ export function checkConditional(mutation: ConditionalWrite, field: string): voi
   const slot = isOrderedKey(key) ? undefined : slotOf(key);
   const isInside = (item: { readonly key: Buffer }): boolean =>
     prefix === undefined ? !isOrderedKey(item.key) && slotOf(item.key) === slot : startsWith(item.key, prefix);
-  if (!checks.every(isInside) || !writes.every(isInside))
+  // A record may depend on the existence of its parent in another collection.
+  const isParent = (check: ReadVersion): boolean =>
+    prefix !== undefined && check.version === ANY_VERSION && isOrderedKey(check.key);
+  if (!checks.every((check) => isInside(check) || isParent(check)) || !writes.every(isInside))
     throw invalid(`${field} needs keys of one collection, or with one hash tag`);
   for (const check of checks) {
     checkKey(check.key, `${field}.checks.key`);

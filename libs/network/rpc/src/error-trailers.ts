@@ -9,7 +9,7 @@ export const DETAILS_KEY = 'grpc-status-details-bin';
 /** Size of both copies of the message, and of the subjects. The rest is for the other trailers, and for the headers of a proxy. */
 const TEXTS_BYTES_MAX = 6_400;
 /** Details of a `SynodError` that become the metadata of its ErrorInfo. */
-const SUBJECTS = ['collection', 'index', 'field', 'queue', 'namespace', 'operation'] as const;
+const SUBJECTS = ['collection', 'index', 'rule', 'field', 'queue', 'namespace', 'operation'] as const;
 /** Size above which a subject is left out. A shortened name could be that of something else. */
 const SUBJECT_BYTES_MAX = 512;
 const BASE64_GROWTH = 4 / 3;

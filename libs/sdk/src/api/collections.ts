@@ -13,6 +13,7 @@ import type { CallOptions } from './options';
 import type { KeyArgument, RecordKey, RecordWrites } from './record-writes';
 import type { AggregateOptions, EachPath, GroupTotals, Period, PeriodField } from './totals';
 import type { IncludeOptions, IncludingRecord, Relations } from './relations';
+import type { RuleDeclarations, RuleInfo } from './rules';
 import type { ReadOptions, Snapshot, Transaction } from './transactions';
 import type { KeyWatchOptions } from './watches';
 
@@ -100,8 +101,13 @@ export type DerivedInput<Input, Derived> = Input extends unknown
     }
   : never;
 
-/** Shape of a collection. The cluster stores the key and the indexes; the schema and `derive` stay in the process. */
-export interface CollectionDeclaration<T = AnyRecord, K = readonly string[], I = IndexDeclarations, Input = T> {
+/** Declaration of a collection. The cluster stores all but the code: of the schema it keeps the shape, and of `derive` that it exists. */
+export interface CollectionDeclaration<
+  T = AnyRecord,
+  K = readonly string[],
+  I = IndexDeclarations,
+  Input = T,
+> extends RuleDeclarations<T> {
   /**
    * Description of the stored record, which checks each record that this handle writes. It may fill in defaults, trim texts and coerce
    * dates. Convert other input before the call, and compute fields in `derive`. A write fails with `invalid-argument` if the schema
@@ -121,20 +127,26 @@ export interface CollectionDeclaration<T = AnyRecord, K = readonly string[], I =
   derive?(record: Input, before: T | undefined): DerivedFields<Input>;
 }
 
-/** Options of a call that builds indexes. `timeoutMs` limits each batch, not the whole call. */
+/** Options of a call that builds indexes and rules. `timeoutMs` limits each batch, not the whole call. */
 export interface BuildOptions extends CallOptions {
-  /** Function to call after each batch, with the number of all records that the index has taken in. */
+  /** Function to call after each batch, with the name of the index or rule, and the number of records so far. */
   readonly onProgress?: ((progress: { readonly index: string; readonly visited: number }) => void) | undefined;
 }
 
+/** Options of `Synod.collection` without a declaration. */
+export interface OpenOptions extends CallOptions {
+  /** Whether the handle writes without the stored shape, and although it lacks the schema or `derive`. Checks and references still hold. */
+  readonly raw?: boolean | undefined;
+}
+
 /** Options of `Synod.collection`. */
-export interface CollectionOptions extends BuildOptions {
-  /** Whether to return before new indexes are built. Until then, their queries fail with `failed-precondition`. */
+export interface CollectionOptions extends BuildOptions, OpenOptions {
+  /** Whether to return before new indexes and rules are built. Until then, a query of such an index fails with `failed-precondition`. */
   readonly background?: boolean | undefined;
 }
 
 /** Collection as the cluster stores it. */
-export interface CollectionInfo {
+export interface CollectionInfo extends RuleInfo {
   readonly name: string;
   readonly key: readonly string[];
   readonly indexes: readonly {
@@ -154,7 +166,7 @@ export interface CollectionInfo {
     readonly state: 'building' | 'ready';
   }[];
   /** Present until `synod backup restore --collection` has finished. The collection cannot be opened until then. */
-  readonly restoring?: true;
+  readonly restoring?: true | undefined;
 }
 
 /** Record with its version and its deadline. */
@@ -466,14 +478,18 @@ export interface Collection<
     change: (record: Old) => Input | undefined | Promise<Input | undefined>,
     options?: UpdateManyOptions,
   ): Promise<BulkProgress>;
-  /** Waits until the declared indexes are built, and builds them if no other process does. */
+  /** Waits until the declared indexes and rules are built, and builds them if no other process does. */
   ready(options?: BuildOptions): Promise<void>;
   describe(options?: CallOptions): Promise<CollectionInfo>;
   /** Compares the records with all indexes, and with the schema of this handle, in one snapshot. */
   check(options?: CheckOptions<RecordKey<T, K>>): Promise<CollectionCheck<RecordKey<T, K>>>;
-  /** Removes an index and its entries, and reports whether it existed. */
+  /** Removes an index and its entries, and reports whether it existed. Only a declaration with a higher `version` brings it back. */
   dropIndex(name: string, options?: CallOptions): Promise<boolean>;
-  /** Removes the collection with all its records. If the call fails, call it again. */
+  /** Removes a check, and reports whether it existed. Only a declaration with a higher `version` brings it back. */
+  dropCheck(name: string, options?: CallOptions): Promise<boolean>;
+  /** Removes a reference, and reports whether it existed. Only a declaration with a higher `version` brings it back. */
+  dropReference(name: string, options?: CallOptions): Promise<boolean>;
+  /** Removes the collection with all its records, unless another collection refers to it. If the call fails, call it again. */
   drop(options?: CallOptions): Promise<void>;
 }
 
@@ -513,17 +529,17 @@ export interface Collections {
     options?: CollectionOptions,
   ): Promise<Collection<DerivedRecord<T, Derived>, K, I, DerivedInput<Input, Derived>>>;
   /**
-   * Opens a collection by its stored declaration, without a schema.
+   * Opens a collection by its stored declaration. Its writes are checked by the stored shape.
    * @throws {SynodError} `not-found`
    */
-  collection(name: string, declaration?: undefined, options?: CallOptions): Promise<Collection>;
+  collection(name: string, declaration?: undefined, options?: OpenOptions): Promise<Collection>;
   /**
-   * Declares a collection: creates it if it is missing, and builds the indexes that it lacks. Drops nothing.
+   * Declares a collection: creates it if it is missing, and builds the indexes and rules that it lacks. Drops nothing.
    *
    * With `collection<User>(…)`, the compiler checks records and conditions. To check keys and the names of indexes too, pass
    * `schema: recordType<User>()` instead.
-   * @throws {SynodError} `failed-precondition` if the key or an index contradicts the stored one; `already-exists` if a new unique index
-   * meets duplicates
+   * @throws {SynodError} `failed-precondition` if the key, an index or a rule contradicts the stored one, or if stored records break a new
+   * rule; `already-exists` if a new unique index meets duplicates
    * @example
    * ```ts
    * const users = await synod.collection('users', { key: ['id'], indexes: { byCity: ['city'] } });

@@ -1,4 +1,4 @@
-import { ALL_RECORDS, asDeclared, checkName, type Definition, type Fields } from '@synod/records';
+import { ALL_RECORDS, checkName, type Fields, infoOf, type PartKind } from '@synod/records';
 import { pause, UNLIMITED } from '@synod/runtime';
 import type {
   BuildOptions,
@@ -25,8 +25,8 @@ import { CONTEXT } from './relations/target';
 import { ownScope, type TransactionScope, transactionScope } from './scope';
 import { deleteMany, updateMany } from './upkeep/bulk';
 import { checkRecords } from './upkeep/check';
-import { dropCollection, dropIndex } from './upkeep/definitions';
-import { buildIndexes } from './upkeep/index-build';
+import { dropCollection, removePart } from './upkeep/drops';
+import { buildDeclared } from './upkeep/rule-build';
 import { deleteMatches, updateMatches } from './writes/edit-matches';
 import { newestRow } from './writes/single-write';
 
@@ -71,7 +71,7 @@ export class StoredCollection extends ScopedRecords implements Collection {
   async ready(options?: BuildOptions): Promise<void> {
     try {
       const nextCall = beginSteps(this.context, options, ['onProgress']);
-      await this.context.outside.allowing(() => buildIndexes(this.context, nextCall, options));
+      await this.context.outside.allowing(() => buildDeclared(this.context, nextCall, options));
     } catch (error) {
       // If the build in the background has dropped the index, its error names the reason.
       if (hasKind(error, 'failed-precondition')) await this.background;
@@ -92,20 +92,35 @@ export class StoredCollection extends ScopedRecords implements Collection {
   async dropIndex(name: string, options?: CallOptions): Promise<boolean> {
     checkName(name, 'an index');
     if (name === 'key') throw this.context.layout.error('invalid-argument', 'the index key cannot be dropped');
-    return dropIndex(this.context, (index) => index.name === name, beginSteps(this.context, options));
+    return this.dropPart('index', name, options);
+  }
+
+  async dropCheck(name: string, options?: CallOptions): Promise<boolean> {
+    checkName(name, 'a check');
+    return this.dropPart('check', name, options);
+  }
+
+  async dropReference(name: string, options?: CallOptions): Promise<boolean> {
+    checkName(name, 'a reference');
+    return this.dropPart('reference', name, options);
+  }
+
+  private dropPart(kind: PartKind, name: string, options: CallOptions | undefined): Promise<boolean> {
+    const matches = (part: { readonly name: string }): boolean => part.name === name;
+    return removePart(this.context, { kind, matches, cause: 'dropped' }, beginSteps(this.context, options));
   }
 
   async drop(options?: CallOptions): Promise<void> {
     await dropCollection(this.context, beginSteps(this.context, options));
   }
 
-  /** Builds the declared indexes, through any outage, until the client is closed or the signal aborts. */
+  /** Builds the declared indexes and rules, through any outage, until the client is closed or the signal aborts. */
   buildInBackground(options: BuildOptions): void {
     const { context } = this;
     const build = async (): Promise<void> => {
       for (;;) {
         try {
-          return await buildIndexes(context, beginSteps(context, options, ['onProgress']), options);
+          return await buildDeclared(context, beginSteps(context, options, ['onProgress']), options);
         } catch (error) {
           if (context.calls.closed.aborted || options.signal?.aborted === true) return;
           if (!hasKind(error, 'unavailable', 'overloaded', 'outcome-unknown', 'conflict', 'expired')) throw error;
@@ -115,7 +130,7 @@ export class StoredCollection extends ScopedRecords implements Collection {
     };
     this.background = build();
     this.background.catch((error: unknown) =>
-      context.warn('index-unbuilt', `the build of an index has failed: ${String(error)}`),
+      context.warn('index-unbuilt', `the build of an index or a rule has failed: ${String(error)}`),
     );
   }
 }
@@ -164,13 +179,4 @@ class TransactionQuery extends ScopedQuery<TransactionScope> implements QueryWri
       return deleteMatches(context, scope, this.unsorted, begin(context, options, ['all']));
     });
   }
-}
-
-export function infoOf(name: string, { key, indexes, restoring }: Definition): CollectionInfo {
-  return {
-    name,
-    key: [...key],
-    indexes: indexes.map((index) => ({ ...asDeclared(index), state: index.state })),
-    ...(restoring && { restoring }),
-  };
 }

@@ -1,5 +1,8 @@
 import {
+  checkedShape,
   checkName,
+  type Declaration,
+  type Fields,
   type DeclaredIndex,
   INDEX_FIELDS_MAX,
   INDEX_LISTS,
@@ -11,13 +14,29 @@ import {
 } from '@synod/records';
 import type { RecordSchema } from '../api/collections';
 import { checkFields, checkFunction, checkObject, invalid, wrong } from '../arguments';
+import { storedShapeOf } from '../schema/shape';
 import { type Context, type Derive, hasKind } from './context';
+import { checksRecords } from './record-type';
+import type { Target } from './relations/target';
+import { rulesOf } from './rules';
 import { fitDeclaration } from './schema-fit';
 
 /** Checks the second argument of `Synod.collection`, and returns a copy. */
-export function declarationOf(layout: Layout, given: unknown): Pick<Context, 'declared' | 'schema' | 'derive'> {
+export function declarationOf(
+  layout: Layout,
+  given: unknown,
+): Pick<Context, 'declared' | 'schema' | 'derive'> & { readonly parents: readonly Target[] } {
   try {
-    checkFields(given, 'the declaration', ['schema', 'key', 'indexes', 'derive']);
+    checkFields(given, 'the declaration', [
+      'schema',
+      'key',
+      'indexes',
+      'derive',
+      'version',
+      'checks',
+      'references',
+      'shape',
+    ]);
     const {
       schema,
       key,
@@ -28,15 +47,29 @@ export function declarationOf(layout: Layout, given: unknown): Pick<Context, 'de
       throw wrong(schema, 'schema', 'a Standard Schema, such as one of zod');
     if (derive !== undefined) checkFunction(derive, 'derive');
     checkObject(indexes, 'indexes');
-    const declared = { key: fieldsOf(key, 'key'), indexes: Object.entries(indexes).map(indexOf) };
+    const keyFields = fieldsOf(key, 'key');
+    const { parents, ...rules } = rulesOf(given as Fields, keyFields);
+    const declared: Declaration = {
+      key: keyFields,
+      indexes: Object.entries(indexes).map(indexOf),
+      ...rules,
+      shape: shapeIn(schema as RecordSchema | undefined, (given as Fields)['shape']),
+      derives: derive !== undefined || undefined,
+    };
     const nested = declared.key.find((field) => field.includes('.'));
     if (nested !== undefined)
       throw invalid(`key names ${JSON.stringify(nested)}: only an index may have nested fields`);
     fitDeclaration(schema as RecordSchema | undefined, declared);
-    return { declared, schema: schema as RecordSchema | undefined, derive: derive as Derive | undefined };
+    return { declared, schema: schema as RecordSchema | undefined, derive: derive as Derive | undefined, parents };
   } catch (error) {
     throw hasKind(error, 'invalid-argument') ? layout.error(error.kind, error.message, error.details) : error;
   }
+}
+
+function shapeIn(schema: RecordSchema | undefined, given: unknown): Declaration['shape'] {
+  if (!checksRecords(schema)) return given === undefined ? undefined : checkedShape(given);
+  if (given !== undefined) throw invalid('the declaration has both schema and shape: the schema gives its own shape');
+  return storedShapeOf(schema as RecordSchema);
 }
 
 function indexOf([name, given]: [string, unknown]): DeclaredIndex {

@@ -2,7 +2,7 @@
 //   collection, records, query, changes   the public calls
 //   scope                                 runs a call by itself, or in a transaction
 //   live/                                 pages and counts that follow the changes
-//   upkeep/                               definitions, index builds and migrations
+//   upkeep/                               definitions, builds of indexes and rules, and migrations
 //   writes/                               a record with its derived fields and its index entries
 //   turns/                                concurrent writes of one record
 // ../schema has the schema's part in a write. @synod/records has the stored formats, plans and runs the queries, and plans the writes.
@@ -12,18 +12,21 @@ import {
   CollectionReader,
   decodeDefinition,
   type Definition,
+  infoOf,
   Layout,
   readDefinitions,
 } from '@synod/records';
-import type { Call } from '@synod/runtime';
+import { type Call, waitFor } from '@synod/runtime';
 import type { Collection, CollectionOptions, Collections } from '../api/collections';
 import { ConversionCheck } from '../schema/conversions';
-import { infoOf, StoredCollection } from './collection';
+import { StoredCollection } from './collection';
 import { type ClientParts, type Context, inSnapshot, warnOf } from './context';
 import { declarationOf } from './declaration';
 import { Shares } from './live/shares';
 import { begin, flagOf } from './options';
+import { checksRecords } from './record-type';
 import { IncludedResults } from './relations/included';
+import { CONTEXT, type Target } from './relations/target';
 import { SelectedResults } from './selected';
 import { BulkIds } from './upkeep/bulk-ids';
 import { declare } from './upkeep/definitions';
@@ -78,10 +81,12 @@ async function openDeclared(
   declaration: unknown,
   options: CollectionOptions = {},
 ): Promise<Collection> {
-  const call = begin(parts, options, ['background', 'onProgress']);
-  const { background, ...buildOptions } = options;
+  const call = begin(parts, options, ['background', 'onProgress', 'raw']);
+  const { background, raw, ...buildOptions } = options;
   const inBackground = flagOf({ background }, 'background');
-  const context = contextOf(parts, layout, declarationOf(layout, declaration));
+  const { parents, ...declared } = declarationOf(layout, declaration);
+  const context = contextOf(parts, layout, declared, { raw });
+  if (parents.length > 0) await openParents(context, parents, call);
   await declare(context, call);
   const collection = new StoredCollection(context);
   if (inBackground) collection.buildInBackground(buildOptions);
@@ -89,12 +94,25 @@ async function openDeclared(
   return collection;
 }
 
-async function openStored(parts: ClientParts, layout: Layout, options: unknown): Promise<Collection> {
-  const call = begin(parts, options);
+/** Declares the lazy collections that references name. */
+async function openParents(
+  { layout, namespace, waits }: Context,
+  parents: readonly Target[],
+  call: Call,
+): Promise<void> {
+  for (const parent of parents) {
+    const opened = await waitFor(waits, call, Promise.resolve(parent[CONTEXT]()), 'the declaration of a collection');
+    if (opened.namespace.name !== namespace.name)
+      throw layout.error('invalid-argument', `a reference names ${parent.name} of another namespace`);
+  }
+}
+
+async function openStored(parts: ClientParts, layout: Layout, options: object | undefined): Promise<Collection> {
+  const call = begin(parts, options, ['raw']);
   const row = (await parts.store.spans.exists(call)) ? await newestRow(parts, layout.prefix, call) : undefined;
   if (row === undefined) throw layout.error('not-found', 'it does not exist', { reason: 'collection-not-found' });
   const declared = decodeDefinition(layout.name, row.value);
-  const context = contextOf(parts, layout, { declared, schema: undefined, derive: undefined });
+  const context = contextOf(parts, layout, { declared, schema: undefined, derive: undefined }, options);
   // A collection that is being dropped opens too, so that `drop` can finish.
   if (!declared.dropping) context.reader.definitionIn(row);
   return new StoredCollection(context);
@@ -104,11 +122,13 @@ function contextOf(
   parts: ClientParts,
   layout: Layout,
   { declared, schema, derive }: Pick<Context, 'declared' | 'schema' | 'derive'>,
+  options: object | undefined,
 ): Context {
   const reader = new CollectionReader(
     layout,
     (definition) => checkSameKey(layout.name, definition, declared),
     warnOf(parts, layout.name),
   );
-  return { ...parts, layout, reader, declared, schema, derive };
+  const writer = { hasSchema: checksRecords(schema), hasDerive: derive !== undefined, isRaw: flagOf(options, 'raw') };
+  return { ...parts, layout, reader, declared, schema, derive, writer };
 }

@@ -2,6 +2,7 @@
 import {
   checkSharedScope,
   type Condition,
+  conditionOfCheck,
   type Declaration,
   FieldError,
   naming,
@@ -21,7 +22,10 @@ const uncheckedOption = (path: string): string =>
   `for records that do not fit the schema, pass the option unchecked: [${JSON.stringify(path)}] to find or the relation`;
 
 /** @throws {FieldError} */
-export function fitDeclaration(schema: RecordSchema | undefined, { key, indexes }: Declaration): void {
+export function fitDeclaration(
+  schema: RecordSchema | undefined,
+  { key, indexes, checks = [], references = [] }: Declaration,
+): void {
   const shape = shapeOf(schema);
   if (shape === undefined) return;
   const keyCheck = new ShapeCheck(shape, () => 'the key needs it');
@@ -31,6 +35,10 @@ export function fitDeclaration(schema: RecordSchema | undefined, { key, indexes 
     for (const field of [...index.fields, ...(index.words ?? [])]) check.field(field);
     check.condition(whereOf(index));
   }
+  for (const check of checks)
+    new ShapeCheck(shape, () => `the check ${check.name} names it`).condition(conditionOfCheck(check));
+  for (const { name, on } of references)
+    for (const field of Object.values(on)) new ShapeCheck(shape, () => `the reference ${name} needs it`).field(field);
 }
 
 /** Checks the values of a key. */

@@ -1,5 +1,5 @@
 // Asks a schema for the shape of its output. Source: Standard JSON Schema, https://standardschema.dev/json-schema.
-import { type Fields, isPlain, RecordShape } from '@synod/records';
+import { type Fields, isPlain, type JsonSchema, RecordShape } from '@synod/records';
 import type { RecordSchema } from '../api/collections';
 
 interface Describing {
@@ -26,6 +26,11 @@ export function shapeOf(schema: RecordSchema | undefined): RecordShape | undefin
   if (schema === undefined) return undefined;
   if (!shapes.has(schema)) shapes.set(schema, askedShape(schema));
   return shapes.get(schema);
+}
+
+/** Returns the shape that a declaration stores. */
+export function storedShapeOf(schema: RecordSchema): JsonSchema | 'unknown' {
+  return shapeOf(schema)?.schema ?? 'unknown';
 }
 
 function askedShape(schema: RecordSchema): RecordShape | undefined {

@@ -339,5 +339,7 @@ export const COLLECTION = surface<Collection>('collection', {
   describe: call('options'),
   check: call('options'),
   dropIndex: call('name options'),
+  dropCheck: call('name options'),
+  dropReference: call('name options'),
   drop: call('options'),
 });

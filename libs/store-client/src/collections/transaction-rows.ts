@@ -2,6 +2,7 @@ import type { Row, Write } from '@synod/messages';
 import {
   allEnded,
   decodeEntry,
+  type Definition,
   type Edit,
   encodeDefinition,
   type Fields,
@@ -9,6 +10,7 @@ import {
   lacksArrayMarks,
   type OpenCollection,
   packed,
+  parentMissing,
   type Place,
   planWrite,
   type Replacement,
@@ -18,11 +20,25 @@ import {
 import { SynodError } from '@synod/runtime';
 import type { BufferedTransaction, ReadOptions } from '../transactions/transaction';
 import { readInParts } from '../transactions/snapshot-reader';
+import { cascade, type DeletedParents } from './cascade';
+import { ReferenceChecks } from './reference-checks';
 
 /** Number of edits in a transaction, and for each key the number of the last edit that wrote it. */
 interface EditLog {
   count: number;
   readonly lastEdit: Map<string, number>;
+  /** Absent until an edit meets a reference. */
+  references?: ReferenceChecks;
+}
+
+interface RecordPlan extends WritePlan {
+  readonly record: Place;
+  readonly after: Fields | undefined;
+}
+
+interface Edited {
+  readonly replacements: (Replacement | undefined)[];
+  readonly deleted?: DeletedParents | undefined;
 }
 
 const logs = new WeakMap<BufferedTransaction, EditLog>();
@@ -64,10 +80,29 @@ export class TransactionRows {
   }
 
   /**
-   * Buffers the writes of different records with their entries, all or none. Calls may run concurrently: one whose rows another has changed
-   * meanwhile starts again.
+   * Buffers the writes of different records with their entries, all or none, and then applies the references to those that it has deleted.
+   * Calls may run concurrently: one whose rows another has changed meanwhile starts again.
    */
   async editAll(edits: readonly Edit[]): Promise<(Replacement | undefined)[]> {
+    const { replacements, deleted } = await this.editRecords(edits);
+    if (deleted !== undefined) await this.editChildren(deleted);
+    return replacements;
+  }
+
+  private editChildren(deleted: DeletedParents): Promise<void> {
+    const { tx, wait } = this;
+    const edit = async (collection: OpenCollection, edits: readonly Edit[]): Promise<DeletedParents | undefined> =>
+      (await new TransactionRows(collection, tx, wait).editRecords(edits)).deleted;
+    // The checks of a restriction run after the call has ended, and so without its limits.
+    const finalView = (): RowView => new TransactionRows(this.context, tx).view();
+    return cascade({ checks: this.references, view: () => this.view(), finalView, edit }, deleted);
+  }
+
+  private get references(): ReferenceChecks {
+    return (this.log.references ??= new ReferenceChecks(this.tx));
+  }
+
+  private async editRecords(edits: readonly Edit[]): Promise<Edited> {
     const { layout, reader } = this.context;
     const keys = edits.map(({ place }) => layout.keyAt(place));
     const likelyKeys: Buffer[] = [];
@@ -83,11 +118,13 @@ export class TransactionRows {
       if (this.wasEdited(keys, since)) continue;
       const replacements: (Replacement | undefined)[] = [];
       for (const [at, edit] of edits.entries()) replacements.push(await edit.decide(rows[at]));
-      const plans = edits.flatMap(({ place }, at) => {
+      const plans = edits.flatMap(({ place }, at): RecordPlan | [] => {
         const replacement = replacements[at];
-        return replacement ? { ...planWrite(layout, definition, place, rows[at], replacement), record: place } : [];
+        if (replacement === undefined) return [];
+        const plan = planWrite(this.context, definition, place, rows[at], replacement);
+        return { ...plan, record: place, after: replacement.draft?.record };
       });
-      if (plans.length === 0) return replacements;
+      if (plans.length === 0) return { replacements };
       const uniqueKeys = plans
         .flatMap(({ taken, doubtful }) => [...taken, ...doubtful])
         .map(({ place }) => layout.keyAt(place));
@@ -109,8 +146,22 @@ export class TransactionRows {
         ...freed.map(({ place }) => ({ key: layout.keyAt(place), value: undefined })),
         ...(lacksArrayMarks(definition) ? [{ key: layout.prefix, value: encodeDefinition(definition) }] : []),
       ]);
-      return replacements;
+      return { replacements, deleted: this.noteReferences(definition, plans) };
     }
+  }
+
+  /** Notes the parents that must exist at the commit, and returns the parents that were deleted. */
+  private noteReferences(definition: Definition, plans: readonly RecordPlan[]): DeletedParents | undefined {
+    const { layout } = this.context;
+    const places: Place[] = [];
+    for (const { record, after, parents, deletesParent } of plans) {
+      if (deletesParent) places.push(record);
+      for (const { reference, key: parent } of parents) {
+        const ifMissing = (): SynodError => parentMissing(layout, definition.key, reference, after as Fields);
+        this.references.set(layout.keyAt(record), reference.name, parent && { parent, ifMissing });
+      }
+    }
+    return places.length === 0 ? undefined : { collection: this.context, definition, places };
   }
 
   /** Buffers all writes or none, so that a caller who catches the error cannot commit a record without its entries. */
@@ -149,10 +200,7 @@ export class TransactionRows {
 }
 
 /** Returns an index in which a plan takes the unique entry of a stored record, or of another plan. */
-function violatedIndex(
-  plans: readonly (WritePlan & { readonly record: Place })[],
-  stored: ReadonlyMap<Place, Place>,
-): Index | undefined {
+function violatedIndex(plans: readonly RecordPlan[], stored: ReadonlyMap<Place, Place>): Index | undefined {
   const owners = new Map(stored);
   for (const { taken, record } of plans) {
     for (const { place, index } of taken) {

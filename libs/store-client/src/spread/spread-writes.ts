@@ -10,7 +10,7 @@ import { type ConditionalWrite, type Footprint, mutationBytes } from '@synod/mes
 import { packed } from '@synod/records';
 import { type Batch, type DirectClient, divide, MUTATE_TIMEOUT_US, ShardBatcher } from '@synod/routing';
 import { type Call, callWithin, orWithin, SynodError } from '@synod/runtime';
-import type { ShardId, TxnHandle } from '@synod/two-phase-commit';
+import { passesLiveCheck, type ShardId, type TxnHandle } from '@synod/two-phase-commit';
 import type { AttemptOutcome } from '../transactions/committer';
 import { newHandle } from '../transactions/handle';
 import { OutcomeUnknownError } from '../transactions/outcome-unknown-error';
@@ -159,7 +159,9 @@ export class SpreadWrites {
     const found = await Promise.allSettled(
       reads.map(({ key }) => direct.get(key, call).then(({ value, version }) => (value === undefined ? 0n : version))),
     );
-    const failed = reads.filter(({ version }, at) => found[at]?.status !== 'fulfilled' || found[at].value !== version);
+    const failed = reads.filter(
+      ({ version }, at) => found[at]?.status !== 'fulfilled' || !passesLiveCheck(version, found[at].value),
+    );
     return new Set(failed.map(({ key }) => packed(key)));
   }
 }

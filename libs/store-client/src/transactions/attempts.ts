@@ -125,6 +125,8 @@ export class Attempts<T> {
     this.time.addRuns(1);
     try {
       const value = await callFunction(router.waits, this.work, transaction, () => this.time.isWaiting);
+      if (transaction.beforeCommit !== undefined)
+        await callFunction(router.waits, transaction.beforeCommit, transaction, () => this.time.isWaiting);
       run = { value, transaction, footprint: transaction.footprint(), workUs: ports.clock.monotonicUs() - startUs };
     } catch (error) {
       failure = error;

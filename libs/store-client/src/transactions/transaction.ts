@@ -126,6 +126,8 @@ export class BufferedTransaction implements Transaction {
   private readBytes = 0;
   /** Called with the size of all values read so far, and of the rows of a large transaction. If it throws, the read or write fails. */
   admitBytes: ((bytes: number) => void) | undefined;
+  /** Called after the function has returned. It may read, and fails the transaction if it throws. */
+  beforeCommit: (() => Promise<void>) | undefined;
 
   constructor(
     private readonly reader: Pick<SnapshotReader, 'read' | 'scan'>,

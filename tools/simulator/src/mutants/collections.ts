@@ -17,8 +17,8 @@ export const COLLECTION_MUTANTS: readonly Mutant[] = [
     area: 'collections',
     breaks: 'A process with an older declaration keeps the stored indexes.',
     file: WRITE_PLAN,
-    find: 'planWrite(layout, known.definition,',
-    replace: 'planWrite(layout, { ...known.definition, indexes: known.definition.indexes.slice(0, 2) },',
+    find: 'planWrite(collection, known.definition,',
+    replace: 'planWrite(collection, { ...known.definition, indexes: known.definition.indexes.slice(0, 2) },',
   },
   {
     name: 'record-stays-in-a-partial-index',

@@ -1,6 +1,6 @@
 import type { ConditionalWrite, MutationResult } from '@synod/messages';
 import { deadlineAt } from '@synod/metadata';
-import type { Key, Timestamp } from '@synod/two-phase-commit';
+import { type Key, passesLiveCheck, type Timestamp } from '@synod/two-phase-commit';
 import { keyText } from '../rows/key-text';
 import type { LockTable } from '../rows/lock-table';
 import type { ShardRowsWriter } from '../rows/shard-rows';
@@ -25,7 +25,7 @@ export function writeConditionally(
     if (writes.some(({ key }) => locks.blocksWrite(keyText(key)) !== undefined)) return LOCKED;
   }
   if (claimed !== undefined && writes.some(({ key }) => claimed.has(keyText(key)))) return LOCKED;
-  const failed = checks.findIndex(({ key, version }) => rows.liveVersion(key) !== version);
+  const failed = checks.findIndex(({ key, version }) => !passesLiveCheck(version, rows.liveVersion(key)));
   if (failed >= 0) return { outcome: 'mismatch', number: failed };
   for (const write of writes) rows.putVersion(write.key, ts, write.value, deadlineAt(ts, write));
   return WRITTEN;

@@ -18,6 +18,7 @@ import {
   isFinal,
   type Key,
   type PrepareOutcome,
+  passesLiveCheck,
   type ShardId,
   type Timestamp,
   type Work,
@@ -208,7 +209,7 @@ export class ShardDouble {
     const ts = this.nextTs();
     const failed = checks.findIndex(({ key, version }) => {
       const found = this.at(key.toString('latin1'), ts);
-      return version === 0n ? found.value !== undefined : found.version !== version;
+      return !passesLiveCheck(version, found.value === undefined ? 0n : found.version);
     });
     if (failed >= 0) return { outcome: 'mismatch', number: failed };
     for (const { key, value } of writes) this.state.write(key.toString('latin1'), ts, value);

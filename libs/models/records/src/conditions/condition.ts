@@ -76,6 +76,24 @@ export function matchesAtAnyCost(condition: Condition, record: Fields): boolean 
   throw answer;
 }
 
+/**
+ * Evaluates a check. Unlike in a query, a comparison with an array must hold for every element; under `not` it must hold for none, as in a
+ * query. So a record that meets a check also matches it. Returns the error if the answer depends on a path that can be read in two ways.
+ */
+export function holdsThroughout(condition: Condition, record: Fields): boolean | FieldError {
+  const answer = answerOf(condition, record);
+  return answer === true ? holdsForAll(condition, { record }) : answer;
+}
+
+function holdsForAll(condition: Condition, subject: Subject): boolean {
+  if (condition.kind === 'all') return condition.parts.every((part) => holdsForAll(part, subject));
+  if (condition.kind === 'any') return condition.parts.some((part) => holdsForAll(part, subject));
+  if (!('field' in condition)) return holds(condition, subject);
+  const values = convertedFor(condition, subject);
+  if ('text' in condition && values.length < valuesAt(subject.record, condition.field).length) return false;
+  return values.every((value) => passes(condition, value));
+}
+
 /** Reports whether `matches` refuses a record, or answers it only by its small fields. */
 export function isUnclear(condition: Condition, record: Fields): boolean {
   if (answerIfTooLarge(condition, record) !== undefined) return true;
@@ -179,10 +197,12 @@ function holds(condition: Condition, subject: Subject): boolean {
   if (condition.kind === 'words') return hasWords(condition, subject);
   if (condition.kind === 'some')
     return elementsOf(subject, condition.path).some((element) => holds(condition.part, element));
-  const values = convertedFor(condition, subject);
-  if ('ranges' in condition) return values.some((element) => rangeWith(condition.ranges, element) !== undefined);
-  if (condition.kind === 'contains') return values.some((text) => includesText(text, condition.text));
-  return values.some((text) => text.endsWith(condition.text));
+  return convertedFor(condition, subject).some((value) => passes(condition, value));
+}
+
+function passes(test: Test, value: string): boolean {
+  if ('ranges' in test) return rangeWith(test.ranges, value) !== undefined;
+  return test.kind === 'contains' ? includesText(value, test.text) : value.endsWith(test.text);
 }
 
 function hasWords({ fields, words, prefix }: WordsTest, subject: Subject): boolean {

@@ -15,7 +15,7 @@ import {
 import { ArrayCollection } from '../testing/array-collection';
 import { aggregationOf } from '../totals/aggregation';
 import { Totals } from '../totals/totals';
-import { planRestoredWrite, planWrite } from '../write-plan';
+import { planRows, planWrite } from '../write-plan';
 import { firstMatch, isUnclear, matches } from './condition';
 import { parseCondition } from './condition-json';
 import { valuesAt } from './field-values';
@@ -171,9 +171,9 @@ describe('a write', () => {
     );
     const draft = encodeDraft(layout, declared, { id: 1, points });
     const row = { key: layout.keyAt(draft.place), value: layout.recordValue(draft.json, []), version: 1n };
-    expect(() => planWrite(layout, definition, draft.place, undefined, { draft })).toThrow(TOO_MUCH);
-    expect(planRestoredWrite(layout, definition, draft.place, undefined, { draft }).writes).toHaveLength(1);
-    expect(planWrite(layout, definition, draft.place, row, { draft: undefined }).writes).toHaveLength(1);
+    expect(() => planWrite({ layout }, definition, draft.place, undefined, { draft })).toThrow(TOO_MUCH);
+    expect(planRows(layout, definition, draft.place, undefined, { draft }).writes).toHaveLength(1);
+    expect(planWrite({ layout }, definition, draft.place, row, { draft: undefined }).writes).toHaveLength(1);
   });
 
   it('of several amounts in one object changes only a copy', () => {

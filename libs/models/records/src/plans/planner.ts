@@ -3,7 +3,7 @@
 // Source: the rule-based planner in Chrysafis et al., "FoundationDB Record Layer", SIGMOD 2019.
 import { type Condition, conjunctsOf, NOTHING } from '../conditions/condition';
 import { restrictionOf } from '../conditions/implication';
-import { type Definition, type Index, whereOf } from '../definition';
+import { type Definition, type Index, KEY_INDEX, whereOf } from '../definition';
 import { flatMapped } from '../flat-mapped';
 import type { Layout } from '../layout';
 import type { SortField } from '../ordering';
@@ -46,7 +46,10 @@ export type Choice = readonly number[];
  */
 export function planOf(layout: Layout, definition: Definition, query: Query): Plan {
   if (query.index !== undefined) return planWithIndex(layout, definition, query, query.index);
-  const indexes = [undefined, ...definition.indexes.filter(({ state }) => state === 'ready')];
+  const indexes = [
+    undefined,
+    ...definition.indexes.filter(({ name, state }) => state === 'ready' && name !== KEY_INDEX),
+  ];
   const order = orderOf(definition, query);
   const plans = splitsOf(query.condition).map((branches, split) => {
     const needs = {

@@ -1,7 +1,8 @@
 import type { Row } from '@synod/messages';
 import { partitionPoint } from '@synod/runtime';
 import { parseOperators } from '../conditions/condition-json';
-import { type DeclaredIndex, type Definition, encodeDefinition, withDeclaration } from '../definition';
+import { type DeclaredIndex, type Definition, encodeDefinition } from '../definition';
+import { withDeclaration } from '../rules/declaring';
 import { Layout } from '../layout';
 import { type Plan, planOf } from '../plans/planner';
 import { queryOf } from '../plans/query';

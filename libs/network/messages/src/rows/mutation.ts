@@ -10,7 +10,7 @@ export interface ConditionalWrite {
   readonly kind: 'conditional';
   /** Key by which the mutation is routed and queued. */
   readonly key: Buffer;
-  /** Versions that keys must have. The version 0 means that the key does not exist, whether or not it was deleted. */
+  /** Versions that keys must have. The version 0 means that the key does not exist, whether or not it was deleted. See also `ANY_VERSION`. */
   readonly checks: readonly ReadVersion[];
   readonly writes: readonly Write[];
   /** Mark of a write that runs only if the mutation directly before it in its batch was written. */

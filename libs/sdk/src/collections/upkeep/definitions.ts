@@ -1,40 +1,81 @@
 import type { Row } from '@synod/messages';
 import {
-  asDropping,
+  addReferences,
   checkNotRestoring,
+  type Declaration,
   decodeDefinition,
   type Definition,
+  type Definitions,
   encodeDefinition,
-  HIGHEST,
-  type Index,
-  indexPlace,
-  NULL,
-  type Place,
+  siblingOf,
   withDeclaration,
 } from '@synod/records';
 import { noSpace } from '@synod/routing';
-import type { Call } from '@synod/runtime';
-import { allowsCursorSecrets, withCursorSecret, writeConditionally } from '@synod/store-client';
-import type { Context } from '../context';
+import { type Call, waitFor } from '@synod/runtime';
+import { allowsCursorSecrets, withCursorSecret } from '@synod/store-client';
+import { type Context, hasKind } from '../context';
 import { newestRow } from '../writes/single-write';
 
 /** Stores what a declaration adds to the definition. A process that adds nothing only reads. */
 export async function declare(context: Context, call: Call): Promise<void> {
   const { store, layout, reader, declared } = context;
+  const { version, shape, derives, checks = [], references = [] } = declared;
   await store.spans.found(layout.prefix, call);
+  const hasRules = version !== undefined || checks.length + references.length > 0;
+  const describesCode = shape !== undefined || derives !== undefined;
+  if ((hasRules || describesCode) && !(await storesRules(context, call))) {
+    const problem = 'a version, checks and references need the end of the upgrade; run "synod upgrade finalize"';
+    if (hasRules) throw layout.error('failed-precondition', problem);
+    await storeDeclaration(context, { ...declared, shape: undefined, derives: undefined }, call);
+    return;
+  }
+  try {
+    await storeDeclaration(context, declared, call);
+  } catch (error) {
+    // A process that may only read has the same schema and version as the writers. It leaves it to them to store these.
+    if (!hasKind(error, 'permission-denied') || !(hasRules || describesCode)) throw error;
+    const row = await newestRow(context, layout.prefix, call);
+    if (row === undefined) throw error;
+    const stored = reader.definitionIn(row);
+    await storeDeclaration(
+      context,
+      { ...declared, version: stored.version, shape: undefined, derives: undefined },
+      call,
+    );
+  }
+}
+
+/** Reports whether the cluster allows format 5 of a definition. Until the upgrade is finalized, each call asks the coordination service. */
+export async function storesRules({ store: { routing }, waits }: Context, call: Call): Promise<boolean> {
+  if (routing.store.supports('collection-rules')) return true;
+  return waitFor(waits, call, routing.store.readSupports('collection-rules'), 'the version of the store');
+}
+
+async function storeDeclaration(context: Context, declared: Declaration, call: Call): Promise<void> {
+  const { store, layout, reader } = context;
+  const { name } = layout;
   let lacksSecret = false;
   let age: 'new' | 'old' = 'old';
-  let row = await changeDefinition(context, call, (stored) => {
+  // A declaration that adds no reference needs no right to its parents.
+  const parentsOf = (stored: Definition | undefined): string[] =>
+    (declared.references ?? [])
+      .filter((reference) => stored?.references?.some((each) => each.name === reference.name) !== true)
+      .map(({ collection }) => collection);
+  let row = await changeDefinitions(context, call, parentsOf, (all) => {
+    const stored = all.get(name);
     lacksSecret = false;
-    const changed = stored?.dropping ? stored : withDeclaration(layout.name, stored, declared);
-    if (changed === stored) return stored;
+    if (stored?.dropping) return;
+    age = stored === undefined ? 'new' : 'old';
+    all.set(name, withDeclaration(name, stored, declared));
+    addReferences(all, name, declared, age);
+    const changed = all.get(name) as Definition;
+    if (changed === stored) return;
     // A shard without room accepts a definition, so that a drop works. A new index would then stay half built.
     const shard = store.routing.shardOf(layout.prefix);
     const fullNode = store.routing.blockerOf(shard);
-    if (fullNode !== undefined) throw noSpace(shard, fullNode);
-    age = stored === undefined ? 'new' : 'old';
+    if (fullNode !== undefined && changed.nextId !== stored?.nextId) throw noSpace(shard, fullNode);
     lacksSecret = !store.routing.store.supports('sealed-cursors');
-    return lacksSecret ? changed : withCursorSecret(store, changed, age);
+    if (!lacksSecret) all.set(name, withCursorSecret(store, changed, age));
   });
   // If the upgrade was finalized meanwhile, the coordinators may have looked for collections before this one existed.
   if (lacksSecret && (await allowsCursorSecrets(store, call)))
@@ -46,90 +87,55 @@ export async function declare(context: Context, call: Call): Promise<void> {
 
 /**
  * Replaces the definition, and returns its row. All writers change over at this commit.
- * @param change returns its argument to change nothing, and undefined to delete the definition
+ * @param change returns its argument to change nothing
  */
-export async function changeDefinition(
+export function changeDefinition(
   context: Context,
   call: Call,
   change: (stored: Definition | undefined) => Definition | undefined,
 ): Promise<Row | undefined> {
-  const { name, prefix: key } = context.layout;
-  const { value: row, ts } = await context.store.transactions.run(
+  const { name } = context.layout;
+  return changeDefinitions(
+    context,
+    call,
+    () => [],
+    (all) => {
+      const changed = change(all.get(name));
+      if (changed !== undefined) all.set(name, changed);
+    },
+  );
+}
+
+/**
+ * Replaces the definitions of a collection and of some others in one transaction, and returns the row of the first.
+ * @param othersOf returns the names of the others
+ * @param change replaces the entries that it changes
+ */
+export async function changeDefinitions(
+  { layout, store }: Context,
+  call: Call,
+  othersOf: (stored: Definition | undefined) => readonly string[],
+  change: (all: Definitions) => void,
+): Promise<Row | undefined> {
+  const { value: row, ts } = await store.transactions.run(
     async (tx) => {
-      const before = await tx.get(key);
-      const stored = before && decodeDefinition(name, before);
-      const changed = change(stored);
+      const stored: Definitions = new Map();
+      const read = async (name: string): Promise<void> => {
+        const value = await tx.get(siblingOf(layout, name).prefix);
+        if (value !== undefined) stored.set(name, decodeDefinition(name, value));
+      };
+      await read(layout.name);
+      for (const name of othersOf(stored.get(layout.name))) await read(name);
+      const all = new Map(stored);
+      change(all);
       // Any change would stop a running restore. Only a drop may do that.
-      checkNotRestoring(name, changed);
-      if (changed !== stored) tx.write({ key, value: changed && encodeDefinition(changed) });
-      return tx.getRow(key);
+      checkNotRestoring(layout.name, all.get(layout.name));
+      for (const [name, changed] of all)
+        if (changed !== stored.get(name))
+          tx.write({ key: siblingOf(layout, name).prefix, value: encodeDefinition(changed) });
+      return tx.getRow(layout.prefix);
     },
     { call },
   );
   return row?.version === 0n ? { ...row, version: ts } : row;
-}
-
-/** Removes an index from the definition, and reports whether it was there. Then deletes the entries of all indexes that were ever removed. */
-export async function dropIndex(
-  context: Context,
-  isDropped: (index: Index) => boolean,
-  nextCall: () => Call,
-): Promise<boolean> {
-  let existed = false;
-  const row = await changeDefinition(context, nextCall(), (stored) => {
-    existed = stored?.indexes.some(isDropped) ?? false;
-    return stored && existed ? { ...stored, indexes: stored.indexes.filter((index) => !isDropped(index)) } : stored;
-  });
-  const definition = context.reader.definitionIn(row);
-  for (let id = 1; id < definition.nextId; id++) {
-    const isUnused = ({ indexes }: Definition): boolean => indexes.every((index) => index.id !== id);
-    if (isUnused(definition)) await erase(context, indexPlace(id), indexPlace(id + 1), isUnused, nextCall);
-  }
-  return existed;
-}
-
-/** Stops all writers, deletes the rows, and at last the definition. */
-export async function dropCollection(context: Context, nextCall: () => Call): Promise<void> {
-  const {
-    store,
-    layout: { prefix: key },
-  } = context;
-  const marked = await changeDefinition(context, nextCall(), (stored) =>
-    stored === undefined || stored.dropping ? stored : asDropping(stored),
-  );
-  if (marked === undefined) return;
-  await erase(context, NULL, HIGHEST, ({ dropping }) => dropping === true, nextCall);
-  // If the version differs, another process has finished the drop.
-  const checks = [{ key, version: marked.version }];
-  await writeConditionally(
-    store,
-    { kind: 'conditional', key, checks, writes: [{ key, value: undefined }] },
-    nextCall(),
-  );
-}
-
-/** Deletes a range of rows, for as long as the definition says that nobody uses them. The collection may be declared anew meanwhile. */
-async function erase(
-  context: Context,
-  from: Place,
-  to: Place,
-  isUnused: (definition: Definition) => boolean,
-  nextCall: () => Call,
-): Promise<void> {
-  const { store, layout, pageRows: limit } = context;
-  const range = { start: layout.keyAt(from), end: layout.keyAt(to) };
-  for await (const { rows } of store.pages(range, { limit, keysOnly: true, nextCall })) {
-    const writes = rows.map(({ key }) => ({ key, value: undefined }));
-    while (writes[0] !== undefined) {
-      const row = await newestRow(context, layout.prefix, nextCall());
-      if (row === undefined || !isUnused(decodeDefinition(layout.name, row.value))) return;
-      const checks = [{ key: row.key, version: row.version }];
-      const { outcome } = await writeConditionally(
-        store,
-        { kind: 'conditional', key: writes[0].key, checks, writes },
-        nextCall(),
-      );
-      if (outcome === 'written') break;
-    }
-  }
 }

@@ -10,6 +10,8 @@ import {
   type Definition,
   type Index,
   indexPlace,
+  isHiddenIndex,
+  isOutdated,
   planEntries,
   withReadyIndex,
 } from '@synod/records';
@@ -17,7 +19,8 @@ import { type Call, SynodError } from '@synod/runtime';
 import type { BuildOptions } from '../../api/collections';
 import { type Context, hasKind } from '../context';
 import { newestRow } from '../writes/single-write';
-import { changeDefinition, dropIndex } from './definitions';
+import { changeDefinition } from './definitions';
+import { removePart } from './drops';
 import { Sweep, type SweepTask } from './sweep';
 
 /** Builds the declared indexes that are not ready. An index that the records do not fit is dropped. */
@@ -27,18 +30,21 @@ export async function buildIndexes(
   { onProgress }: BuildOptions = {},
 ): Promise<void> {
   const { reader, layout, declared } = context;
-  const { indexes } = reader.definitionIn(await newestRow(context, layout.prefix, nextCall()));
+  const stored = reader.definitionIn(await newestRow(context, layout.prefix, nextCall()));
   let unfit: SynodError | undefined;
-  for (const { name } of declared.indexes) {
-    const index = indexes.find((each) => each.name === name);
+  for (const { name } of declared.indexes.filter((index) => !isHiddenIndex(index))) {
+    const index = stored.indexes.find((each) => each.name === name);
+    if (index === undefined && isOutdated(declared, stored)) continue;
     if (index === undefined) throw vanished(context, name);
     try {
-      if (index.state === 'building') await build(context, index, nextCall, onProgress);
+      if (index.state === 'building') await buildIndex(context, index, nextCall, onProgress);
     } catch (error) {
       if (hasKind(error, 'no-space'))
         throw about(name, error, 'stays half built, until it is declared again or dropped');
       if (!hasKind(error, 'already-exists', 'invalid-argument')) throw error;
-      await dropIndex(context, ({ id, state }) => id === index.id && state === 'building', nextCall);
+      const matches = ({ id, state }: { id: number; state: string }): boolean =>
+        id === index.id && state === 'building';
+      await removePart(context, { kind: 'index', matches, cause: 'failed' }, nextCall);
       // The other indexes must not stay half built.
       unfit ??= about(name, error, 'was not created');
     }
@@ -46,7 +52,7 @@ export async function buildIndexes(
   if (unfit !== undefined) throw unfit;
 }
 
-async function build(
+export async function buildIndex(
   context: Context,
   index: Index,
   nextCall: () => Call,
