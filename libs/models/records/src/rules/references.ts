@@ -22,7 +22,7 @@ const parentLayouts = new WeakMap<Reference, Layout>();
 
 /** Returns the layout of another collection in the same namespace. */
 export function siblingOf(layout: Layout, name: string): Layout {
-  return Layout.in(Namespace.ofKey(layout.prefix), name);
+  return Layout.in(Namespace.ofKey(layout.prefix, 'collections'), name);
 }
 
 export function isEnforced({ state }: Reference): boolean {
