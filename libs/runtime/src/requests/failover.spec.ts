@@ -111,11 +111,21 @@ describe('a target without a leader', () => {
   it('passes over an unsteady node, for twice as long after a relapse', async () => {
     const { time, failover, answering } = bench();
     const secondsUntilAsked = async (): Promise<number> => {
-      failover.markUnsteady('a');
+      failover.markDown('a');
+      failover.markUp('a');
       let seconds = 0;
       for (; (await answering()) === 'b'; seconds++) time.nowUs += SECOND_US;
       return seconds;
     };
     expect([await secondsUntilAsked(), await secondsUntilAsked()]).toEqual([10, 20]);
+  });
+
+  it('returns to a node that has fallen silent only after ten minutes, or if the others fail too', async () => {
+    const { time, failover, answering } = bench();
+    failover.markSilent('a');
+    time.nowUs += 599 * SECOND_US;
+    expect([await answering(), await answering('b')]).toEqual(['b', 'a']);
+    time.nowUs += SECOND_US;
+    expect(await answering()).toBe('a');
   });
 });

@@ -68,6 +68,8 @@ export interface Reach {
 
 /** Time for which a node that is down gets no request while others are up. Matches the TTL of node registrations. */
 const AVOID_US = 10_000_000;
+/** Time for which a node that has fallen silent comes after those that have not. */
+const SILENCE_MEMORY_US = 600_000_000;
 /** Time for which leader hints that point to a node that is down are ignored, because they may be stale. */
 const DOUBT_US = 2_000_000;
 /** Margin within which a failure counts as caused by the deadline. Timers of gRPC may fire a little early. */
@@ -84,8 +86,10 @@ const LOGINS_MAX = 3;
 export class Failover {
   /** Time at which each node was last found down. */
   private readonly down = new Map<string, number>();
-  /** Memory of the nodes that have fallen silent, even briefly. They are asked last, for a time that grows with each relapse. */
+  /** Memory of the nodes that were down or silent, even briefly. They are asked last, for a time that grows with each relapse. */
   private readonly unsteady = new Map<string, Probation>();
+  /** Time at which each node last fell silent. */
+  private readonly silent = new Map<string, number>();
   /** Budget of each node at which a request was retried. */
   private readonly budgets = new Map<string, RetryBudget>();
   private readonly closing = new AbortController();
@@ -201,7 +205,12 @@ export class Failover {
   }
 
   /** Records that a node has been silent for a while, although it may have answered in the end. */
-  markUnsteady(address: string): void {
+  markSilent(address: string): void {
+    this.silent.set(address, this.ports.clock.monotonicUs());
+    this.markUnsteady(address);
+  }
+
+  private markUnsteady(address: string): void {
     this.unsteady
       .getOrInsertComputed(address, () => new Probation(AVOID_US))
       .recordFault(this.ports.clock.monotonicUs());
@@ -258,13 +267,21 @@ export class Failover {
     }
     const candidates = target.candidates();
     const usable = candidates.filter((address) => this.downForUs(address) > AVOID_US);
+    let secondChoice: string | undefined;
     let lastResort: string | undefined;
     for (const address of usable.length > 0 ? usable : candidates) {
       if (tried.includes(address)) continue;
-      if (!this.isAvoided(target, address)) return address;
-      lastResort ??= address;
+      if (this.isAvoided(target, address)) lastResort ??= address;
+      else if (this.wasSilent(target, address)) secondChoice ??= address;
+      else return address;
     }
-    return lastResort;
+    return secondChoice ?? lastResort;
+  }
+
+  /** A probation without calls proves no health. The first call afterwards would be the test, and a commit cannot be sent again. */
+  private wasSilent(target: Target, address: string): boolean {
+    const sinceUs = target.led ? undefined : this.silent.get(address);
+    return sinceUs !== undefined && this.ports.clock.monotonicUs() - sinceUs < SILENCE_MEMORY_US;
   }
 
   private isAvoided(target: Target, address: string): boolean {

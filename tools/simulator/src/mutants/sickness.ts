@@ -161,9 +161,21 @@ export const SICKNESS_MUTANTS: readonly Mutant[] = [
     },
   },
   {
+    name: 'client-returns-to-a-silent-coordinator',
+    area: 'lasting',
+    breaks: 'A client prefers the coordinators that have not fallen silent.',
+    file: `${FAILOVER}.ts`,
+    find: 'else if (this.wasSilent(target, address))',
+    replace: 'else if (target.led)',
+    test: {
+      file: `${FAILOVER}.spec.ts`,
+      title: 'returns to a node that has fallen silent only after ten minutes, or if the others fail too',
+    },
+  },
+  {
     name: 'client-forgets-unsteady-nodes',
     area: 'lasting',
-    breaks: 'A client passes over a coordinator that has fallen silent.',
+    breaks: 'A client passes over a coordinator that was down a moment ago.',
     file: `${FAILOVER}.ts`,
     find: 'return !target.led &&',
     replace: 'return target.led &&',

@@ -99,7 +99,7 @@ export class FailoverClient<Req extends Message, Res extends Message> {
       checkAnswer(this.declarationOf(request), request, answer, address);
       return answer as Message as AnswerTo<R>;
     } finally {
-      if (stream.lapses > lapses) this.failover.markUnsteady(address);
+      if (stream.lapses > lapses) this.failover.markSilent(address);
       if (stream.isOpen) this.failover.markUp(address);
       else if (this.streams.get(address) === stream) this.markDown(address);
       if (stream.inflight === 0 && this.retired.delete(stream)) stream.close();
