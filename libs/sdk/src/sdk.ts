@@ -125,7 +125,7 @@ export type {
 export type { FindOptions, QueryPlan, RelationPlan, SelectedRecord } from './api/queries';
 export type { AggregateOptions, EachPath, GroupTotals, Period, PeriodField } from './api/totals';
 export { dayOf, monthOf, weekOf } from './collections/periods';
-export { ref } from './collections/rules';
+export { ref } from './collections/rules/declared-rules';
 export { countOf, many, one } from './collections/relations/builders';
 export type {
   IncludeOptions,

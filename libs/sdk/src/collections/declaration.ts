@@ -18,7 +18,7 @@ import { storedShapeOf } from '../schema/shape';
 import { type Context, type Derive, hasKind } from './context';
 import { checksRecords } from './record-type';
 import type { Target } from './relations/target';
-import { rulesOf } from './rules';
+import { rulesOf } from './rules/declared-rules';
 import { fitDeclaration } from './schema-fit';
 
 /** Checks the second argument of `Synod.collection`, and returns a copy. */

@@ -1,7 +1,7 @@
 import { placeOfKey } from '@synod/messages';
 import { orderSplit } from '@synod/metadata';
 import { Layout, RECORDS } from '@synod/records';
-import type { Collection } from '@synod/sdk';
+import { type Collection, ref } from '@synod/sdk';
 import { onCluster, type TestProcess } from './quiet-cluster';
 
 const SHORT = { ttlMs: 2_000 };
@@ -228,6 +228,39 @@ describe.each(['its own shard', 'another shard'])('an expired record with entrie
       );
       while ((await logins.find({}, { index: 'byToken' }).count()) > 20) await sleep(500);
       expect(await logins.check()).toEqual({ records: 20, entries: 20, problems: [] });
+    }),
+  );
+});
+
+describe('a reference', () => {
+  const references = { user: ref('users', { id: 'userId' }) };
+
+  it(
+    'cannot be declared while a parent has a deadline',
+    onCluster(async ({ synod }) => {
+      const users = await synod.collection('users', { key: ['id'] });
+      await users.put({ id: 1 }, { ttlMs: HOUR_MS });
+      await expect(synod.collection('sessions', { key: ['id'], references })).rejects.toThrow(
+        'a parent cannot have a deadline, and users has one in 1 record ({"id":1})',
+      );
+      await users.put({ id: 2 }, { ttlMs: HOUR_MS });
+    }),
+  );
+
+  it(
+    'takes an expired child that no sweep has reached for missing, in its build and in the deletion of a parent',
+    onCluster(async (process) => {
+      const { synod } = process;
+      const users = await synod.collection('users', { key: ['id'] });
+      const sessions = await synod.collection('sessions', { key: ['id'], indexes: { byUser: ['userId'] } });
+      await users.put({ id: 1 });
+      await sessions.insertMany(
+        [1, 2].map((id) => ({ id, userId: id })),
+        SHORT,
+      );
+      await expireUnswept(process);
+      await synod.collection('sessions', { key: ['id'], references });
+      expect(await users.delete({ id: 1 })).toBe(true);
     }),
   );
 });

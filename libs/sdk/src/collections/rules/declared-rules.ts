@@ -8,9 +8,9 @@ import {
   storedCondition,
 } from '@synod/records';
 import { shareClass } from '@synod/runtime';
-import type { ReferenceBuilder } from '../api/rules';
-import { checkFields, checkInteger, checkObject, invalid, wrong } from '../arguments';
-import { isTarget, type Target } from './relations/target';
+import type { ReferenceBuilder } from '../../api/rules';
+import { checkFields, checkInteger, checkObject, invalid, wrong } from '../../arguments';
+import { isTarget, type Target } from '../relations/target';
 
 /** Arguments of `ref`. JSON cannot express this class, so no request can contain a reference. */
 class ReferenceCall {
