@@ -42,6 +42,10 @@ export interface CascadeParts {
   view(): RowView;
   /** The same, for a check at the end of the transaction. */
   finalView(): RowView;
+  /**
+   * Reports whether the caller would delete a child in its own collection anyway. Such a child then goes at once, and restricts nothing.
+   */
+  readonly takesAlong?: ((row: Row) => boolean) | undefined;
   /** Edits records, and leaves their children to the caller. */
   edit(collection: OpenCollection, edits: readonly Edit[]): Promise<DeletedParents | undefined>;
 }
@@ -68,10 +72,15 @@ export async function cascade(parts: CascadeParts, first: DeletedParents): Promi
     for (const parents of levels) {
       for (const children of await referencesTo(parts.view(), parents)) {
         const { onDelete } = children.reference;
-        if (onDelete !== 'restrict') firstChanged ??= children;
+        const takesAlong =
+          children.collection.layout.name === first.collection.layout.name ? parts.takesAlong : undefined;
         if (onDelete === 'restrict') demandNoChildren(parts, children);
-        else if (onDelete === 'setNull') toClear.push(children);
-        else levels.push(...(await editChildren(parts, children, () => ({ draft: undefined }))));
+        if (onDelete === 'restrict' && takesAlong === undefined) continue;
+        firstChanged ??= children;
+        const deletion = (row: Row): Replacement | undefined =>
+          takesAlong?.(row) === true || onDelete === 'cascade' ? { draft: undefined } : undefined;
+        if (onDelete === 'setNull') toClear.push(children);
+        else levels.push(...(await editChildren(parts, children, deletion)));
       }
     }
     for (const children of toClear) await editChildren(parts, children, (row) => cleared(children, row));
@@ -128,7 +137,7 @@ function demandNoChildren(parts: CascadeParts, children: Children): void {
 async function editChildren(
   parts: CascadeParts,
   children: Children,
-  replace: (row: Row) => Replacement,
+  replace: (row: Row) => Replacement | undefined,
 ): Promise<DeletedParents[]> {
   const { parents, collection, reference } = children;
   const view = parts.view();
@@ -183,7 +192,7 @@ function withAdvice(error: unknown, children: Children): unknown {
   if (error.details.reason !== 'too-large')
     return fail(`a reference would change another record: ${error.message}`, error.details);
   const clearing = Object.fromEntries((reference.clear ?? []).map((field) => [field, null]));
-  const call = reference.onDelete === 'cascade' ? 'deleteMany()' : `updateMany(${stringifyRecord(clearing)})`;
+  const call = reference.onDelete === 'setNull' ? `updateMany(${stringifyRecord(clearing)})` : 'deleteMany()';
   return fail(
     `the reference ${reference.name} of ${collection.layout.name} would change more records than a transaction holds; ` +
       `nothing was written. Begin with the children, in batches: ${childQuery(children, place)}.${call}`,

@@ -20,7 +20,7 @@ import {
 import { SynodError } from '@synod/runtime';
 import type { BufferedTransaction, ReadOptions } from '../transactions/transaction';
 import { readInParts } from '../transactions/snapshot-reader';
-import { cascade, type DeletedParents } from './cascade';
+import { cascade, type CascadeParts, type DeletedParents } from './cascade';
 import { ReferenceChecks } from './reference-checks';
 
 /** Number of edits in a transaction, and for each key the number of the last edit that wrote it. */
@@ -82,20 +82,21 @@ export class TransactionRows {
   /**
    * Buffers the writes of different records with their entries, all or none, and then applies the references to those that it has deleted.
    * Calls may run concurrently: one whose rows another has changed meanwhile starts again.
+   * @param takesAlong see `CascadeParts`
    */
-  async editAll(edits: readonly Edit[]): Promise<(Replacement | undefined)[]> {
+  async editAll(edits: readonly Edit[], takesAlong?: CascadeParts['takesAlong']): Promise<(Replacement | undefined)[]> {
     const { replacements, deleted } = await this.editRecords(edits);
-    if (deleted !== undefined) await this.editChildren(deleted);
+    if (deleted !== undefined) await this.editChildren(deleted, takesAlong);
     return replacements;
   }
 
-  private editChildren(deleted: DeletedParents): Promise<void> {
+  private editChildren(deleted: DeletedParents, takesAlong: CascadeParts['takesAlong']): Promise<void> {
     const { tx, wait } = this;
     const edit = async (collection: OpenCollection, edits: readonly Edit[]): Promise<DeletedParents | undefined> =>
       (await new TransactionRows(collection, tx, wait).editRecords(edits)).deleted;
     // The checks of a restriction run after the call has ended, and so without its limits.
     const finalView = (): RowView => new TransactionRows(this.context, tx).view();
-    return cascade({ checks: this.references, view: () => this.view(), finalView, edit }, deleted);
+    return cascade({ checks: this.references, view: () => this.view(), finalView, edit, takesAlong }, deleted);
   }
 
   private get references(): ReferenceChecks {
