@@ -22,19 +22,25 @@ export interface ObjectShape {
   readonly isOpen: boolean;
 }
 
-const TYPES = new Map<unknown, ValueType | 'object'>([
+export type ShapeType = ValueType | 'object' | 'array' | 'null';
+
+const TYPES = new Map<unknown, ShapeType>([
   ['integer', 'number'],
-  ...(['boolean', 'number', 'bigint', 'date', 'string', 'bytes', 'object'] as const).map(
+  ...(['boolean', 'number', 'bigint', 'date', 'string', 'bytes', 'object', 'array', 'null'] as const).map(
     (type) => [type, type] as const,
   ),
 ]);
 /** Number of paths whose answer is kept. A path may come from a request. */
 const KNOWN_PATHS_MAX = 1_000;
 
-/** Alternative of a schema that has one type, which is not an array. Without a type, it allows everything. */
-interface Member {
-  readonly type?: ValueType | 'object';
+/** Alternative of a schema that has one type. Without a type, it allows everything. */
+export interface Alternative {
+  readonly type?: ShapeType;
   readonly schema: JsonSchema;
+}
+
+interface Member extends Alternative {
+  readonly type?: ValueType | 'object';
 }
 
 const ANY: Member = { schema: {} };
@@ -84,31 +90,36 @@ export class RecordShape {
     return reached[steps.length] ?? [];
   }
 
-  /** Resolves references, unions and arrays. An intersection counts as the union of its parts, which allows more. */
+  /** Returns the alternatives of schemas without null, and with the elements of an array in its place. */
   private membersOf(schemas: readonly unknown[]): Member[] {
     const members: Member[] = [];
-    // A set visits each schema once, also those that are added during the loop.
     const pending = new Set(schemas);
+    for (const { type, schema } of this.alternativesOf(pending)) {
+      if (type === undefined) return [ANY];
+      if (type === 'array') for (const element of elementsOf(schema)) pending.add(element);
+      else if (type !== 'null') members.push({ type, schema });
+    }
+    return members;
+  }
+
+  /**
+   * Resolves references and unions in parts of the schema. An intersection counts as the union of its parts, which allows more.
+   * @param pending parts to visit. A set visits each once, also those that are added during the loop.
+   */
+  *alternativesOf(pending: Set<unknown>): Generator<Alternative, void, void> {
     for (const schema of pending) {
       if (schema === false) continue;
-      if (!isPlain(schema)) return [ANY];
-      const { type, $ref, anyOf, oneOf, allOf, items = true, prefixItems = [] } = schema;
+      if (!isPlain(schema)) return yield ANY;
+      const { type, $ref, anyOf, oneOf, allOf } = schema;
       if (type === undefined) {
         const parts = typeof $ref === 'string' ? [this.referredBy($ref)] : (anyOf ?? oneOf ?? allOf);
         const values = listedIn(schema);
         if (Array.isArray(parts)) for (const part of parts) pending.add(part);
-        else if (values?.every((value) => typeof value === 'string')) members.push({ type: 'string', schema });
-        else return [ANY];
+        else yield values?.every((value) => typeof value === 'string') ? { type: 'string', schema } : ANY;
         continue;
       }
-      for (const name of [type].flat()) {
-        const known = TYPES.get(name);
-        if (known !== undefined) members.push({ type: known, schema });
-        else if (name === 'array') for (const element of [items, prefixItems].flat()) pending.add(element);
-        else if (name !== 'null') return [ANY];
-      }
+      for (const known of [type].flat().map((name) => TYPES.get(name))) yield known ? { type: known, schema } : ANY;
     }
-    return members;
   }
 
   private referredBy(reference: string): unknown {
@@ -118,16 +129,20 @@ export class RecordShape {
   }
 }
 
-function declares({ properties }: JsonSchema, name: string): boolean {
+export function declares({ properties }: JsonSchema, name: string): boolean {
   return isPlain(properties) && Object.hasOwn(properties, name);
 }
 
-function childOf(object: JsonSchema, name: string): unknown {
+export function childOf(object: JsonSchema, name: string): unknown {
   if (declares(object, name)) return (object['properties'] as Fields)[name];
   return object['patternProperties'] === undefined ? (object['additionalProperties'] ?? true) : true;
 }
 
-function listedIn(schema: JsonSchema): unknown[] | undefined {
+export function elementsOf({ items = true, prefixItems = [] }: JsonSchema): unknown[] {
+  return [items, prefixItems].flat();
+}
+
+export function listedIn(schema: JsonSchema): unknown[] | undefined {
   if ('const' in schema) return [schema['const']];
   return Array.isArray(schema['enum']) ? schema['enum'] : undefined;
 }
