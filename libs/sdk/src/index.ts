@@ -10,6 +10,7 @@ export { disputedRows, readDispute, settleDispute } from './disputes';
 export { checkName, groupKeyOf as storedGroupKey, ID_BYTES_MAX, keysOf as queueKeys } from './queues/names';
 export { type Found as FoundMessage, messageOf, scan as scanMessages } from './queues/found';
 export { locate, type LocatedNode, type Location } from './locate';
+export { declarationArgument } from './collections/rules/stored-declaration';
 export { checkDroppable, dropNamespace } from './namespace-drop';
 export { listNamespaces } from './namespaces';
 export { type JobOutput, outputOf, resultsOf } from './jobs/job-results';

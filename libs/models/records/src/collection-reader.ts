@@ -51,9 +51,19 @@ export class CollectionReader {
    */
   constructor(
     readonly layout: Layout,
-    private readonly accept?: (definition: Definition) => void,
+    private accept?: (definition: Definition) => void,
     private readonly warn?: QueryScope['warn'],
   ) {}
+
+  /** Adds a condition to `accept`, and tests the known definition by it. */
+  alsoAccept(check: (definition: Definition) => void): void {
+    const { accept, known } = this;
+    this.accept = (definition) => {
+      accept?.(definition);
+      check(definition);
+    };
+    if (known !== undefined) check(known.definition);
+  }
 
   /** @throws {SynodError} `not-found` if the collection does not exist, or is being dropped; `failed-precondition` during its restore */
   async definition(view: Pick<RowView, 'read'>): Promise<Definition> {

@@ -150,12 +150,16 @@ export function namesDirection(field: string): boolean {
   return /^-| (asc|desc)$/i.test(field);
 }
 
+/** Reports whether a definition needs the store's feature `collection-rules`. */
+export function hasRules(definition: Definition): boolean {
+  return RULE_FIELDS.some((field) => definition[field] !== undefined);
+}
+
 export function encodeDefinition(definition: Definition): Buffer {
   const indexes = definition.indexes.map((index) =>
     index.state === 'building' ? { ...index, entersArrays: true } : index,
   );
-  const hasRules = RULE_FIELDS.some((field) => definition[field] !== undefined);
-  const format = hasRules ? FORMATS.collectionRows : FORMAT_WITHOUT_RULES;
+  const format = hasRules(definition) ? FORMATS.collectionRows : FORMAT_WITHOUT_RULES;
   return Buffer.from(JSON.stringify({ format, ...definition, indexes }));
 }
 

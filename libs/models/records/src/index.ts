@@ -36,6 +36,7 @@ export {
   fieldTextsOf,
   lacksArrayMarks,
   whereOf,
+  hasRules,
   isHiddenIndex,
   INDEX_FIELDS_MAX,
   namesDirection,
@@ -91,6 +92,7 @@ export { restrictionOf } from './conditions/implication';
 export { type JsonSchema, RecordShape } from './shape/record-shape';
 export { checkedShape } from './shape/checked-shape';
 export { ShapeCheck, typesText } from './shape/shape-check';
+export { ShapeNode } from './shape/shape-node';
 
 // Checks and references, and the changes of a definition.
 export {

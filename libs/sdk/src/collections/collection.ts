@@ -1,4 +1,4 @@
-import { ALL_RECORDS, checkName, type Fields, infoOf, type PartKind } from '@synod/records';
+import { ALL_RECORDS, checkName, type Definition, type Fields, infoOf, type PartKind } from '@synod/records';
 import { pause, UNLIMITED } from '@synod/runtime';
 import type {
   BuildOptions,
@@ -45,6 +45,11 @@ export class StoredCollection extends ScopedRecords implements Collection {
 
   get keyFields(): readonly string[] {
     return this.context.declared.key;
+  }
+
+  /** Runs a check on the known definition, and on each other one before this handle works by it. */
+  guardDefinitions(check: (definition: Definition) => void): void {
+    this.context.reader.alsoAccept(check);
   }
 
   [CONTEXT](): Context {

@@ -153,8 +153,11 @@ class RuleBuild {
     return collection.reader.definitionIn(await newestRow(collection, collection.layout.prefix, this.nextCall()));
   }
 
+  /** An outdated declaration may have the name with another parent. It must not build that reference, for which it may lack the rights. */
   private ruleIn(definition: Definition | undefined): Rule | undefined {
-    return definition?.[PART_LISTS[this.kind]]?.find(({ name }) => name === this.name);
+    const rule = definition?.[PART_LISTS[this.kind]]?.find(({ name }) => name === this.name);
+    const declared = this.context.declared.references?.find(({ name }) => name === this.name);
+    return rule !== undefined && 'on' in rule && rule.collection !== declared?.collection ? undefined : rule;
   }
 
   private broken(problem: string): SynodError {
