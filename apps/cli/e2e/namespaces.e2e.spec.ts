@@ -4,7 +4,16 @@ import path from 'node:path';
 import { eventually, succeeds } from '@synod/harness';
 import { serviceDefinition } from '@synod/messages';
 import { clientTlsFiles } from '@synod/rpc';
-import { type Client, connect, type ConnectOptions, countOf, dropNamespace, openClient, type Synod } from '@synod/sdk';
+import {
+  type Client,
+  connect,
+  type ConnectOptions,
+  countOf,
+  dropNamespace,
+  openClient,
+  ref,
+  type Synod,
+} from '@synod/sdk';
 import { Place } from './test-cluster';
 
 const NAMES = [null, 'staging', 'staging2'] as const;
@@ -361,6 +370,22 @@ it('a drop empties a namespace whose application writes until it is refused', as
     await (await admin.collection(name)).drop();
   });
   expect(await cluster.printed('namespace list')).not.toContain('tenant');
+});
+
+it('a drop empties a namespace whose collections refer to each other', async () => {
+  await using linked = await cluster.open('linked');
+  const key = ['id'];
+  await linked.collection('a', { key });
+  const b = await linked.collection('b', { key, references: { a: ref('a', { id: 'other' }) } });
+  const a = await linked.collection('a', { key, references: { b: ref('b', { id: 'other' }) } });
+  await linked.transaction(async (tx) => {
+    for (const each of [a, b]) await each.in(tx).put({ id: 1, other: 1 });
+  });
+  expect(await cluster.printed('collection drop a --namespace linked --yes', 1)).toMatch(
+    /b refers to it.*drop-reference/,
+  );
+  expect(await cluster.printed('namespace drop linked --yes')).toContain('2 collections');
+  expect(await cluster.printed('namespace list')).not.toContain('linked');
 });
 
 it('a drop empties one namespace, and leaves the others', async () => {

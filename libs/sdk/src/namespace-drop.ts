@@ -116,6 +116,9 @@ async function emptyStore(
   const total = { collections: 0, keys: 0 };
   for (let pass = 0; pass < PASSES_MAX; pass++) {
     const collections = await client.collections();
+    // A collection with referrers cannot be dropped, and collections may refer to each other in a circle.
+    for (const { name, references = [] } of collections)
+      for (const reference of references) await (await client.collection(name)).dropReference(reference.name);
     for (const { name } of collections) await dropCollection(name);
     const keys = await client.stored.kv.deleteRange(client.namespace.keys.bytes);
     if (collections.length + keys === 0) return total;
