@@ -398,6 +398,7 @@ function plainProbes() {
         DeclareCollection: root({ collection }),
         WriteRecord: root({ write: { collection, put: '{}' } }, { requestId, write: { collection, put: '{}' } }),
         ListCollections: root({}),
+        DropRule: root({ collection, check: 'positive' }, { collection, reference: 'owner' }),
         GetRecord: root(record),
         QueryRecords: root({ query }),
         CountRecords: root({ query }),

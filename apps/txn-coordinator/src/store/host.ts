@@ -123,8 +123,8 @@ export class StoreHost {
 /** Returns a function that opens collections for one call. None is kept for longer, because it may be dropped and declared anew. */
 function opener(synod: Client, limits: StoreCall['limits']): StoreCall['collection'] {
   const opened = new Map<string, Promise<unknown>>();
-  return (name) => {
-    if (!opened.has(name)) opened.set(name, synod.collection(name, undefined, limits()));
-    return opened.get(name) as Promise<StoredCollection>;
+  return (name, { raw } = { raw: false }) => {
+    const open = (): Promise<unknown> => synod.collection(name, undefined, { ...limits(), raw });
+    return opened.getOrInsertComputed(JSON.stringify([name, raw]), open) as Promise<StoredCollection>;
   };
 }

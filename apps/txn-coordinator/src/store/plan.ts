@@ -26,8 +26,8 @@ export interface StoreCall {
   readonly claimLargeTotals: () => void;
   /** Runs a transaction whose reads count in the port's budget. Without room, it fails as `overloaded` before it commits. */
   readonly transaction: <T>(work: (tx: StoreTransaction) => Promise<T>) => Promise<T>;
-  /** Opens a collection, once for each call. */
-  collection(name: string): Promise<StoredCollection>;
+  /** Opens a collection, once for each call and value of `raw`. */
+  collection(name: string, options?: { readonly raw: boolean }): Promise<StoredCollection>;
 }
 
 /** Checked condition or operation of a transaction. */

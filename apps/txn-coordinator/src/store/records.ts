@@ -25,6 +25,7 @@ import {
   type StoreCall,
   ttlOf,
 } from './plan';
+import { checkParentRights, checkReferenceRights } from './reference-rights';
 import type { CallRights } from './rights';
 
 type WriteKind = NonNullable<storeV1.RecordWrite__Output['kind']>;
@@ -39,9 +40,9 @@ const WRITE_FIELDS: Readonly<Record<WriteKind, readonly string[]>> = {
   delete: ['if_matches', 'if_version'],
 };
 
-/** Checked write of one record, which can run in a transaction or by itself. */
+/** Checked write of one record, which can run in a transaction, and mostly also by itself. */
 export interface RecordWriteStep extends Step<storeV1.Written> {
-  readonly runAlone: Plan<storeV1.Written>;
+  readonly runAlone: Plan<storeV1.Written> | undefined;
 }
 
 export function getRecord(
@@ -78,7 +79,7 @@ export function recordCondition(
 }
 
 export function writeRecordStep(write: storeV1.RecordWrite__Output, rights: CallRights): RecordWriteStep {
-  const { collection: name, kind, ifMatches, ifVersion, ttlMs } = write;
+  const { collection: name, kind, ifMatches, ifVersion, ttlMs, raw } = write;
   rights.checkCollection('write', name);
   if (kind === undefined) throw invalid(`the write needs one of ${Object.keys(WRITE_FIELDS).join(', ')}`);
   const given = { key: write.key || undefined, if_matches: ifMatches, if_version: ifVersion, ttl_ms: ttlMs };
@@ -113,15 +114,24 @@ export function writeRecordStep(write: storeV1.RecordWrite__Output, rights: Call
         return { deleted: await records.delete(key, all) };
     }
   };
+  const runAlone: Plan<storeV1.Written> = async (call) => {
+    const opened = await call.collection(name, { raw });
+    opened.guardDefinitions((definition) => checkParentRights(rights, definition));
+    return apply(opened, call.limits());
+  };
   return {
     writes: true,
     prefetch: async (tx, call) => {
-      const opened = await call.collection(name);
+      const opened = await call.collection(name, { raw });
       const keyFields = Object.fromEntries(opened.keyFields.map((field) => [field, key[field]]));
       return sizeOf(await opened.in(tx).getEntry(keyFields));
     },
-    run: async (tx, call) => apply((await call.collection(name)).in(tx)),
-    runAlone: async (call) => apply(await call.collection(name), call.limits()),
+    run: async (tx, call) => {
+      await checkReferenceRights(tx, rights, name, kind === 'delete' ? 'delete' : 'write');
+      return apply((await call.collection(name, { raw })).in(tx));
+    },
+    // Only a transaction ties the rights for a cascade to the definitions by which it runs.
+    runAlone: kind === 'delete' && rights.user !== undefined ? undefined : runAlone,
   };
 }
 

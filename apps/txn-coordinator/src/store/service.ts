@@ -2,7 +2,7 @@ import { type Guard, guardedService, type GuardedMethods } from '@synod/access';
 import { CLIENT_METHODS, Namespace, serviceDefinition, type ServiceTypes } from '@synod/messages';
 import type { ServiceHandlers } from '@synod/rpc';
 import { originOfCall } from '@synod/runtime';
-import { declareCollection, listCollections } from './collections';
+import { declareCollection, dropRule, listCollections } from './collections';
 import { explaining } from './errors';
 import { execute } from './execute';
 import type { StoreHost } from './host';
@@ -28,6 +28,7 @@ const PLANNERS: {
   ListKeys: listKeys,
   DeclareCollection: declareCollection,
   ListCollections: listCollections,
+  DropRule: dropRule,
   WriteRecord: ({ write }, rights, once) =>
     single(writeRecordStep(required(write, 'write'), rights), once, (written) => ({ written })),
   GetRecord: getRecord,
@@ -73,7 +74,7 @@ export function storeService(host: StoreHost, guard: Guard): ServiceHandlers<typ
 
 /** Plans a call that consists of one write. Without a request id, the SDK may commit it in a cheaper way than by a transaction. */
 function single<Result, Response extends object>(
-  step: Step<Result> & { readonly runAlone?: Plan<Result> },
+  step: Step<Result> & { readonly runAlone?: Plan<Result> | undefined },
   once: Once<Response>,
   answerOf: (result: Result) => Response,
 ): Plan<Response> {

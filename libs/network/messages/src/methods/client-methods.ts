@@ -219,6 +219,7 @@ export const CLIENT_METHODS: {
     ListKeys: row(STORE_USERS, 'chosen', page(STORE)),
     DeclareCollection: row(STORE_USERS, 'chosen', STORE),
     ListCollections: row(STORE_USERS, 'chosen', read(STORE)),
+    DropRule: row(STORE_USERS, 'chosen', STORE),
     WriteRecord: row(STORE_USERS, 'chosen', STORE),
     GetRecord: row(STORE_USERS, 'chosen', read(STORE)),
     QueryRecords: row(STORE_USERS, 'chosen', read(STORE)),
