@@ -3,7 +3,16 @@
 // its sample. Once the walk has used its budget, it samples whole namespaces, and at last all that is left.
 import type { UsageLabels, UsageLine } from '@synod/accounts';
 import { Namespace, NAMESPACE_MARKS, namespaceNameOf, rangesOfNamespace, subjectOf } from '@synod/messages';
-import { type Definition, decodeDefinition, ENTRIES, indexPlace, recordsOrIndexOf } from '@synod/records';
+import {
+  type Definition,
+  decodeDefinition,
+  ENTRIES,
+  type Index,
+  indexPlace,
+  isHiddenIndex,
+  readyChildSource,
+  recordsOrIndexOf,
+} from '@synod/records';
 import { prefixEnd, successor, SynodError, withMaintenanceSnapshot } from '@synod/runtime';
 import { type CountedKey, SizeEstimate } from '@synod/table-engine';
 import type { ShardHost } from '../../leader/shard-host';
@@ -159,10 +168,20 @@ function keyOf({ namespace, kind, name, index }: UsageLabels): string {
   return JSON.stringify([namespace, kind, name, index]);
 }
 
+/** Returns the ready indexes that only queries need. A unique index and that of a reference do their work without any query. */
+export function indexesForQueries(definition: Definition): Index[] {
+  const sources = definition.references?.map((reference) => readyChildSource(definition, reference)) ?? [];
+  return definition.indexes.filter(
+    (index) => !index.unique && index.state === 'ready' && !isHiddenIndex(index) && !sources.includes(index),
+  );
+}
+
 /** Returns undefined for a row that this release cannot read. Any writer of a collection can store one, and must not hide the other data. */
 function definitionIn(collection: string, value: Buffer | undefined): Definition | undefined {
   try {
     const definition = value && decodeDefinition(collection, value);
+    // A malformed reference throws here.
+    if (definition !== undefined) indexesForQueries(definition);
     const isSound = definition?.indexes.every(({ id, name }) => Number.isInteger(id) && typeof name === 'string');
     return isSound === true ? definition : undefined;
   } catch (error) {

@@ -4,7 +4,8 @@ import { join } from 'node:path';
 import { Rights, type User } from '@synod/access';
 import { guardOf, tenant } from '@synod/access/testing';
 import { Account, USAGE_SHARDS_MAX } from '@synod/accounts';
-import { rangesOfNamespace, type storageV1 } from '@synod/messages';
+import { collectionPrefix, rangesOfNamespace, type storageV1 } from '@synod/messages';
+import { addReferences, encodeDefinition, withDeclaration } from '@synod/records';
 import type { CallContext } from '@synod/rpc';
 import { openDisk, systemTimers } from '@synod/runtime';
 import { TableStore } from '@synod/table-engine';
@@ -115,6 +116,20 @@ it('a used index shows only to those who may read its collection', async () => {
   expect((await service.GetUsedIndexes({}, as('shop'))).indexes).toEqual([
     { namespace: 'shop', collection: 'orders', id: 1, name: 'byTime' },
   ]);
+});
+
+it('an index that lists the children of a reference cannot count as unused', async () => {
+  const indexes = ['a', 'b'].map((field) => ({ name: `by-${field}`, fields: [field], unique: false }));
+  const references = ['a', 'c'].map(
+    (name) => ({ name, collection: 'c', on: { id: name }, onDelete: 'restrict' }) as const,
+  );
+  const declared = { key: ['id'], indexes, references };
+  const all = new Map([['c', withDeclaration('c', undefined, declared)]]);
+  addReferences(all, 'c', declared, 'new');
+  const { versions } = new RowKeys(Buffer.from('s'));
+  store.transaction((tx) => versions.put(tx, collectionPrefix('c'), 1n, encodeDefinition(all.get('c')!)));
+  await store.flush();
+  expect((await usage('operator')).indexes).toMatchObject([{ name: 'by-b' }]);
 });
 
 it('a shard does not count as measured if the node lacks it, or loses it meanwhile', async () => {

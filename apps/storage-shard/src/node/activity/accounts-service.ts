@@ -12,7 +12,7 @@ import {
 import { collectionPrefix, Namespace, rangesOfNamespace, type storageV1 } from '@synod/messages';
 import type { CallContext, ServiceHandlers } from '@synod/rpc';
 import { SynodError } from '@synod/runtime';
-import { usageOf } from '../../maintenance/usage/shard-usage';
+import { indexesForQueries, usageOf } from '../../maintenance/usage/shard-usage';
 import type { StorageNode } from '../storage-node';
 
 /** Numbers of lines and of indexes in one answer. */
@@ -91,8 +91,7 @@ async function measure(
     for (const line of usage.lines) lines.push(withReadableName(user, line));
     for (const [collection, definition] of usage.definitions) {
       if (definition === undefined || !maySee(user, collectionPrefix(collection))) continue;
-      for (const { id, name, unique, state } of definition.indexes)
-        if (!unique && state === 'ready') indexes.push({ ...namesOf(collection), id, name });
+      for (const { id, name } of indexesForQueries(definition)) indexes.push({ ...namesOf(collection), id, name });
     }
   }
   return {
