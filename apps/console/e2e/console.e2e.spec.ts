@@ -2,7 +2,7 @@ import { permissionOf, type Right } from '@synod/access';
 import { slotOf } from '@synod/consistent-hashing';
 import { eventually, installedChromium, processesNaming, succeeds, whereInstalled } from '@synod/harness';
 import { collectionPrefix, serviceDefinition } from '@synod/messages';
-import { connect } from '@synod/sdk';
+import { connect, gte, ref } from '@synod/sdk';
 import { type Browser, chromium } from 'playwright-core';
 import { ODD_KEY, persistently, ShownCluster } from './shown-cluster';
 import { Visitor } from './visitor';
@@ -325,6 +325,36 @@ whereInstalled('chromium', 'the console of a secure cluster', () => {
     await visitor.sees('.totals .invalid-argument', '"Mars" is unknown');
   });
 
+  it('lists the rules of a collection, and saves a record against its shape only when asked to', async () => {
+    const { page } = visitor;
+    const shape = { type: 'object', properties: { name: { type: 'string' } } };
+    const references = { whole: ref('parts', { id: 'whole' }, { onDelete: 'cascade' }) };
+    const checks = { inStock: { left: gte(0) } };
+    const parts = await cluster.client.collection('parts', { key: ['id'], shape, checks, references });
+    await parts.put({ id: 1, name: 'nut', left: 1 });
+    await visitor.open('collections?name=parts&record={"id":1}');
+    await page.getByText('Rules', { exact: true }).click();
+    await visitor.sees('.rules', /Check inStock.*Reference whole.*deleting a parent deletes.*Shape/);
+    await visitor.button('Edit').click();
+    const save = async (record: object): Promise<void> => {
+      await page.getByLabel('New value').fill(JSON.stringify({ id: 1, left: 1, ...record }));
+      await visitor.button('Save').click();
+    };
+    await save({ left: -1 });
+    await visitor.sees('.value .notice', /breaks a check.*inStock/);
+    expect(await page.getByLabel('Save raw').count()).toBe(0);
+    await save({ name: 7 });
+    await visitor.sees('.value .notice', "does not fit the collection's shape");
+    expect([await visitor.inaccessible(), await visitor.overflow()]).toEqual([[], 0]);
+    await page.getByLabel('Save raw').check();
+    await save({ name: 7, whole: 2 });
+    await visitor.sees('.value .notice', /refers to one that does not exist.*reference whole/);
+    await save({ name: 7 });
+    await visitor.button('Edit').waitFor();
+    expect(await parts.get({ id: 1 })).toEqual({ id: 1, name: 7, left: 1 });
+    await parts.drop();
+  });
+
   it('edits a record of a collection without losing its types, its deadline or a concurrent change', async () => {
     const indexes = { byMail: { fields: ['mail'], unique: true } };
     const people = await cluster.client.collection('people', { key: ['id'], indexes });
@@ -344,7 +374,7 @@ whereInstalled('chromium', 'the console of a secure cluster', () => {
     await visitor.sees('.value', 'too large for the editor');
     await visitor.page.getByRole('link', { name: `${key.id}n` }).click();
     await visitor.button('Edit').click();
-    await visitor.sees('.value', 'No schema checks this edit');
+    await visitor.sees('.value', "Only the collection's rules check this edit");
     const draft = await editor.inputValue();
     const save = async (old: string | RegExp, text: string): Promise<void> => {
       await editor.fill(draft.replace(old, text));

@@ -98,7 +98,7 @@ const REQUESTS: { readonly [Name in CallName]: z.ZodType<RequestOf<Name>> } = {
   recordCount: recordQuery,
   recordTotals: recordQuery.and(z.object({ totals: z.record(z.enum(TOTALS_INPUTS), text) })),
   record: z.object({ collection: text, key: text }),
-  saveRecord: versioned.extend({ collection: text, text }),
+  saveRecord: versioned.extend({ collection: text, text, raw: z.boolean().optional() }),
   shards: z.object({ order: z.enum(SHARD_ORDERS), skip: z.number().int().min(0) }),
   locate: z.object({ kind: z.enum(SOUGHT_KINDS), name: text, scope: text }),
   activity: nothing,

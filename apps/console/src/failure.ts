@@ -7,7 +7,9 @@ export function failureOf(error: unknown): Failure {
   if (!(error instanceof SynodError)) return { kind: 'internal', message: String(error) };
   const isRefusal = error.kind === 'permission-denied' || error.kind === 'unauthenticated';
   // Every node would refuse alike, so the address of the node that did is noise.
-  return { kind: error.kind, message: (isRefusal ? statusOf(error)?.details : undefined) ?? error.message };
+  const message = (isRefusal ? statusOf(error)?.details : undefined) ?? error.message;
+  const { reason } = error.details;
+  return { kind: error.kind, message, ...(reason && { reason }) };
 }
 
 export function isKind(error: unknown, kind: SynodError['kind']): boolean {

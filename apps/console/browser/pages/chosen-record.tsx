@@ -7,6 +7,9 @@ import { Value } from '../parts/table';
 import { call, useLive } from '../server';
 import { type ChosenRowProps, type Edit, Editor } from './chosen-row';
 
+/** Reasons of the refusals that a raw write avoids. */
+const RAW_REASONS: readonly unknown[] = ['needs-raw', 'shape-mismatch'];
+
 /** Shows one record of a collection, and lets the visitor edit it. */
 export function ChosenRecord({
   collection,
@@ -15,18 +18,20 @@ export function ChosenRecord({
   writes,
   written,
 }: ChosenRowProps & { collection: string }) {
-  const { collections: words, store, close, notDone } = useWords();
+  const { collections: words, rules, store, close, notDone } = useWords();
   const live = useLive('record', { collection, key }, { version: writes });
   const [edit, setEdit] = useState<Edit>();
   const [problem, setProblem] = useState<Failure>();
+  const [isRaw, setRaw] = useState(false);
   const notice = useRef<HTMLDivElement>(null);
   useEffect(() => void notice.current?.scrollIntoView({ block: 'nearest' }), [problem]);
   const switchTo = (next: Edit | undefined): void => {
     setProblem(undefined);
+    setRaw(false);
     setEdit(next);
   };
   const save = async ({ version }: Edit, text: string): Promise<void> => {
-    const answer = await call('saveRecord', { collection, key, version, text });
+    const answer = await call('saveRecord', { collection, key, version, text, raw: isRaw });
     if ('failure' in answer) setProblem(answer.failure);
     else if (answer.result.done) switchTo(undefined);
     else setProblem({ kind: 'conflict', message: '' });
@@ -36,6 +41,7 @@ export function ChosenRecord({
     conflict: words.changed,
     'already-exists': words.duplicate,
     unavailable: notDone,
+    ...rules.refusals,
   };
   const buttonOf = ({ draft, version }: ShownRecord) =>
     draft === undefined ? (
@@ -63,14 +69,20 @@ export function ChosenRecord({
       {edit && (
         <Editor
           edit={edit}
-          hint={words.unchecked}
+          hint={words.editHint}
           save={(text) => save(edit, text)}
           cancel={() => switchTo(undefined)}
         />
       )}
       {problem && (
         <div ref={notice}>
-          <Notice failure={problem} sentence={sentences[problem.kind]} />
+          <Notice failure={problem} sentence={sentences[problem.reason ?? ''] ?? sentences[problem.kind]} />
+          {(isRaw || RAW_REASONS.includes(problem.reason)) && (
+            <label class="raw">
+              <input type="checkbox" checked={isRaw} onChange={({ currentTarget }) => setRaw(currentTarget.checked)} />
+              {rules.raw}
+            </label>
+          )}
         </div>
       )}
     </Panel>

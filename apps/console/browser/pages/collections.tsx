@@ -18,6 +18,7 @@ import { type Column, Table } from '../parts/table';
 import { linkTo, type Place } from '../place';
 import { useLive } from '../server';
 import { ChosenRecord } from './chosen-record';
+import { CollectionRules } from './collection-rules';
 import { RecordTotals, totalsIn } from './record-totals';
 
 /**
@@ -96,7 +97,8 @@ function Collection({ name, query, version, refresh }: QueryProps & { name: stri
       ...typed,
     });
   };
-  const contentOf = ({ key, indexes }: CollectionShape) => {
+  const contentOf = (info: CollectionShape) => {
+    const { key, indexes } = info;
     const fields = indexes.find((each) => each.name === index)?.fields ?? key;
     const where = fields.map((field): [string, string] => [field, query[`where.${field}`] ?? '']);
     const asked: RecordQuery =
@@ -109,6 +111,7 @@ function Collection({ name, query, version, refresh }: QueryProps & { name: stri
     ]);
     return (
       <>
+        <CollectionRules of={info} />
         <div class="indexes">
           <h3>{words.findBy}</h3>
           <Choices

@@ -374,13 +374,36 @@ export const EN = {
     noRecords: 'No record matches.',
     hiddenColumns: (count: number) => `Open a record to see ${counted(count, 'more field', 'more fields')}.`,
     record: 'Record',
-    unchecked:
-      'No schema checks this edit, so keep the types that the application expects. The key and the deadline stay.',
+    editHint:
+      "Only the collection's rules check this edit, and not the application's code. The key and the deadline stay.",
     changed:
       'The record has changed in the meantime, so nothing was written. Look at its present state, cancel, and begin again.',
     duplicate: 'Another record has this value in a unique index, so nothing was written.',
     tooLarge: 'This record is too large for the editor. Replace it with: synod collection import --replace',
     noSuchRecord: 'This record does not exist.',
+  },
+  rules: {
+    title: 'Rules',
+    version: 'Version',
+    shape: 'Shape',
+    unknownShape: "unknown: the schema's library gives none",
+    derive: 'Derived fields',
+    derives: 'computed by the application',
+    check: (name: string) => `Check ${name}`,
+    reference: (name: string) => `Reference ${name}`,
+    onDelete: {
+      restrict: 'a parent with records here cannot be deleted',
+      cascade: 'deleting a parent deletes its records here',
+      setNull: 'deleting a parent sets the reference to null',
+    },
+    referrers: 'Referred to by',
+    refusals: {
+      'shape-mismatch': "The record does not fit the collection's shape, so nothing was written.",
+      'needs-raw': 'Only the application can check or complete this record, so nothing was written.',
+      'check-failed': 'The record breaks a check, so nothing was written.',
+      'parent-missing': 'The record refers to one that does not exist, so nothing was written.',
+    },
+    raw: 'Save raw: skip the shape, and leave derived fields as typed. Checks and references still hold.',
   },
   totals: {
     title: 'Totals',

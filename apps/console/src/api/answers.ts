@@ -4,6 +4,8 @@
 export interface Failure {
   kind: string;
   message: string;
+  /** Stable reason of a `SynodError`. */
+  reason?: string;
 }
 
 export type Answer<Result> = { result: Result } | { failure: Failure };

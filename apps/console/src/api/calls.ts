@@ -62,8 +62,11 @@ export interface Calls {
   recordCount: [RecordQuery, { count: number }];
   recordTotals: [RecordQuery & { totals: TypedTotals }, { columns: string[]; rows: Cell[][]; hasMore: boolean }];
   record: [{ collection: string; key: string }, { record?: ChosenRecord }];
-  /** Replaces a record and keeps its deadline. `done` is false if the record no longer has this version. */
-  saveRecord: [{ collection: string; key: string; version: string; text: string }, { done: boolean }];
+  /** Replaces a record and keeps its deadline. `raw` skips the shape. `done` is false if the record no longer has this version. */
+  saveRecord: [
+    { collection: string; key: string; version: string; text: string; raw?: boolean | undefined },
+    { done: boolean },
+  ];
   shards: [{ order: ShardOrder; skip: number }, { count: number; shards: ListedShard[] }];
   locate: [Sought, Location];
   activity: [object, { hotKeys: HotKey[]; inDoubt: InDoubt[]; inDoubtCount: number } & Partly];

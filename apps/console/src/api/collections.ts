@@ -10,6 +10,20 @@ export interface CollectionShape {
     words?: readonly string[];
     state: string;
   }[];
+  version?: number | undefined;
+  shape?: object | 'unknown' | undefined;
+  derives?: boolean | undefined;
+  checks?: readonly { name: string; condition: string; state: string }[] | undefined;
+  references?:
+    | readonly {
+        name: string;
+        collection: string;
+        on: Readonly<Record<string, string>>;
+        onDelete: 'restrict' | 'cascade' | 'setNull';
+        state: string;
+      }[]
+    | undefined;
+  referrers?: readonly string[] | undefined;
 }
 
 export type RecordQuery = ConditionQuery | IndexQuery;

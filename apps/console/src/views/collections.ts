@@ -91,7 +91,7 @@ export async function readRecord(synod: Client, request: RequestOf<'record'>): P
 export async function saveRecord(synod: Client, request: RequestOf<'saveRecord'>): Promise<ResultOf<'saveRecord'>> {
   const [key, record] = [parseRecord(request.key, 'the key'), parseWholeRecord(request.text)];
   const ifVersion = BigInt(request.version);
-  const collection = await synod.collection(request.collection);
+  const collection = await synod.collection(request.collection, undefined, { raw: request.raw });
   const replace = (stored: Fields): Fields => {
     refuseOperators(request.collection, stored, record, 'write the new value');
     return record;
