@@ -18,6 +18,11 @@ export type { BackupFolder, BadFile } from './files';
 export { BucketFolder } from './folders/bucket-folder';
 export { DiskFolder } from './folders/disk-folder';
 export { LocalFolder } from './folders/local-folder';
-export { restoreCollection, type RestoredCollection } from './collection/restore-collection';
+export {
+  type CollectionRestore,
+  restoreCollection,
+  type RestoredCollection,
+  type SavedCollection,
+} from './collection/restore-collection';
 export { abandonRestore, storedDefinition } from './collection/reservation';
 export type { RowSource } from './collection/saved-collection';

@@ -56,8 +56,9 @@ export function backupCommand(): Command {
     .option('--allow-older-users', 'in a folder that 0.5.0 has followed, take the users of the last full backup')
     .option('--allow-open-cluster', 'restore the backup of a secure cluster into one that checks no users')
     .option('--allow-missing-shards', 'restore a backup that was saved without some shards')
-    .option('--collection <name>', 'restore only this collection, with its indexes; never overwrites one')
+    .option('--collection <name>', 'restore only this collection, with its indexes and rules; never overwrites one')
     .option('--as <name>', 'with --collection: name of the new collection; by default the same')
+    .option('--without-references', 'with --collection: leave out its references, so that no parent needs to exist')
     .action(restoreChosen);
   return backup;
 }
@@ -69,6 +70,7 @@ function restoreChosen(
 ): Promise<void> {
   if (collection !== undefined) return restoreOneCollection(folder, { ...options, collection });
   if (options.as !== undefined) throw new UsageError('--as needs --collection');
+  if (options.withoutReferences !== undefined) throw new UsageError('--without-references needs --collection');
   if (command.getOptionValueSource('namespace') === 'cli')
     throw new UsageError('--namespace needs --collection; a whole backup restores all namespaces');
   checkNoNamespace('a backup');

@@ -1,16 +1,15 @@
-import { type DeclaredIndex, fieldTextsOf } from '@synod/records';
-import type { Collection, CollectionInfo } from '@synod/sdk';
+import type { Collection } from '@synod/sdk';
 import { Command, Option } from 'commander';
-import { table } from '../format';
 import { withExistingOptions } from '../imports/existing';
 import { type EndpointOptions, withClient, withNamespace } from '../session';
 import { print, SYNOD } from '../terminal';
 import { countText } from '../units';
-import { dropCollection, dropIndex } from './drop';
+import { dropCollection, dropPart } from './drop';
 import { formatHeading, formatRecordLine } from './export-lines';
 import { defineFind } from './find';
 import { importRecords } from './import/import';
 import { parseNames, withFileOptions } from './import/options';
+import { listText } from './list-text';
 
 interface ExportOptions extends EndpointOptions {
   readonly declaration?: boolean;
@@ -21,11 +20,13 @@ export function collectionCommand(): Command {
   const collection = new Command('collection').description('Query, export, import, check and drop collections.');
   const subcommand = (name: string, description: string): Command =>
     withNamespace(collection.command(name)).description(description);
-  subcommand('list', 'Show the collections with their keys and indexes.').option('--json', 'print JSON').action(list);
+  subcommand('list', 'Show the collections with their keys, indexes and rules.')
+    .option('--json', 'print JSON')
+    .action(list);
   defineFind(subcommand('find', 'Print a page of records as JSON lines, or their count, totals or plan.'));
   subcommand('export', 'Print the name and all records as JSON lines, with their deadlines, from one snapshot.')
     .argument('<name>')
-    .option('--declaration', 'begin with the key and the indexes, which an import then declares')
+    .option('--declaration', 'begin with the key, the indexes and the rules, which an import then declares')
     .addOption(new Option('--records-only', 'leave out the first line, for other programs').conflicts('declaration'))
     .action(exportRecords);
   const importing = subcommand(
@@ -36,6 +37,8 @@ export function collectionCommand(): Command {
     .argument('[file]', "an export, JSON, mongoexport's JSON, CSV or Parquet; - for standard input", '-')
     .option('--key-fields <fields>', 'create the collection with these key fields, separated by commas', parseNames)
     .option('--from <name>', 'accept the export of this other collection')
+    .option('--raw', "skip the collection's shape, and write although the application derives fields")
+    .option('--without-references', 'do not declare the references in the first line of an export')
     .option('--dry-run', 'check the file and report its conversions, but write nothing');
   withFileOptions(withExistingOptions(importing, 'record')).action(importRecords);
   subcommand('check', 'Compare the indexes with the records, and fail if they differ.')
@@ -45,39 +48,34 @@ export function collectionCommand(): Command {
     .argument('<name>')
     .option('--yes', 'do not ask')
     .action(dropCollection);
-  subcommand('drop-index', 'Remove one index, and keep the records. Asks first.')
-    .argument('<name>')
-    .argument('<index>')
-    .option('--yes', 'do not ask')
-    .action(dropIndex);
+  for (const kind of ['index', 'check', 'reference'] as const)
+    subcommand(`drop-${kind}`, `Remove one ${kind}, and keep the records. Asks first.`)
+      .argument('<name>')
+      .argument(`<${kind}>`)
+      .option('--yes', 'do not ask')
+      .action(dropPart.bind(undefined, kind));
   return collection;
 }
 
 async function list(options: EndpointOptions & { readonly json?: boolean }): Promise<void> {
   const collections = await withClient(options, (synod) => synod.collections());
-  if (options.json === true) return print(`${JSON.stringify(collections)}\n`);
-  const rowsOf = ({ name, key, indexes, restoring }: CollectionInfo): string[][] =>
-    [{ name: 'key', fields: key, unique: true, state: 'ready' }, ...indexes].map((index) => [
-      name,
-      index.name,
-      fieldsText(index),
-      index.unique ? 'yes' : 'no',
-      restoring ? 'restoring' : index.state,
-    ]);
-  await print(table([['COLLECTION', 'INDEX', 'FIELDS', 'UNIQUE', 'STATE'], ...collections.flatMap(rowsOf)]));
+  await print(options.json === true ? `${JSON.stringify(collections)}\n` : listText(collections));
 }
 
 function exportRecords(name: string, options: ExportOptions): Promise<void> {
   return withCollection(name, options, async (collection) => {
     if (options.declaration === true) {
-      const { key, indexes } = await collection.describe();
-      // Until a unique index is ready, the records may have duplicates, which would stop the import.
-      const unready = indexes.find(({ state }) => state !== 'ready');
-      if (unready !== undefined)
-        throw new Error(
-          `the index ${unready.name} is still being built; wait until "${SYNOD} collection list" shows it as ready, or leave out --declaration`,
-        );
-      await print(formatHeading({ name, declaration: { key, indexes } }));
+      const info = await collection.describe();
+      // Until a unique index or a rule is ready, records may break it, which would stop the import.
+      const parts = { index: info.indexes, check: info.checks, reference: info.references };
+      for (const [kind, list] of Object.entries(parts)) {
+        const unready = list?.find(({ state }) => state !== 'ready');
+        if (unready !== undefined)
+          throw new Error(
+            `the ${kind} ${unready.name} is still being built; wait until "${SYNOD} collection list" shows it as ready, or leave out --declaration`,
+          );
+      }
+      await print(formatHeading({ name, declaration: info }));
     } else if (options.recordsOnly !== true) await print(formatHeading({ name }));
     for await (const entry of collection.find({}, { index: 'key' }).entries()) await print(formatRecordLine(entry));
   });
@@ -101,8 +99,4 @@ function withCollection(
   work: (collection: Collection) => Promise<void>,
 ): Promise<void> {
   return withClient(options, async (synod) => work(await synod.collection(name)));
-}
-
-function fieldsText(index: DeclaredIndex): string {
-  return fieldTextsOf(index).join(', ') + (index.where === undefined ? '' : ` where ${index.where}`);
 }

@@ -5,11 +5,17 @@
 // field is an object, so it has no key and cannot be a record:
 //
 //   {"$collection":{"format":4,"name":"users","key":["id"],"indexes":[{"name":"byMail","fields":["mail"],"unique":true}]}}
+//
+// A declaration may also have `version`, `shape`, `derives`, `checks` and `references`, as `describe` returns them.
 import { isDate } from 'node:util/types';
 import {
   asDeclared,
+  asDeclaredReference,
   type Declaration,
+  type DeclaredCheck,
   type DeclaredIndex,
+  type DeclaredReference,
+  DELETE_ACTIONS,
   type Fields,
   INDEX_LISTS,
   isPlain,
@@ -44,16 +50,24 @@ export function recordLineOf({ $expiresAt: expiresAt, ...fields }: Fields): Reco
 }
 
 export function formatHeading({ name, declaration }: Heading): string {
-  const [key, indexes] = [declaration?.key, declaration?.indexes.map(asDeclared)];
-  return `${JSON.stringify({ $collection: { format: FORMATS.collectionExport, name, key, indexes } })}\n`;
+  const { key, indexes, version, shape, derives, checks, references } = declaration ?? {};
+  const parts = {
+    ...{ key, indexes: indexes?.map(asDeclared), version, shape, derives },
+    checks: checks?.map((check) => ({ name: check.name, condition: check.condition })),
+    references: references?.map(asDeclaredReference),
+  };
+  return `${JSON.stringify({ $collection: { format: FORMATS.collectionExport, name, ...parts } })}\n`;
 }
 
 /** Returns the heading in a line; undefined if the line is a record. */
 export function headingIn(line: string): Heading | undefined {
   if (!/^\{\s*"\$collection"/.test(line)) return undefined;
-  const { $collection: declared, ...others } = parseRecord(line);
+  // This call explains malformed JSON.
+  parseRecord(line);
+  // A heading is plain JSON. The keywords of a shape are no tags.
+  const { $collection: declared, ...others } = JSON.parse(line) as Fields;
   if (!isPlain(declared) || Object.keys(others).length > 0) return undefined;
-  const { format, name, key, indexes, ...unknown } = declared;
+  const { format, name, ...parts } = declared;
   const known = FORMATS.collectionExport;
   if (typeof format === 'number' && format > known)
     throw invalid(`the export has format ${format}, and this release reads ${known}; upgrade the package synod`);
@@ -61,13 +75,47 @@ export function headingIn(line: string): Heading | undefined {
   const isKnown =
     Number.isInteger(format) &&
     (format as number) >= OLDEST_FORMATS.collectionExport &&
-    Object.keys(unknown).length === 0 &&
     (name === undefined || typeof name === 'string');
-  if (isKnown && name !== undefined && key === undefined && indexes === undefined) return { name };
-  if (isKnown && isNames(key) && Array.isArray(indexes) && indexes.every(isIndex))
-    return { name, declaration: { key, indexes: indexes.map((index) => withIndexOptions(index, index)) } };
+  if (isKnown && name !== undefined && Object.keys(parts).length === 0) return { name };
+  if (isKnown && isDeclaration(parts))
+    return { name, declaration: { ...parts, indexes: parts.indexes.map((index) => withIndexOptions(index, index)) } };
   const example = { key: ['id'], indexes: [{ name: 'byMail', fields: ['mail'], unique: true }] };
   throw invalid(`write the declaration as in ${formatHeading({ declaration: example })}`);
+}
+
+function isDeclaration(given: Fields): given is Fields & Declaration {
+  const { key, indexes, version = 0, shape = {}, derives = true, checks = [], references = [], ...unknown } = given;
+  const isList = (list: unknown, isItem: (item: unknown) => boolean): boolean =>
+    Array.isArray(list) && list.every(isItem);
+  return (
+    Object.keys(unknown).length === 0 &&
+    isNames(key) &&
+    isList(indexes, isIndex) &&
+    Number.isSafeInteger(version) &&
+    (isPlain(shape) || shape === 'unknown') &&
+    derives === true &&
+    isList(checks, isCheck) &&
+    isList(references, isReference)
+  );
+}
+
+function isCheck(given: unknown): given is DeclaredCheck {
+  if (!isPlain(given)) return false;
+  const { name, condition, ...unknown } = given;
+  return typeof name === 'string' && typeof condition === 'string' && Object.keys(unknown).length === 0;
+}
+
+function isReference(given: unknown): given is DeclaredReference {
+  if (!isPlain(given)) return false;
+  const { name, collection, on, onDelete, clear, ...unknown } = given;
+  return (
+    isNames([name, collection]) &&
+    isPlain(on) &&
+    isNames(Object.values(on)) &&
+    DELETE_ACTIONS.some((action) => action === onDelete) &&
+    (clear === undefined || isNames(clear)) &&
+    Object.keys(unknown).length === 0
+  );
 }
 
 function isIndex(given: unknown): given is DeclaredIndex {

@@ -3,9 +3,20 @@
 //   2. reserve  stores the definition with the mark `restoring`
 //   3. fill     writes the records with their index entries, and the progress of migrations
 //   4. publish  removes the mark
+// A reference also lives in its parent's definition, so the saved ones are not copied. The caller declares them afterwards.
 // The entries are computed from the records. Copies would include those of expired records and of half-dropped indexes.
 import { isDefinitionKey, type Write } from '@synod/messages';
-import { type Definition, jsonOf, type Layout, parseStored, planRows, RECORDS } from '@synod/records';
+import {
+  type Definition,
+  type Fields,
+  hasRules,
+  jsonOf,
+  type Layout,
+  parseStored,
+  planRows,
+  RECORDS,
+  withoutReferences,
+} from '@synod/records';
 import { SynodError } from '@synod/runtime';
 import { allowsCursorSecrets, type StoreClient, withCursorSecret } from '@synod/store-client';
 import type { SavedRow } from '../part';
@@ -21,13 +32,24 @@ export interface CollectionRestore {
   readonly to: Layout;
   /** Opens the rows of the backup whose keys pass a filter. */
   readonly open: (only: (key: Buffer) => boolean) => Promise<RowSource>;
+  /** Runs before the first write, and throws to refuse the restore. */
+  readonly accept?: ((saved: SavedCollection) => Promise<void>) | undefined;
   readonly onProgress?: OnProgress | undefined;
+}
+
+/** Collection in a backup, with its references. */
+export interface SavedCollection {
+  readonly definition: Definition;
+  /** Yields the records that have not expired, in any order. May be called several times. */
+  readonly records: () => AsyncIterable<{ readonly record: Fields; readonly bytes: number }>;
 }
 
 export interface RestoredCollection {
   readonly timestamp: bigint;
   /** An index in the state `building` has no entries yet, as if it had just been declared. */
   readonly definition: Definition;
+  /** Definition in the backup. Its references and referrers are not restored. */
+  readonly saved: Definition;
   readonly records: number;
   /** Number of records that were left out because they had expired. */
   readonly expired: number;
@@ -56,14 +78,17 @@ export async function restoreCollection(store: StoreClient, restore: CollectionR
   const saved = await savedDefinition(source, from);
   // A copy under another name may have other readers, who must not open the cursors of the original.
   const age = to.prefix.equals(from.prefix) ? 'old' : 'new';
-  const definition = age === 'old' ? saved : { ...saved, cursorSecret: undefined, hadPlainCursors: undefined };
+  const alone = withoutReferences(saved);
+  const definition = age === 'old' ? alone : { ...alone, cursorSecret: undefined, hadPlainCursors: undefined };
   const copy = { ...restore, source, definition };
   if (to.prefix.length > from.prefix.length) await checkKeySizes(copy);
+  if (hasRules(saved)) await store.router.require('collection-rules', 'a restore of a collection with rules', {});
+  await restore.accept?.({ definition: saved, records: () => livingRecords(store, copy) });
 
   const reservation = await Reservation.take(store, to, definition);
   const counts = await fill(store, reservation, copy);
   await reservation.publish((await allowsCursorSecrets(store)) ? withCursorSecret(store, definition, age) : definition);
-  return { ...counts, timestamp: source.timestamp, definition, tookOver: reservation.tookOver };
+  return { ...counts, timestamp: source.timestamp, definition, saved, tookOver: reservation.tookOver };
 }
 
 /** Checks that all keys stay within their limit. The name of a collection is a part of each. */
@@ -75,6 +100,19 @@ async function checkKeySizes(copy: Copy): Promise<void> {
     } catch (error) {
       if (!(error instanceof SynodError) || error.kind !== 'invalid-argument') throw error;
       throw new SynodError(error.kind, `${error.message}; choose a name that is no longer than "${copy.from.name}"`);
+    }
+  }
+}
+
+async function* livingRecords(store: StoreClient, copy: Copy): ReturnType<SavedCollection['records']> {
+  const { source, from, onProgress } = copy;
+  const { presentTs } = await readRestoreTime(store.timestamps, source.timestamp);
+  for await (const { rows, fraction } of source.pages()) {
+    onProgress?.({ phase: 'verifying', fraction });
+    for (const row of rows) {
+      const isRecord = isContent(from, row.key) && from.placeOf(row.key).startsWith(RECORDS);
+      if (isRecord && (row.deadline === undefined || row.deadline > presentTs))
+        yield { record: parseStored(jsonOf(row)), bytes: row.value.length };
     }
   }
 }

@@ -1,6 +1,7 @@
 import { isDate, isUint8Array } from 'node:util/types';
-import { type Fields, isPlain } from '@synod/records';
+import { type Fields, isPlain, ShapeNode } from '@synod/records';
 import { countText } from '../../units';
+import { nested, typeOfText, typeOfValue } from './by-shape';
 import { KEPT_WRAPPERS, unwrap } from './extended-json';
 import { type Dialect, isJson, parseFields } from './json-fields';
 import { fieldError, type FieldType, Literal, typeOf } from './literal';
@@ -12,6 +13,17 @@ export interface ConversionRules extends ScalarRules {
   readonly types?: ReadonlyMap<string, FieldType> | undefined;
   /** Text that stands for null. */
   readonly null?: string | undefined;
+  /** Shape that gives the other fields their types. */
+  readonly shape?: ShapeNode | undefined;
+  /** Whether the records are rows of CSV, whose cells have no types. */
+  readonly hasCells?: boolean;
+}
+
+/** Place of a value in its record. */
+interface Spot {
+  readonly field: string;
+  readonly node: ShapeNode;
+  readonly isCell: boolean;
 }
 
 /** Number of lines in the report that name their field. An object that serves as a map can have millions of names. */
@@ -30,12 +42,13 @@ export class Converter {
   }
 
   /**
-   * Converts the fields of an object in place.
+   * Returns the fields of a record with their types. May change the argument.
    * @throws {SynodError} `invalid-argument` if a value does not fit its type
    */
-  convert(fields: Fields, prefix = ''): Fields {
-    for (const name of Object.keys(fields)) fields[name] = this.valueOf(fields[name], prefix + name);
-    return fields;
+  convert(fields: Fields): Fields {
+    const { shape, hasCells = false } = this.rules;
+    const record = hasCells && shape !== undefined ? nested(fields, shape) : fields;
+    return this.fieldsOf(record, '', { node: shape ?? ShapeNode.ANY, isCell: hasCells });
   }
 
   /** Returns one line for each field and kind of conversion. */
@@ -43,47 +56,67 @@ export class Converter {
     return [...this.counts].map(([conversion, count]) => `${conversion} (${countText(count, 'value')})`);
   }
 
-  private valueOf(given: unknown, field: string): unknown {
-    const wanted = this.rules.types?.get(field);
-    if (wanted !== undefined) this.unseen.delete(field);
-    if (wanted !== 'json') return this.typed(given, field, wanted);
-    return this.typed(given, field, typeof given === 'string' ? wanted : undefined);
+  private fieldsOf(fields: Fields, prefix: string, { node: object, isCell }: Omit<Spot, 'field'>): Fields {
+    for (const name of Object.keys(fields)) {
+      const [given, node] = [fields[name], object.field(name)];
+      const value = this.valueOf(given, { field: prefix + name, node, isCell });
+      // A text for a missing value leaves out a field that is optional, but not nullable.
+      const isLeftOut = value === null && given !== null && node.types?.has('null') === false && object.declares(name);
+      fields[name] = isLeftOut ? undefined : value;
+    }
+    return fields;
   }
 
-  private typed(given: unknown, field: string, wanted: FieldType | undefined): unknown {
+  private valueOf(given: unknown, spot: Spot): unknown {
+    const wanted = this.rules.types?.get(spot.field);
+    if (wanted !== undefined) this.unseen.delete(spot.field);
+    return this.typed(given, spot, wanted === 'json' && typeof given !== 'string' ? undefined : wanted);
+  }
+
+  private typed(given: unknown, spot: Spot, wanted: FieldType | undefined): unknown {
     if (given == null) return given;
-    if (Array.isArray(given)) return given.map((item) => this.typed(item, field, wanted));
-    if (given instanceof Literal) return this.read(given, field, wanted);
-    if (isPlain(given)) return this.objectOf(given, field, wanted);
+    if (Array.isArray(given))
+      return given.map((item) => this.typed(item, { ...spot, node: spot.node.elements }, wanted));
+    if (given instanceof Literal) return this.read(given, spot, wanted);
+    if (isPlain(given)) return this.objectOf(given, spot, wanted);
     const type = typeOf(given);
     const isSpecial = given === this.rules.null || (type === 'number' && !Number.isFinite(given));
-    if ((wanted ?? type) === type && !isSpecial) return given;
-    return this.read(new Literal(type, textOf(given), type), field, wanted);
+    if (!isSpecial && (wanted === undefined ? spot.node.types === undefined : wanted === type)) return given;
+    const literal = new Literal(type, textOf(given), type);
+    if (isSpecial) return this.read(literal, spot, wanted);
+    if (wanted === undefined && spot.isCell && given === '' && !spot.node.allowsText(given))
+      return this.missing(spot.field, 'empty string');
+    const target = wanted ?? this.typeByShape(literal, spot) ?? type;
+    return target === type ? given : this.read(literal, spot, target);
   }
 
-  private objectOf(given: Fields, field: string, wanted: FieldType | undefined): unknown {
+  private typeByShape(literal: Literal, { field, node, isCell }: Spot): FieldType | undefined {
+    return isCell ? typeOfText(literal.text, field, node, this.rules) : typeOfValue(literal, field, node, this.rules);
+  }
+
+  private objectOf(given: Fields, spot: Spot, wanted: FieldType | undefined): unknown {
+    const { field } = spot;
     if (this.rules.dialect === 'extended') {
       const literal = unwrap(given, field);
-      if (literal !== undefined) return this.read(literal, field, wanted);
+      if (literal !== undefined) return this.read(literal, spot, wanted);
       const kept = KEPT_WRAPPERS.find((name) => name in given);
       if (kept !== undefined) this.count(field, `${kept} kept as an object`);
     }
-    if (wanted === undefined) return this.convert(given, `${field}.`);
+    if (wanted === undefined) return this.fieldsOf(given, `${field}.`, spot);
     throw fieldError(field, `is an object, but --types names it as ${wanted}`);
   }
 
-  private read({ origin, text, type: natural }: Literal, field: string, wanted: FieldType | undefined): unknown {
-    const type = natural === 'json' && text === 'null' ? natural : (wanted ?? natural);
-    const isEmpty = natural === 'string' && type !== 'string' && text.trim() === '';
-    if (isEmpty || text === this.rules.null) {
-      this.count(field, `${isEmpty ? 'empty string' : JSON.stringify(text)} to null`);
-      return null;
-    }
+  private read(literal: Literal, spot: Spot, wanted: FieldType | undefined): unknown {
+    const [{ origin, text, type: natural }, { field }] = [literal, spot];
+    if (text === this.rules.null) return this.missing(field, JSON.stringify(text));
+    const type =
+      natural === 'json' && text === 'null' ? natural : (wanted ?? this.typeByShape(literal, spot) ?? natural);
+    if (natural === 'string' && type !== 'string' && text.trim() === '') return this.missing(field, 'empty string');
     if (type === 'json') {
       if (!isJson(text)) throw fieldError(field, 'is not JSON');
       const { value } = parseFields(`{"value":${text}}`, this.rules.dialect);
       this.count(field, `${origin} to ${value === null ? 'null' : 'json'}`);
-      return this.typed(value, field, undefined);
+      return this.typed(value, { ...spot, isCell: false }, undefined);
     }
     // Only text that a person has typed can have a decimal comma.
     const rules = origin === 'string' ? this.rules : { ...this.rules, decimal: '.' as const };
@@ -91,6 +124,11 @@ export class Converter {
     if (typeof value === 'bigint') this.hasMadeBigint = true;
     this.count(field, `${origin} to ${typeOf(value)}${remark === undefined ? '' : `, ${remark}`}`);
     return value;
+  }
+
+  private missing(field: string, origin: string): null {
+    this.count(field, `${origin} to null`);
+    return null;
   }
 
   private count(field: string, conversion: string): void {

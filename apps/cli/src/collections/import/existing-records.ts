@@ -2,10 +2,11 @@
 import { isDeepStrictEqual } from 'node:util';
 import { parseStored, stringifyRecord } from '@synod/records';
 import type { Collection, SynodError } from '@synod/sdk';
+import { batchesOf } from '../../imports/batches';
 import { changeRefusal } from '../../imports/existing';
 import type { ImportLine } from './record-file';
 
-export type Records = Pick<Collection, 'getMany' | 'getEntry'>;
+export type Records = Pick<ReturnType<Collection['in']>, 'getMany' | 'getEntry'>;
 
 /** Relation of a line to the stored record with its key. An expired line is skipped, whatever is stored. */
 export type Comparison = 'expired' | 'missing' | 'equal' | 'differs';
@@ -15,10 +16,6 @@ interface CheckOptions {
   readonly nowMs: number;
   readonly onProgress: (count: number) => void;
 }
-
-/** Limits of the records in flight. */
-const BATCH_RECORDS = 500;
-const BATCH_BYTES = 2 << 20;
 
 /** @throws {SynodError} `already-exists` if a line differs from the stored record with its key */
 export async function checkChangesNothing(
@@ -71,17 +68,4 @@ export function isExpired({ expiresAt }: ImportLine, nowMs: number): boolean {
 /** Returns the refusal for a line that differs from its stored record, and for `count` such lines in all. */
 export function refusalOf({ key, place }: ImportLine, count?: number): SynodError {
   return changeRefusal('record', `${stringifyRecord(key)} of ${place}`, count);
-}
-
-export async function* batchesOf<T extends { readonly bytes: number }>(lines: AsyncIterable<T>): AsyncGenerator<T[]> {
-  const batch: T[] = [];
-  let bytes = 0;
-  for await (const line of lines) {
-    batch.push(line);
-    bytes += line.bytes;
-    if (batch.length < BATCH_RECORDS && bytes < BATCH_BYTES) continue;
-    yield batch.splice(0);
-    bytes = 0;
-  }
-  if (batch.length > 0) yield batch;
 }

@@ -1,52 +1,65 @@
 // An import passes three stages, and holds only a batch of records in each:
 //   1. open   detects the format, and reads the heading (input-file.ts)
-//   2. check  converts every record, and compares it with the collection (record-file.ts, existing-records.ts)
-//   3. write  declares the collection, and reads the file again (writes.ts)
+//   2. check  converts every record, and compares it with the collection and its rules (record-file.ts, existing-records.ts)
+//   3. write  declares the collection, and reads the file again (destination.ts, writes.ts)
 // Only stage 3 changes the cluster.
-import { type Declaration, Layout, type Place, withDeclaration } from '@synod/records';
-import { type Synod, SynodError, timeOf } from '@synod/sdk';
+import { storedDefinition } from '@synod/backup';
+import { checkName, Layout, parentMissing } from '@synod/records';
+import { type Client, declarationArgument, type Synod, SynodError, timeOf } from '@synod/sdk';
 import { UsageError } from '@synod/service-kit';
+import { batchesOf } from '../../imports/batches';
 import { type ExistingOptions, lineCount, refusesChanges, summaryOf } from '../../imports/existing';
+import { findOrphans } from '../../imports/orphans';
 import { openForTwoReads } from '../../keys/range-commands';
 import { type EndpointOptions, withClient } from '../../session';
 import { withProgress } from '../../terminal';
 import { countText } from '../../units';
-import { checkChangesNothing } from './existing-records';
-import { IndexedTypes, sampleOf } from './indexed-types';
-import { openInput } from './input-file';
+import type { Heading } from '../export-lines';
+import { type DeclaringOptions, declaringOf, destinationOf } from './destination';
+import { checkChangesNothing, isExpired } from './existing-records';
+import { type InputFile, openInput } from './input-file';
 import type { FileOptions } from './options';
-import { type CheckedFile, checkRecordFile, type Destination } from './record-file';
+import { type CheckedFile, checkRecordFile, type Destination, type ImportLine } from './record-file';
+import { SelfReferences } from './self-references';
 import { writeRecords } from './writes';
 
-interface ImportOptions extends EndpointOptions, FileOptions, ExistingOptions {
-  readonly keyFields?: readonly string[];
+export interface ImportOptions extends FileOptions, ExistingOptions, DeclaringOptions {
   readonly from?: string;
   readonly dryRun?: boolean;
 }
 
-/** Checks a whole file, and then writes its records. */
-export async function importRecords(name: string, path: string, options: ImportOptions): Promise<void> {
+/** Runs `synod collection import`. */
+export async function importRecords(
+  name: string,
+  path: string,
+  options: ImportOptions & EndpointOptions,
+): Promise<void> {
   if (options.key !== undefined && options.cert === undefined)
     throw new UsageError('--key is the private key for --cert; name the key of a collection with --key-fields');
-  const layout = new Layout(name);
-  const handle = await openForTwoReads(path);
-  try {
-    const file = await openInput(handle, path, options);
-    const { name: source, declaration } = file.heading ?? {};
-    checkSource(name, source, options);
-    const indexes = declaration?.indexes ?? [];
-    const summary = await withClient(options, async (synod) => {
-      const destination = await destinationOf(synod, layout, options.keyFields ?? declaration?.key, indexes);
-      const checked = await withProgress('checking', (update) => checkRecordFile(file, destination, options, update));
-      for (const note of checked.notes) process.stderr.write(`note: ${note}\n`);
-      if (refusesChanges(options) && destination.storedKeys.length > 0) await compare(synod, layout, checked);
-      if (options.dryRun === true) return `${countText(checked.count, 'record')} checked, none written`;
-      return store(synod, layout, { key: destination.definition.key, indexes }, checked, options);
-    });
-    process.stdout.write(`${summary}\n`);
-  } finally {
-    await handle.close();
-  }
+  checkName(name, 'a collection');
+  await using handle = await openForTwoReads(path);
+  const file = await openInput(handle, path, options);
+  checkSource(name, file.heading?.name, options);
+  const note = (text: string): void => void process.stderr.write(`note: ${text}\n`);
+  process.stdout.write(`${await withClient(options, (synod) => importFile(synod, name, file, options, note))}\n`);
+}
+
+/** Checks a whole file, and then writes its records. Returns the summary. */
+export async function importFile(
+  synod: Client,
+  name: string,
+  file: InputFile,
+  options: ImportOptions,
+  note: (text: string) => void,
+): Promise<string> {
+  const layout = Layout.in(synod.namespace, name);
+  const destination = await destinationOf(synod, layout, file.heading, options);
+  const checked = await withProgress('checking', (update) => checkRecordFile(file, destination, options, update));
+  for (const text of [...destination.notes, ...checked.notes]) note(text);
+  if (refusesChanges(options) && destination.storedKeys.length > 0) await compare(synod, layout, checked);
+  await checkParents(synod, destination, checked);
+  if (options.dryRun === true) return `${countText(checked.count, 'record')} checked, none written`;
+  return store(synod, destination, file.heading, checked, options);
 }
 
 /** Refuses the export of another collection than the caller has named. */
@@ -59,31 +72,6 @@ function checkSource(name: string, source: string | undefined, { from }: ImportO
   );
 }
 
-/** Returns the collection as it will be with the given key and indexes. */
-async function destinationOf(
-  synod: Pick<Synod, 'collection'>,
-  layout: Layout,
-  key: Declaration['key'] | undefined,
-  indexes: Declaration['indexes'],
-): Promise<Destination> {
-  const { name } = layout;
-  const collection = await synod.collection(name).catch((error: unknown) => {
-    if (!(error instanceof SynodError) || error.kind !== 'not-found') throw error;
-    if (key !== undefined) return undefined;
-    throw new SynodError('not-found', `${error.message}; to create it, name its key fields with --key-fields`);
-  });
-  const info = await collection?.describe();
-  const stored = info && withDeclaration(name, undefined, info);
-  const definition = withDeclaration(name, stored, { key: key ?? info?.key ?? [], indexes });
-  const storedTypes = new IndexedTypes(definition);
-  const storedKeys: Place[] = [];
-  for await (const record of collection && info ? sampleOf(collection, info) : []) {
-    storedTypes.add(record);
-    storedKeys.push(layout.recordPlace(definition.key, record));
-  }
-  return { layout, definition, storedTypes, storedKeys };
-}
-
 /** Refuses a file that differs from a stored record. */
 function compare(synod: Pick<Synod, 'collection' | 'snapshot'>, layout: Layout, checked: CheckedFile): Promise<void> {
   return withProgress('comparing', async (update) =>
@@ -94,25 +82,55 @@ function compare(synod: Pick<Synod, 'collection' | 'snapshot'>, layout: Layout, 
   );
 }
 
+/** Refuses a file with a record whose parent is neither stored nor in the file. */
+async function checkParents(synod: Client, { layout, definition }: Destination, checked: CheckedFile): Promise<void> {
+  const { key, references } = definition;
+  if (references === undefined) return;
+  const nowMs = await reachedTime(synod);
+  const { count, first } = await withProgress('checking references', (update) => {
+    async function* batches(): AsyncGenerator<ImportLine[]> {
+      for await (const batch of batchesOf(checked.lines())) {
+        update(batch[0]?.share ?? 0, 'checking references');
+        yield batch.filter((line) => !isExpired(line, nowMs));
+      }
+    }
+    return findOrphans(synod, layout, references, { batches: batches(), keys: checked.keys });
+  });
+  const [orphan, ...others] = first;
+  if (orphan === undefined) return;
+  const { message, details } = parentMissing(layout, key, orphan.reference, orphan.item.record);
+  const places = others.map(({ item }) => item.place).join(', ') + (count > first.length ? ', …' : '');
+  const more = count > 1 ? `; ${countText(count, 'record')} lack a parent (also ${places})` : '';
+  throw new SynodError(
+    'failed-precondition',
+    `${orphan.item.place}: ${message}${more}; import the parents first`,
+    details,
+  );
+}
+
 /** Declares the collection, writes the records, and returns the summary. */
 function store(
-  synod: Pick<Synod, 'collection' | 'snapshot'>,
-  layout: Layout,
-  { key, indexes }: Declaration,
+  synod: Client,
+  { layout, definition }: Destination,
+  heading: Heading | undefined,
   checked: CheckedFile,
-  { keepExisting, replace }: ImportOptions,
+  options: ImportOptions,
 ): Promise<string> {
+  const { keepExisting, replace, raw } = options;
   return withProgress('importing', async (update) => {
-    const collection = await synod.collection(
-      layout.name,
-      { key, indexes: Object.fromEntries(indexes.map(({ name, ...declared }) => [name, declared])) },
-      { onProgress: ({ index, visited }) => update(0, `building the index ${index}: ${countText(visited, 'record')}`) },
-    );
+    // The application may have declared the collection during the check.
+    const { declaration } = declaringOf(layout, await storedDefinition(synod.store, layout), heading, options);
+    const collection = await synod.collection(layout.name, declarationArgument(declaration), {
+      raw,
+      onProgress: ({ index, visited }) => update(0, `building ${index}: ${countText(visited, 'record')}`),
+    });
     const counts = await writeRecords(collection, checked.lines(), {
       keepExisting,
       replace,
       nowMs: await reachedTime(synod),
       onProgress: (now) => update(lineCount(now) / checked.count, summaryOf(now, 'record')),
+      waiting: new SelfReferences(layout, definition),
+      together: (work) => synod.transaction((tx) => work(collection.in(tx))),
     });
     return summaryOf(counts, 'record');
   });

@@ -1,17 +1,19 @@
-import { type Declaration, type Fields, indexSearchOf, valuesAt } from '@synod/records';
+import { type Declaration, type Fields, indexSearchOf, RecordShape, valuesAt } from '@synod/records';
 import type { Collection, CollectionInfo, RecordCondition } from '@synod/sdk';
 import { type FieldType, typeOf } from './literal';
 
 /** Number of records that are read from each end of an index. Values sort by type, so different types show at the ends. */
 const SAMPLE_RECORDS = 20;
 
-/** Types in the fields of a key and of indexes. A query for the number 7 does not find the text "7", so an import compares them. */
+/** Types in the fields of a key and of indexes. A query for the number 7 does not find the text "7", so an import compares them, unless a shape states them. */
 export class IndexedTypes {
   /** Place of the first value of each type, by field. */
   private readonly fields = new Map<string, Map<FieldType, string>>();
 
-  constructor({ key, indexes }: Declaration) {
-    for (const field of [...key, ...indexes.flatMap(({ fields }) => fields)]) this.fields.set(field, new Map());
+  constructor({ key, indexes, shape }: Declaration) {
+    const known = typeof shape === 'object' ? new RecordShape(shape) : undefined;
+    for (const field of [...key, ...indexes.flatMap(({ fields }) => fields)])
+      if (known?.fieldAt(field)?.types === undefined) this.fields.set(field, new Map());
   }
 
   add(record: Fields, place = ''): void {

@@ -47,7 +47,7 @@ it.each([
 });
 
 it('spaces after most delimiters stay', async () => {
-  expect(JSON.stringify(await readFile('id, x\n1, a\n2,"b, c"\n'))).toContain('" a"');
+  expect(JSON.stringify((await readFile('id, x\n1, a\n2,"b, c"\n')).records)).toContain('" a"');
 });
 
 it('lines are counted across blocks', async () => {

@@ -12,9 +12,12 @@ const JOB_OPTION = new RegExp(`\\binput\\.(${READING_OPTIONS.join('|')})\\b(?: \
 
 /** Flags that decide which records a file gives. */
 export interface FileOptions
-  extends Partial<Pick<Reading, (typeof READING_OPTIONS)[number]>>, Omit<ConversionRules, 'dialect'> {
+  extends
+    Partial<Pick<Reading, (typeof READING_OPTIONS)[number]>>,
+    Omit<ConversionRules, 'dialect' | 'shape' | 'hasCells'> {
   readonly extendedJson?: boolean;
   readonly allowMixedTypes?: boolean;
+  readonly raw?: boolean;
 }
 
 export function withFileOptions(command: Command): Command {
@@ -22,7 +25,11 @@ export function withFileOptions(command: Command): Command {
     new Option(flags, help).choices(values);
   return command
     .optionsGroup('Values:')
-    .option('--types <field:type,…>', `types to store: ${FIELD_TYPES.join(', ')}`, parseTypes)
+    .option(
+      '--types <field:type,…>',
+      `types to store, in place of those of the collection's shape: ${FIELD_TYPES.join(', ')}`,
+      parseTypes,
+    )
     .option('--null <text>', 'text that stands for null, such as NULL or NaN')
     .option('--utc', 'read a time without a zone as UTC')
     .addOption(choice('--decimal <sign>', 'decimal sign of numbers in text', ['.', ',']))
@@ -89,6 +96,10 @@ export function checkApplicable(options: FileOptions, format: string): void {
   if (format === 'parquet') foreign.push('encoding');
   const unused = foreign.find((name) => options[name] !== undefined);
   if (unused !== undefined) throw new UsageError(`${flagOf(unused)} does not apply: the file is read as ${format}`);
+}
+
+/** Refuses a flag for a type that no field has. It applies to a collection without a shape, where only `--types` names types. */
+export function checkTypesNamed(options: FileOptions, format: string): void {
   const types = new Set(options.types?.values());
   if (options.decimal !== undefined && !types.has('number') && !types.has('bigint'))
     throw new UsageError('--decimal applies to the fields that --types names as numbers');

@@ -3,10 +3,13 @@ import type { FileRecord } from '@synod/engine';
 import {
   checkIndexPaths,
   type Definition,
+  encodeDraft,
   type Fields,
   type Layout,
   parseWholeRecord,
   type Place,
+  planWrite,
+  ShapeNode,
   stringifyRecord,
 } from '@synod/records';
 import { SynodError } from '@synod/runtime';
@@ -19,12 +22,14 @@ import { IndexedTypes } from './indexed-types';
 import { atPlace, type InputFile } from './input-file';
 import { type Dialect, parseFields } from './json-fields';
 import { fieldError } from './literal';
-import type { FileOptions } from './options';
+import { checkTypesNamed, type FileOptions } from './options';
 
 /** Collection that receives the records. */
 export interface Destination {
   readonly layout: Layout;
   readonly definition: Definition;
+  /** Whether the import creates the collection. */
+  readonly isNew: boolean;
   /** Types and keys of some stored records; see `sampleOf`. */
   readonly storedTypes: IndexedTypes;
   readonly storedKeys: readonly Place[];
@@ -41,6 +46,8 @@ export interface CheckedFile {
   readonly count: number;
   /** Decisions of detection, and conversions. */
   readonly notes: readonly string[];
+  /** Keys of the records. */
+  readonly keys: Pick<SeenKeys, 'has'>;
   /** Reads the file again. */
   lines(): AsyncGenerator<ImportLine>;
 }
@@ -50,7 +57,7 @@ type OnProgress = (share: number, text: string) => void;
 /** Number of records between two reports of progress. */
 const PROGRESS_RECORDS = 1_000;
 
-/** @throws {SynodError} `invalid-argument` with the place of a record that is malformed, does not fit the collection, or repeats a key */
+/** @throws {SynodError} `invalid-argument` with the place of a record that is malformed, does not fit the collection or its rules, or repeats a key */
 export async function checkRecordFile(
   file: InputFile,
   destination: Destination,
@@ -58,18 +65,20 @@ export async function checkRecordFile(
   onProgress: OnProgress,
 ): Promise<CheckedFile> {
   const { layout, definition, storedTypes, storedKeys } = destination;
+  const shape = convertingShape(file, destination, options);
+  if (shape === undefined) checkTypesNamed(options, file.format);
   const dialect = await dialectOf(file, destination, options, onProgress);
   // Spreadsheets write semicolons where the comma is the decimal sign.
   const decimal = options.decimal ?? (file.delimiter === ';' ? 'unknown' : '.');
-  const rules: ConversionRules = { ...options, dialect, decimal };
+  const rules: ConversionRules = { ...options, dialect, decimal, shape, hasCells: file.format === 'csv' };
   const [converter, seen, types] = [new Converter(rules), new SeenKeys(), new IndexedTypes(definition)];
   /** Stored keys that the file has not had so far. */
   const foreign = new Set(storedKeys);
   let count = 0;
-  for await (const { record, place, share } of linesOf(file, destination, dialect, converter)) {
+  for await (const { record, expiresAt, place, share } of linesOf(file, destination, dialect, converter)) {
     atPlace(place, () => {
       if (file.format === 'csv') checkKeyCells(record, definition);
-      const key = checkedKey(record, destination);
+      const key = checkWrite({ record, expiresAt }, destination, options);
       if (!seen.add(key)) throw invalid(`an earlier record has the same key ${layout.keyText(definition.key, key)}`);
       foreign.delete(key);
     });
@@ -94,10 +103,33 @@ export async function checkRecordFile(
 
   const notes = [...file.remarks];
   if (dialect === 'extended' && file.format.startsWith('json')) notes.push("read the file as MongoDB's Extended JSON");
-  if (file.format === 'csv' && options.types === undefined)
+  if (file.format === 'csv' && options.types === undefined && shape === undefined)
     notes.push('all fields of the CSV are strings; --types names other types');
   notes.push(...converter.report());
-  return { count, notes, lines: () => linesOf(file, destination, dialect, new Converter(rules)) };
+  return { count, notes, keys: seen, lines: () => linesOf(file, destination, dialect, new Converter(rules)) };
+}
+
+/** Returns the shape by which values are converted. An export has exact types, which stay in a new collection and with `--raw`. */
+function convertingShape(
+  { heading }: InputFile,
+  { definition: { shape }, isNew }: Destination,
+  { raw = false }: FileOptions,
+): ShapeNode | undefined {
+  const isCopy = heading !== undefined && (isNew || raw);
+  return typeof shape === 'object' && !isCopy ? ShapeNode.of(shape) : undefined;
+}
+
+/** Plans the write of a line, as the cluster's client will, and returns its encoded key. */
+function checkWrite(
+  { record, expiresAt }: RecordLine,
+  { layout, definition }: Destination,
+  { raw = false }: FileOptions,
+): Place {
+  const draft = encodeDraft(layout, definition, record);
+  const writer = { hasSchema: false, hasDerive: false, isRaw: raw };
+  const expiry = expiresAt === undefined ? {} : { ttlMs: 1 };
+  planWrite({ layout, writer }, definition, draft.place, undefined, { draft, expiry });
+  return draft.place;
 }
 
 async function* linesOf(
@@ -169,8 +201,10 @@ function checkedKey(record: Fields, { layout, definition }: Destination): Place 
 /** Refuses a row of CSV without a key. An empty cell is CSV's only way to leave out a value. */
 function checkKeyCells(row: Fields, { key }: Definition): void {
   for (const field of key) {
-    if (row[field] === '') throw fieldError(field, 'is empty, but belongs to the key');
-    if (Object.hasOwn(row, field)) continue;
+    if (Object.hasOwn(row, field)) {
+      if ((row[field] ?? '') === '') throw fieldError(field, 'is empty, but belongs to the key');
+      continue;
+    }
     const columns = JSON.stringify(Object.keys(row).slice(0, 20));
     throw fieldError(field, `belongs to the key, but the columns of the CSV are ${columns}`);
   }

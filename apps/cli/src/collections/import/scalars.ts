@@ -101,6 +101,6 @@ function refusal(field: string, text: string, problem: string): Error {
   return fieldError(field, `is ${shown(text)}, which ${problem}`);
 }
 
-function shown(text: string): string {
+export function shown(text: string): string {
   return JSON.stringify(text.length > SHOWN_CHARACTERS ? `${text.slice(0, SHOWN_CHARACTERS)}…` : text);
 }

@@ -1,9 +1,10 @@
-import type { Fields } from '@synod/records';
+import { type Fields, Layout } from '@synod/records';
 import type { Collection } from '@synod/sdk';
 import { inMemory } from '@synod/sdk/testing';
 import type { ExistingOptions } from '../../imports/existing';
 import { checkChangesNothing } from './existing-records';
 import type { ImportLine } from './record-file';
+import { SelfReferences } from './self-references';
 import { writeRecords } from './writes';
 
 const STORED = { id: 1, cents: 900, at: new Date(5), tags: [{ a: 1n, b: Buffer.from('x') }] };
@@ -16,7 +17,12 @@ async function* linesOf(records: readonly Fields[], expiresAt?: Date): AsyncGene
 }
 
 const write = (things: Collection, records: Fields[], options: ExistingOptions = {}) =>
-  writeRecords(things, linesOf(records), { ...OPTIONS, ...options });
+  writeRecords(things, linesOf(records), {
+    ...OPTIONS,
+    ...options,
+    waiting: new SelfReferences(new Layout('things'), { key: ['id'] }),
+    together: (work) => work(things),
+  });
 
 it(
   'the check names the first record that differs, and counts the others',

@@ -1,7 +1,7 @@
 import { type FileHandle, mkdtemp, open, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { type Fields, Layout, withDeclaration } from '@synod/records';
+import { type Fields, type JsonSchema, Layout, withDeclaration } from '@synod/records';
 import { Command } from 'commander';
 import { withExistingOptions } from '../../../imports/existing';
 import type { Heading } from '../../export-lines';
@@ -14,6 +14,7 @@ interface Situation {
   readonly name?: string;
   readonly key?: string;
   readonly stored?: Fields;
+  readonly shape?: JsonSchema;
 }
 
 interface Result extends Pick<CheckedFile, 'notes'> {
@@ -39,17 +40,18 @@ export async function readFile(content: string | Buffer, flags = '', situation: 
 export async function readHandle(
   handle: FileHandle,
   flags: string,
-  { name = '-', key = 'id', stored }: Situation = {},
+  { name = '-', key = 'id', stored, shape }: Situation = {},
 ): Promise<Result> {
   const command = withFileOptions(withExistingOptions(new Command().exitOverride(), 'record'));
   const options = command.parse(flags.split(' ').filter(Boolean), { from: 'user' }).opts<FileOptions>();
   const definition = withDeclaration('things', undefined, {
     key: [key],
+    shape,
     indexes: [{ name: 'byN', fields: ['n'], unique: false }],
   });
   const layout = new Layout('things');
   const storedKeys = stored === undefined ? [] : [layout.recordPlace([key], stored)];
-  const destination = { layout, definition, storedTypes: new IndexedTypes(definition), storedKeys };
+  const destination = { layout, definition, isNew: false, storedTypes: new IndexedTypes(definition), storedKeys };
   destination.storedTypes.add(stored ?? {});
   const file = await openInput(handle, name, options);
   const checked = await checkRecordFile(file, destination, options, () => undefined);
