@@ -4,7 +4,7 @@ import { parseCondition } from './conditions/condition-json';
 import { collectionError } from './field-error';
 import { orderText, type SortField } from './ordering';
 import type { Check, DeclaredCheck, DeclaredReference, Reference } from './rules/rule';
-import type { JsonSchema } from './shape/record-shape';
+import type { JsonSchema } from './shape/keywords';
 
 /** Index as an application declares it. */
 export interface DeclaredIndex {

@@ -89,8 +89,12 @@ export { doubtAbout } from './conditions/unclear-paths';
 export { restrictionOf } from './conditions/implication';
 
 // Fields and types that a schema allows.
-export { type JsonSchema, RecordShape } from './shape/record-shape';
-export { checkedShape } from './shape/checked-shape';
+export { type JsonSchema, referredBy, type Subschema, withSubschemas } from './shape/keywords';
+export { checkedShape, isShapeKeyword, SHAPE_BYTES_MAX, SHAPE_DEPTH_MAX } from './shape/checked-shape';
+export { Pattern } from './shape/patterns';
+export { ShapeValidator } from './shape/validator';
+export { checkWriter } from './shape/guard';
+export { RecordShape, recordShapeOf } from './shape/record-shape';
 export { ShapeCheck, typesText } from './shape/shape-check';
 export { ShapeNode } from './shape/shape-node';
 

@@ -1,42 +1,34 @@
 // Asks a schema for the shape of its output. Source: Standard JSON Schema, https://standardschema.dev/json-schema.
-import { type Fields, isPlain, type JsonSchema, RecordShape } from '@synod/records';
+import { isPlain, type JsonSchema, RecordShape } from '@synod/records';
 import type { RecordSchema } from '../api/collections';
+import { ARKTYPE } from './libraries/arktype';
+import type { Library } from './libraries/library';
+import { storableShapeOf } from './libraries/storable';
+import { VALIBOT } from './libraries/valibot';
+import { zod } from './libraries/zod';
 
 interface Describing {
   readonly vendor?: string;
   readonly jsonSchema?: { output(options: { target: string; libraryOptions: object | undefined }): unknown };
 }
 
-/** Argument of zod's option `override`. */
-interface ZodNode {
-  readonly zodSchema: { readonly _zod: { readonly def: { readonly type: string; readonly values?: unknown[] } } };
-  readonly jsonSchema: Fields;
-}
-
-/** Options by which a library marks the types that JSON lacks, and allows any value where it cannot tell. */
-const LIBRARY_OPTIONS = new Map<string | undefined, object>([
-  ['zod', { unrepresentable: 'any', override: markZodType }],
-  ['arktype', { fallback: { date: () => ({ type: 'date' }) } }],
-]);
-
 const shapes = new WeakMap<RecordSchema, RecordShape | undefined>();
 
 /** Returns undefined if the schema's library gives no shape. Each schema is asked once. */
 export function shapeOf(schema: RecordSchema | undefined): RecordShape | undefined {
-  if (schema === undefined) return undefined;
-  if (!shapes.has(schema)) shapes.set(schema, askedShape(schema));
-  return shapes.get(schema);
+  return schema && shapes.getOrInsertComputed(schema, askedShape);
 }
 
-/** Returns the shape that a declaration stores. */
+/** Returns the shape that a declaration stores. It is the same in every process, and has at most `SHAPE_BYTES_MAX` bytes. */
 export function storedShapeOf(schema: RecordSchema): JsonSchema | 'unknown' {
-  return shapeOf(schema)?.schema ?? 'unknown';
+  const answer = shapeOf(schema)?.schema;
+  return (answer && storableShapeOf(answer, libraryOf(schema))) ?? 'unknown';
 }
 
 function askedShape(schema: RecordSchema): RecordShape | undefined {
-  const { vendor, jsonSchema } = schema['~standard'] as Describing;
+  const { jsonSchema } = schema['~standard'] as Describing;
   try {
-    const answer = jsonSchema?.output({ target: 'draft-2020-12', libraryOptions: LIBRARY_OPTIONS.get(vendor) });
+    const answer = jsonSchema?.output({ target: 'draft-2020-12', libraryOptions: libraryOf(schema).options });
     return isPlain(answer) ? new RecordShape(answer) : undefined;
   } catch {
     // By the standard, a library throws for a schema that it cannot describe.
@@ -44,10 +36,15 @@ function askedShape(schema: RecordSchema): RecordShape | undefined {
   }
 }
 
-function markZodType({ zodSchema, jsonSchema }: ZodNode): void {
-  const { type, values } = zodSchema._zod.def;
-  if (type === 'date' || type === 'bigint') jsonSchema['type'] = type;
-  // zod describes the literal `1n` as the number 1.
-  if (type === 'literal' && values?.some((value) => typeof value === 'bigint'))
-    for (const keyword of ['type', 'const', 'enum']) Reflect.deleteProperty(jsonSchema, keyword);
+function libraryOf(schema: RecordSchema): Library {
+  switch ((schema['~standard'] as Describing).vendor) {
+    case 'zod':
+      return zod(schema);
+    case 'valibot':
+      return VALIBOT;
+    case 'arktype':
+      return ARKTYPE;
+    default:
+      return {};
+  }
 }

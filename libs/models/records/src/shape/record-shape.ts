@@ -2,9 +2,7 @@
 // so no record that fits the schema is excluded. A shape is no promise about stored records, which may be older than the schema.
 import { type Fields, isPlain } from '../record-json';
 import type { ValueType } from '../tuple';
-
-/** JSON Schema of draft 2020-12, whose `type` may also be `date`, `bigint` or `bytes`. */
-export type JsonSchema = Fields;
+import { type JsonSchema, listedIn, referredBy } from './keywords';
 
 /** Values that a path can have, apart from null. An array counts as its elements. */
 export interface FieldShape {
@@ -112,7 +110,7 @@ export class RecordShape {
       if (!isPlain(schema)) return yield ANY;
       const { type, $ref, anyOf, oneOf, allOf } = schema;
       if (type === undefined) {
-        const parts = typeof $ref === 'string' ? [this.referredBy($ref)] : (anyOf ?? oneOf ?? allOf);
+        const parts = typeof $ref === 'string' ? [referredBy(this.schema, $ref) ?? true] : (anyOf ?? oneOf ?? allOf);
         const values = listedIn(schema);
         if (Array.isArray(parts)) for (const part of parts) pending.add(part);
         else yield values?.every((value) => typeof value === 'string') ? { type: 'string', schema } : ANY;
@@ -121,12 +119,17 @@ export class RecordShape {
       for (const known of [type].flat().map((name) => TYPES.get(name))) yield known ? { type: known, schema } : ANY;
     }
   }
+}
 
-  private referredBy(reference: string): unknown {
-    if (reference === '#') return this.schema;
-    const [name, definitions] = [/^#\/\$defs\/(.*)$/.exec(reference)?.[1], this.schema['$defs']];
-    return name !== undefined && isPlain(definitions) && Object.hasOwn(definitions, name) ? definitions[name] : true;
-  }
+const stored = new WeakMap<JsonSchema, RecordShape>();
+
+/** Returns the shape of a definition; undefined if it has none. */
+export function recordShapeOf({
+  shape,
+}: {
+  readonly shape?: JsonSchema | 'unknown' | undefined;
+}): RecordShape | undefined {
+  return isPlain(shape) ? stored.getOrInsertComputed(shape, () => new RecordShape(shape)) : undefined;
 }
 
 export function declares({ properties }: JsonSchema, name: string): boolean {
@@ -140,11 +143,6 @@ export function childOf(object: JsonSchema, name: string): unknown {
 
 export function elementsOf({ items = true, prefixItems = [] }: JsonSchema): unknown[] {
   return [items, prefixItems].flat();
-}
-
-export function listedIn(schema: JsonSchema): unknown[] | undefined {
-  if ('const' in schema) return [schema['const']];
-  return Array.isArray(schema['enum']) ? schema['enum'] : undefined;
 }
 
 function fieldShapeOf(members: readonly Member[]): FieldShape {

@@ -3,7 +3,7 @@ import { FieldError } from '../field-error';
 import { encodeElement, NULL, type Packed, typeOf, type ValueType } from '../tuple';
 import type { FieldShape, RecordShape } from './record-shape';
 
-const TYPE_TEXTS: Readonly<Record<ValueType | 'object', string>> = {
+export const TYPE_TEXTS: Readonly<Record<ValueType | 'object', string>> = {
   boolean: 'a boolean',
   number: 'a number',
   bigint: 'a bigint',

@@ -1,13 +1,5 @@
-import {
-  type Alternative,
-  childOf,
-  declares,
-  elementsOf,
-  type JsonSchema,
-  listedIn,
-  RecordShape,
-  type ShapeType,
-} from './record-shape';
+import { type JsonSchema, listedIn } from './keywords';
+import { type Alternative, childOf, declares, elementsOf, RecordShape, type ShapeType } from './record-shape';
 
 /** One place in a shape, for a walk beside a value. Unlike a path of a query, it keeps an array apart from its elements. */
 export class ShapeNode {
