@@ -2,7 +2,7 @@ import { runBackupSeed } from './backup/backup-area';
 import { FOLLOW_STATES, runFollowSeed } from './backup/follow-area';
 import { RESCUE_STATES } from './backup/rescue-run';
 import { runClusterSeed } from './cluster-area';
-import { COLLECTION_STATES, runCollectionsSeed, runIncrementsSeed } from './collections/collections-area';
+import { COLLECTION_STATES, runCollectionsSeed, runIncrementsSeed, runRulesSeed } from './collections/collections-area';
 import { INCREMENT_STATES } from './collections/counter-users';
 import { runConsensusSeed } from './consensus/consensus-area';
 import { CONTENTION_STATES, contentionScenario } from './contention/contention-scenario';
@@ -15,6 +15,7 @@ import type { SeedOptions } from './seed-run';
 import { sometimesUpgraded, UPGRADE_STATES } from './upgrade';
 import { runSdkSeed, SDK_STATES } from './sdk/sdk-area';
 import { QUEUE_STATES, runQueuesSeed } from './queues/queues-area';
+import { RULE_STATES } from './rules/rule-users';
 import { runUsersSeed } from './users/users-area';
 import { runHealingSeed } from './healing/healing-area';
 import { IDLE_STATES, runIdleSeed } from './idle/idle-area';
@@ -53,6 +54,7 @@ export type AreaName =
   | 'jobs'
   | 'collections'
   | 'increments'
+  | 'rules'
   | 'queues'
   | 'sdk';
 
@@ -65,6 +67,7 @@ export type Size = (typeof SIZES)[number];
  * A campaign is expected to reach every rare state, and to catch every mutant that has no directed test.
  */
 export const SEEDS: Readonly<Record<AreaName, Readonly<Record<Size, number>>>> = {
+  rules: { few: 1, gate: 16, many: 32, campaign: 500 },
   links: { few: 1, gate: SMALL_CASES, many: SMALL_CASES, campaign: 6 * SMALL_CASES },
   lasting: { few: 1, gate: 12, many: 60, campaign: 1_000 },
   growth: { few: 1, gate: 8, many: 16, campaign: 200 },
@@ -183,6 +186,7 @@ export const AREAS: Readonly<Record<AreaName, Area>> = {
   jobs: { runSeed: runJobsSeed, rareStates: JOBS_STATES, rareStatesFromSeeds: 1000 },
   collections: { runSeed: runCollectionsSeed, rareStates: COLLECTION_STATES, rareStatesFromSeeds: 20 },
   increments: { runSeed: runIncrementsSeed, rareStates: INCREMENT_STATES, rareStatesFromSeeds: 20 },
+  rules: { runSeed: runRulesSeed, rareStates: RULE_STATES, rareStatesFromSeeds: 32 },
   queues: { runSeed: runQueuesSeed, rareStates: QUEUE_STATES, rareStatesFromSeeds: 20 },
   sdk: { runSeed: runSdkSeed, rareStates: SDK_STATES, rareStatesFromSeeds: 200 },
   users: { runSeed: runUsersSeed, rareStates: ['paxos.snapshot-installed'], rareStatesFromSeeds: 200 },

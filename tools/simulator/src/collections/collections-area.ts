@@ -5,6 +5,7 @@ import { FilterUsers } from '../queries/filter-users';
 import { RecordLists } from '../queries/record-lists';
 import { RelationUsers } from '../queries/relation-users';
 import { withRequestFaults } from '../request-faults';
+import { RuleUsers } from '../rules/rule-users';
 import { Application } from '../sdk/application';
 import type { SeedFault, SeedResult } from '../seed-result';
 import { runSeed, SeedRun, type SeedOptions } from '../seed-run';
@@ -20,6 +21,7 @@ const WORK_US = 10_000_000;
 const SHAPE = { consensus: 3, storage: 3, coordinators: 2, clients: 0, shards: 2, sessionRetentionMs: 600_000 };
 /** Size of a page, at which a build or a migration of the few items has several batches. */
 const PAGE_ROWS = 6;
+const USERS = { items: ItemUsers, counters: CounterUsers, rules: RuleUsers };
 
 export const COLLECTION_STATES = [
   'build-met-duplicates',
@@ -40,8 +42,16 @@ export function runCollectionsSeed(options: SeedOptions): Promise<SeedResult> {
 
 /** Simulates increments of records, with lost answers and late copies of requests. In odd seeds, shards split too. Never rejects. */
 export function runIncrementsSeed(options: SeedOptions): Promise<SeedResult> {
-  const splits = options.seed % 2 === 1 ? { splits: { crashes: true } } : {};
-  return runSeed(() => new CollectionsArea({ ...options, ...splits }, 'counters'));
+  return runSeed(() => new CollectionsArea(sometimesSplit(options), 'counters'));
+}
+
+/** Simulates writes under checks and references that come and go, with the faults and splits of `runIncrementsSeed`. Never rejects. */
+export function runRulesSeed(options: SeedOptions): Promise<SeedResult> {
+  return runSeed(() => new CollectionsArea(sometimesSplit(options), 'rules'));
+}
+
+function sometimesSplit(options: SeedOptions): SeedOptions {
+  return options.seed % 2 === 1 ? { ...options, splits: { crashes: true } } : options;
 }
 
 class CollectionsArea {
@@ -49,11 +59,11 @@ class CollectionsArea {
   private readonly cluster: SimulatedCluster;
   private readonly nemesis: Nemesis;
   private readonly machines: readonly SimNode<Application>[];
-  private readonly users: ItemUsers | CounterUsers;
+  private readonly users: ItemUsers | CounterUsers | RuleUsers;
   private readonly viewers: LiveViewers | undefined;
   private readonly run: SeedRun<Application>;
 
-  constructor(options: SeedOptions, work: 'items' | 'counters') {
+  constructor(options: SeedOptions, work: keyof typeof USERS) {
     const [members, clients] = [named('consensus', SHAPE.consensus), named('app', 3)];
     const servers = [...members, ...named('storage', SHAPE.storage), ...named('coordinator', SHAPE.coordinators)];
     const plan = drawFaultPlan(options.seed, {
@@ -78,7 +88,7 @@ class CollectionsArea {
         },
       ),
     );
-    this.users = new (work === 'items' ? ItemUsers : CounterUsers)(world, () => this.apps());
+    this.users = new USERS[work](world, () => this.apps());
     if (this.users instanceof ItemUsers) this.viewers = new LiveViewers(world, () => this.apps(), this.users.replay);
     this.run = new SeedRun({
       world,

@@ -21,6 +21,7 @@ import type { Mutant } from './mutant';
 import { OVERLOAD_MUTANTS } from './overload';
 import { QUEUE_MUTANTS } from './queues';
 import { RELATION_MUTANTS } from './relations';
+import { RULE_MUTANTS } from './rules';
 import { SDK_MUTANTS } from './sdk';
 import { SHARED_WRITE_MUTANTS } from './shared-writes';
 import { SPACE_MUTANTS } from './space';
@@ -65,6 +66,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...QUERY_MUTANTS,
   ...RELATION_MUTANTS,
   ...INCREMENT_MUTANTS,
+  ...RULE_MUTANTS,
   ...SHARED_WRITE_MUTANTS,
   ...LIVE_QUERY_MUTANTS,
 ];
@@ -92,6 +94,7 @@ export const EASY_MUTANTS: Readonly<Record<AreaName, string>> = {
   users: 'rights-resolved-from-stale-state',
   sdk: 'youngest-key-holds',
   collections: 'unique-value-is-not-checked',
+  rules: 'restrict-skips-its-range',
   increments: 'increment-trusts-its-guess',
   queues: 'duplicate-is-enqueued',
   jobs: 'reduce-before-all-maps',
