@@ -7,7 +7,7 @@ export const SHARED_WRITE_MUTANTS: readonly Mutant[] = [
     area: 'increments',
     breaks: 'A vote compares the version of a live check.',
     file: 'libs/algorithms/two-phase-commit/src/participant.ts',
-    find: 'view.valueVersion(key) === version',
+    find: 'passesLiveCheck(version, view.valueVersion(key))',
     replace: 'true',
   },
   {
@@ -15,8 +15,9 @@ export const SHARED_WRITE_MUTANTS: readonly Mutant[] = [
     area: 'increments',
     breaks: 'A live check fails for a value that was deleted and collected.',
     file: 'libs/algorithms/two-phase-commit/src/participant.ts',
-    find: 'view.valueVersion(key) === version',
-    replace: 'view.valueVersion(key) === version || (view.newestVersion(key) === 0n && version <= view.safePoint)',
+    find: 'passesLiveCheck(version, view.valueVersion(key))',
+    replace:
+      'passesLiveCheck(version, view.valueVersion(key)) || (view.newestVersion(key) === 0n && version <= view.safePoint)',
     test: {
       file: 'libs/algorithms/two-phase-commit/src/participant.spec.ts',
       title: 'fails for a value that was deleted and collected',
