@@ -371,7 +371,7 @@ describe('without its optional native modules', () => {
 
 it('the types refuse mistakes in queries, relations and derived fields', async () => {
   cpSync(path.join(WORKSPACE, 'tools/package/types'), path.join(folder, 'types'), { recursive: true });
-  expect(await typeCheck('types/derive.ts', 'types/queries.ts', 'types/relations.ts')).toBe('');
+  expect(await typeCheck('types/derive.ts', 'types/queries.ts', 'types/relations.ts', 'types/rules.ts')).toBe('');
 });
 
 it('every exported name is documented, and the examples in the documentation compile and run', async () => {

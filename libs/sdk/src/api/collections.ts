@@ -520,10 +520,12 @@ export interface Collections {
       : Record<never, never>,
     Input = T,
     Given extends PropertyKey = never,
+    Checked extends PropertyKey = never,
   >(
     name: string,
     declaration: Omit<CollectionDeclaration<T, K, I, Input>, 'derive'> & {
       readonly indexes?: IndexDeclarations<string, KnownFields<T, Given>>;
+      readonly checks?: Readonly<Record<string, KnownFields<T, Checked> | string>> | undefined;
       readonly derive: (record: Input, before: T | undefined) => Derived;
     },
     options?: CollectionOptions,
@@ -555,10 +557,12 @@ export interface Collections {
       : Record<never, never>,
     Input = T,
     Given extends PropertyKey = never,
+    Checked extends PropertyKey = never,
   >(
     name: string,
     declaration: CollectionDeclaration<T, K, I, Input> & {
       readonly indexes?: IndexDeclarations<string, KnownFields<T, Given>>;
+      readonly checks?: Readonly<Record<string, KnownFields<T, Checked> | string>> | undefined;
     },
     options?: CollectionOptions,
   ): Promise<Collection<T, K, I, Input>>;

@@ -26,10 +26,12 @@ export interface LazySynod extends Synod {
       : Record<never, never>,
     Input = T,
     Given extends PropertyKey = never,
+    Checked extends PropertyKey = never,
   >(
     name: string,
     declaration: Omit<CollectionDeclaration<T, K, I, Input>, 'derive'> & {
       readonly indexes?: IndexDeclarations<string, KnownFields<T, Given>>;
+      readonly checks?: Readonly<Record<string, KnownFields<T, Checked> | string>> | undefined;
       readonly derive: (record: Input, before: T | undefined) => Derived;
     },
     options?: CollectionOptions,
@@ -45,10 +47,12 @@ export interface LazySynod extends Synod {
       : Record<never, never>,
     Input = T,
     Given extends PropertyKey = never,
+    Checked extends PropertyKey = never,
   >(
     name: string,
     declaration: CollectionDeclaration<T, K, I, Input> & {
       readonly indexes?: IndexDeclarations<string, KnownFields<T, Given>>;
+      readonly checks?: Readonly<Record<string, KnownFields<T, Checked> | string>> | undefined;
     },
     options?: CollectionOptions,
   ): Collection<T, K, I, Input>;

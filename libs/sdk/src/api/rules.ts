@@ -41,7 +41,8 @@ export interface RuleDeclarations<T> {
    */
   readonly checks?: Readonly<Record<string, RecordCondition<NoInfer<T>> | string>> | undefined;
   /** Fields that name the key of a record that must exist; see `ref`. */
-  readonly references?: Readonly<Record<string, Reference<FieldName<NoInfer<T>> & string>>> | undefined;
+  readonly references?:
+    Readonly<Record<string, Reference<unknown extends T ? string : FieldName<NoInfer<T>> & string>>> | undefined;
   /** JSON Schema of the records, in place of `schema`. Its `type` may also be `date`, `bigint` or `bytes`. */
   readonly shape?: Readonly<Record<string, unknown>> | undefined;
 }

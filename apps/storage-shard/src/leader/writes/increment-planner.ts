@@ -15,7 +15,7 @@ import {
   RECORDS,
 } from '@synod/records';
 import { SynodError } from '@synod/runtime';
-import type { Key } from '@synod/two-phase-commit';
+import { ANY_VERSION, type Key } from '@synod/two-phase-commit';
 import { keyText } from '../../state/rows/key-text';
 import type { ShardStateMachine } from '../../state/shard-state-machine';
 import type { GuardedRows } from '../gate/guarded-rows';
@@ -118,6 +118,8 @@ export class IncrementPlanner {
       const draft = incremented(layout, row, record, amounts);
       const write = mutationOf({ layout, reader }, draft.place, row, { draft, expiry: { deadline: row.deadline } });
       if (write === undefined || this.state.ownership.runnable([write]).length === 0) return handBack(increment);
+      // The caller may lack the right to read the parents of a reference. The update asks for it.
+      if (write.checks.some(({ version }) => version === ANY_VERSION)) return handBack(increment);
       const after = { ...before, value: write.writes[0]?.value as Buffer, version: NO_VERSION };
       return { kind: 'sum', write, before, after };
     } catch {

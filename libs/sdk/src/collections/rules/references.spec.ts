@@ -112,7 +112,7 @@ describe('a parent', () => {
         kind: 'failed-precondition',
         message: expect.stringMatching(
           /\{"id":1\} cannot be deleted.*\{"id":0\} of orders.*orders.find\(\{"customerId":1\}\)/,
-        ),
+        ) as string,
         details: { reason: 'record-referenced', rule: 'customer' },
       });
       expect(await customers.delete({ id: 2 })).toBe(true);
@@ -164,7 +164,7 @@ describe('a parent', () => {
       const { customers, orders } = await shop(client, { onDelete: 'cascade' }, { key: ['customerId', 'id'] });
       for (const first of [0, 5_000]) await orders.insertMany(ordersOf(1, 5_000, first));
       const tooLarge = {
-        message: expect.stringContaining('orders.find({"customerId":1}).deleteMany()'),
+        message: expect.stringContaining('orders.find({"customerId":1}).deleteMany()') as string,
         details: { reason: 'too-large', rule: 'customer' },
       };
       const careless = client.synod.transaction((tx) =>
@@ -230,7 +230,7 @@ describe('a new reference', () => {
       await expect(synod.collection('orders', { key: ['id'], references })).rejects.toMatchObject({
         message: expect.stringContaining(
           'missing for 3 records ({"id":20}, {"id":21}, {"id":22}); the reference customer was not',
-        ),
+        ) as string,
         details: { reason: 'rule-broken', rule: 'customer' },
       });
       expect(await synod.collections()).toEqual(before);

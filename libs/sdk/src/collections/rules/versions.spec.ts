@@ -44,7 +44,9 @@ it.each([
 
     await expect(client.things(first)).rejects.toMatchObject({
       kind: 'failed-precondition',
-      message: expect.stringContaining(`${name} was dropped at version 1; leave it out, or declare version: 2`),
+      message: expect.stringContaining(
+        `${name} was dropped at version 1; leave it out, or declare version: 2`,
+      ) as string,
       details: { reason: 'declaration-outdated' },
     });
     await client.things({ ...first, version: 0 });
