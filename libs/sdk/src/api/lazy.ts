@@ -8,9 +8,9 @@ import type {
   DerivedRecord,
   IndexDeclarations,
   LiteralHint,
+  OpenOptions,
 } from './collections';
 import type { FieldPath, KnownFields, RecordCondition } from './conditions';
-import type { CallOptions } from './options';
 import type { Synod } from './synod';
 
 /** Connection that dials at its first call. Until then, it needs no cluster, and does not keep the process running. */
@@ -37,7 +37,7 @@ export interface LazySynod extends Synod {
     options?: CollectionOptions,
   ): Collection<DerivedRecord<T, Derived>, K, I, DerivedInput<Input, Derived>>;
   /** Returns at once a collection without a schema. Its first call reads the stored declaration. */
-  lazyCollection(name: string, declaration?: undefined, options?: CallOptions): Collection;
+  lazyCollection(name: string, declaration?: undefined, options?: OpenOptions): Collection;
   /** Returns at once the collection that `collection` would return. Its first call declares it, and fails if the declaration does. */
   lazyCollection<
     T = AnyRecord,
