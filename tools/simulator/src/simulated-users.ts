@@ -3,7 +3,7 @@ import { storageProtocol, type StorageRequest } from '@synod/messages';
 import { type Caller, type Numbered, SynodError, type TokenSource, type Transport } from '@synod/runtime';
 import type { NodePorts, World } from '@synod/simulation';
 
-/** Key prefix to which all users except root are restricted. */
+/** Key prefix to which guests are restricted. */
 export const GUEST_PREFIX = 'guest/';
 const GUEST_RIGHTS = new Rights([{ kind: 'store', prefix: Buffer.from(GUEST_PREFIX), use: 'read-write' }]);
 /** Lifetime of the root user's tokens. It is short, so that tokens expire while requests are in progress. */
@@ -17,6 +17,8 @@ export class SimulatedUsers {
   readonly overheard = new Map<StorageRequest['kind'], StorageRequest>();
   /** Users whose lookups fail, as if the coordination service were unreachable. */
   readonly unverifiable = new Set<string>();
+  /** Rights of the users that are no guests. */
+  readonly rights = new Map([['root', Rights.ALL]]);
 
   constructor(private readonly world: Pick<World, 'now'>) {}
 
@@ -71,7 +73,7 @@ export class SimulatedUsers {
     const [name = '', expiresAtUs] = token.split(' ');
     if (this.unverifiable.has(name)) throw new SynodError('unavailable', 'simulated outage');
     if (this.world.now > Number(expiresAtUs)) return undefined;
-    return { kind: 'user', name, rights: name === 'root' ? Rights.ALL : GUEST_RIGHTS };
+    return { kind: 'user', name, rights: this.rights.get(name) ?? GUEST_RIGHTS };
   }
 }
 
