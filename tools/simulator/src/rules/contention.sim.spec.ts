@@ -24,7 +24,11 @@ async function declare(
   await synod.collection('orders', { key: ['id'], references });
   await customers.insert({ id: 1, visits: 0 });
   const { routing } = synod.store;
-  const cuts = [new Layout('customers').keyAt(RECORDS), new Layout('orders').prefix, new Layout('orders').keyAt(RECORDS)];
+  const cuts = [
+    new Layout('customers').keyAt(RECORDS),
+    new Layout('orders').prefix,
+    new Layout('orders').keyAt(RECORDS),
+  ];
   for (const cut of layout === 'split' ? cuts : []) {
     const child = await orderSplit(asOperator(), routing.shardOf(cut), placeOfKey(cut));
     while (routing.map.spanOf(child.shard) === undefined) await sleep(10);
@@ -109,7 +113,9 @@ describe.each(LAYOUTS)('in collections that are %s', (layout) => {
           way === 'transactions' ? other.transaction((tx) => orders.in(tx).insert(order)) : orders.insert(order);
         const refusals = new Set<unknown>();
         const inserts = repeat(4, (id) =>
-          insert({ id, customerId: 1 }).catch(({ details }: { details: { reason?: string } }) => refusals.add(details.reason)),
+          insert({ id, customerId: 1 }).catch(({ details }: { details: { reason?: string } }) =>
+            refusals.add(details.reason),
+          ),
         );
         await sleep(50);
         let runs = 0;

@@ -46,6 +46,8 @@ export interface Search {
   readonly view: RowView & { readonly readTs: bigint };
   readonly pageRows: number;
   readonly onProgress: (visited: number) => void;
+  /** Waits until expired records are deleted or renewed, and returns those that then still fail the test. */
+  readonly testExpired: (rows: readonly Row[]) => Promise<Row[]>;
 }
 
 /** Returns the number of records that fail a test, with the first keys, as text; undefined if there are none. */
@@ -54,9 +56,11 @@ export async function findViolations(search: Search, test: RuleTest): Promise<st
   const keys: string[] = [];
   let [visited, count] = [0, 0];
   for await (const rows of rowsUnder(view, layout, RECORDS, search.pageRows)) {
-    // An expired record is missing for every write, and is about to be deleted.
-    const live = rows.filter(({ deadline }) => deadline === undefined || deadline > view.readTs);
-    const broken = await test(view, live);
+    // An expired record does not count. But until it is deleted, a transaction that began before its deadline can still renew it.
+    const { live = [], expired } = Object.groupBy(await test(view, rows), ({ deadline }) =>
+      deadline === undefined || deadline > view.readTs ? 'live' : 'expired',
+    );
+    const broken = expired === undefined ? live : [...live, ...(await search.testExpired(expired))];
     count += broken.length;
     for (const row of broken.slice(0, KEYS_NAMED - keys.length))
       keys.push(layout.keyText(key, layout.placeOf(row.key)));

@@ -3,6 +3,7 @@
 //   2. building   from this commit on, every write keeps the rule. A check begins here.
 //   3. ready      a snapshot from after step 2 has no record that breaks the rule. If it has one, the rule is removed instead.
 // Any process that declares the rule continues the build, and several may do so at once.
+import type { Row } from '@synod/messages';
 import {
   type Check,
   childSources,
@@ -20,6 +21,7 @@ import {
   testOf,
 } from '@synod/records';
 import { type Call, SynodError } from '@synod/runtime';
+import { TransactionRows } from '@synod/store-client';
 import type { BuildOptions } from '../../api/collections';
 import { type Context, hasKind, inSnapshot } from '../context';
 import { newestRow } from '../writes/single-write';
@@ -122,11 +124,27 @@ class RuleBuild {
 
   /** Tests the records of a new snapshot. */
   private search(collection: Context, testFor: (definition: Definition) => RuleTest): Promise<string | undefined> {
-    const { layout, reader, pageRows } = collection;
+    const { store, layout, reader, pageRows } = collection;
     const onProgress = (visited: number): void => this.onProgress?.({ index: this.name, visited });
+    // A transaction that reads an expired record has it deleted, and runs again.
+    const testExpired = async (expired: readonly Row[]): Promise<Row[]> => {
+      const { value } = await store.transactions.run(
+        async (tx) => {
+          const view = new TransactionRows(collection, tx).view();
+          const [definition, ...rows] = await view.read([layout.prefix, ...expired.map(({ key }) => key)]);
+          const renewed = rows.filter((row) => row !== undefined);
+          return testFor(reader.definitionIn(definition))(view, renewed);
+        },
+        { call: this.nextCall() },
+      );
+      return value;
+    };
     return inSnapshot(collection, this.nextCall, async (view) => {
       const definition = await reader.definition(view);
-      return findViolations({ layout, key: definition.key, view, pageRows, onProgress }, testFor(definition));
+      return findViolations(
+        { layout, key: definition.key, view, pageRows, onProgress, testExpired },
+        testFor(definition),
+      );
     });
   }
 
