@@ -36,6 +36,7 @@ export type {
   BuildOptions,
   BulkOptions,
   BulkProgress,
+  DryRunOptions,
   Collection,
   CollectionCheck,
   CheckOptions,
@@ -123,6 +124,7 @@ export type {
   WordOptions,
 } from './api/conditions';
 export type { FindOptions, QueryPlan, RelationPlan, SelectedRecord } from './api/queries';
+export type { DryRun, RefusedRecord } from './api/dry-runs';
 export type { AggregateOptions, EachPath, GroupTotals, Period, PeriodField } from './api/totals';
 export { dayOf, monthOf, weekOf } from './collections/periods';
 export { ref } from './collections/rules/declared-rules';

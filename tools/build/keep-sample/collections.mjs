@@ -82,7 +82,7 @@ export async function leaveBulkChanges(release, synod, collections) {
   const indexes = { byState: ['state'], byRange: ['byRange'], byCondition: ['byCondition'] };
   await synod.collection('stock', { key: ['id'], indexes });
   const stock = await synod.collection('stock');
-  /** @type {Record<string, Query<AnyRecord>['updateMany']>} */
+  /** @type {Record<string, (...args: Parameters<Query<AnyRecord>['updateMany']>) => Promise<{ changed: number }>>} */
   const forms = {
     migrated: (change, options) => stock.migrate(/** @type {(record: AnyRecord) => AnyRecord} */ (change), options),
   };

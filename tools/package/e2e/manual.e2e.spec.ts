@@ -162,6 +162,15 @@ it('the examples of collections, schemas and live queries compile strictly, and 
   expect(await runProgram(file)).toMatch(/title: 'Slow',\s+status: 'closed',.*\] undefined 1\n$/s);
 });
 
+it('the recipes in "Deploys" compile strictly, and print what their comments say', async () => {
+  mkdirSync(path.join(folder, 'deploys/node_modules'), { recursive: true });
+  symlinkSync(path.join(WORKSPACE, 'node_modules/zod'), path.join(folder, 'deploys/node_modules/zod'));
+  const text = page('develop/deploys');
+  const file = program('deploys/recipes.ts', codeIn(text).join(''));
+  await typeCheck(file);
+  expect((await runProgram(file)).trim().split('\n')).toEqual(text.match(/(?<=^console\.log.*; \/\/ ).*/gm));
+});
+
 it('the example in "Queries" compiles strictly, and prints a page, totals and a plan', async () => {
   const file = program('queries.ts', codeIn(page('develop/queries')).join(''));
   await typeCheck(file);

@@ -205,6 +205,7 @@ export {
   planEntries,
   planRows,
   planWrite,
+  storedEntries,
   type Replacement,
   type WritePlan,
 } from './write-plan';

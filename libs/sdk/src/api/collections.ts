@@ -7,6 +7,7 @@ import type {
   QueryPath,
   RecordCondition,
 } from './conditions';
+import type { DryRun } from './dry-runs';
 import type { FieldOrder } from './orders';
 import type { FindOptions, QueryPlan, SelectedRecord } from './queries';
 import type { CallOptions } from './options';
@@ -296,6 +297,13 @@ export interface BulkOptions extends CallOptions {
 export interface UpdateManyOptions extends BulkOptions {
   /** Maximum number of calls of `change` that run at once; by default those of a whole batch, 250. */
   readonly concurrency?: number | undefined;
+  /** Whether to write nothing, and report what the call would change and refuse. */
+  readonly dryRun?: boolean | undefined;
+}
+
+/** Options of a bulk change that only reports what it would do. With an `id`, it begins where that work has stopped. */
+export interface DryRunOptions extends UpdateManyOptions {
+  readonly dryRun: true;
 }
 
 /** Query outside a transaction. */
@@ -309,6 +317,11 @@ export interface Query<T, Input = T, Whole = T> extends RecordQuery<T, CallOptio
    *   console.log(count === 100 ? '99+' : count);
    */
   liveCount(options?: { readonly limit?: number | undefined } & CallOptions): AsyncIterable<number>;
+  /** Reports what `updateMany` would change and refuse, and writes nothing. */
+  updateMany(
+    change: Partial<Input> | ((record: Whole) => Input | undefined | Promise<Input | undefined>),
+    options: DryRunOptions,
+  ): Promise<DryRun<Whole>>;
   /** Updates the records that match at the start, and still match at their turn. Each batch is a transaction. */
   updateMany(
     change: Partial<Input> | ((record: Whole) => Input | undefined | Promise<Input | undefined>),
@@ -469,10 +482,23 @@ export interface Collection<
    */
   watch(key?: Partial<RecordKey<T, K>>, options?: Omit<KeyWatchOptions, 'keysOnly'>): RecordWatch<T, K>;
   /**
+   * Reports what a migration would change and refuse, and writes nothing.
+   * @example
+   * ```ts
+   * const books = await synod.collection('books', { key: ['id'] });
+   * const { changed, samples, refusals } = await books.migrate((book) => ({ copies: 1, ...book }), { dryRun: true });
+   * console.log(changed, samples, refusals);
+   * ```
+   */
+  migrate<Old = T>(
+    change: (record: Old) => Input | undefined | Promise<Input | undefined>,
+    options: DryRunOptions,
+  ): Promise<DryRun<Old, T>>;
+  /**
    * Rewrites all records in batches, while others go on writing.
    * @param change returns the new record, or undefined to leave it. It runs again after a concurrent write. `derive` runs for each
    * returned record, so `migrate((record) => record)` fills in a new derived field. A field that is undefined in the result is
-   * refused if it has a stored value; to remove a field, leave it out.
+   * refused if it has a stored value; to remove a field, take it out of the argument, as in `({ obsolete, ...rest }) => rest`.
    */
   migrate<Old = T>(
     change: (record: Old) => Input | undefined | Promise<Input | undefined>,

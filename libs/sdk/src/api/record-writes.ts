@@ -77,7 +77,7 @@ export interface RecordWrites<T, K extends readonly string[], Input, Options = u
    * ```
    */
   insertMany(records: readonly Input[], options?: ExpiryOptions & Options): Promise<T[]>;
-  /** Adds a record, or replaces the one with its key, including the deadline. Returns it as stored. */
+  /** Adds a record, or replaces the one with its key, including the deadline. Stored fields that the schema does not know stay. Returns it as stored. */
   put(record: WholeRecord<Input>, options?: ExpiryOptions & VersionOptions & Options): Promise<T>;
   /**
    * Changes a record, and returns it as stored. The deadline stays, unless the options give a new one. The schema checks the whole record,

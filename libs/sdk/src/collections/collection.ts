@@ -8,11 +8,13 @@ import type {
   Collection,
   CollectionCheck,
   CollectionInfo,
+  DryRunOptions,
   Query,
   QueryWrites,
   RecordPage,
   RecordWatch,
 } from '../api/collections';
+import type { DryRun } from '../api/dry-runs';
 import type { CallOptions } from '../api/options';
 import { checkFunction } from '../arguments';
 import { watchRecords } from './changes';
@@ -68,6 +70,8 @@ export class StoredCollection extends ScopedRecords implements Collection {
     return watchRecords(this.context, key, options);
   }
 
+  migrate<Old>(change: unknown, options: DryRunOptions): Promise<DryRun<Old, Fields>>;
+  migrate(change: unknown, options?: BulkOptions): Promise<BulkProgress>;
   async migrate(change: unknown, options?: BulkOptions): Promise<BulkProgress> {
     checkFunction(change, 'the change');
     return updateMany(this.context, ALL_RECORDS, change, options);
@@ -149,6 +153,8 @@ export class StoredQuery extends ScopedQuery implements Query<Fields> {
     return liveCounts(this.context, this.query, options);
   }
 
+  updateMany(change: unknown, options: DryRunOptions): Promise<DryRun>;
+  updateMany(change: unknown, options?: BulkOptions): Promise<BulkProgress>;
   async updateMany(change: unknown, options?: BulkOptions): Promise<BulkProgress> {
     this.checkBulk();
     return updateMany(this.context, this.unsorted, change, options);

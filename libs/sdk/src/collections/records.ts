@@ -35,7 +35,7 @@ import { refuseIncluded } from './relations/included';
 import { fitCondition } from './schema-fit';
 import type { Scope } from './scope';
 import { checkKeepsSums } from './writes/derive';
-import { draftOf, draftsOf, updatedDraft } from './writes/draft';
+import { argumentOf, draftOf, draftsOf, updatedDraft } from './writes/draft';
 import { checkIsWhole } from './writes/erasures';
 import { handedOut } from './writes/originals';
 import { putRecord } from './writes/put';
@@ -158,7 +158,8 @@ export class ScopedRecords<S extends Scope = Scope>
         this.checkBesideKey(selector, row);
         this.checkVersion(place, row, version);
         this.checkCondition(place, row, condition);
-        const changed = this.returned(change.apply(recordOf(row)), 'an update');
+        const argument = isPlain(given) ? recordOf(row) : await argumentOf(context, row);
+        const changed = this.returned(change.apply(argument), 'an update');
         refuseIncluded(context, changed);
         if (isWhole) context.included.refuseCopy(context, changed, place, row);
         const draft = await updatedDraft(context, row, changed);
@@ -182,7 +183,7 @@ export class ScopedRecords<S extends Scope = Scope>
       const keyFields = Object.fromEntries(declared.key.map((field) => [field, (key as Fields)[field]]));
       const decide = async (row: Row | undefined): Promise<Replacement> => {
         if (row !== undefined) this.checkBesideKey(selector, row);
-        const changed = this.returned(apply(row && recordOf(row)), 'an upsert');
+        const changed = this.returned(apply(row && (await argumentOf(context, row))), 'an upsert');
         refuseIncluded(context, changed);
         context.included.refuseCopy(context, changed, place, row);
         const given = isPlain(changed) ? { ...keyFields, ...changed } : changed;

@@ -133,7 +133,7 @@ describe.each([
       const things = await client.things({ schema, ...declaration });
       await expect(things.put({ ...KEY, ...input })).rejects.toMatchObject(refusalOf(field));
       expect(await things.get(KEY)).toBeUndefined();
-      await client.things({}, [{ ...KEY, ...output }]);
+      await (await client.synod.collection('things', undefined, { raw: true })).put({ ...KEY, ...output });
       await expect(things.update(KEY, (old) => old)).rejects.toMatchObject(refusalOf(field));
       expect(await things.get(KEY)).toEqual({ ...KEY, ...output });
     })(),

@@ -1,7 +1,7 @@
 import { type Fields, isPlain } from '@synod/records';
-import { alterationsOf, isTidying } from './alterations';
-import { partnersOf } from './elements';
-import { childOf, isSame, type Path } from './paths';
+import { alterationsOf, isReplacement, isTidying } from './alterations';
+import { equalsOf } from './elements';
+import { childOf, groupsOf, idOf, isSame, namesOf, objectsOf, type Path, stepsOf, valueAt } from './paths';
 
 /** Returns the fields and the array elements of a schema's input that its output lacks. */
 export function omissionsOf(given: unknown, output: unknown, path: Path = []): Path[] {
@@ -20,13 +20,30 @@ function omissionsInArray(given: readonly unknown[], output: readonly unknown[],
   const staysAt = (element: unknown, at: number): boolean =>
     at < output.length && omissionsOf(element, output[at]).length === 0;
   if (given.every(staysAt)) return [];
-  // The schema may have sorted the array, or removed its duplicates.
-  const partners = partnersOf(given, output);
-  return given.flatMap((element, at) => {
-    const partner = partners[at];
-    if (partner !== undefined) return omissionsOf(element, output[partner], [...path, at]);
-    return output.some((other) => alterationsOf(element, other).every(isTidying)) ? [] : [[...path, at]];
-  });
+  const isInOrder = given.length === output.length && !alterationsOf(given, output).some(isReplacement);
+  if (isInOrder) return given.flatMap((element, at) => omissionsOf(element, output[at], [...path, at]));
+
+  // The schema may have sorted the array, or removed its duplicates. An element that it has changed too has no known counterpart.
+  const equals = equalsOf(given, output);
+  const changed = [...given.keys()].filter((at) => equals[at] === undefined);
+  if (output.length < given.length) {
+    const isKept = (at: number): boolean => output.some((other) => alterationsOf(given[at], other).every(isTidying));
+    return changed.filter((at) => !isKept(at)).map((at) => [...path, at]);
+  }
+  // So a field counts as omitted if the output has fewer fields of its name.
+  const nameOf = (field: Path): string => idOf(namesOf(field));
+  const [before, after] = [groupsOf(fieldsOf(given), nameOf), groupsOf(fieldsOf(output), nameOf)];
+  const isOmitted = (field: Path): boolean =>
+    (after.get(nameOf(field))?.length ?? 0) < (before.get(nameOf(field))?.length ?? 0);
+  const outermost = (value: unknown, field: Path): Path[] =>
+    typeof field.at(-1) === 'string' && isOmitted(field)
+      ? [[...path, ...field]]
+      : stepsOf(value).flatMap((step) => outermost(childOf(value, step), [...field, step]));
+  return changed.flatMap((at) => outermost(given[at], [at]));
+}
+
+function fieldsOf(value: unknown): Path[] {
+  return objectsOf(value).flatMap((path) => stepsOf(valueAt(value, path)).map((name) => [...path, name]));
 }
 
 /** Reports whether a derived value is the given one, at most tidied or sorted. */

@@ -12,9 +12,14 @@ export function idOf(path: Path): string {
   return JSON.stringify(path);
 }
 
+/** Returns a path without the positions in arrays. */
+export function namesOf(path: Path): string[] {
+  return path.filter((step) => typeof step === 'string');
+}
+
 /** Names a field in a message, without the positions in arrays. */
 export function fieldText(path: Path): string {
-  const names = path.filter((step) => typeof step === 'string');
+  const names = namesOf(path);
   return names.length === 0 ? 'the record' : `the field ${JSON.stringify(names.join('.'))}`;
 }
 
@@ -40,6 +45,12 @@ export function stepsOf(value: unknown): (string | number)[] {
 export function leavesOf(value: unknown, path: Path = []): Assignment[] {
   if (!isContainer(value)) return [[path, value]];
   return stepsOf(value).flatMap((step) => leavesOf(value[step], [...path, step]));
+}
+
+/** Returns the paths of all objects in a value, including the value itself. */
+export function objectsOf(value: unknown, path: Path = []): Path[] {
+  const inner = stepsOf(value).flatMap((step) => objectsOf(childOf(value, step), [...path, step]));
+  return isPlain(value) ? [path, ...inner] : inner;
 }
 
 /**

@@ -133,7 +133,7 @@ describe.each([
       named({ lines: z.array(z.object({ n: z.number() })), later: z.array(z.object({ n: z.number() })) }),
       { lines: LINES, later: [] },
       { lines: [], later: LINES },
-      /strips the field "later.note"/,
+      /"lines.note" is stored, but not in the schema/,
     ],
     [
       'a new value for the field of a former variant',

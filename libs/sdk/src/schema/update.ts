@@ -1,17 +1,20 @@
-// A schema describes the stored record: it accepts that record, and returns it unchanged. An update therefore passes three steps.
-//   1. check    run the schema on the changed record. If that comes back as it is, it is the result. Most updates end here.
-//   2. keep     put back what the caller has not changed: the fields of a newer release, and texts from before a rule such as `trim`
-//   3. confirm  check that the schema returns its own output unchanged, and that this output has all the caller's changes
-// The schema sees only the changed record, the stored one, and its own output.
+// A schema describes the stored record: it accepts that record, and returns it unchanged. An update therefore passes four steps.
+//   1. carry    add the stored fields that the schema does not know, and that the caller has not passed along (carry-over.ts)
+//   2. check    run the schema on the changed record. If that comes back as it is, it is the result. Most updates end here.
+//   3. keep     put back what the caller has not changed: the fields of a newer release, and texts from before a rule such as `trim`
+//   4. confirm  check that the schema returns its own output unchanged, and that this output has all the caller's changes
+// The schema sees no values but those of the changed record, of the stored one, and of its own output.
 import { isDate } from 'node:util/types';
 import { FieldError, type Fields, isPlain } from '@synod/records';
 import type { RecordSchema } from '../api/collections';
 import { type Alteration, alterationsOf, isReplacement, isTidying, nullAsDateIn } from './alterations';
+import { carryOverOf } from './carry-over';
 import type { ConversionCheck } from './conversions';
 import { omissionsOf } from './omissions';
-import { originsOf } from './origins';
+import { originsOf, type Stored } from './origins';
 import { type Assignment, hasCycle, idOf, isSame, leavesOf, type Path, valueAt, withValues } from './paths';
-import { firstPathOf, type Trial, trial, unknownFieldsOf } from './validation';
+import type { Schemas } from './unknown-fields';
+import { firstPathOf, lenientTrial, type Trial, trial, unknownFieldsOf } from './validation';
 
 /**
  * Result of the check of an update.
@@ -21,40 +24,52 @@ import { firstPathOf, type Trial, trial, unknownFieldsOf } from './validation';
  * - `dated`: the schema turns null into a date
  * - `undone`: the schema turns the caller's new value back into the stored one, as it does if it computes the field
  * - `converted`: the schema does not describe the stored record, because it converts or computes a field
+ * - `unplaced`: the caller has replaced an object with a field that the schema does not know, and the new place of that field is unclear
  */
 export type Verdict =
   | { readonly kind: 'valid'; readonly value: unknown }
   | { readonly kind: 'invalid'; readonly refusal: Trial; readonly unfit?: Path | undefined }
-  | { readonly kind: 'stripped' | 'dated' | 'undone' | 'converted'; readonly field: Path };
-
-/** Result of a schema for a record without the fields that a strict object has refused. */
-interface LenientTrial extends Trial {
-  readonly input: unknown;
-}
+  | { readonly kind: 'stripped' | 'dated' | 'undone' | 'converted' | 'unplaced'; readonly field: Path };
 
 /**
  * Checks the record of an update.
- * @param readStored returns the stored record, which most updates do not need
  * @param given stored record with the caller's changes
  * @throws {FieldError} if the record contains itself
  */
 export async function checkUpdate(
-  schema: RecordSchema,
+  schemas: Schemas,
   conversions: ConversionCheck,
-  readStored: () => Fields,
+  stored: Stored,
   given: unknown,
 ): Promise<Verdict> {
   checkNoCycle(given);
+  const { restored, unplaced } = await carryOverOf(schemas, stored, given);
+  const whole = restored.length === 0 ? given : withValues(given, restored);
+  const verdict = await checkWhole(schemas.schema, conversions, stored, whole);
+  return unplaced === undefined || isMistake(verdict) ? verdict : { kind: 'unplaced', field: unplaced };
+}
+
+/** Reports whether the schema refuses a record for more than its unknown fields. */
+function isMistake(verdict: Verdict): boolean {
+  if (verdict.kind !== 'invalid') return false;
+  return [...(verdict.refusal.issues ?? [])].some((issue) => unknownFieldsOf(issue).length === 0);
+}
+
+async function checkWhole(
+  schema: RecordSchema,
+  conversions: ConversionCheck,
+  { record: stored, row }: Stored,
+  given: unknown,
+): Promise<Verdict> {
   const first = await trial(schema, given);
   if (first.issues === undefined && (!isPlain(given) || isSame(first.value, given)))
     return { kind: 'valid', value: first.value };
   if (!isPlain(given)) return { kind: 'invalid', refusal: first };
 
-  const stored = readStored();
-  const origins = originsOf(given, stored);
+  const origins = originsOf(given, { record: stored, row });
   const isUntouched = (path: Path): boolean => origins.get(idOf(path))?.isUntouched === true;
-  const checkStored = async (): Promise<Trial> => lenient(schema, stored, await trial(schema, stored), () => true);
-  const result = await lenient(schema, given, first, isUntouched);
+  const checkStored = (): Promise<Trial> => lenientTrial(schema, stored);
+  const result = await lenientTrial(schema, given, first, isUntouched);
   if (result.issues !== undefined)
     return { kind: 'invalid', refusal: result, unfit: unfit(stored, await checkStored()) };
 
@@ -88,12 +103,6 @@ export async function checkUpdate(
   return { kind: 'valid', value: withValues(result.value, values) };
 }
 
-/** Returns the fields of a stored record that a schema does not know; none if it refuses the record. */
-export async function unknownFieldsIn(schema: RecordSchema, stored: Fields): Promise<Path[]> {
-  const { value } = await lenient(schema, stored, await trial(schema, stored), () => true);
-  return omissionsOf(stored, value);
-}
-
 /** @throws {FieldError} if a record contains itself, so that it cannot be copied */
 export function checkNoCycle(record: unknown): void {
   if (hasCycle(record)) throw new FieldError('', 'contains itself');
@@ -103,27 +112,6 @@ export function checkNoCycle(record: unknown): void {
 function isUndoing({ path, given, output }: Alteration, stored: Fields): boolean {
   const isOfOneType = isDate(given) ? isDate(output) : typeof given === typeof output && typeof given !== 'object';
   return isOfOneType && typeof given !== 'string' && isSame(output, valueAt(stored, path));
-}
-
-/**
- * Repeats a run without the stored fields that a strict object does not know. Some libraries report only one such field at a time.
- * @param first result of the schema for the whole record
- */
-async function lenient(
-  schema: RecordSchema,
-  record: unknown,
-  first: Trial,
-  isStored: (path: Path) => boolean,
-): Promise<LenientTrial> {
-  let [input, result] = [record, first];
-  for (;;) {
-    const unknown = [...(result.issues ?? [])].flatMap(unknownFieldsOf).filter(isStored);
-    const removals = unknown.map((path): Assignment => [path, undefined]);
-    const rest = removals.length === 0 ? input : withValues(input, removals);
-    if (isSame(rest, input)) return { ...result, input };
-    input = rest;
-    result = await trial(schema, input);
-  }
 }
 
 /** Reports whether the schema accepts a stored value as it is. If an update then alters the value, the caller's change is the reason. */

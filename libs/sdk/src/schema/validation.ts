@@ -1,11 +1,17 @@
 import type { RecordSchema, SchemaResult } from '../api/collections';
-import { type Path, withValues } from './paths';
+import { unmark } from './marks';
+import { type Assignment, isSame, type Path, withValues } from './paths';
 
 export type Issue = NonNullable<SchemaResult['issues']>[number];
 
 /** Result of a schema for one input. */
 export interface Trial extends SchemaResult {
   readonly thrown?: { readonly error: unknown };
+}
+
+/** Result of a schema for a record without the fields that a strict object has refused. */
+interface LenientTrial extends Trial {
+  readonly input: unknown;
 }
 
 /** Fields that zod, Valibot and ArkType add to an issue. Standard Schema cannot say that a field is unknown. */
@@ -20,10 +26,35 @@ const ISSUES_MAX = 5;
 /** Runs a schema over a copy of a record. A transform may throw for a value that it does not expect, so this counts as an issue. */
 export async function trial(schema: RecordSchema, record: unknown): Promise<Trial> {
   try {
-    const { value, issues } = await schema['~standard'].validate(withValues(record));
+    const copy = withValues(record);
+    unmark(copy);
+    const { value, issues } = await schema['~standard'].validate(copy);
     return issues === undefined ? { value } : { issues };
   } catch (error) {
     return { issues: [{ message: String(error) }], thrown: { error } };
+  }
+}
+
+/**
+ * Runs a schema, and repeats the run without the fields that a strict object does not know. Some libraries report only one such field at a time.
+ * @param first result of the schema for the whole record, if the caller has it
+ * @param mayRemove reports whether a refused field may be left out
+ */
+export async function lenientTrial(
+  schema: RecordSchema,
+  record: unknown,
+  first?: Trial,
+  mayRemove: (path: Path) => boolean = () => true,
+): Promise<LenientTrial> {
+  let input = record;
+  let result = first ?? (await trial(schema, record));
+  for (;;) {
+    const unknown = [...(result.issues ?? [])].flatMap(unknownFieldsOf).filter(mayRemove);
+    const removals = unknown.map((path): Assignment => [path, undefined]);
+    const rest = removals.length === 0 ? input : withValues(input, removals);
+    if (isSame(rest, input)) return { ...result, input };
+    input = rest;
+    result = await trial(schema, input);
   }
 }
 

@@ -2,8 +2,9 @@ import { Layout } from '@synod/records';
 import { z } from 'zod';
 import type { AnyRecord, Collection } from '../../api/collections';
 import type { RecordCondition } from '../../api/conditions';
+import { ref } from '../../sdk';
 import { inMemory, type MemoryCollections, numbered } from '../../testing/memory-collections';
-import { gte } from '../operators';
+import { gte, lt } from '../operators';
 
 const raise = (thing: AnyRecord) => ({ ...thing, n: Number(thing['n']) + 100 });
 const all = (things: Collection) => things.find({}).toArray();
@@ -100,6 +101,46 @@ it(
     expect(await all(things)).toEqual(numbered(1).map(raise));
   }),
 );
+
+describe('deleteMany in a collection that refers to itself', () => {
+  /** Returns a tree whose parents come before their children, and lie in other batches. */
+  async function treeOf(client: MemoryCollections, onDelete: 'restrict' | 'cascade' | 'setNull'): Promise<Collection> {
+    const things = await client.things({ references: { parent: ref('things', { id: 'parent' }, { onDelete }) } });
+    await things.insertMany(numbered(20).map((thing, id) => ({ ...thing, parent: id === 0 ? null : (id - 1) >> 1 })));
+    return things;
+  }
+
+  it.each(['restrict', 'cascade', 'setNull'] as const)('deletes and counts a whole tree with %s', (onDelete) =>
+    inMemory(async (client) => {
+      const things = await treeOf(client, onDelete);
+      expect(await things.find({ id: gte(1) }).deleteMany()).toEqual({ visited: 19, changed: 19 });
+      expect([(await all(things)).length, (await things.check()).problems]).toEqual([1, []]);
+    }, 5)(),
+  );
+
+  it(
+    'does not count the children that only the cascade deletes',
+    inMemory(async (client) => {
+      const things = await treeOf(client, 'cascade');
+      expect(await things.find({ id: lt(10) }).deleteMany()).toEqual({ visited: 10, changed: 10 });
+      expect(await all(things)).toEqual([]);
+    }, 5),
+  );
+
+  it(
+    'ends just before a record whose child must stay',
+    inMemory(async (client) => {
+      const things = await treeOf(client, 'restrict');
+      await things.insert({ id: -1, parent: 13 });
+      await expect(things.find({ id: gte(10) }).deleteMany()).rejects.toMatchObject({
+        kind: 'failed-precondition',
+        message: expect.stringMatching(/\{"id":13\}.*3 records were changed before/) as unknown,
+        details: { reason: 'record-referenced', rule: 'parent' },
+      });
+      expect(await things.find({ id: gte(10) }).count()).toBe(7);
+    }),
+  );
+});
 
 describe.each([
   ['later', 1_000],

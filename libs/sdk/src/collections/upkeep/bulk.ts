@@ -1,5 +1,6 @@
 import type { Row } from '@synod/messages';
 import {
+  ALL_RECORDS,
   allEnded,
   atRecord,
   type Change,
@@ -7,26 +8,30 @@ import {
   type Edit,
   isPlain,
   jsonOf,
+  matches,
+  type Place,
+  type Plan,
   type Query,
   progressPlace,
   recordOf,
 } from '@synod/records';
-import { type Call, SynodError } from '@synod/runtime';
+import { type Call, SynodError, waitFor } from '@synod/runtime';
+import type { TransactionRows } from '@synod/store-client';
 import type { BulkOptions, BulkProgress, UpdateManyOptions } from '../../api/collections';
+import type { DryRun } from '../../api/dry-runs';
 import { bytesOf, checkInteger, checkText } from '../../arguments';
-import type { Context } from '../context';
-import { beginSteps } from '../options';
+import { type Context, inSnapshot } from '../context';
+import { beginSteps, flagOf } from '../options';
 import { isSame } from '../../schema/paths';
 import { refuseIncluded } from '../relations/included';
-import { updatedDraft } from '../writes/draft';
-import { checkErasesNothing } from '../writes/erasures';
+import { argumentOf, updatedDraft } from '../writes/draft';
+import { checkErasesNothing, checkLeavesNoDoubt } from '../writes/erasures';
 import { type Decide, Decisions } from './decisions';
+import { isRefusal, Rehearsal } from './dry-run';
 import { Sweep, type SweepTask } from './sweep';
 import { refuseSelected } from '../writes/selected-writes';
 
-interface BulkTask extends Pick<SweepTask, 'query' | 'visitsOnce' | 'fields' | 'prepare'> {
-  readonly decide: (row: Row) => ReturnType<Edit['decide']>;
-}
+type BulkTask = Omit<SweepTask, 'progressAt' | 'isRefusal' | 'onProgress'>;
 
 const OPTIONS = ['id', 'onProgress', 'all'];
 const ID_BYTES_MAX = 200;
@@ -34,7 +39,7 @@ const ID_BYTES_MAX = 200;
 const BATCH_US = 500_000;
 
 /** Returns the decision of `updateMany` about a record. It leaves out the records that would stay the same. */
-export function bulkDecision(context: Context, { apply, isAllUndefined }: Change): Decide {
+export function bulkDecision(context: Context, query: Query, { apply, isAllUndefined }: Change): Decide {
   const { layout } = context;
   if (isAllUndefined)
     throw layout.error(
@@ -42,7 +47,7 @@ export function bulkDecision(context: Context, { apply, isAllUndefined }: Change
       'all fields of the change are undefined: pass their values, or a function that returns the record without them',
     );
   return async (row) => {
-    const argument = recordOf(row);
+    const argument = await argumentOf(context, row);
     const record = await apply(argument);
     if (record === undefined) {
       if (isSame(argument, recordOf(row))) return undefined;
@@ -56,6 +61,7 @@ export function bulkDecision(context: Context, { apply, isAllUndefined }: Change
     refuseSelected(context, 'function', record, row, draft);
     const stored = recordOf(row);
     checkErasesNothing(context, stored, record, draft);
+    if (query === ALL_RECORDS) await checkLeavesNoDoubt(context, row, record, draft);
     // A schema may change only the order of the fields.
     const isUnchanged = context.schema ? isSame(draft.record, stored) : draft.json === jsonOf(row);
     return isUnchanged ? undefined : { draft, expiry: { deadline: row.deadline } };
@@ -68,8 +74,8 @@ export async function updateMany(
   given: unknown,
   options: UpdateManyOptions = {},
 ): Promise<BulkProgress> {
-  const decide = bulkDecision(context, changeOf(context, given));
-  const nextCall = beginSteps(context, options, [...OPTIONS, 'concurrency']);
+  const decide = bulkDecision(context, query, changeOf(context, given));
+  const nextCall = beginSteps(context, options, [...OPTIONS, 'concurrency', 'dryRun']);
   const { concurrency = Infinity } = options;
   if (concurrency !== Infinity) checkInteger(concurrency, 'concurrency', 1);
   const decisions = new Decisions(context, decide, concurrency);
@@ -80,15 +86,92 @@ export async function updateMany(
     async prepare(rows) {
       return rows[await decisions.prepare(rows, Math.min(BATCH_US, Math.ceil(nextCall().timeoutUs / 4)))];
     },
-    decide: (row) => decisions.resultOf(row),
+    visit: (tx, rows) => editEach(context, tx, rows, (row) => decisions.resultOf(row)),
   };
+  if (flagOf(options, 'dryRun'))
+    return dryRun(context, task, decisions, nextCall, options).finally(() => decisions.stop());
   const work = (): Promise<BulkProgress> => editMany(context, task, nextCall, options).finally(() => decisions.stop());
   return typeof options.id === 'string' ? context.bulkIds.run(context, options.id, given, work) : work();
 }
 
 export function deleteMany(context: Context, query: Query, options: BulkOptions = {}): Promise<BulkProgress> {
-  const task: BulkTask = { query, decide: () => ({ draft: undefined }) };
+  const task: BulkTask = { query, visit: (tx, rows, _definition, plan) => deleteBatch(context, tx, rows, plan) };
   return editMany(context, task, beginSteps(context, options, OPTIONS), options);
+}
+
+/**
+ * Deletes records, and returns their number. In a collection that refers to itself, their matching children go with them, and count too.
+ * So the result does not depend on where a batch ends.
+ */
+async function deleteBatch(
+  { layout }: Context,
+  tx: TransactionRows,
+  rows: readonly Row[],
+  plan: Plan,
+): Promise<number> {
+  const places = new Set(rows.map(({ key }) => layout.placeOf(key)));
+  const takesAlong = (child: Row): boolean => {
+    const isMatch = matches(plan.query.condition, recordOf(child));
+    if (isMatch) places.add(layout.placeOf(child.key));
+    return isMatch;
+  };
+  const edits = [...places].map((place) => ({ place, decide: () => ({ draft: undefined }) }));
+  await tx.editAll(edits, takesAlong);
+  return places.size;
+}
+
+/** Returns the number of changed records. An error names its record. */
+async function editEach(
+  context: Context,
+  tx: TransactionRows,
+  rows: readonly Row[],
+  decide: (row: Row) => ReturnType<Edit['decide']>,
+): Promise<number> {
+  const edits = rows.map(async (row) => {
+    try {
+      return await tx.edit({ place: context.layout.placeOf(row.key), decide: () => decide(row) });
+    } catch (error) {
+      throw atRecord(context, row, error);
+    }
+  });
+  return (await allEnded(edits)).filter((replacement) => replacement !== undefined).length;
+}
+
+async function dryRun(
+  context: Context,
+  task: BulkTask,
+  decisions: Decisions,
+  nextCall: () => Call,
+  options: BulkOptions,
+): Promise<DryRun> {
+  const sweep = new Sweep(context, { ...task, progressAt: progressAtOf(context, options) }, nextCall);
+  return inSnapshot(context, nextCall, async (view) => {
+    const rehearsal = new Rehearsal(context, view, (row) => decisions.resultOf(row));
+    const isDone = await sweep.preview(view, async (listed) => {
+      for (let rows = listed; rows.length > 0;) {
+        const count = await waitFor(context.waits, nextCall(), decisions.prepare(rows, BATCH_US), 'the function');
+        await rehearsal.visit(rows.slice(0, count));
+        rows = rows.slice(count);
+        const { visited, changed } = rehearsal.result;
+        options.onProgress?.({ visited, changed });
+      }
+    });
+    return { ...rehearsal.result, ...(isDone && { alreadyDone: true }) };
+  });
+}
+
+/** Returns the row that stores the progress of the option `id`. */
+function progressAtOf({ layout }: Context, options: BulkOptions): Place | undefined {
+  const { id } = options;
+  if (id === undefined && 'id' in options)
+    throw layout.error(
+      'invalid-argument',
+      'the option id is undefined: pass a name, or leave it out to begin at the first record in each call',
+    );
+  if (id === undefined) return undefined;
+  checkText(id, 'id');
+  bytesOf(id, 'id', ID_BYTES_MAX);
+  return progressPlace(id);
 }
 
 async function editMany(
@@ -97,38 +180,18 @@ async function editMany(
   nextCall: () => Call,
   options: BulkOptions,
 ): Promise<BulkProgress> {
-  const { id, onProgress } = options;
-  if (id === undefined && 'id' in options)
-    throw context.layout.error(
-      'invalid-argument',
-      'the option id is undefined: pass a name, or leave it out to begin at the first record in each call',
-    );
-  if (id !== undefined) {
-    checkText(id, 'id');
-    bytesOf(id, 'id', ID_BYTES_MAX);
-  }
-  const visit: SweepTask['visit'] = async (tx, rows) => {
-    const edits = rows.map(async (row) => {
-      try {
-        return await tx.edit({ place: context.layout.placeOf(row.key), decide: () => task.decide(row) });
-      } catch (error) {
-        throw atRecord(context, row, error);
-      }
-    });
-    return (await allEnded(edits)).filter((replacement) => replacement !== undefined).length;
-  };
-  const progressAt = id === undefined ? undefined : progressPlace(id);
+  const progressAt = progressAtOf(context, options);
   let changed = 0;
   const report = (progress: BulkProgress): void => {
     ({ changed } = progress);
-    onProgress?.(progress);
+    options.onProgress?.(progress);
   };
   try {
-    return await new Sweep(context, { ...task, visit, progressAt, onProgress: report }, nextCall).run();
+    return await new Sweep(context, { ...task, progressAt, isRefusal, onProgress: report }, nextCall).run();
   } catch (error) {
     if (!(error instanceof SynodError) || changed === 0) throw error;
     // Most kinds would invite a repeat, because they promise that nothing has happened.
-    const kind = error.kind === 'invalid-argument' || error.kind === 'already-exists' ? error.kind : 'outcome-unknown';
+    const kind = isRefusal(error) ? error.kind : 'outcome-unknown';
     throw new SynodError(kind, `${error.message}; ${changed} records were changed before`, {
       ...error.details,
       cause: error,

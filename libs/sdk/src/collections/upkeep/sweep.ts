@@ -40,7 +40,9 @@ export interface SweepTask {
   /** Does the slow work for the rows of a batch. Returns the first row that is not ready; the batch then ends before it. */
   readonly prepare?: (rows: readonly Row[]) => Promise<Row | undefined>;
   /** Handles the records of a batch that still match, in its transaction, and returns the number of changed records. */
-  visit(tx: TransactionRows, rows: readonly Row[], definition: Definition): Promise<number>;
+  visit(tx: TransactionRows, rows: readonly Row[], definition: Definition, plan: Plan): Promise<number>;
+  /** Reports whether an error is about one record, so that a smaller batch may end before that record. */
+  readonly isRefusal?: (error: unknown) => boolean;
   readonly onProgress?: ((progress: BulkProgress) => void) | undefined;
 }
 
@@ -58,6 +60,9 @@ interface Progress extends BulkProgress {
   /** `fields` of the task that has ended the work. Earlier releases neither write nor read it. */
   readonly fields?: readonly string[] | undefined;
 }
+
+/** Goes through the records of a plan in a snapshot. Returns undefined if another process has advanced the progress. */
+type Walk = (view: SnapshotView, plan: Plan, start: Progress) => Promise<Progress | undefined>;
 
 /** Number of records in a transaction. A larger batch keeps other writers waiting for longer. */
 const BATCH_RECORDS = 250;
@@ -90,14 +95,35 @@ export class Sweep {
   async run(): Promise<BulkProgress> {
     const first = await this.load();
     for (let stored = first; ; stored = await this.follow()) {
-      const end = await this.resume(stored);
+      const end = await this.resume(stored, (view, plan, start) => this.walk(view, plan, start));
       if (end !== undefined)
         return { visited: end.visited, changed: end.changed, ...(first?.done === true && { alreadyDone: true }) };
     }
   }
 
+  /**
+   * Lists the records that `run` would visit, and writes nothing.
+   * @param look receives the records of each batch, as the snapshot `now` has them
+   * @returns whether the work was done before
+   */
+  async preview(now: SnapshotView, look: (rows: readonly Row[]) => Promise<void>): Promise<boolean> {
+    const { layout } = this.context;
+    const list: Walk = async (view, plan, start) => {
+      const execution = new Execution({ view, layout }, plan, { output: 'keys', reverse: false, after: start.after });
+      while (execution.goesOn()) {
+        const keys = (await execution.next(BATCH_RECORDS)).map(({ row }) => row.key);
+        await look(present(matching(plan, await now.read(keys))));
+      }
+      return start;
+    };
+    const stored = await this.load();
+    const end = await this.resume(stored, list);
+    if (end === undefined) throw this.cannotContinue(stored as Progress);
+    return end.done;
+  }
+
   /** Returns undefined if another process has advanced the progress. */
-  private async resume(stored: Progress | undefined): Promise<Progress | undefined> {
+  private async resume(stored: Progress | undefined, walk: Walk): Promise<Progress | undefined> {
     const { store, reader, layout } = this.context;
     const nowTs = await store.timestamps.nextFor(this.nextCall());
     const now = new SnapshotView(store.reader, nowTs, this.nextCall);
@@ -127,7 +153,7 @@ export class Sweep {
     const readTs = hasFirst ? firstTs : nowTs;
     try {
       return await store.holds.during(readTs, () =>
-        this.walk(new SnapshotView(store.reader, readTs, this.nextCall), plan, progress),
+        walk(new SnapshotView(store.reader, readTs, this.nextCall), plan, progress),
       );
     } catch (error) {
       // The next round finds that the snapshot has gone.
@@ -212,18 +238,15 @@ export class Sweep {
       } catch (error) {
         // The task keeps its results, so the next try is quick.
         if (isFirstTry && this.wasSlow && hasKind(error, 'unavailable')) continue;
-        if (!hasKind(error, 'invalid-argument', 'conflict') || batch.length === 1) throw error;
+        const mayPass = hasKind(error, 'invalid-argument', 'conflict') || this.task.isRefusal?.(error) === true;
+        if (!mayPass || batch.length === 1) throw error;
         this.batchRecords = batch.length >> 1;
       }
     }
   }
 
   /** @param batch empty to store that the work is done */
-  private async commit(
-    { query: { condition } }: Plan,
-    batch: readonly Match[],
-    before: Progress,
-  ): Promise<Progress | undefined> {
+  private async commit(plan: Plan, batch: readonly Match[], before: Progress): Promise<Progress | undefined> {
     const { context, progressKey } = this;
     const { store, layout, reader } = context;
     const committed = await store.transactions.run(
@@ -236,11 +259,9 @@ export class Sweep {
           const stored = progressIn(read.pop());
           if (stored?.after !== this.storedAfter || stored?.done === true) return undefined;
         }
-        const rows = read.map((row) =>
-          row && (condition === EVERYTHING || matches(condition, recordOf(row))) ? row : undefined,
-        );
+        const rows = matching(plan, read);
         const count = await this.readyCount(rows);
-        const changed = await this.task.visit(tx, present(rows.slice(0, count)), definition);
+        const changed = await this.task.visit(tx, present(rows.slice(0, count)), definition, plan);
         // A transaction has room for more index entries, but such a commit holds up the shard's other writers.
         if (count > 1 && buffered.size.rowCount > TRANSACTION_KEYS_MAX) throw tooLarge('the batch has too many rows');
         const last = batch[count - 1];
@@ -286,6 +307,11 @@ export class Sweep {
   private report({ visited, changed }: Progress): void {
     this.task.onProgress?.({ visited, changed });
   }
+}
+
+/** Replaces the rows that no longer match by undefined. */
+function matching({ query: { condition } }: Plan, rows: readonly (Row | undefined)[]): (Row | undefined)[] {
+  return rows.map((row) => (row && (condition === EVERYTHING || matches(condition, recordOf(row))) ? row : undefined));
 }
 
 function present(rows: readonly (Row | undefined)[]): Row[] {

@@ -204,7 +204,9 @@ describe('the result of derive', () => {
       const things = await open(client, ({ n }) => ({ sum: { n }, sums: [{ n }] }), { schema });
       expect((await things.update(KEY, { n: 2 }))['sum']).toEqual({ n: 2, newer: 1 });
       expect((await things.put({ ...KEY, n: 3 }))['sum']).toEqual({ n: 3, newer: 1 });
-      await expect(things.update({ id: 2 }, { n: 2 })).rejects.toMatchObject(refusal(/erase the field "sums.newer"/));
+      await expect(things.update({ id: 2 }, { n: 2 })).rejects.toMatchObject(
+        refusal(/"sums.newer" is stored, but not in the schema/),
+      );
     }),
   );
 
@@ -230,7 +232,9 @@ describe('the result of derive', () => {
     inMemory(async (client) => {
       const carts = await open(client, derive, { schema: Cart });
       for (const write of Object.values(ADDITIONS)) await expect(write(carts)).rejects.toMatchObject(error);
-      const stored = await (await client.things()).insert({ ...KEY, total: 20, postage: 5, was: null });
+      const stored = await (
+        await client.synod.collection('things', undefined, { raw: true })
+      ).insert({ ...KEY, total: 20, postage: 5, was: null });
       for (const write of Object.values({ ...CHANGES, ...BULK_CHANGES }))
         await expect(write(carts)).rejects.toMatchObject(error);
       expect(await carts.get(KEY)).toEqual(stored);
@@ -460,7 +464,7 @@ describe('a collection with derive', () => {
       const things = await open(client, () => ({}), { schema: z.object({ id: z.number(), field }) });
       const error = refusal(/the field "field" as it is stored.*convert input before the call/);
       await expect(things.insert({ ...KEY, field: input })).rejects.toMatchObject(error);
-      await client.things({}, [{ ...KEY, field: output }]);
+      await (await client.synod.collection('things', undefined, { raw: true })).put({ ...KEY, field: output });
       await expect(things.update(KEY, { field: input })).rejects.toMatchObject(error);
       await expect(things.update(KEY, {})).rejects.toMatchObject(refusal(/field/));
       expect([await things.get(KEY), client.warnings]).toEqual([{ ...KEY, field: output }, []]);
@@ -482,10 +486,10 @@ describe('a collection with derive', () => {
   );
 
   it(
-    'has other handles that derive nothing',
+    'has raw handles that derive nothing',
     inMemory(async (client) => {
       await (await open(client, postageOf)).insert({ ...KEY, total: 20 });
-      const stored = await client.synod.collection('things');
+      const stored = await client.synod.collection('things', undefined, { raw: true });
       expect(await stored.update(KEY, { total: 60 })).toMatchObject({ total: 60, postage: 5 });
     }),
   );

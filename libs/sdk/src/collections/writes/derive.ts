@@ -2,9 +2,10 @@ import { isPromise } from 'node:util/types';
 import type { Row } from '@synod/messages';
 import { type Amounts, describe, type Draft, type Fields, isPlain, naming, recordOf } from '@synod/records';
 import type { SynodError } from '@synod/runtime';
-import { keepsValue, omissionsOf } from '../../schema/omissions';
+import { passMarks } from '../../schema/marks';
+import { keepsValue } from '../../schema/omissions';
 import { type Assignment, childOf, fieldText, isSame, type Path, valueAt, withValues } from '../../schema/paths';
-import { checkNoCycle, unknownFieldsIn } from '../../schema/update';
+import { checkNoCycle } from '../../schema/update';
 import type { Context, Derive } from '../context';
 import { noteOriginal, originalOf, passOriginal } from './originals';
 
@@ -33,11 +34,12 @@ export async function derivedDraft(
   check: (record: Fields) => Promise<Draft>,
 ): Promise<DerivedDraft> {
   let derivation = firstDerivationOf(context, derive, given, row);
-  let draft = await check(await withNewerFields(context, derivation, row));
+  let draft = await check(derivation.record);
   const tidied = withoutDerived(draft.record, derivation, given as Fields);
   if (context.schema !== undefined && !isSame(tidied, given)) {
+    passMarks(given, tidied);
     derivation = derivationOf(context, derive, tidied, row && recordOf(row));
-    draft = await check(await withNewerFields(context, derivation, row));
+    draft = await check(derivation.record);
   }
   const replaces = (name: string, original: Fields): boolean => {
     const value = childOf(original, name);
@@ -62,36 +64,6 @@ function firstDerivationOf(context: Context, derive: Derive, given: unknown, row
       { cause: error },
     );
   }
-}
-
-/**
- * Returns the derived record with the fields that a newer release has stored inside its derived objects.
- * @throws {SynodError} `invalid-argument` if such a field lies in an array, where its new place is unknown
- */
-async function withNewerFields(
-  context: Context,
-  { record, fields }: Derivation,
-  row: Row | undefined,
-): Promise<Fields> {
-  const { schema, layout } = context;
-  const names = Object.keys(fields).filter((name) => isPlain(fields[name]) || Array.isArray(fields[name]));
-  if (schema === undefined || row === undefined || names.length === 0) return record;
-  const stored = recordOf(row);
-  const reduced = names.filter((name) => omissionsOf(childOf(stored, name), fields[name]).length > 0);
-  if (reduced.length === 0) return record;
-  const newer = (await unknownFieldsIn(schema, stored)).filter(
-    (path) => path.length > 1 && reduced.includes(path[0] as string) && valueAt(record, path) === undefined,
-  );
-  const inArray = newer.find((path) => path.some((step) => typeof step === 'number'));
-  if (inArray !== undefined)
-    throw layout.error(
-      'invalid-argument',
-      `derive would erase ${fieldText(inArray)}, which is stored, but not in the schema: add it to the schema`,
-    );
-  return withValues(
-    record,
-    newer.map((path): Assignment => [path, valueAt(stored, path)]),
-  ) as Fields;
 }
 
 /** Returns a record whose derived fields are again as the caller has given them. */

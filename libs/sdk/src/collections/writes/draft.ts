@@ -1,13 +1,15 @@
 import type { Row } from '@synod/messages';
-import { allEnded, type Draft, encodeDraft, FieldError, isPlain, naming, recordOf } from '@synod/records';
+import { allEnded, type Draft, encodeDraft, FieldError, type Fields, isPlain, naming, recordOf } from '@synod/records';
 import { SynodError } from '@synod/runtime';
-import type { RecordSchema } from '../../api/collections';
+import { carryOverOf, covers, markIfUnfit } from '../../schema/carry-over';
 import { fieldText, hasCycle, isSame, type Path, withValues } from '../../schema/paths';
 import { nullAsDateIn } from '../../schema/alterations';
 import { omissionsOf } from '../../schema/omissions';
+import type { Schemas } from '../../schema/unknown-fields';
 import { checkUpdate } from '../../schema/update';
-import { type Issue, issuesText, type Trial } from '../../schema/validation';
+import { type Issue, issuesText, type Trial, unknownFieldsOf } from '../../schema/validation';
 import { type Context, hasKind } from '../context';
+import { checksRecords } from '../record-type';
 import { type DerivedDraft, derivedDraft, droppingError } from './derive';
 
 // A record becomes a draft in three steps: `derive`, the schema, and the encoding. Invariant `given-values-are-kept`: a write fails if
@@ -28,6 +30,43 @@ export async function draftOf(context: Context, given: unknown, row?: Row): Prom
   return derivedDraft(context, derive, { given, row }, (record) => checkedDraft(context, withValues(record), row));
 }
 
+/** Returns the draft of a put with the fields of the replaced row that the schema does not know. */
+export function draftOver(context: Context, draft: Draft, row: Row | undefined): Draft | Promise<Draft> {
+  const schemas = schemasOf(context);
+  if (schemas === undefined || row === undefined) return draft;
+  const stored = { record: recordOf(row), row };
+  if (covers(draft.record, stored.record)) return draft;
+  return carryOverOf(schemas, stored, draft.record).then(async ({ restored, unplaced }) => {
+    if (unplaced !== undefined) throw unplacedError(context, unplaced);
+    return restored.length === 0 ? draft : encoded(context, await checkedUpdate(context, row, draft.record));
+  });
+}
+
+/** Returns the record of a row for the function of an update. */
+export async function argumentOf(context: Context, row: Row): Promise<Fields> {
+  const schemas = schemasOf(context);
+  const record = recordOf(row);
+  if (schemas !== undefined) await markIfUnfit(schemas, { record, row });
+  return record;
+}
+
+/** Returns undefined if the handle knows every field, because nothing checks its records. */
+export function schemasOf({ schema, reader }: Context): Schemas | undefined {
+  if (schema === undefined || !checksRecords(schema)) return undefined;
+  const shape = reader.known?.definition.shape;
+  return { schema, storedShape: typeof shape === 'object' ? shape : undefined };
+}
+
+/** Reports whether a record was refused for a field that the schema does not know. The row that it replaces may have that field. */
+export function dependsOnRow(error: unknown): boolean {
+  if (!hasKind(error, 'invalid-argument')) return false;
+  return error.details.reason === 'value-dropped' || (Array.isArray(error.cause) && refusesUnknown(error.cause));
+}
+
+function refusesUnknown(issues: readonly Issue[] = []): boolean {
+  return [...issues].some((issue) => unknownFieldsOf(issue).length > 0);
+}
+
 /** Runs the schema on a new record. If the output differs, the schema runs on the output too, so that a conversion fails before any update. */
 async function checkedDraft(context: Context, record: unknown, row: Row | undefined): Promise<Draft> {
   const { schema, conversions } = context;
@@ -35,17 +74,20 @@ async function checkedDraft(context: Context, record: unknown, row: Row | undefi
   // The comparison needs a copy, because a transform may change its argument.
   const input = naming(context.layout.name, () => hasCycle(record)) ? undefined : withValues(record);
   const answer = schema['~standard'].validate(record);
-  const draft = encoded(context, 'then' in answer ? await answer : answer);
-  if (isSame(draft.record, input)) return draft;
+  const result = 'then' in answer ? await answer : answer;
+  // The caller may have read the record, and pass along the fields of a newer release. These stay, as they do in an update.
+  const mayPassAlong = row !== undefined && isPlain(input);
+  if (mayPassAlong && refusesUnknown(result.issues)) return encoded(context, await checkedUpdate(context, row, input));
+  const draft = encoded(context, result);
+  if (isSame(draft.record, input)) return draftOver(context, draft, row);
   const converted = await conversions.convertedField(schema, draft.record);
   if (converted !== undefined) throw conversionError(context, converted);
   const dated = nullAsDateIn(input, draft.record);
   if (dated !== undefined) throw nullAsDateError(context, dated);
   const [stripped] = omissionsOf(input ?? record, draft.record);
-  if (stripped === undefined) return draft;
-  if (row === undefined || !isPlain(input)) throw strippingError(context, stripped);
-  // The caller may have read the record, and pass along the fields of a newer release. These stay, as they do in an update.
-  return encoded(context, await checkedUpdate(context, schema, row, input));
+  if (stripped === undefined) return draftOver(context, draft, row);
+  if (!mayPassAlong) throw strippingError(context, stripped);
+  return encoded(context, await checkedUpdate(context, row, input));
 }
 
 /** Returns the drafts of new records. An error names the position of the first bad one. */
@@ -61,11 +103,11 @@ export function draftsOf(context: Context, records: readonly unknown[]): Promise
 
 /** Returns the draft of the record that a change has made of a row. */
 export async function updatedDraft(context: Context, row: Row, given: unknown): Promise<DerivedDraft> {
-  const { layout, schema, derive, declared } = context;
+  const { layout, derive, declared } = context;
   const check = async (record: unknown): Promise<Draft> => {
-    let result: Trial = { value: record };
+    let result: Trial;
     try {
-      if (schema !== undefined) result = await checkedUpdate(context, schema, row, record);
+      result = await checkedUpdate(context, row, record);
     } catch (error) {
       throw error instanceof FieldError ? layout.error(error.kind, error.message) : error;
     }
@@ -78,8 +120,10 @@ export async function updatedDraft(context: Context, row: Row, given: unknown): 
 }
 
 /** Returns the record to store, or the schema's refusal. */
-async function checkedUpdate(context: Context, schema: RecordSchema, row: Row, given: unknown): Promise<Trial> {
-  const verdict = await checkUpdate(schema, context.conversions, () => recordOf(row), given);
+async function checkedUpdate(context: Context, row: Row, given: unknown): Promise<Trial> {
+  const schemas = schemasOf(context);
+  if (schemas === undefined) return { value: given };
+  const verdict = await checkUpdate(schemas, context.conversions, { record: recordOf(row), row }, given);
   switch (verdict.kind) {
     case 'valid':
       return { value: verdict.value };
@@ -88,6 +132,8 @@ async function checkedUpdate(context: Context, schema: RecordSchema, row: Row, g
       throw refusalError(context, verdict.refusal.issues ?? [], verdict.unfit);
     case 'stripped':
       throw strippingError(context, verdict.field);
+    case 'unplaced':
+      throw unplacedError(context, verdict.field);
     case 'dated':
       throw nullAsDateError(context, verdict.field);
     case 'undone':
@@ -120,6 +166,15 @@ function strippingError(context: Context, field: Path): SynodError {
       ? `the schema removes an element of ${fieldText(field)}: filter the array before the call`
       : `the schema strips ${fieldText(field)}, so its value would be lost: correct the name, add the field to the schema, or leave it out`;
   return droppingError(context, field, problem);
+}
+
+function unplacedError(context: Context, field: Path): SynodError {
+  return droppingError(
+    context,
+    field,
+    `${fieldText(field)} is stored, but not in the schema, and the write replaces or moves its object, so its value would be lost: ` +
+      'add the field to the schema, or change the object in the function of an update, as a copy such as { ...line, quantity }',
+  );
 }
 
 function nullAsDateError(context: Context, field: Path): SynodError {

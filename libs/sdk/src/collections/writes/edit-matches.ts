@@ -35,7 +35,7 @@ export async function updateMatches(
       'in a transaction, the function of updateMany must not return a promise',
     );
   };
-  return editMatches(context, scope, query, bulkDecision(context, { ...change, apply: applyAtOnce }), call);
+  return editMatches(context, scope, query, bulkDecision(context, query, { ...change, apply: applyAtOnce }), call);
 }
 
 export function deleteMatches(

@@ -1,9 +1,12 @@
-// The function of an upsert or a migration returns the whole new record. These checks refuse the two results that erase a stored value
-// without saying so. Both leave the derived fields to `derive`.
-import { type Fields, isPlain } from '@synod/records';
+// The function of an upsert or a migration returns the whole new record. These checks refuse the results that erase a stored value
+// without saying so. All leave the derived fields to `derive`.
+import type { Row } from '@synod/messages';
+import { type Fields, isPlain, recordOf } from '@synod/records';
+import { carryOverOf } from '../../schema/carry-over';
 import { childOf, fieldText, isSame, type Path } from '../../schema/paths';
 import type { Context } from '../context';
 import { type DerivedDraft, droppingError } from './derive';
+import { schemasOf } from './draft';
 
 /** Refuses `undefined` in the place of a stored value. A rename gives that for a record which has the new form already. */
 export function checkErasesNothing(context: Context, stored: Fields, result: unknown, draft: DerivedDraft): void {
@@ -24,6 +27,29 @@ function undefinedFieldsIn(value: unknown, stored: unknown, path: Path): Path[] 
     return value.flatMap((element, at) => undefinedFieldsIn(element, stored[at], [...path, at]));
   if (!isPlain(value)) return [];
   return Object.keys(value).flatMap((name) => undefinedFieldsIn(value[name], childOf(stored, name), [...path, name]));
+}
+
+/**
+ * Refuses a migration that builds an object anew, without a stored field that the schema does not know. Any other write keeps such a field,
+ * but a migration may be meant to remove it.
+ */
+export async function checkLeavesNoDoubt(
+  context: Context,
+  row: Row,
+  result: unknown,
+  draft: DerivedDraft,
+): Promise<void> {
+  const schemas = schemasOf(context);
+  if (schemas === undefined) return;
+  const { restored } = await carryOverOf(schemas, { record: recordOf(row), row }, result);
+  const [field] = restored.find(([[name]]) => !draft.derived?.includes(name as string)) ?? [];
+  if (field === undefined) return;
+  throw droppingError(
+    context,
+    field,
+    `the function builds an object anew, without ${fieldText(field)}, which is stored, but not in the schema: keep such fields with ` +
+      '{ ...record, … }, and remove one with ({ obsolete, ...rest }) => rest',
+  );
 }
 
 /** Refuses the result of an upsert that has neither the key nor all stored fields, and so is only a part of the record. */

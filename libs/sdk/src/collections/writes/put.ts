@@ -2,12 +2,13 @@
 // The put then needs the key first. But `derive` or the schema may set the key, or normalize it.
 //   1. If the caller has passed a key, the put reads that record, and computes its draft. Most puts end here.
 //   2. If the key was missing, or the draft has another one, the put reads the record with the draft's key, and computes the draft again.
+// Any other put has its draft at once, and only adds the stored fields that the schema does not know.
 // As in an update, the key of a stored record cannot change.
 import type { Expiry, Row } from '@synod/messages';
 import { type Draft, type Edit, type Fields, isPlain, type Place, type Replacement } from '@synod/records';
 import { type Context, hasKind } from '../context';
 import { copyOfRecord } from './derive';
-import { draftOf } from './draft';
+import { dependsOnRow, draftOf, draftOver } from './draft';
 
 export interface Put {
   readonly record: unknown;
@@ -28,15 +29,15 @@ export async function putRecord(context: Context, put: Put, run: RunEdit): Promi
   try {
     draft = await draftOf(context, record);
   } catch (error) {
-    if (copy !== undefined && dropsValue(error)) return putAfterRead(context, copy, put, run);
+    if (copy !== undefined && dependsOnRow(error)) return putAfterRead(context, copy, put, run);
     throw error;
   }
-  const decide = (row: Row | undefined): Replacement => {
+  const decide: Edit['decide'] = (row) => {
     check(draft.place, row, draft);
-    return { draft, expiry };
+    const whole = draftOver(context, draft, row);
+    return 'then' in whole ? whole.then((it) => ({ draft: it, expiry })) : { draft: whole, expiry };
   };
-  await run({ place: draft.place, decide });
-  return draft.record;
+  return (await run({ place: draft.place, decide }))?.draft?.record as Fields;
 }
 
 async function putAfterRead(context: Context, given: Fields, { expiry, check }: Put, run: RunEdit): Promise<Fields> {
@@ -53,7 +54,7 @@ async function putAfterRead(context: Context, given: Fields, { expiry, check }: 
     const decide = async (row: Row | undefined): Promise<Replacement | undefined> => {
       const draft = await draftFor(row).catch((error: unknown) => {
         // An outdated copy of the record has outdated derived fields. The caller of a conditional put must hear of the version.
-        if (dropsValue(error)) check(place, row);
+        if (dependsOnRow(error)) check(place, row);
         throw error;
       });
       if (draft.place === place) {
@@ -83,8 +84,4 @@ function placeIn({ layout, declared }: Context, record: Fields): Place | undefin
     if (hasKind(error, 'invalid-argument')) return undefined;
     throw error;
   }
-}
-
-function dropsValue(error: unknown): boolean {
-  return hasKind(error, 'invalid-argument') && error.details.reason === 'value-dropped';
 }
