@@ -63,7 +63,7 @@ where(peersFolder !== undefined, 'the peers of .ci/tools.sh in NODE_PATH', 'adap
     ['keyv-6', 5],
     ['better-auth', 468],
     ['plugins', 2],
-    ['sign-in', 4],
+    ['sign-in', 5],
   ])('%s.test.mjs passes all its %i tests, and skips none', async (name, count) => {
     const flags = ['--reporter=json', `--outputFile=${name}.json`, '--silent', '--testTimeout=500000', '--no-cache'];
     const vitest = ['node_modules/vitest/vitest.mjs', 'run', `${name}.test.mjs`, ...flags];

@@ -161,7 +161,7 @@ it(
   inMemory(async (client) => {
     const { db, add, ids, transaction } = databaseOf(client);
     const teams = Array.from({ length: 120 }, (_, index) => `t${index}`);
-    await add('people', { id: 'a' });
+    await add('people', { id: 'a' }, { id: 'staff' });
     await add('team', ...teams.map((id) => ({ id, owner: 'a' })), { id: 'other', guest: 'a', host: 'a' });
     await add('seat', ...[...teams, 'other'].map((team) => ({ id: team, team })));
     await transaction(async (inside) => {
@@ -180,6 +180,7 @@ it(
   inMemory(async (client) => {
     const { add, ids, transaction } = databaseOf(client);
     const teams = Array.from({ length: 120 }, (_, index) => `t${index}`);
+    await add('team', ...teams.map((id) => ({ id })));
     await add('seat', ...teams.map((team) => ({ id: team, team })));
     await transaction(async (inside) => {
       for (const team of teams) {
@@ -233,7 +234,7 @@ it(
     const caught = (change: (inside: Operations) => Promise<unknown>) =>
       transaction((inside) => change(inside).catch(() => undefined));
     const deletion = caught((inside) => inside.delete({ model: 'people', where: [is('id', 'a')] }));
-    await expect(deletion).rejects.toThrow('still refers');
+    await expect(deletion).rejects.toMatchObject({ details: { reason: 'record-referenced' } });
     const update = caught((inside) => inside.updateMany({ model: 'people', update: { mail: 'same' } }));
     await expect(update).rejects.toMatchObject({ kind: 'already-exists' });
     expect(await ids('people', is('mail', ['a', 'b'], 'in'))).toEqual(['a', 'b']);
@@ -243,8 +244,8 @@ it(
 it(
   'the commit checks the range of every search and deletion of a transaction',
   inMemory(async (client) => {
-    const { db, transaction } = databaseOf(client);
-    await db.count({ model: 'seat' });
+    const { add, transaction } = databaseOf(client);
+    await add('team', { id: 'last' });
     const seatsOf = (team: string) => ({ model: 'seat', where: [is('team', team)] });
     await transaction(async (inside) => {
       for (let team = 0; team < 40; team++) await inside.count(seatsOf(`t${team}`));

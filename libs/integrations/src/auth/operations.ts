@@ -94,11 +94,17 @@ export function withErrors(
     name,
     (call: Target) =>
       run(call).catch((error: unknown) => {
-        const isMistake = error instanceof SynodError && ['invalid-argument', 'already-exists'].includes(error.kind);
-        throw call.model === model && !isMistake ? convert(error) : error;
+        throw call.model === model && !isMistake(error) ? convert(error) : error;
       }),
   ]);
   return Object.fromEntries(converted) as Operations;
+}
+
+function isMistake(error: unknown): boolean {
+  if (!(error instanceof SynodError)) return false;
+  const { kind, details } = error;
+  const breaksReference = details.reason === 'parent-missing' || details.reason === 'record-referenced';
+  return breaksReference || kind === 'invalid-argument' || kind === 'already-exists';
 }
 
 /** Fills in the columns that a record lacks, as a table of SQL does. */

@@ -11,6 +11,7 @@ import {
 } from 'synod';
 import type { Condition, Selection } from './conditions';
 import type { Database } from './database';
+import { References } from './references';
 import type { Table, Tables } from './tables';
 
 type Records = RecordReads<AnyRecord, readonly string[], Record<string, never>> &
@@ -52,12 +53,19 @@ const SCAN = { scan: true } as const;
 export class Rows {
   /** Error of a change that may have buffered only a part of its writes. The transaction then never commits. */
   private failure: { readonly error: unknown } | undefined;
+  private readonly references: References;
 
   constructor(
     readonly database: Database,
     private readonly tables: Tables,
     private readonly tx?: Transaction,
-  ) {}
+  ) {
+    this.references = new References(database, {
+      find: (table, condition, limit) => this.find(table, condition, { limit }),
+      set: (table, condition, valuesOf) => this.update(table, { condition }, valuesOf),
+      delete: async (table, id) => (await this.recordsOf(table)).delete({ id }),
+    });
+  }
 
   /** Runs `work` in the present transaction, or in a new one. After a conflict, a new one runs `work` again. */
   async transaction<T>(work: (inside: Rows) => Promise<T>): Promise<T> {
@@ -77,7 +85,12 @@ export class Rows {
   }
 
   async insert(table: Table, row: AnyRecord): Promise<AnyRecord> {
-    return (await this.recordsOf(table)).insert(row);
+    const references = await this.references.unkept(table.references);
+    if (references.length === 0) return (await this.recordsOf(table)).insert(row);
+    return this.transaction(async (inside) => {
+      await inside.references.checkParents(references, row);
+      return (await inside.recordsOf(table)).insert(row);
+    });
   }
 
   async find(table: Table, condition: Condition, { limit, offset = 0, sort, select }: Slice): Promise<AnyRecord[]> {
@@ -106,7 +119,8 @@ export class Rows {
     valuesOf: (row: AnyRecord) => AnyRecord,
     limit = Infinity,
   ): Promise<Changed> {
-    if (this.tx === undefined && id !== undefined) return this.updateAlone(table, { condition, id }, valuesOf);
+    if (this.tx === undefined && id !== undefined && !(await this.references.concernUpdatesOf(table)))
+      return this.updateAlone(table, { condition, id }, valuesOf);
     const change: Change = (inside, rows) => inside.rewrite(table, rows, valuesOf);
     return this.change({ table, condition, change, batchRows: BATCH_ROWS }, id, limit);
   }
@@ -115,7 +129,12 @@ export class Rows {
   delete(table: Table, { condition, id }: Selection, limit = Infinity): Promise<Changed> {
     const batchRows = table.referrers.length > 0 ? 1 : BATCH_ROWS;
     return this.change(
-      { table, condition, change: (inside, rows) => inside.whole(() => inside.remove(table, rows)), batchRows },
+      {
+        table,
+        condition,
+        change: (inside, rows) => inside.whole(() => inside.references.remove(table, rows)),
+        batchRows,
+      },
       id,
       limit,
     );
@@ -198,24 +217,13 @@ export class Rows {
     valuesOf: (row: AnyRecord) => AnyRecord,
   ): Promise<AnyRecord[]> {
     const records = await this.recordsOf(table);
-    const updateAll = (): Promise<AnyRecord[]> =>
-      Promise.all(rows.map(async (row) => records.update({ id: row['id'] }, valuesOf(row))));
+    const update = async (row: AnyRecord): Promise<AnyRecord> => {
+      const values = valuesOf(row);
+      await this.references.checkUpdate(table, row, values);
+      return records.update({ id: row['id'] }, values);
+    };
+    const updateAll = (): Promise<AnyRecord[]> => Promise.all(rows.map(update));
     return rows.length > 1 ? this.whole(updateAll) : updateAll();
-  }
-
-  private async remove(table: Table, rows: readonly AnyRecord[]): Promise<readonly AnyRecord[]> {
-    if (rows.length === 0) return rows;
-    const records = await this.recordsOf(table);
-    await Promise.all(rows.map(({ id }) => records.delete({ id })));
-    for (const { table: other, column, target, onDelete, defaultOf } of table.referrers) {
-      const condition = { [column]: oneOf(rows.flatMap((row) => (row[target] ?? []) as Sortable)) } as Condition;
-      if (onDelete === 'cascade') await this.delete(other, { condition });
-      else if (onDelete === 'set null') await this.update(other, { condition }, () => ({ [column]: null }));
-      else if (onDelete === 'set default') await this.update(other, { condition }, () => ({ [column]: defaultOf() }));
-      else if ((await this.find(other, condition, { limit: 1 })).length > 0)
-        throw new SynodError('failed-precondition', `${other.name}.${column} still refers to a row of ${table.name}`);
-    }
-    return rows;
   }
 
   private async recordsOf(table: Table): Promise<Records> {

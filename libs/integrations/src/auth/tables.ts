@@ -32,14 +32,19 @@ export interface Table {
   /** Columns that hold a date. */
   readonly dates: ReadonlySet<string>;
   readonly indexes: Readonly<Record<string, Index>>;
+  /** Columns of this table that point to a row. */
+  readonly references: Reference[];
   /** Columns of any table that point to a row of this one. */
   readonly referrers: Reference[];
 }
 
-/** Foreign key from `column` of `table` to the column `target`. */
+/** Foreign key from `column` of `table` to the column `target` of `parent`. */
 export interface Reference {
+  /** Name in the declaration of the table's collection. */
+  readonly name: string;
   readonly table: Table;
   readonly column: string;
+  readonly parent: Table;
   readonly target: string;
   readonly onDelete: string;
   /** Returns the value of `column` after `set default`. */
@@ -84,7 +89,10 @@ export function tablesOf(schema: Schema, further: typeof MISSING_INDEXES = {}): 
       if (references === undefined || parent === undefined) continue;
       const [column, target] = [columnOf(table, field), columnOf(parent, references.field)];
       const defaultOf = typeof defaultValue === 'function' ? (defaultValue as () => unknown) : () => defaultValue;
-      parent.referrers.push({ table, column, target, onDelete: references.onDelete ?? 'cascade', defaultOf });
+      const onDelete = references.onDelete ?? 'cascade';
+      const reference = { name: nameOf('ref', [column]), table, column, parent, target, onDelete, defaultOf };
+      table.references.push(reference);
+      parent.referrers.push(reference);
     }
   }
   return tables;
@@ -119,14 +127,15 @@ function tableOf({ modelName: name, fields, indexes = [] }: Model, further: read
     name,
     columns,
     dates,
-    indexes: Object.fromEntries(stored.map((each) => [nameOf(each), each])),
+    indexes: Object.fromEntries(stored.map((each) => [nameOf(each.unique ? 'unique' : 'by', each.fields), each])),
+    references: [],
     referrers: [],
   };
 }
 
-/** Returns a name that only this index has, because a stored index cannot change under its name. */
-function nameOf({ fields, unique }: Index): string {
-  const name = [unique ? 'unique' : 'by', ...fields].join('_');
+/** Returns a name that only this index or reference has, because neither can change under its name. */
+function nameOf(kind: 'unique' | 'by' | 'ref', fields: readonly string[]): string {
+  const name = [kind, ...fields].join('_');
   if (INDEX_NAME.test(name) && !fields.some((field) => field.includes('_'))) return name;
   const hash = createHash('sha256').update(JSON.stringify(fields)).digest('hex');
   return `${name.replaceAll(/\W/g, '_').slice(0, 55)}-${hash.slice(0, 8)}`;

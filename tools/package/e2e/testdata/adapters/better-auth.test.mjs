@@ -12,6 +12,8 @@ const { execute } = await suites.testAdapter({
   // As for SQL, a migration of the suite begins with an empty database.
   async runMigrations() {
     const stored = (await synod.collections()).filter(({ name }) => name.startsWith(prefix));
+    for (const { name, references = [] } of stored)
+      for (const reference of references) await (await synod.collection(name)).dropReference(reference.name);
     await Promise.all(stored.map(async ({ name }) => (await synod.collection(name)).drop()));
     adapter = synodAdapter(synod, { prefix });
   },

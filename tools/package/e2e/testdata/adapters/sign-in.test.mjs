@@ -138,3 +138,19 @@ it('the SCIM lifecycle of @better-auth/test-utils passes, with the rollback of a
   const projectionFailure = { enable: () => (fails = true), disable: () => (fails = false) };
   await runSCIMLifecycle({ baseURL, token, testId: 'one', projectionFailure });
 });
+
+it('a session that races with the deletion of its user does not outlive it', async () => {
+  const { internalAdapter, adapter } = await authOf(synod, 'race.').$context;
+  for (let round = 0; round < 10; round++) {
+    const now = { createdAt: new Date(), updatedAt: new Date() };
+    const data = { name: 'Ada', email: `ada${round}@example.test`, emailVerified: false, ...now };
+    const { id } = await adapter.create({ model: 'user', data });
+    const signIn = () => internalAdapter.createSession(id);
+    await signIn();
+    const racing = Promise.allSettled([signIn(), signIn()]);
+    await adapter.delete({ model: 'user', where: [{ field: 'id', value: id }] });
+    await racing;
+    await expect(signIn()).rejects.toMatchObject({ details: { reason: 'parent-missing' } });
+    expect(await adapter.count({ model: 'session' })).toBe(0);
+  }
+});
