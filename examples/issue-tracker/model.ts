@@ -1,5 +1,6 @@
 // The tracker's data. Each index serves one list or one rule. The tenant comes first, so a query never meets another tenant's issues.
-import type { Synod } from 'synod';
+// The cluster keeps the rules for every writer, also for an import or the console: the shape of each schema, the checks and the references.
+import { gte, ref, type Synod } from 'synod';
 import * as z from 'zod';
 
 const Name = z.string().regex(/^[\p{L}\d-]{1,40}$/u, 'use 1 to 40 letters, digits and hyphens');
@@ -43,15 +44,21 @@ export type Model = Awaited<ReturnType<typeof openModel>>;
 
 /** Declares the collections, and brings their indexes and records up to date. Every server calls it at its start. */
 export async function openModel(synod: Synod) {
-  const tenants = await synod.collection('tracker-tenants', { schema: Tenant, key: ['name'] });
+  const tenants = await synod.collection('tracker-tenants', {
+    schema: Tenant,
+    key: ['name'],
+    checks: { countsUp: { lastNumber: gte(0) } },
+  });
   const users = await synod.collection('tracker-users', {
     schema: User,
     key: ['tenant', 'email'],
     indexes: { byToken: { fields: ['token'], unique: true } },
+    references: { tenant: ref(tenants, { name: 'tenant' }) },
   });
   const issues = await synod.collection('tracker-issues', {
     schema: Issue,
     key: ['tenant', 'number'],
+    version: 2,
     indexes: {
       byStatus: ['tenant', 'status', 'createdAt'],
       byLabel: ['tenant', 'status', 'labels', 'createdAt'],
@@ -59,9 +66,21 @@ export async function openModel(synod: Synod) {
       byWords: { fields: ['tenant', 'status'], words: ['title'] },
       byTitle: { fields: ['tenant', 'title'], unique: true },
     },
+    checks: { numbered: { number: gte(1) } },
+    references: {
+      author: ref(users, { tenant: 'tenant', email: 'author' }),
+      assignee: ref(users, { tenant: 'tenant', email: 'assignee' }),
+    },
     derive: (issue, before) => ({ createdAt: issue.createdAt ?? before?.createdAt ?? new Date() }),
   });
-  const votes = await synod.collection('tracker-votes', { schema: Vote, key: ['tenant', 'issue', 'voter'] });
+  const votes = await synod.collection('tracker-votes', {
+    schema: Vote,
+    key: ['tenant', 'issue', 'voter'],
+    references: {
+      issue: ref(issues, { tenant: 'tenant', number: 'issue' }, { onDelete: 'cascade' }),
+      voter: ref(users, { tenant: 'tenant', email: 'voter' }, { onDelete: 'cascade' }),
+    },
+  });
   const reports = await synod.collection<Report>('tracker-reports', { key: ['tenant', 'time'] });
   // With an id, the migration resumes after a crash, and later starts skip it. So servers of the first version must have stopped.
   await issues.migrate(withPriority, { id: 'priority' });

@@ -1,17 +1,18 @@
 // The tracker's HTTP server. A user sends the token from the sign-up or the invitation as the cookie `token`.
 //
-//   GET   /                     the live page
-//   POST  /tenants              {"tenant":"acme","email":"ada@example.org","name":"Ada"}
-//   POST  /users                {"email":"bob@example.org","name":"Bob"}
-//   POST  /issues               {"title":"Slow","priority":"high","labels":["web"]}
-//   PATCH /issues/7             {"status":"closed"}
-//   POST  /votes                {"number":7}
-//   POST  /close                {"label":"web"}
-//   GET   /issues?label=web     also status, assignee, priority, text and after
-//   GET   /live?label=web       the same and the counts, as server-sent events
-//   GET   /totals?label=web     the matching issues of each assignee
-//   GET   /report               the latest nightly report
-//   GET   /me
+//   GET    /                     the live page
+//   POST   /tenants              {"tenant":"acme","email":"ada@example.org","name":"Ada"}
+//   POST   /users                {"email":"bob@example.org","name":"Bob"}
+//   POST   /issues               {"title":"Slow","priority":"high","labels":["web"]}
+//   PATCH  /issues/7             {"status":"closed"}
+//   DELETE /issues/7
+//   POST   /votes                {"number":7}
+//   POST   /close                {"label":"web"}
+//   GET    /issues?label=web     also status, assignee, priority, text and after
+//   GET    /live?label=web       the same and the counts, as server-sent events
+//   GET    /totals?label=web     the matching issues of each assignee
+//   GET    /report               the latest nightly report
+//   GET    /me
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
@@ -39,7 +40,7 @@ const tracker = new Tracker(synod, await openModel(synod));
 async function answer(request: IncomingMessage, signal: AbortSignal): Promise<object> {
   const { pathname, searchParams } = new URL(request.url ?? '', 'http://tracker');
   const route = `${request.method} ${pathname}`;
-  const body = request.method === 'GET' ? Object.fromEntries(searchParams) : await bodyOf(request);
+  const body = /^(GET|DELETE) /.test(route) ? Object.fromEntries(searchParams) : await bodyOf(request);
   if (route === 'POST /tenants') {
     const { tenant, email, name } = Person.extend({ tenant: z.string() }).parse(body);
     return tracker.signUp(tenant, email, name);
@@ -56,6 +57,8 @@ async function answer(request: IncomingMessage, signal: AbortSignal): Promise<ob
       return tracker.open(user, Draft.parse(body));
     case 'PATCH /issues/N':
       return tracker.change(user, Number(pathname.split('/')[2]), Change.parse(body));
+    case 'DELETE /issues/N':
+      return { deleted: await tracker.remove(user, Number(pathname.split('/')[2])) };
     case 'POST /votes':
       return tracker.vote(user, z.object({ number: z.int() }).parse(body).number);
     case 'POST /close':
@@ -88,6 +91,8 @@ function refusalOf(error: unknown): Refusal {
   if (!(error instanceof SynodError)) return new Refusal(500, String(error));
   if (error.kind === 'already-exists' && error.details.index === 'byTitle')
     return new Refusal(409, 'Another issue has this title.');
+  if (error.details.rule === 'assignee') return new Refusal(400, 'Invite the assignee first.');
+  if (error.details.rule === 'issue') return new Refusal(404, 'There is no such issue.');
   return new Refusal(STATUS[error.kind] ?? 503, error.message);
 }
 

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
 import { after, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { connect, type RecordPage } from 'synod';
+import { connect, type RecordPage, SynodError } from 'synod';
 import { startCluster } from 'synod/testing';
 import { type Issue, type OldIssue, openModel, type User } from './model.js';
 import { type Mail, Tracker } from './tracker.js';
@@ -14,7 +14,7 @@ const OPEN = { status: 'open' } as const;
 const cluster = await startCluster();
 const synod = await connect({ endpoints: cluster.endpoints });
 
-// The first version of the tracker had no indexes, and has left an issue.
+// The first version of the tracker had neither indexes nor rules, and has left an issue.
 const OLD = {
   ...OPEN,
   tenant: 'old',
@@ -25,6 +25,9 @@ const OLD = {
   assignee: null,
   createdAt: new Date(0),
 };
+await (await synod.collection('tracker-tenants', { key: ['name'] })).insert({ name: 'old', lastNumber: 1 });
+const firstUsers = await synod.collection('tracker-users', { key: ['tenant', 'email'] });
+await firstUsers.insert({ tenant: 'old', email: ADA, token: randomUUID() });
 const firstVersion = await synod.collection('tracker-issues', { key: ['tenant', 'number'] });
 await firstVersion.insert({ ...OLD, urgent: true } satisfies OldIssue);
 
@@ -34,6 +37,8 @@ after(() => synod.close().then(() => cluster.stop()));
 
 const signUp = () => tracker.signUp(randomUUID(), ADA);
 const open = (user: User, title: string, ...labels: string[]) => tracker.open(user, { title, labels, priority: 'low' });
+const breaks = (reason: string, rule?: string) => (error: unknown) =>
+  error instanceof SynodError && error.details.reason === reason && (rule === undefined || error.details.rule === rule);
 const titles = ({ records }: RecordPage<Pick<Issue, 'title'>>) => records.map(({ title }) => title);
 
 void test('a start migrates and indexes the issues of the first version', async () => {
@@ -105,7 +110,7 @@ void test("a list has each issue's author without the token, and one vote for ea
   await open(ada, 'Slow');
   await open(bob, 'Ugly');
   for (const voter of [ada, bob, bob]) await tracker.vote(voter, 1);
-  await assert.rejects(tracker.vote(await signUp(), 1), { status: 404 });
+  await assert.rejects(tracker.vote(await signUp(), 1), breaks('parent-missing', 'issue'));
   const { records } = await tracker.list(ada, OPEN);
   assert.deepEqual(
     records.map(({ author, votes }) => ({ author, votes })),
@@ -114,6 +119,27 @@ void test("a list has each issue's author without the token, and one vote for ea
       { author: { email: ADA }, votes: 2 },
     ],
   );
+});
+
+void test('an issue takes its votes along, and keeps its author', async () => {
+  const ada = await signUp();
+  const { tenant } = ada;
+  for (const title of ['Slow', 'Ugly']) await tracker.vote(ada, (await open(ada, title)).number);
+  assert.equal(await tracker.remove(ada, 1), true);
+  assert.deepEqual(await model.votes.find({ tenant }).toArray(), [{ tenant, issue: 2, voter: ADA }]);
+  await assert.rejects(model.users.delete({ tenant, email: ADA }), breaks('record-referenced', 'author'));
+});
+
+void test('the rules hold for a script that lacks the model', async () => {
+  const ada = await signUp();
+  const issue = await open(ada, 'Slow');
+  const tenants = await synod.collection('tracker-tenants');
+  await assert.rejects(tenants.update({ name: ada.tenant }, { lastNumber: 'two' }), breaks('shape-mismatch'));
+  await assert.rejects(tenants.increment({ name: ada.tenant }, { lastNumber: -2 }), breaks('check-failed', 'countsUp'));
+  await assert.rejects((await synod.collection('tracker-issues')).put(issue), breaks('needs-raw'));
+  const raw = await synod.collection('tracker-issues', undefined, { raw: true });
+  await assert.rejects(raw.put({ ...issue, number: 0, title: 'Zero' }), breaks('check-failed', 'numbered'));
+  await assert.rejects(raw.put({ ...issue, author: BOB }), breaks('parent-missing', 'author'));
 });
 
 void test('a live page gains a new issue, and loses a closed one', async ({ signal }) => {
@@ -133,7 +159,7 @@ void test('only a change that commits sends a mail', async () => {
   await tracker.invite(ada, BOB);
   for (const title of ['Slow', 'Ugly']) await open(ada, title);
   await assert.rejects(tracker.change(ada, 1, { assignee: BOB, title: 'Ugly' }), { kind: 'already-exists' });
-  await assert.rejects(tracker.change(ada, 1, { assignee: 'cy@example.org' }), { status: 400 });
+  await assert.rejects(tracker.change(ada, 1, { assignee: 'cy@example.org' }), breaks('parent-missing', 'assignee'));
   await tracker.change(ada, 2, { assignee: BOB });
   const mails = (await synod.queues.peek('tracker-mail', { limit: 100 })).map(({ data }) => data as Mail);
   assert.deepEqual(

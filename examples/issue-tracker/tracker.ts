@@ -86,11 +86,8 @@ export class Tracker {
 
   /** Changes an issue, and mails its author and its assignee, unless they made the change. */
   change({ tenant, email }: User, number: number, change: z.infer<typeof Change>): Promise<Issue> {
-    const { users, issues } = this.model;
     return this.synod.transaction(async (tx) => {
-      if (change.assignee && !(await users.in(tx).get({ tenant, email: change.assignee })))
-        throw new Refusal(400, `Invite ${change.assignee} first.`);
-      const issue = await issues.in(tx).update({ tenant, number }, change);
+      const issue = await this.model.issues.in(tx).update({ tenant, number }, change);
       const text = `${email} changed #${number}: ${issue.title} (${issue.status})`;
       for (const to of new Set([issue.author, issue.assignee]))
         if (to !== null && to !== email) tx.enqueue('tracker-mail', { to, text } satisfies Mail);
@@ -100,11 +97,12 @@ export class Tracker {
 
   /** Adds a user's vote for an issue. A second vote replaces the first. */
   vote({ tenant, email }: User, number: number): Promise<object> {
-    const { issues, votes } = this.model;
-    return this.synod.transaction(async (tx) => {
-      if (!(await issues.in(tx).get({ tenant, number }))) throw new Refusal(404, 'There is no such issue.');
-      return votes.in(tx).put({ tenant, issue: number, voter: email });
-    });
+    return this.model.votes.put({ tenant, issue: number, voter: email });
+  }
+
+  /** Deletes an issue with its votes, and reports whether it existed. */
+  remove({ tenant }: User, number: number): Promise<boolean> {
+    return this.model.issues.delete({ tenant, number });
   }
 
   /** Lets the cluster write the reports every night. Every server calls it, and each night has one run. */

@@ -449,7 +449,7 @@ describe('the examples', () => {
       '--test-reporter=tap',
       'examples/issue-tracker/tracker.test.js',
     ]);
-    expect(output).toMatch(/^# pass 10\n# fail 0$/m);
+    expect(output).toMatch(/^# pass 12\n# fail 0$/m);
   });
 
   whereInstalled('chromium', 'issue-tracker in a browser', () => {
