@@ -85,7 +85,7 @@ export class Converter {
     const literal = new Literal(type, textOf(given), type);
     if (isSpecial) return this.read(literal, spot, wanted);
     if (wanted === undefined && spot.isCell && given === '' && !spot.node.allowsText(given))
-      return this.missing(spot.field, 'empty string');
+      return this.missing(spot, 'empty string');
     const target = wanted ?? this.typeByShape(literal, spot) ?? type;
     return target === type ? given : this.read(literal, spot, target);
   }
@@ -108,10 +108,10 @@ export class Converter {
 
   private read(literal: Literal, spot: Spot, wanted: FieldType | undefined): unknown {
     const [{ origin, text, type: natural }, { field }] = [literal, spot];
-    if (text === this.rules.null) return this.missing(field, JSON.stringify(text));
+    if (text === this.rules.null) return this.missing(spot, JSON.stringify(text));
     const type =
       natural === 'json' && text === 'null' ? natural : (wanted ?? this.typeByShape(literal, spot) ?? natural);
-    if (natural === 'string' && type !== 'string' && text.trim() === '') return this.missing(field, 'empty string');
+    if (natural === 'string' && type !== 'string' && text.trim() === '') return this.missing(spot, 'empty string');
     if (type === 'json') {
       if (!isJson(text)) throw fieldError(field, 'is not JSON');
       const { value } = parseFields(`{"value":${text}}`, this.rules.dialect);
@@ -126,8 +126,8 @@ export class Converter {
     return value;
   }
 
-  private missing(field: string, origin: string): null {
-    this.count(field, `${origin} to null`);
+  private missing({ field, node }: Spot, origin: string): null {
+    this.count(field, `${origin} ${node.types?.has('null') === false ? 'left out' : 'to null'}`);
     return null;
   }
 
