@@ -121,22 +121,23 @@ it(
   }),
 );
 
-it(
-  'a whole backup keeps references, also in a circle',
-  inMemory(async ({ synod }) => {
+it('a whole backup keeps references, also in a circle', async () => {
+  const folder = new MemoryFolder();
+  let before: unknown;
+  await inMemory(async ({ synod }) => {
     await aShop(synod);
     const customers = await synod.collection('customers', { key, references: { last: ref('orders', { id: 'last' }) } });
     await customers.put({ id: 2, last: 1 });
-    const [folder, before] = [new MemoryFolder(), await synod.collections()];
+    before = await synod.collections();
     await saveBackup(synod.store, folder);
-    await inMemory(async ({ synod: other }) => {
-      await restoreBackup(other.store, folder);
-      expect(await other.collections()).toEqual(before);
-      const [customers, orders] = [await other.collection('customers'), await other.collection('orders')];
-      await expect(customers.delete({ id: 1 })).rejects.toMatchObject({ details: { rule: 'last' } });
-      await expect(orders.put({ id: 4, customer: 3 })).rejects.toMatchObject({ details: { rule: 'customer' } });
-      await customers.delete({ id: 2 });
-      expect(await orders.check()).toMatchObject({ records: 2, problems: [] });
-    })();
-  }),
-);
+  })();
+  await inMemory(async ({ synod }) => {
+    await restoreBackup(synod.store, folder);
+    expect(await synod.collections()).toEqual(before);
+    const [customers, orders] = [await synod.collection('customers'), await synod.collection('orders')];
+    await expect(customers.delete({ id: 1 })).rejects.toMatchObject({ details: { rule: 'last' } });
+    await expect(orders.put({ id: 4, customer: 3 })).rejects.toMatchObject({ details: { rule: 'customer' } });
+    await customers.delete({ id: 2 });
+    expect(await orders.check()).toMatchObject({ records: 2, problems: [] });
+  })();
+});

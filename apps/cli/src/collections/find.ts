@@ -24,6 +24,7 @@ import { parseNames } from './import/options';
 interface FindOptions extends EndpointOptions, TotalsFlags {
   readonly select?: string[];
   readonly scan?: boolean;
+  readonly raw?: boolean;
   readonly index?: string;
   readonly reverse?: boolean;
   readonly after?: string;
@@ -62,6 +63,7 @@ export function defineFind(command: Command): void {
     .option('--sort <fields>', 'order, such as status,createdAt:desc; of totals, such as sum.hours:desc')
     .option('--select <fields>', 'print only these fields, separated by commas', parseNames)
     .option('--scan', 'examine or sort any number of records')
+    .option('--raw', "accept fields and types that the collection's shape excludes")
     .option('--index <name>', "read this index, or key, in place of the planner's choice")
     .option('--limit <count>', 'number of records (default: 100), or of groups (default: all)')
     .option('--reverse', 'begin with the last record')
@@ -86,7 +88,11 @@ async function find(
   const queryIn = parseQuery(first, values, report === undefined ? options : { ...options, sort: undefined });
   await withClient(
     options,
-    async (synod) => withAdviceIn(FLAGS, printResult(await queryIn(await synod.collection(name)), report, options)),
+    async (synod) =>
+      withAdviceIn(
+        FLAGS,
+        printResult(await queryIn(await synod.collection(name, undefined, { raw: options.raw })), report, options),
+      ),
     { warn: (warning, text) => warn(warning, rewordAdvice(text, FLAGS)) },
   );
 }

@@ -70,8 +70,11 @@ export async function findOrphans<Item extends { readonly record: Fields }>(
 ): Promise<Orphans<Item>> {
   const orphans = { count: 0, first: [] as Orphans<Item>['first'][number][] };
   const own = await storedDefinition(synod.store, layout);
+  // A key of another type than the shape's names a missing parent, and must not fail the search.
   const open = async ({ collection }: Reference): Promise<Collection | undefined> =>
-    collection === layout.name && (own === undefined || own.restoring) ? undefined : synod.collection(collection);
+    collection === layout.name && (own === undefined || own.restoring)
+      ? undefined
+      : synod.collection(collection, undefined, { raw: true });
   const parents = await Promise.all(references.map(open));
   for await (const batch of batches) {
     const broken = new Map<Item, Reference>();

@@ -70,7 +70,8 @@ export async function explainRecords(synod: Client, request: RecordQuery): Promi
 }
 
 export async function readRecord(synod: Client, request: RequestOf<'record'>): Promise<ResultOf<'record'>> {
-  const collection = await synod.collection(request.collection);
+  // The key is that of a listed record, which need not fit the shape.
+  const collection = await synod.collection(request.collection, undefined, { raw: true });
   const entry = await collection.getEntry(parseRecord(request.key));
   if (entry === undefined) return {};
   const json = stringifyRecord(entry.record);

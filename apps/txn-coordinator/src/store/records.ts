@@ -183,11 +183,15 @@ export function querying<Response>(
   shape: object,
   read: (found: StoredQuery, limits: CallOptions, call: StoreCall) => Promise<Response>,
 ): Plan<Response> {
-  const { collection, condition, scan, index } = required(query, 'query');
+  const { collection, condition, scan, index, raw } = required(query, 'query');
   rights.checkCollection('read', collection);
   const operators = parseOperators(condition || '{}');
   return async (call) => {
-    const found = (await call.collection(collection)).find(operators, { ...shape, scan, index: index || undefined });
+    const found = (await call.collection(collection, { raw })).find(operators, {
+      ...shape,
+      scan,
+      index: index || undefined,
+    });
     return withAdviceIn(REQUEST_FIELDS, read(found, call.limits(), call));
   };
 }

@@ -52,7 +52,7 @@ async function brokenRule(call: Promise<unknown>): Promise<unknown[]> {
   return [kind, details.reason, details.rule, details.collection];
 }
 
-describe.each(Object.entries(FORMS))('a write %s', (_, send) => {
+describe.each(Object.entries(FORMS))('a write %s', (form, send) => {
   it(
     'gets the reason and the name of a broken rule',
     onBench(async (bench) => {
@@ -63,8 +63,11 @@ describe.each(Object.entries(FORMS))('a write %s', (_, send) => {
         ['invalid-argument', 'check-failed', 'inStock', 'books'],
       ];
       expect(await write({ put: '{"id":2,"left":10}' })).toEqual(misfit);
-      expect(await write({ key: '{"id":1}', increment: '{"left":9}' })).toEqual(misfit);
-      expect(await write({ key: '{"id":1}', increment: '{"left":-2}', raw: true })).toEqual(failed);
+      // A lone increment runs at a leader, which this cluster lacks. collections.e2e.spec.ts sends one.
+      if (form !== 'alone') {
+        expect(await write({ key: '{"id":1}', increment: '{"left":9}' })).toEqual(misfit);
+        expect(await write({ key: '{"id":1}', increment: '{"left":-2}', raw: true })).toEqual(failed);
+      }
       expect(await write({ key: '{"id":1}', upsert: '{"left":-1}' })).toEqual(failed);
       expect(await write({ key: '{"id":1}', update: '{"up":2}', raw: true })).toEqual([
         'failed-precondition',

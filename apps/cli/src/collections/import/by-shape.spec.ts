@@ -37,6 +37,7 @@ it.each<[string, JsonSchema, unknown]>([
   ['', { enum: ['new', 'open'] }, undefined],
   ['', { type: ['string', 'null'], format: 'email' }, null],
   ['7', either(NUMBER, { enum: ['auto'] }), 7],
+  ['2', { enum: [1, 2, null] }, 2],
   ['auto', either(NUMBER, TEXT), 'auto'],
   ['2030-01-31', either(NUMBER, DATE), DAY],
 ])('the cell %j with the shape %j is read by it', async (text, shape, value) => {

@@ -41,7 +41,7 @@ export async function destinationOf(
   const definition = await withReferences(synod, layout, declared, declaration.references ?? []);
   const storedTypes = new IndexedTypes(definition);
   const storedKeys: Place[] = [];
-  const collection = stored && (await synod.collection(layout.name));
+  const collection = stored && (await synod.collection(layout.name, undefined, { raw: true }));
   for await (const record of collection ? sampleOf(collection, await collection.describe()) : []) {
     storedTypes.add(record);
     storedKeys.push(layout.recordPlace(definition.key, record));

@@ -75,7 +75,7 @@ function checkSource(name: string, source: string | undefined, { from }: ImportO
 /** Refuses a file that differs from a stored record. */
 function compare(synod: Pick<Synod, 'collection' | 'snapshot'>, layout: Layout, checked: CheckedFile): Promise<void> {
   return withProgress('comparing', async (update) =>
-    checkChangesNothing(await synod.collection(layout.name), checked.lines(), {
+    checkChangesNothing(await synod.collection(layout.name, undefined, { raw: true }), checked.lines(), {
       nowMs: await reachedTime(synod),
       onProgress: (count) => update(count / checked.count, `${countText(count, 'record')} compared`),
     }),

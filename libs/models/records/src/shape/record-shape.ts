@@ -111,9 +111,8 @@ export class RecordShape {
       const { type, $ref, anyOf, oneOf, allOf } = schema;
       if (type === undefined) {
         const parts = typeof $ref === 'string' ? [referredBy(this.schema, $ref) ?? true] : (anyOf ?? oneOf ?? allOf);
-        const values = listedIn(schema);
         if (Array.isArray(parts)) for (const part of parts) pending.add(part);
-        else yield values?.every((value) => typeof value === 'string') ? { type: 'string', schema } : ANY;
+        else yield* listedAlternatives(schema);
         continue;
       }
       for (const known of [type].flat().map((name) => TYPES.get(name))) yield known ? { type: known, schema } : ANY;
@@ -130,6 +129,13 @@ export function recordShapeOf({
   readonly shape?: JsonSchema | 'unknown' | undefined;
 }): RecordShape | undefined {
   return isPlain(shape) ? stored.getOrInsertComputed(shape, () => new RecordShape(shape)) : undefined;
+}
+
+/** Returns the alternatives of a schema that has no type, but may list its values. */
+function listedAlternatives(schema: JsonSchema): Alternative[] {
+  const names = listedIn(schema)?.map((value) => (value === null ? 'null' : typeof value));
+  if (names === undefined || names.includes('object')) return [ANY];
+  return [...new Set(names)].map((name) => ({ type: TYPES.get(name) as ShapeType, schema }));
 }
 
 export function declares({ properties }: JsonSchema, name: string): boolean {
