@@ -1,23 +1,22 @@
 import type { Row } from '@synod/messages';
-import { successor } from '@synod/runtime';
 import type { OpenCollection } from './collection-reader';
-import type { RowView } from './row-view';
+import type { RowView, SnapshotRows } from './row-view';
 import type { Definition, Index } from './definition';
-import { decodeEntry, indexPlace, type Layout, type Place, recordOf, RECORDS } from './layout';
-import { HIGHEST, NULL, packed } from './tuple';
+import { decodeEntry, indexPlace, recordOf, RECORDS } from './layout';
+import { rowsUnder } from './rows-under';
+import { testOf } from './rules/violations';
+import { packed } from './tuple';
 import { storedEntries } from './write-plan';
 
 const PROBLEMS_MAX = 100;
-/** Number of rows whose counterparts are read together. */
-const BATCH_ROWS = 128;
 
 /**
- * Compares records and entries in both directions, `limit` rows at a time. An index that is being built may lack entries.
+ * Compares records and entries in both directions, `limit` rows at a time, and tests the ready rules. An index that is being built may lack entries.
  * @param examine further check of each record's row
  */
 export async function checkCollection(
   collection: OpenCollection,
-  view: RowView,
+  view: SnapshotRows,
   limit: number,
   examine?: (row: Row) => Promise<void>,
 ): Promise<{ records: number; entries: number; problems: string[] }> {
@@ -30,6 +29,7 @@ export async function checkCollection(
   for await (const rows of rowsUnder(view, layout, RECORDS, limit)) {
     found.records += rows.length;
     note(await missingEntries(collection, view, definition, rows, confirmed));
+    note(await brokenRules(collection, view, definition, rows));
     if (examine !== undefined) for (const row of rows) await examine(row);
   }
   for (const index of definition.indexes) {
@@ -44,22 +44,18 @@ export async function checkCollection(
   return found;
 }
 
-/** Yields the records, or the entries of one index, in small batches. */
-export async function* rowsUnder(
-  view: RowView,
-  layout: Layout,
-  head: Place,
-  limit: number,
-): AsyncGenerator<readonly Row[], void> {
-  const ownEnd = layout.keyAt(head + HIGHEST);
-  // A node takes a range that stays within one index for a query, and would count the index as used.
-  const end = layout.keyAt(head.charAt(0) + HIGHEST);
-  for (let start: Buffer | undefined = layout.keyAt(head + NULL); start !== undefined;) {
-    const page = await view.scan({ start, end, reverse: false, keysOnly: false }, limit);
-    const rows = page.rows.filter(({ key }) => key.compare(ownEnd) < 0);
-    for (let at = 0; at < rows.length; at += BATCH_ROWS) yield rows.slice(at, at + BATCH_ROWS);
-    start = page.after !== undefined && page.after.compare(ownEnd) < 0 ? successor(page.after) : undefined;
-  }
+async function brokenRules(
+  { layout }: OpenCollection,
+  view: SnapshotRows,
+  definition: Definition,
+  records: readonly Row[],
+): Promise<string[]> {
+  const { key, checks = [], references = [] } = definition;
+  const problems: string[] = [];
+  for (const rule of [...checks, ...references].filter(({ state }) => state === 'ready'))
+    for (const row of await testOf(layout, definition, rule)(view, records))
+      problems.push(`the record ${layout.keyText(key, layout.placeOf(row.key))} breaks the rule ${rule.name}`);
+  return problems;
 }
 
 /** @param confirmed receives the number of each index's entries that are as their records need them */

@@ -22,3 +22,8 @@ export interface RowView {
   /** Has the node that holds `key` run a step of a query, and returns the encoded result. Absent if the view must see each row itself. */
   delegate?(key: Buffer, step: string): Promise<Buffer>;
 }
+
+/** Rows of one snapshot. */
+export interface SnapshotRows extends RowView {
+  readonly readTs: bigint;
+}

@@ -438,7 +438,7 @@ export interface CheckOptions<Key = AnyRecord> extends CallOptions {
 export interface CollectionCheck<Key = AnyRecord> {
   readonly records: number;
   readonly entries: number;
-  /** First 100 differences between the records and the indexes. */
+  /** First 100 differences between the records and their indexes, checks and references. */
   readonly problems: readonly string[];
   /** First 100 records that do not fit the schema. Absent if the handle has no schema. */
   readonly invalid?: readonly InvalidRecord<Key>[];
@@ -507,7 +507,7 @@ export interface Collection<
   /** Waits until the declared indexes and rules are built, and builds them if no other process does. */
   ready(options?: BuildOptions): Promise<void>;
   describe(options?: CallOptions): Promise<CollectionInfo>;
-  /** Compares the records with all indexes, and with the schema of this handle, in one snapshot. */
+  /** Compares the records with all indexes and rules, and with the schema of this handle, in one snapshot. */
   check(options?: CheckOptions<RecordKey<T, K>>): Promise<CollectionCheck<RecordKey<T, K>>>;
   /** Removes an index and its entries, and reports whether it existed. Only a declaration with a higher `version` brings it back. */
   dropIndex(name: string, options?: CallOptions): Promise<boolean>;

@@ -2,6 +2,7 @@
 // `referrers`, and has the key index. In a reference to the same collection, both are one.
 import { type Declaration, type Definition, type Index, isHiddenIndex, KEY_INDEX } from '../definition';
 import { collectionError } from '../field-error';
+import { refusesNull } from '../shape/guard';
 import { checkRuleCount, isOutdated, newParts, withIndex, withoutPart } from './declaring';
 import { childIndexName, childSources, isEnforced, readyChildSource } from './references';
 import { asDeclaredReference, type DeclaredReference, type Reference } from './rule';
@@ -35,6 +36,7 @@ export function addReferences(all: Definitions, collection: string, declared: De
       fields: parent.key.map((field) => reference.on[field] as string),
       keyIndex: keyIndex.id,
     };
+    checkAcceptsNull(collection, own(), added);
     all.set(collection, { ...own(), references: [...references, added], nextId: id + 1 });
   }
   checkRuleCount(collection, own(), 'reference');
@@ -62,6 +64,14 @@ function withReferrer(name: string, parent: Definition, child: string, state: In
   if (referrers.includes(child)) return parent;
   const listed = { ...parent, referrers: [...referrers, child] };
   return keyIndexOf(parent) ? listed : withIndex(name, listed, { name: KEY_INDEX, fields: key, unique: true }, state);
+}
+
+/** Refuses a `setNull` that would fail at the first deletion of a parent. */
+function checkAcceptsNull(collection: string, definition: Definition, { name, clear = [] }: Reference): void {
+  const field = clear.find((each) => refusesNull(definition, each));
+  if (field === undefined) return;
+  const problem = `the reference ${name} has setNull, but the schema refuses null in ${JSON.stringify(field)}; make the field nullable`;
+  throw collectionError(collection, 'invalid-argument', problem, { rule: name, field });
 }
 
 /** The deleter of a parent lacks the children's `derive`, and would leave their derived fields outdated. */

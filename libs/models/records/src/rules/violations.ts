@@ -2,10 +2,10 @@
 // break the rule, so a snapshot without such records proves it for all time, and the search needs neither locks nor a progress row.
 import type { Row } from '@synod/messages';
 import { SynodError } from '@synod/runtime';
-import { rowsUnder } from '../check';
 import type { Definition } from '../definition';
 import { type Layout, recordOf, RECORDS } from '../layout';
-import type { RowView } from '../row-view';
+import type { RowView, SnapshotRows } from '../row-view';
+import { rowsUnder } from '../rows-under';
 import { meetsCheck } from './checks';
 import { keyEntryOf, parentPlace, unfitField } from './references';
 import type { Check, Reference } from './rule';
@@ -43,7 +43,7 @@ function parentKeyOf(layout: Layout, reference: Reference, row: Row): Buffer | '
 export interface Search {
   readonly layout: Layout;
   readonly key: readonly string[];
-  readonly view: RowView & { readonly readTs: bigint };
+  readonly view: SnapshotRows;
   readonly pageRows: number;
   readonly onProgress: (visited: number) => void;
   /** Waits until expired records are deleted or renewed, and returns those that then still fail the test. */

@@ -67,6 +67,12 @@ export function checkShape(
   );
 }
 
+/** Reports whether the shape refuses every update that sets a field to null. */
+export function refusesNull({ shape }: Definition, field: string): boolean {
+  const validator = shape === undefined || shape === 'unknown' ? undefined : validatorOf(shape);
+  return validator instanceof ShapeValidator && validator.mismatchIn({ [field]: null }, {})?.path[0] === field;
+}
+
 function validatorOf(shape: JsonSchema): Compiled {
   if (typeof shape !== 'object' || shape === null) return compile(shape);
   return byShape.getOrInsertComputed(shape, () => {

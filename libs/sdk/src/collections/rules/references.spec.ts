@@ -1,3 +1,4 @@
+import { Layout } from '@synod/records';
 import { z } from 'zod';
 import type { AnyRecord, Collection } from '../../api/collections';
 import type { ReferenceOptions } from '../../api/rules';
@@ -144,7 +145,11 @@ describe('a parent', () => {
   it(
     'leaves null in its children, unless their rules forbid that',
     inMemory(async (client) => {
-      const { customers, orders } = await shop(client, { onDelete: 'setNull' });
+      const { customers, orders } = await shop(
+        client,
+        { onDelete: 'setNull' },
+        { schema: z.object({ id: z.int(), customerId: z.int().nullable() }) },
+      );
       await orders.insertMany([...ordersOf(1, 1), ...ordersOf(2, 1, 1)]);
       await customers.delete({ id: 1 });
       expect(await all(orders)).toEqual([{ id: 0, customerId: null }, ...ordersOf(2, 1, 1)]);
@@ -284,6 +289,13 @@ describe('a new reference', () => {
       'cannot run derive',
     ],
     [{ references: { r: ref('things', { id: 'a' }) }, schema: z.object({ id: z.int() }) }, 'is not in the schema'],
+    [
+      {
+        references: { r: ref('things', { id: 'a' }, { onDelete: 'setNull' }) },
+        schema: z.object({ id: z.int(), a: z.int().optional() }),
+      },
+      'refuses null in "a"',
+    ],
     [{ references: { r: { collection: 'parents' } } }, 'a result of ref'],
   ])('is refused if it cannot work: case %#', (declaration, message) =>
     inMemory(async (client) => {
@@ -332,3 +344,20 @@ describe('a drop', () => {
     }),
   );
 });
+
+it(
+  'check() finds the records that a program has written past the rules',
+  inMemory(async (client) => {
+    const { orders } = await shop(client, {}, { key: ['customerId'], checks: { paid: { cents: 1 } } });
+    const layout = new Layout('orders');
+    await client.synod.store.transactions.run(async (tx) => {
+      await tx.get(layout.prefix);
+      const key = layout.keyAt(layout.recordPlace(['customerId'], { customerId: 7 }));
+      tx.write({ key, value: layout.recordValue('{"customerId":7}', []) });
+    });
+    expect((await orders.check()).problems).toEqual([
+      'the record {"customerId":7} breaks the rule paid',
+      'the record {"customerId":7} breaks the rule customer',
+    ]);
+  }),
+);
