@@ -68,7 +68,14 @@ export type {
   Widened,
   OpenOptions,
 } from './api/collections';
-export type { Reference, ReferenceBuilder, ReferenceOptions, RuleDeclarations, RuleInfo } from './api/rules';
+export type {
+  KnownChecks,
+  Reference,
+  ReferenceBuilder,
+  ReferenceOptions,
+  RuleDeclarations,
+  RuleInfo,
+} from './api/rules';
 export type {
   ConditionOptions,
   KeyArgument,

@@ -1,5 +1,5 @@
 // Checks and references that the compiler must accept or refuse. The file never runs: it is checked against the sources, and against the package.
-import { anyOf, type Collection, gte, not, recordType, ref, type Synod } from 'synod';
+import { anyOf, type Collection, type CollectionDeclaration, gte, not, recordType, ref, type Synod } from 'synod';
 
 interface Order {
   tenant: string;
@@ -37,6 +37,10 @@ export async function accepted(): Promise<number | undefined> {
   });
   await synod.collection('orders', { schema, key, derive: () => ({ cents: 0 }), checks: { low: { cents: gte(0) } } });
   return (await orders.get({ tenant: 'a', id: 1 }))?.cents;
+}
+
+export async function declared(declaration: CollectionDeclaration): Promise<void> {
+  await synod.collection('any', declaration);
 }
 
 export async function refused(): Promise<void> {

@@ -51,9 +51,11 @@ async function brokenRules(
   records: readonly Row[],
 ): Promise<string[]> {
   const { key, checks = [], references = [] } = definition;
+  // An expired record is missing for every write, and is about to be deleted.
+  const live = records.filter(({ deadline }) => deadline === undefined || deadline > view.readTs);
   const problems: string[] = [];
   for (const rule of [...checks, ...references].filter(({ state }) => state === 'ready'))
-    for (const row of await testOf(layout, definition, rule)(view, records))
+    for (const row of await testOf(layout, definition, rule)(view, live))
       problems.push(`the record ${layout.keyText(key, layout.placeOf(row.key))} breaks the rule ${rule.name}`);
   return problems;
 }

@@ -3,7 +3,7 @@ import { type Condition, EVERYTHING } from './conditions/condition';
 import { parseCondition } from './conditions/condition-json';
 import { collectionError } from './field-error';
 import { orderText, type SortField } from './ordering';
-import type { Check, DeclaredCheck, DeclaredReference, Reference } from './rules/rule';
+import type { Check, DeclaredCheck, DeclaredReference, Reference } from './rule';
 import type { JsonSchema } from './shape/keywords';
 
 /** Index as an application declares it. */

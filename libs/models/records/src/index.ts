@@ -93,7 +93,7 @@ export { type JsonSchema, referredBy, type Subschema, withSubschemas } from './s
 export { checkedShape, isShapeKeyword, SHAPE_BYTES_MAX, SHAPE_DEPTH_MAX } from './shape/checked-shape';
 export { Pattern } from './shape/patterns';
 export { ShapeValidator } from './shape/validator';
-export { checkWriter } from './shape/guard';
+export { checkWriter } from './rules/shape-guard';
 export { RecordShape, recordShapeOf } from './shape/record-shape';
 export { ShapeCheck, typesText } from './shape/shape-check';
 export { ShapeNode } from './shape/shape-node';
@@ -107,7 +107,7 @@ export {
   DELETE_ACTIONS,
   isBrokenRule,
   type Reference,
-} from './rules/rule';
+} from './rule';
 export { findViolations, type RuleTest, testOf } from './rules/violations';
 export { conditionOfCheck } from './rules/checks';
 export {

@@ -1,5 +1,5 @@
 import { asDeclared, type DeclaredIndex, type Definition, isHiddenIndex } from './definition';
-import { asDeclaredReference, type DeclaredCheck, type DeclaredReference } from './rules/rule';
+import { asDeclaredReference, type DeclaredCheck, type DeclaredReference } from './rule';
 
 interface Built {
   readonly state: 'building' | 'ready';

@@ -20,8 +20,8 @@ import { decodeEntry, type IndexEntry, jsonOf, type Layout, type Place, recordOf
 import { type Fields, stringifyValue } from './record-json';
 import { enforceChecks } from './rules/checks';
 import { changedParents, checkMayExpire, type NamedParent } from './rules/references';
-import { isBrokenRule } from './rules/rule';
-import { checkShape } from './shape/guard';
+import { isBrokenRule } from './rule';
+import { checkShape } from './rules/shape-guard';
 import { packed, unpacked } from './tuple';
 
 const DUPLICATES_NAMED = 10;

@@ -14,7 +14,7 @@ import type { CallOptions } from './options';
 import type { KeyArgument, RecordKey, RecordWrites } from './record-writes';
 import type { AggregateOptions, EachPath, GroupTotals, Period, PeriodField } from './totals';
 import type { IncludeOptions, IncludingRecord, Relations } from './relations';
-import type { RuleDeclarations, RuleInfo } from './rules';
+import type { KnownChecks, RuleDeclarations, RuleInfo } from './rules';
 import type { ReadOptions, Snapshot, Transaction } from './transactions';
 import type { KeyWatchOptions } from './watches';
 
@@ -551,7 +551,7 @@ export interface Collections {
     name: string,
     declaration: Omit<CollectionDeclaration<T, K, I, Input>, 'derive'> & {
       readonly indexes?: IndexDeclarations<string, KnownFields<T, Given>>;
-      readonly checks?: Readonly<Record<string, KnownFields<T, Checked> | string>> | undefined;
+      readonly checks?: KnownChecks<T, Checked> | undefined;
       readonly derive: (record: Input, before: T | undefined) => Derived;
     },
     options?: CollectionOptions,
@@ -588,7 +588,7 @@ export interface Collections {
     name: string,
     declaration: CollectionDeclaration<T, K, I, Input> & {
       readonly indexes?: IndexDeclarations<string, KnownFields<T, Given>>;
-      readonly checks?: Readonly<Record<string, KnownFields<T, Checked> | string>> | undefined;
+      readonly checks?: KnownChecks<T, Checked> | undefined;
     },
     options?: CollectionOptions,
   ): Promise<Collection<T, K, I, Input>>;

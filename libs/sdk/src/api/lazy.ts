@@ -11,6 +11,7 @@ import type {
   OpenOptions,
 } from './collections';
 import type { FieldPath, KnownFields, RecordCondition } from './conditions';
+import type { KnownChecks } from './rules';
 import type { Synod } from './synod';
 
 /** Connection that dials at its first call. Until then, it needs no cluster, and does not keep the process running. */
@@ -31,7 +32,7 @@ export interface LazySynod extends Synod {
     name: string,
     declaration: Omit<CollectionDeclaration<T, K, I, Input>, 'derive'> & {
       readonly indexes?: IndexDeclarations<string, KnownFields<T, Given>>;
-      readonly checks?: Readonly<Record<string, KnownFields<T, Checked> | string>> | undefined;
+      readonly checks?: KnownChecks<T, Checked> | undefined;
       readonly derive: (record: Input, before: T | undefined) => Derived;
     },
     options?: CollectionOptions,
@@ -52,7 +53,7 @@ export interface LazySynod extends Synod {
     name: string,
     declaration: CollectionDeclaration<T, K, I, Input> & {
       readonly indexes?: IndexDeclarations<string, KnownFields<T, Given>>;
-      readonly checks?: Readonly<Record<string, KnownFields<T, Checked> | string>> | undefined;
+      readonly checks?: KnownChecks<T, Checked> | undefined;
     },
     options?: CollectionOptions,
   ): Collection<T, K, I, Input>;

@@ -28,6 +28,11 @@ export interface ReferenceBuilder {
   ): NoInfer<Reference<On[keyof On]>>;
 }
 
+/** Checks in which a field that `T` lacks accepts no value. The compiler infers `Given`. An operator checks its own fields. */
+export type KnownChecks<T, Given extends PropertyKey> = Readonly<
+  Record<string, KnownFields<T, Given> | { readonly 'synod.operator': unknown } | string>
+>;
+
 /** Rules that the cluster keeps for every writer of a collection. Leaving one out of a declaration does not drop it. */
 export interface RuleDeclarations<T> {
   /**

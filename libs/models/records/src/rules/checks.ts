@@ -6,7 +6,7 @@ import type { Draft } from '../draft';
 import { FieldError, naming } from '../field-error';
 import type { Layout } from '../layout';
 import type { Fields } from '../record-json';
-import type { DeclaredCheck } from './rule';
+import type { DeclaredCheck } from '../rule';
 
 const conditions = new WeakMap<DeclaredCheck, Condition>();
 const workLimits = new WeakMap<readonly DeclaredCheck[], WorkLimit>();

@@ -19,7 +19,7 @@ import {
 } from '../definition';
 import { collectionError } from '../field-error';
 import { conditionOfCheck } from './checks';
-import { asDeclaredReference, type DeclaredCheck, type DeclaredReference, RULES_MAX } from './rule';
+import { asDeclaredReference, type DeclaredCheck, type DeclaredReference, RULES_MAX } from '../rule';
 
 /** Kinds of the named parts of a declaration, with the list of each. */
 export const PART_LISTS = { index: 'indexes', check: 'checks', reference: 'references' } as const;

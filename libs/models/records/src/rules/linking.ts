@@ -2,10 +2,10 @@
 // `referrers`, and has the key index. In a reference to the same collection, both are one.
 import { type Declaration, type Definition, type Index, isHiddenIndex, KEY_INDEX } from '../definition';
 import { collectionError } from '../field-error';
-import { refusesNull } from '../shape/guard';
+import { refusesNull } from './shape-guard';
 import { checkRuleCount, isOutdated, newParts, withIndex, withoutPart } from './declaring';
 import { childIndexName, childSources, isEnforced, readyChildSource } from './references';
-import { asDeclaredReference, type DeclaredReference, type Reference } from './rule';
+import { asDeclaredReference, type DeclaredReference, type Reference } from '../rule';
 
 /** Definitions of a collection and of its parents, by name. A missing collection has no entry. The functions here replace entries. */
 export type Definitions = Map<string, Definition>;

@@ -9,7 +9,7 @@ import { describe } from '../field-error';
 import { indexPlace, Layout, type Place, RECORDS } from '../layout';
 import { type Fields, isPlain, stringifyRecord } from '../record-json';
 import { encodeElement, type Packed, splitTuple } from '../tuple';
-import type { Reference } from './rule';
+import type { Reference } from '../rule';
 
 /** Parent that a record names after a write. */
 export interface NamedParent {

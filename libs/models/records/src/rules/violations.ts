@@ -8,7 +8,7 @@ import type { RowView, SnapshotRows } from '../row-view';
 import { rowsUnder } from '../rows-under';
 import { meetsCheck } from './checks';
 import { keyEntryOf, parentPlace, unfitField } from './references';
-import type { Check, Reference } from './rule';
+import type { Check, Reference } from '../rule';
 
 /** Number of keys that an error names. */
 const KEYS_NAMED = 10;

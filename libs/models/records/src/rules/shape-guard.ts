@@ -4,8 +4,8 @@ import type { OpenCollection } from '../collection-reader';
 import type { Definition } from '../definition';
 import type { Draft } from '../draft';
 import type { Fields } from '../record-json';
-import type { JsonSchema } from './keywords';
-import { ShapeValidator } from './validator';
+import type { JsonSchema } from '../shape/keywords';
+import { ShapeValidator } from '../shape/validator';
 
 /** Total length of the shapes whose validators a process keeps. */
 const CACHED_LENGTH_MAX = 1 << 20;
