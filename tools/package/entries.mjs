@@ -50,6 +50,7 @@ export const ENTRIES = {
       'libs/sdk/src/collections/orders.ts',
       'libs/sdk/src/collections/record-type.ts',
       'libs/sdk/src/collections/relations/builders.ts',
+      'libs/sdk/src/collections/rules/ref.ts',
       'libs/sdk/src/collections/sortable-id.ts',
       'libs/sdk/src/connect.ts',
       'libs/sdk/src/coordination/lock-busy-error.ts',

@@ -134,7 +134,7 @@ export type { FindOptions, QueryPlan, RelationPlan, SelectedRecord } from './api
 export type { DryRun, RefusedRecord } from './api/dry-runs';
 export type { AggregateOptions, EachPath, GroupTotals, Period, PeriodField } from './api/totals';
 export { dayOf, monthOf, weekOf } from './collections/periods';
-export { ref } from './collections/rules/declared-rules';
+export { ref } from './collections/rules/ref';
 export { countOf, many, one } from './collections/relations/builders';
 export type {
   IncludeOptions,

@@ -5,7 +5,7 @@ import type { ReferenceOptions } from '../../api/rules';
 import { inMemory, type MemoryCollections, numbered } from '../../testing/memory-collections';
 import { not } from '../operators';
 import { desc } from '../orders';
-import { ref } from './declared-rules';
+import { ref } from './ref';
 
 const reason = (name: string) => ({ details: { reason: name } });
 const all = (collection: Collection) => collection.find({}).toArray();

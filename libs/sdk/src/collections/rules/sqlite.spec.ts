@@ -5,7 +5,7 @@ import type { AnyRecord, Collection } from '../../api/collections';
 import type { Transaction } from '../../api/transactions';
 import { inMemory, type MemoryCollections } from '../../testing/memory-collections';
 import { anyOf, gte } from '../operators';
-import { ref } from './declared-rules';
+import { ref } from './ref';
 
 const SEEDS = 12;
 const TRANSACTIONS = 250;

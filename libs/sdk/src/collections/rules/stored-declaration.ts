@@ -1,6 +1,6 @@
 import type { Declaration } from '@synod/records';
 import type { CollectionDeclaration } from '../../api/collections';
-import { ref } from './declared-rules';
+import { ref } from './ref';
 
 /**
  * Returns the argument of `Synod.collection` for a declaration in its stored form, as a request, an export or a backup has it. Leaves out

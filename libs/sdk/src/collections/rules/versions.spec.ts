@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import { inMemory } from '../../testing/memory-collections';
 import { gte } from '../operators';
-import { ref } from './declared-rules';
+import { ref } from './ref';
 
 const first = {
   version: 1,
