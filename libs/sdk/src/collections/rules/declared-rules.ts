@@ -9,7 +9,7 @@ import {
 } from '@synod/records';
 import { shareClass } from '@synod/runtime';
 import { checkFields, checkInteger, checkObject, invalid, wrong } from '../../arguments';
-import type { Target } from '../relations/target';
+import { isTarget, type Target } from '../relations/target';
 
 /** Arguments of `ref`. JSON cannot express this class, so no request can contain a reference. */
 export class ReferenceCall {
