@@ -30,6 +30,7 @@ import { CONTEXT, type Target } from './relations/target';
 import { SelectedResults } from './selected';
 import { BulkIds } from './upkeep/bulk-ids';
 import { declare } from './upkeep/definitions';
+import { storeShapeLater } from './upkeep/late-shapes';
 import { newestRow } from './writes/single-write';
 
 export function openCollections(
@@ -87,7 +88,7 @@ async function openDeclared(
   const { parents, ...declared } = declarationOf(layout, declaration);
   const context = contextOf(parts, layout, declared, { raw });
   if (parents.length > 0) await openParents(context, parents, call);
-  await declare(context, call);
+  if ((await declare(context, call)) === 'without-shape') storeShapeLater(context);
   const collection = new StoredCollection(context);
   if (inBackground) collection.buildInBackground(buildOptions);
   else await collection.ready(buildOptions);

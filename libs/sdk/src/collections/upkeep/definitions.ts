@@ -16,8 +16,11 @@ import { allowsCursorSecrets, withCursorSecret } from '@synod/store-client';
 import { type Context, hasKind } from '../context';
 import { newestRow } from '../writes/single-write';
 
-/** Stores what a declaration adds to the definition. A process that adds nothing only reads. */
-export async function declare(context: Context, call: Call): Promise<void> {
+/**
+ * Stores what a declaration adds to the definition. A process that adds nothing only reads.
+ * @returns `without-shape` if the shape must wait for the end of an upgrade
+ */
+export async function declare(context: Context, call: Call): Promise<'whole' | 'without-shape'> {
   const { store, layout, reader, declared } = context;
   const { version, shape, derives, checks = [], references = [] } = declared;
   await store.spans.found(layout.prefix, call);
@@ -27,7 +30,7 @@ export async function declare(context: Context, call: Call): Promise<void> {
     const problem = 'a version, checks and references need the end of the upgrade; run "synod upgrade finalize"';
     if (hasRules) throw layout.error('failed-precondition', problem);
     await storeDeclaration(context, { ...declared, shape: undefined, derives: undefined }, call);
-    return;
+    return 'without-shape';
   }
   try {
     await storeDeclaration(context, declared, call);
@@ -43,6 +46,7 @@ export async function declare(context: Context, call: Call): Promise<void> {
       call,
     );
   }
+  return 'whole';
 }
 
 /** Reports whether the cluster allows format 5 of a definition. Until the upgrade is finalized, each call asks the coordination service. */
