@@ -1,12 +1,13 @@
 import { KeyPrefix } from '@synod/messages';
 import { type Condition, type Fields, isOperator, queryOf, recordOf, RECORDS, restrictionOf } from '@synod/records';
+import { UNLIMITED } from '@synod/runtime';
 import type { RecordChange, RecordWatch } from '../api/collections';
 import type { KeyChange } from '../api/watches';
 import { checkFields } from '../arguments';
 import { relay } from '../iteration';
 import { watchOf } from '../store/watch';
 import type { Context } from './context';
-import { fitCondition } from './schema-fit';
+import { fitCondition, fitting } from './schema-fit';
 
 /** Implements `Collection.watch`. */
 export function watchRecords(
@@ -23,19 +24,24 @@ export function watchRecords(
       'invalid-argument',
       `a watch takes values for leading fields of the key (${declared.key.join(', ')}), and then its options`,
     );
-  fitCondition(context, condition);
   // The keys of a collection have their namespace already.
   const stored = prefixOf(context, condition);
+  const confirming = fitting([context], UNLIMITED, () => fitCondition(context, condition));
   const watch = watchOf(store.watches, calls, pageRows, KeyPrefix.STORED, stored, options);
   const changeOf = ({ keyBytes, bytes, version }: KeyChange): RecordChange<Fields, string[]> => {
     const change = { key: layout.keyFields(declared.key, layout.placeOf(keyBytes as Buffer)), version };
     if (bytes === undefined) return { type: 'delete', ...change, record: undefined };
     return { type: 'put', ...change, record: recordOf({ key: keyBytes as Buffer, value: bytes as Buffer }) };
   };
+  const ready = confirming?.then(() => watch.ready) ?? watch.ready;
+  confirming?.catch(() => watch[Symbol.asyncIterator]().return?.());
+  // The iteration throws the same errors, so the application need not await both.
+  ready.catch(() => undefined);
   return {
-    ready: watch.ready,
+    ready,
     [Symbol.asyncIterator]: () =>
       relay(watch[Symbol.asyncIterator](), async function* () {
+        if (confirming !== undefined) await confirming;
         for await (const batch of watch) yield { ...batch, changes: batch.changes.map(changeOf) };
       }),
   };

@@ -150,7 +150,7 @@ export class StoredQuery extends ScopedQuery implements Query<Fields> {
   }
 
   liveCount(options?: CallOptions): AsyncIterable<number> {
-    return liveCounts(this.context, this.query, options);
+    return liveCounts(this.context, this.selection, options);
   }
 
   updateMany(change: unknown, options: DryRunOptions): Promise<DryRun>;

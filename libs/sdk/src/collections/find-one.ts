@@ -18,7 +18,7 @@ import type { Context } from './context';
 import { begin, type Options } from './options';
 import { Joiner } from './relations/joiner';
 import type { Target } from './relations/target';
-import { fitCondition, fitSelection } from './schema-fit';
+import { fitCondition, fittedQuery, fitting } from './schema-fit';
 import type { Scope } from './scope';
 
 /** Implements `findOne`. Its values may come straight from a request, so none of them can turn a look-up into a search. */
@@ -28,10 +28,10 @@ export function findOne(context: Context, scope: Scope, given: unknown, options?
     const call = begin(context, options, ['include']);
     const include = (options as Options | undefined)?.['include'];
     const selection = selectionOf<Target>(layout, given, include === undefined ? undefined : { include });
-    const { query } = selection;
     // The first check has the advice for a call without the option `unchecked`.
-    fitCondition(context, query.condition);
-    if (selection.include.length > 0) fitSelection(context, selection);
+    const confirming = fitting([context], call, () => fitCondition(context, selection.query.condition));
+    if (confirming !== undefined) await confirming;
+    const query = selection.include.length > 0 ? fittedQuery(context, selection) : selection.query;
     // Mere values need a unique index, because the whole object may be a request's body.
     const isSearch = query.condition !== EVERYTHING && [given, ...Object.values(given as Fields)].some(searches);
     const read = (queryScope: QueryScope, plan: Plan): Promise<Row | undefined> => {

@@ -56,7 +56,7 @@ export class KeySelector {
       const missing = names.find((name) => fields[name] === undefined);
       if (missing !== undefined)
         throw new FieldError(missing, 'is undefined beside the key: leave it out, or pass null for a missing value');
-      fitCondition(context, conditionOf(operators));
+      conditionOf(operators);
       return parseStored(stringifyNewRecord(values));
     });
   }
@@ -66,7 +66,22 @@ export class KeySelector {
     return this.values === undefined;
   }
 
-  /** Refuses a key that has found nothing, if the schema excludes its type. A stored record is reached whatever the type of its key. */
+  /** Refuses the conditions beside the key that the shape excludes. Call it within `fitting`. */
+  fit(record: Fields | undefined): void {
+    const { context, values, operators } = this;
+    if (values === undefined) return;
+    // Null under a misspelt name would match every record. But a whole record may have stored fields that the schema has lost.
+    const nulls = Object.entries(values).filter(
+      ([name, value]) => value === null && record && childOf(record, name) !== null,
+    );
+    for (const fields of [operators, ...nulls.map((entry) => Object.fromEntries([entry]))])
+      fitCondition(
+        context,
+        naming(context.layout.name, () => conditionOf(fields)),
+      );
+  }
+
+  /** Refuses a key that has found nothing, if the shape excludes its type. A stored record is reached whatever the type of its key. */
   checkMiss(): void {
     fitKey(this.context, this.place);
   }
@@ -74,12 +89,8 @@ export class KeySelector {
   /** Returns the first field beside the key that a record does not match. */
   mismatchIn(record: Fields): string | undefined {
     const holds = ([name, value]: [string, unknown]): boolean => {
-      // A whole record may have stored fields that the schema has lost.
       if (isSame(value, childOf(record, name))) return true;
-      if (isCompound(value)) return false;
-      const condition = conditionOf({ [name]: value });
-      // Null under a misspelt name would match every record.
-      return matches(value === null ? fitCondition(this.context, condition) : condition, record);
+      return !isCompound(value) && matches(conditionOf({ [name]: value }), record);
     };
     const fields = Object.entries({ ...this.values, ...this.operators });
     return naming(this.context.layout.name, () => fields.find((field) => !holds(field))?.[0]);

@@ -37,7 +37,7 @@ import type { Context } from './context';
 import { begin, beginSteps, PAGE_OPTIONS, flagOf, pageRequestOf } from './options';
 import { type Join, Joiner } from './relations/joiner';
 import type { Target } from './relations/target';
-import { fitPaths, fitSelection } from './schema-fit';
+import { fittedQuery } from './schema-fit';
 import type { Scope } from './scope';
 
 /** Number of records that a loop in a writing transaction reads ahead. Each is a possible conflict. */
@@ -69,9 +69,9 @@ export class ScopedQuery<S extends Scope = Scope> implements RecordQuery<Fields>
   ) {
     const { layout } = context;
     if (typeof condition === 'string') throw layout.error('invalid-argument', NOT_A_CONDITION);
-    this.selection = selectionOf(layout, condition, options);
-    fitSelection(context, this.selection);
-    this.query = this.selection.query;
+    const selection = selectionOf<Target>(layout, condition, options);
+    this.query = fittedQuery(context, selection);
+    this.selection = { ...selection, query: this.query };
     this.joiner = new Joiner(context, scope, this.selection);
   }
 
@@ -140,8 +140,8 @@ export class ScopedQuery<S extends Scope = Scope> implements RecordQuery<Fields>
     return this.read(options, AGGREGATE_OPTIONS, async (view) => {
       const aggregation = naming(this.context.layout.name, () => reportOf({ ...options }));
       checkStored(this.context.layout, this.selection.include, pathsOf(aggregation));
-      fitPaths(this.context, this.selection, pathsOf(aggregation));
-      return this.context.reader.run(view, this.unsorted, (scope, plan) =>
+      const query = withoutSort(fittedQuery(this.context, this.selection, pathsOf(aggregation)));
+      return this.context.reader.run(view, query, (scope, plan) =>
         totalsOf(admitStep ? { ...scope, admitStep } : scope, plan, aggregation, admit),
       ) as Promise<never[]>;
     });
@@ -177,7 +177,7 @@ export class ScopedQuery<S extends Scope = Scope> implements RecordQuery<Fields>
 
   /** Query for the calls whose result has no order. */
   protected get unsorted(): Query {
-    return { ...this.query, sort: [], unusedSort: this.query.sort };
+    return withoutSort(this.query);
   }
 
   /** Refuses a deletion of all records, unless the caller has said so. */
@@ -270,6 +270,10 @@ export class ScopedQuery<S extends Scope = Scope> implements RecordQuery<Fields>
       if (!execution.goesOn()) return;
     }
   }
+}
+
+function withoutSort(query: Query): Query {
+  return { ...query, sort: [], unusedSort: query.sort };
 }
 
 export function recordPageOf({ cursor, previous }: FoundPage, records: Fields[]): RecordPage<Fields> {

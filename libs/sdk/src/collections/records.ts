@@ -32,7 +32,7 @@ import { begin, flagOf } from './options';
 import { type Found, recordEntryOf, ScopedQuery } from './query';
 import { checksRecords } from './record-type';
 import { refuseIncluded } from './relations/included';
-import { fitCondition } from './schema-fit';
+import { fitCondition, fitting, seemsToFit } from './schema-fit';
 import type { Scope } from './scope';
 import { checkKeepsSums } from './writes/derive';
 import { argumentOf, draftOf, draftsOf, updatedDraft } from './writes/draft';
@@ -74,7 +74,7 @@ export class ScopedRecords<S extends Scope = Scope>
       const lock = flagOf(options, 'lock');
       const rowKeys = selectors.map(({ place }) => context.layout.keyAt(place));
       const rows = rowKeys.length === 0 ? [] : await scope.getMany(rowKeys, call, { lock });
-      return selectors.map((selector, at) => selected(context, selector, rows[at], (_row, record) => record));
+      return this.selected(selectors, rows, call, (_row, record) => record);
     });
   }
 
@@ -166,7 +166,8 @@ export class ScopedRecords<S extends Scope = Scope>
         refuseSelected(context, 'function', changed, row, draft);
         return { draft, expiry: expiry ?? { deadline: row.deadline } };
       };
-      return (await this.edit({ place, decide }, expiry, call))?.draft?.record as Fields;
+      const edit = { place, decide: this.fitted(selector, condition, call, decide) };
+      return (await this.edit(edit, expiry, call))?.draft?.record as Fields;
     });
   }
 
@@ -198,7 +199,8 @@ export class ScopedRecords<S extends Scope = Scope>
           `an upsert of ${this.nameOf(place)} cannot store ${this.nameOf(draft.place)}`,
         );
       };
-      return (await this.edit({ place, decide }, expiry, call))?.draft?.record as Fields;
+      const edit = { place, decide: this.fitted(selector, EVERYTHING, call, decide) };
+      return (await this.edit(edit, expiry, call))?.draft?.record as Fields;
     });
   }
 
@@ -226,11 +228,15 @@ export class ScopedRecords<S extends Scope = Scope>
       // A leader can compute the sum, but it can neither run the application's code nor compare whole objects.
       const isChecked = context.derive !== undefined || checksRecords(context.schema);
       const beside = selector.asCondition();
-      if (!isChecked && beside !== undefined) {
+      const fit = (): void => {
+        selector.fit({});
+        fitCondition(context, condition);
+      };
+      if (!isChecked && beside !== undefined && seemsToFit(fit)) {
         const both = selector.isBare ? condition : conjunction([beside, condition]);
         return scope.increment({ place, decide, amounts, condition: both }, call);
       }
-      const edit = { place, decide: isChecked ? decideAsUpdate : decide };
+      const edit = { place, decide: this.fitted(selector, condition, call, isChecked ? decideAsUpdate : decide) };
       return (await scope.edit(edit, call))?.draft?.record as Fields;
     });
   }
@@ -247,8 +253,9 @@ export class ScopedRecords<S extends Scope = Scope>
         this.checkCondition(place, row, condition);
         return { draft: undefined };
       };
-      const isDeleted = (await this.scope.edit({ place, decide }, call)) !== undefined;
-      if (!isDeleted) selector.checkMiss();
+      const edit = { place, decide: this.fitted(selector, condition, call, decide) };
+      const isDeleted = (await this.scope.edit(edit, call)) !== undefined;
+      if (!isDeleted) await fitting([this.context], call, () => selector.checkMiss());
       return isDeleted;
     });
   }
@@ -259,8 +266,43 @@ export class ScopedRecords<S extends Scope = Scope>
       const call = begin(context, options, ['lock']);
       const selector = new KeySelector(context, key);
       const row = await scope.get(context.layout.keyAt(selector.place), call, { lock: flagOf(options, 'lock') });
-      return selected(context, selector, row, convert);
+      return (await this.selected([selector], [row], call, convert))[0];
     });
+  }
+
+  /** Converts each row, unless it is missing or does not match the fields beside its key. */
+  private async selected<T>(
+    selectors: readonly KeySelector[],
+    rows: readonly (Row | undefined)[],
+    call: Call,
+    convert: Convert<T>,
+  ): Promise<(T | undefined)[]> {
+    const { context } = this;
+    const records = rows.map((row) => row && handedOut(context, row));
+    await fitting([context], call, () => {
+      for (const [at, selector] of selectors.entries()) {
+        selector.fit(records[at]);
+        if (records[at] === undefined) selector.checkMiss();
+      }
+    });
+    return selectors.map((selector, at) => {
+      const [row, record] = [rows[at], records[at]];
+      if (row === undefined || record === undefined) return undefined;
+      return selector.isBare || selector.mismatchIn(record) === undefined ? convert(row, record) : undefined;
+    });
+  }
+
+  /** Returns a decision that first checks the conditions of its call by the shape. It does so in the turn of the write, as it may wait. */
+  private fitted(selector: KeySelector, condition: Condition, call: Call, decide: Edit['decide']): Edit['decide'] {
+    const { context } = this;
+    if (selector.isBare && condition === EVERYTHING) return decide;
+    return (row) => {
+      const check = (): void => {
+        selector.fit(selector.isBare ? undefined : row && recordOf(row));
+        fitCondition(context, condition);
+      };
+      return fitting([context], call, check)?.then(() => decide(row)) ?? decide(row);
+    };
   }
 
   /** @param expiry expiry that the caller has passed */
@@ -307,11 +349,7 @@ export class ScopedRecords<S extends Scope = Scope>
   private conditionIn(options: object | undefined): Condition {
     const { layout } = this.context;
     if (options === undefined || !('if' in options)) return EVERYTHING;
-    if (options.if !== undefined)
-      return fitCondition(
-        this.context,
-        naming(layout.name, () => conditionOf(options.if)),
-      );
+    if (options.if !== undefined) return naming(layout.name, () => conditionOf(options.if));
     throw layout.error('invalid-argument', 'the option if is undefined: leave it out to write without a condition');
   }
 
@@ -376,21 +414,6 @@ export class ScopedRecords<S extends Scope = Scope>
   private nameOf(place: Place): string {
     return `the record ${this.context.layout.keyText(this.context.declared.key, place)}`;
   }
-}
-
-/** Converts a row, unless it is missing or does not match the fields beside the key. */
-function selected<T>(
-  context: Context,
-  selector: KeySelector,
-  row: Row | undefined,
-  convert: Convert<T>,
-): T | undefined {
-  if (row === undefined) {
-    selector.checkMiss();
-    return undefined;
-  }
-  const record = handedOut(context, row);
-  return selector.isBare || selector.mismatchIn(record) === undefined ? convert(row, record) : undefined;
 }
 
 /** Returns undefined if the options say nothing about the deadline. */

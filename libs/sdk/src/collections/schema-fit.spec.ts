@@ -95,7 +95,9 @@ describe('a handle with a schema', () => {
     'reaches records that are older than the schema',
     inMemory(async (client) => {
       const tasks = await tasksOf(client);
-      const old = await (await client.synod.collection('things')).put({ tenant: 'c', id: 1, gone: null, owner: 7 });
+      const old = await (
+        await client.synod.collection('things', undefined, { raw: true })
+      ).put({ tenant: 'c', id: 1, gone: null, owner: 7 });
       expect(await tasks.find({ status: null }).count()).toBe(1);
       expect(await tasks.find({ status: 'legacy' }).count()).toBe(0);
       expect(await tasks.get(old)).toEqual(old);

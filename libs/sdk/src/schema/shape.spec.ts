@@ -225,7 +225,7 @@ function checkNeverWrong<S>(kit: Kit<S>, text: string, field: () => S, inputs: r
     // ArkType refuses a type that is empty or ambiguous.
     return 0;
   }
-  const records = inputs.flatMap((input) => storedBy(schema, { field: input }) ?? []);
+  const records = inputs.map((input) => storedBy(schema, { field: input })).filter((record) => record !== undefined);
   const shape = storedShapeOf(schema);
   if (shape === 'unknown') return 0;
   const validator = new ShapeValidator(shape);

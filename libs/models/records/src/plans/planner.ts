@@ -45,6 +45,7 @@ export type Choice = readonly number[];
  * it cannot answer
  */
 export function planOf(layout: Layout, definition: Definition, query: Query): Plan {
+  query.checkBy?.(definition);
   if (query.index !== undefined) return planWithIndex(layout, definition, query, query.index);
   const indexes = [
     undefined,

@@ -1,5 +1,6 @@
 import { type Condition, EVERYTHING } from '../conditions/condition';
 import { checkFieldName, conditionOf } from '../conditions/operators';
+import type { Definition } from '../definition';
 import { describe, naming, QueryError } from '../field-error';
 import type { Layout } from '../layout';
 import { isOrdering, orderedField, type SortField } from '../ordering';
@@ -20,6 +21,8 @@ export interface Query {
   readonly scan: boolean;
   /** Name of the index to read, or `key`; undefined to let the planner choose. */
   readonly index?: string | undefined;
+  /** Check that runs before each plan, and throws if a definition refuses the query. */
+  readonly checkBy?: (definition: Definition) => void;
 }
 
 /** Query for all records, in the order of their keys. */

@@ -10,7 +10,6 @@ import {
   conditionText,
   type Fields,
   packed,
-  type Query,
   reachOf,
   type Selection,
   withoutRelations,
@@ -65,10 +64,13 @@ export function livePages(
 /** Implements `Query.liveCount`. */
 export function liveCounts(
   context: Context,
-  found: Query,
+  { query: found, unchecked = [] }: Selection<Target>,
   options: CallOptions & { readonly limit?: number | undefined } = {},
 ): AsyncIterable<number> {
-  const selection = withoutRelations({ ...found, sort: [], unusedSort: found.sort, select: undefined });
+  const selection = {
+    ...withoutRelations({ ...found, sort: [], unusedSort: found.sort, select: undefined }),
+    unchecked,
+  };
   const ask = (): Question<number> => {
     const limit = options.limit ?? Infinity;
     if (limit !== Infinity) checkInteger(limit, 'limit', 1);
@@ -123,8 +125,9 @@ function share<V>(
   const { query } = selection;
   const { condition, sort, select, scan, index } = query;
   const prefix = prefixOf(context, condition);
-  // Each read checks the key of its handle's declaration.
-  const asked = [packed(prefix), conditionText(condition), sort, select, scan, index, declared.key];
+  // Each read checks the key of its handle's declaration, and may check the query by the stored shape.
+  const checked = query.checkBy && (selection.unchecked ?? []);
+  const asked = [packed(prefix), conditionText(condition), sort, select, scan, index, declared.key, checked];
   return shares.use(`${question.name} ${JSON.stringify(asked)}`, user, (life) => {
     const own = { router: routerOf(context, prefix, life), needsOldRecords: question.needsOldRecords };
     return new SharedQuery(

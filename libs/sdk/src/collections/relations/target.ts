@@ -1,7 +1,7 @@
 import { allRelations, type Selection } from '@synod/records';
 import { type Call, waitFor } from '@synod/runtime';
 import type { Context } from '../context';
-import { fitRelation } from '../schema-fit';
+import { fitRelation, fitting } from '../schema-fit';
 
 export const CONTEXT = Symbol.for('synod.collection');
 
@@ -29,7 +29,8 @@ export async function openTargets(parent: Context, selection: Selection<Target>,
         `the relation ${JSON.stringify(name)} names a collection of another connection`,
       );
   }
-  fitRelations(parent, selection);
+  const related = allRelations(selection).map(({ target }) => contextOf(target));
+  await fitting([...new Set([parent, ...related])], call, () => fitRelations(parent, selection));
 }
 
 function fitRelations(parent: Context, selection: Selection<Target>): void {
