@@ -1,6 +1,6 @@
 import { existsSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { type Collection, connect, lt, type Synod } from '@synod/sdk';
+import { type Collection, connect, lt, not, type Synod } from '@synod/sdk';
 import { Place, type ReadyLine, SMALL } from './test-cluster';
 
 const COUNT = 2_400;
@@ -149,3 +149,26 @@ it("a job outlives its worker and its master, and keeps the application's edit o
   expect(lines).toHaveLength(COUNT / 2);
   expect(JSON.parse(lines[0] ?? '')).toEqual({ id: 0, n: { $date: new Date(0).toISOString() }, isEdited: true });
 });
+
+it('a job keeps the shapes of its collections, unless it says raw or unchecked', async () => {
+  const shapeWith = (n: string) => ({ type: 'object', properties: { n: { type: n } } });
+  await (await synod.collection('typed', { key: ['id'], shape: shapeWith('integer') })).put({ id: 1, n: 1 });
+  const texts = await synod.collection('texts', { key: ['id'], shape: shapeWith('string') });
+  const derived = await synod.collection('derived', { key: ['id'], derive: () => ({}) });
+  const copy = program('copy-typed', `input: { collection: 'typed' }, map: ({ data, emit }) => emit('', data)`);
+  const run = async (...flags: string[]): Promise<string> => (await place.synod(['mr', 'run', copy, ...flags])).output;
+
+  expect(await run('--output', 'collection:texts')).toContain('"n" is a number, but must be a text');
+  await expect(synod.jobs.run(copy, { output: { collection: 'derived' } })).rejects.toThrow('derived fields');
+  const where = ['--where', '{"n":{"$not":"1"}}'];
+  expect(await run('--output', 'collection:derived', '--raw', ...where)).toContain('compared with a text');
+  await run('--output', 'collection:derived', '--raw', ...where, '--unchecked', 'n');
+  expect(await derived.find({}).count()).toBe(1);
+
+  const input = { collection: 'typed', where: { n: not('1') }, unchecked: ['n'] };
+  await (await synod.jobs.run(copy, { input, output: { collection: 'texts', raw: true } })).done();
+  expect(await texts.get({ id: 1 })).toEqual({ id: 1, n: 1 });
+
+  const sql = ['sql', 'SELECT 2 AS id', '--table', 'typed', '--output', 'collection:derived', '--merge'];
+  expect((await place.synod(sql)).output).toContain('derived fields');
+}, 120_000);

@@ -15,6 +15,8 @@ export interface JobFlags {
   readonly invalidUtf8?: 'fail' | 'replace';
   readonly output?: string;
   readonly merge?: boolean;
+  readonly raw?: true;
+  readonly unchecked?: readonly string[];
   readonly reducers?: number;
   readonly splitSize?: number;
   readonly pattern?: string;
@@ -26,7 +28,9 @@ export interface JobFlags {
 const NOT_FOR_PIPELINES = [
   'input',
   'where',
+  'unchecked',
   'output',
+  'raw',
   'sideFile',
   'pattern',
   'words',
@@ -63,6 +67,11 @@ export function withJobArguments(command: Command): Command {
       'condition on an input collection, such as {"n":{"$gt":1}}; NAME=… for a named input',
       repeated,
     )
+    .option(
+      '--unchecked <field>',
+      "field of --where that the collection's shape need not allow; may be repeated",
+      repeated,
+    )
     .option('--encoding <name>', 'encoding of the input, such as gbk or windows-1252 (default: UTF-8)')
     .addOption(
       new Option('--invalid-utf8 <policy>', 'what to do with bytes that are not text (default: fail)').choices([
@@ -74,6 +83,7 @@ export function withJobArguments(command: Command): Command {
     .option('--side-file <name=path>', "file for a side file that the job declares (default: the job's own)", repeated)
     .option('--output <place>', "a new folder, store:PREFIX or collection:NAME (default: the job's own)")
     .option(...MERGE)
+    .option('--raw', 'write results that do not fit the shape of the output collection, or without its derive')
     .option('--reducers <count>', 'number of reduce tasks and output files (default: by size)', parseCount)
     .option('--split-size <size>', 'input for one map task, such as 16MiB (default: by size)', parseSize)
     .option(
@@ -125,9 +135,22 @@ export async function requestOf(name: string, flags: JobFlags): Promise<JobReque
     ? Object.entries(byName('--where', flags.where))
     : flags.where?.map((text) => ['', text] as const);
   const conditions = texts && Object.fromEntries(texts.map(([source, text]) => [source, checkedCondition(text)]));
-  const request = { ...common, ...input, conditions, sideFiles, output, settings };
+  const fields = flags.unchecked;
+  if (fields !== undefined && texts?.[0] === undefined) throw new UsageError('--unchecked is only for --where');
+  const unchecked = fields && Object.fromEntries((texts ?? []).map(([source]) => [source, fields]));
+  const target = flags.raw ? rawOutput(output, program) : output;
+  const request = { ...common, ...input, conditions, unchecked, sideFiles, output: target, settings };
   checkTimeIsUsed(request);
   return request;
+}
+
+/** Returns the output collection of the submitter, or else of the program, with the choice `raw`. */
+function rawOutput(given: string | undefined, program: JobRequest['program']): JobRequest['output'] {
+  const own = typeof program === 'string' ? undefined : program.output;
+  if (given === undefined && own !== undefined && 'collection' in own) return { ...own, raw: true };
+  const collection = /^collection:(.*)$/s.exec(given ?? '')?.[1];
+  if (collection === undefined) throw new UsageError('--raw is only for an output collection');
+  return { collection, raw: true };
 }
 
 function checkedCondition(text: string): string {

@@ -7,7 +7,7 @@ import type { TableInput, Value } from './sql-arguments';
 
 /** Argument of a pipeline's `write`. */
 export type QueryOutput =
-  | { readonly collection: string; readonly dropFields?: true }
+  | { readonly collection: string; readonly dropFields?: true; readonly raw?: true }
   | { readonly store: string }
   | { readonly folder: string; readonly format: 'jsonl' };
 

@@ -22,6 +22,7 @@ interface Options extends EndpointOptions {
   readonly output?: string;
   readonly merge?: boolean;
   readonly dropFields?: true;
+  readonly raw?: true;
   readonly via?: string;
   readonly memory?: number;
 }
@@ -49,6 +50,7 @@ export function sqlCommand(): Command {
     .option('--output <place>', 'a new folder of JSON Lines or collection:NAME, instead of printing the rows')
     .option('--merge', 'write into a collection that has records; rows replace the records with their keys')
     .option('--drop-fields', 'let rows erase fields of the records that they replace, in a table of the query')
+    .option('--raw', "write rows that do not fit the collection's shape, or without its derive")
     .addOption(
       new Option(
         '--via <place>',
@@ -60,17 +62,18 @@ export function sqlCommand(): Command {
 }
 
 async function run(text: string, options: Options): Promise<void> {
-  const { table = [], param = [], memory, detectNumbers, merge, dropFields } = options;
+  const { table = [], param = [], memory, detectNumbers, merge, dropFields, raw } = options;
   const output = options.output === undefined ? newPassage(options.via) : outputOf(options.output);
   if (merge === true && !('collection' in output)) throw new UsageError('--merge is only for --output collection:NAME');
   if (dropFields === true && !('collection' in output))
     throw new UsageError('--drop-fields is only for --output collection:NAME');
+  if (raw === true && !('collection' in output)) throw new UsageError('--raw is only for --output collection:NAME');
   const memoryMb = memory === undefined ? undefined : Math.ceil(memory / 2 ** 20);
   const program = await queryProgram({
     text,
     tables: tablesOf(table),
     values: valuesOf(param),
-    output: { ...output, ...(dropFields && { dropFields }) },
+    output: { ...output, ...(dropFields && { dropFields }), ...(raw && { raw }) },
     memoryMb,
     detectNumbers,
   });

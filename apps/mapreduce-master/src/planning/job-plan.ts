@@ -95,7 +95,10 @@ export async function planJob(
   for (const { name, settings, ...input } of inputs) {
     const own = await ('found' in input
       ? splitFiles(input.found, settings, await fileSplitBytes(job, input.found, settings, slots), signal)
-      : store.split({ ...rowsOf(input.prefix), condition: settings.condition, needsKeys }, splitBytes));
+      : store.split(
+          { ...rowsOf(input.prefix), condition: settings.condition, unchecked: settings.unchecked, needsKeys },
+          splitBytes,
+        ));
     for (const { split, bytes } of own) splits.push({ split: name === '' ? split : { ...split, source: name }, bytes });
   }
   const first = inputs[0] as FoundInput;

@@ -33,8 +33,7 @@ export function clusterStore(client: StoreClient, connect: (token: string) => St
     checkNamespace: (name) => checkUnfenced(client.coordination, name),
     checkInput: (rows) => survey(rows, (input) => input.check()),
     async checkOutput({ token, settings: { outputCollection } }) {
-      if (outputCollection !== undefined)
-        await asJob(token, (job) => checkCollection(job, outputCollection.collection));
+      if (outputCollection !== undefined) await asJob(token, (job) => checkCollection(job, outputCollection));
     },
     checkEmpty: (prefix, token) =>
       asJob(token, async (job) => refuseTakenOutput(job, prefix, await client.timestamps.next())),
@@ -50,7 +49,7 @@ export function clusterStore(client: StoreClient, connect: (token: string) => St
       // A pipeline has checked all its outputs at its start, and several of its stages may write one of them.
       const emptyPrefix = isNew && parent === undefined ? bytesOf(output.prefix) : undefined;
       await asJob(token, async (job) => {
-        if (outputCollection !== undefined) await checkCollection(job, outputCollection.collection);
+        if (outputCollection !== undefined) await checkCollection(job, outputCollection);
         await openOutput(job, id, confirm, { mode: isNew ? 'new' : 'merged', emptyPrefix });
       });
     },

@@ -73,7 +73,7 @@ export class InputSurvey {
     const row = await this.definitionRow(collection);
     if (row === undefined) throw missingCollection(collection);
     const definition = new CollectionReader(layout).definitionIn(row);
-    if (condition !== undefined) planJobQuery(layout, definition, condition);
+    if (condition !== undefined) planJobQuery(layout, definition, condition, this.rows.unchecked);
   }
 
   /**
@@ -99,7 +99,7 @@ export class InputSurvey {
     const collection = collectionOf(this.rows.prefix) as string;
     const layout = new Layout(collection);
     const definition = new CollectionReader(layout).definitionIn(await this.definitionRow(collection));
-    const { choice, spans } = planJobQuery(layout, definition, condition);
+    const { choice, spans } = planJobQuery(layout, definition, condition, this.rows.unchecked);
     const shards: { span: QuerySpan; whole: Piece; weight: number; bytes: number }[] = [];
     for (const span of spans) {
       const weight = span.isIndex ? RECORD_PER_ENTRY : 1;

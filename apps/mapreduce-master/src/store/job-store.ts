@@ -7,6 +7,8 @@ export interface InputRows {
   readonly prefix: Buffer;
   /** Condition on the records of a collection, as JSON. */
   readonly condition?: string | undefined;
+  /** Fields of the condition that the collection's shape does not check. */
+  readonly unchecked?: readonly string[] | undefined;
   /** True if a prefix without keys is a mistake. */
   readonly needsKeys?: boolean;
   readonly readTs: bigint;

@@ -1,7 +1,7 @@
-import { OUTPUT_MODES } from '@synod/engine';
+import { type CollectionOutput, OUTPUT_MODES } from '@synod/engine';
 import type { JobId } from '@synod/mapreduce';
 import { jobRowKey } from '@synod/messages';
-import { CollectionReader, Layout } from '@synod/records';
+import { checkWriter, CollectionReader, Layout } from '@synod/records';
 import { SynodError } from '@synod/runtime';
 import type { StoreClient, Transaction } from '@synod/store-client';
 import { refuseTakenOutput } from './taken-output';
@@ -37,15 +37,16 @@ export function openOutput(
 }
 
 /** Refuses a collection that cannot take records, so that the job fails before its maps run. */
-export async function checkCollection(client: StoreClient, name: string): Promise<void> {
-  const layout = new Layout(name);
+export async function checkCollection(client: StoreClient, { collection, raw }: CollectionOutput): Promise<void> {
+  const layout = new Layout(collection);
   const mayExist = await client.spans.exists();
   const row = mayExist ? await transact(client, (transaction) => transaction.getRow(layout.prefix)) : undefined;
   if (row === undefined)
     throw layout.error('not-found', 'it does not exist; declare it with synod.collection() before a job writes it', {
       reason: 'collection-not-found',
     });
-  new CollectionReader(layout).definitionIn(row);
+  const definition = new CollectionReader(layout).definitionIn(row);
+  if (raw !== true) checkWriter({ layout }, definition);
 }
 
 /** Deletes the row of a job, and then the rows of its tasks. */

@@ -38,14 +38,6 @@ export function clusterStore(connect: () => Promise<StoreClient>): StorePort {
     openSink: async ({ attempt, recordKey, settings: { outputCollection, rewrite } }, { prefix }) =>
       outputCollection === undefined
         ? FencedSink.open(await connected(), systemClock, attempt, prefix, rewrite, recordKey)
-        : CollectionSink.open(
-            await connected(),
-            systemClock,
-            attempt,
-            outputCollection.collection,
-            rewrite,
-            outputCollection.dropFields,
-            recordKey,
-          ),
+        : CollectionSink.open(await connected(), systemClock, attempt, outputCollection, rewrite, recordKey),
   };
 }

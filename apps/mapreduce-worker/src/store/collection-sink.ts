@@ -2,6 +2,7 @@ import {
   addKeyOnce,
   CALL_RESULTS_MAX,
   type Checkpoint,
+  type CollectionOutput,
   type Divide,
   type JobSettings,
   type LeftAlone,
@@ -16,6 +17,7 @@ import {
   CollectionReader,
   type Definition,
   type Draft,
+  isBrokenRule,
   Layout,
   type OpenCollection,
   parseStored,
@@ -32,6 +34,8 @@ import { takenKey, TaskFence } from './task-fence';
 
 /** Thresholds at which a batch is written. It is small, because a change of any of its records makes it start again. */
 const BATCH = { records: 500, bytes: 1 << 20 } as const;
+
+const RAW = { hasSchema: false, hasDerive: false, isRaw: true } as const;
 
 /** Records that one call of user code has emitted, and the task's progress after that call. */
 interface Step {
@@ -72,9 +76,8 @@ export class CollectionSink implements StoreSink {
     client: StoreClient,
     clock: Pick<Clock, 'monotonicUs'>,
     attempt: AttemptId,
-    name: string,
+    { collection: name, dropFields = false, raw = false }: CollectionOutput,
     rewrite?: JobSettings['rewrite'],
-    dropFields = false,
     recordKey?: Order['recordKey'],
   ): Promise<CollectionSink> {
     const layout = new Layout(name);
@@ -86,7 +89,7 @@ export class CollectionSink implements StoreSink {
     return new CollectionSink(
       fence,
       clock,
-      { layout, reader, declared, store: client },
+      { layout, reader, declared, store: client, writer: raw ? RAW : undefined },
       rewrite && new Rewrite(client.reader, rewrite),
       rewrite !== undefined && !dropFields,
       resumed,
@@ -118,10 +121,13 @@ export class CollectionSink implements StoreSink {
   refusal(_key: Buffer, value: Buffer): string | undefined {
     try {
       const draft = this.draftOf(value);
-      planWrite(this.collection, this.definition, draft.place, undefined, { draft });
+      // A result that replaces a record is judged by the fields that it changes, which only its transaction knows.
+      const writer = this.fence.isOutputNew ? this.collection.writer : RAW;
+      planWrite({ ...this.collection, writer }, this.definition, draft.place, undefined, { draft });
       return undefined;
     } catch (error) {
-      if (isRefusal(error)) return error.message;
+      // A missing `raw` is no fault of one result, so the result must not be skipped. Its write fails the job.
+      if (isRefusal(error)) return error.details.reason === 'needs-raw' ? undefined : error.message;
       throw error;
     }
   }
@@ -191,6 +197,8 @@ export class CollectionSink implements StoreSink {
         invariant(done > 0, 'results-are-written-once');
       } catch (error) {
         if (!isRefusal(error)) throw error;
+        // A reference is checked at the commit. A smaller batch could lack a parent that this one has, and so blame a sound record.
+        if (error.details.reason === 'parent-missing') throw permanent('cannot write the results', error);
         if (part.length === 1) steps.splice(done, 1, ...halvesOf(part[0] as Step, error));
         count = Math.max(1, part.length >> 1);
       }
@@ -270,7 +278,9 @@ function definitionIn(reader: CollectionReader, row: Row | undefined): Definitio
 }
 
 function isRefusal(error: unknown): error is SynodError {
-  return error instanceof SynodError && (error.kind === 'invalid-argument' || error.kind === 'already-exists');
+  const isInvalid =
+    error instanceof SynodError && (error.kind === 'invalid-argument' || error.kind === 'already-exists');
+  return isInvalid || isBrokenRule(error);
 }
 
 /** Returns an error that fails the job. With the kind of its cause, it would count as a machine's fault, and repeat the task for ever. */

@@ -4,6 +4,7 @@ import type { Row } from '@synod/messages';
 import { CollectionReader } from './collection-reader';
 import { parseCondition } from './conditions/condition-json';
 import type { Definition } from './definition';
+import { naming } from './field-error';
 import type { Layout } from './layout';
 import { type Choice, chosenPlan, planOf } from './plans/planner';
 import { type Position, unsortedPosition } from './plans/positions';
@@ -11,6 +12,8 @@ import type { Query } from './plans/query';
 import { runsOf } from './plans/runs';
 import { Execution } from './queries/execution';
 import type { RowView } from './row-view';
+import { recordShapeOf } from './shape/record-shape';
+import { ShapeCheck } from './shape/shape-check';
 
 /** Matches of a plan that lie after one position, up to and including another. An empty position is no limit. */
 export interface QueryPart {
@@ -33,13 +36,23 @@ export interface QuerySpan {
 const SPANS_MAX = 64;
 const STEP_RECORDS = 1_000;
 
-/** Plans the query of a job. Returns its spans in the order of their positions, without look-ups of single records. */
+/**
+ * Plans the query of a job. Returns its spans in the order of their positions, without look-ups of single records.
+ * @param unchecked fields of the condition that the collection's shape does not check
+ */
 export function planJobQuery(
   layout: Layout,
   definition: Definition,
   condition: string,
+  unchecked: readonly string[] = [],
 ): { readonly choice: Choice; readonly spans: QuerySpan[] } {
-  const plan = planOf(layout, definition, jobQuery(condition));
+  const query = jobQuery(condition);
+  const shape = recordShapeOf(definition);
+  const remedy = (path: string): string =>
+    `for records that do not fit the schema, give the input unchecked: [${JSON.stringify(path)}], or pass --unchecked`;
+  if (shape !== undefined)
+    naming(layout.name, () => new ShapeCheck(shape, remedy, unchecked).condition(query.condition));
+  const plan = planOf(layout, definition, query);
   const runs = runsOf(layout, plan, { reverse: false, after: undefined });
   const spans = runs.flatMap(({ source, sourceNumber, ranges }) => {
     const scanned = ranges.filter(({ isPoint }) => !isPoint);

@@ -18,13 +18,17 @@ import type { CallOptions } from './options';
 export interface JobQuery<T = Record<string, unknown>> {
   readonly collection: string;
   readonly where?: RecordCondition<T>;
+  /** Fields that `where` may name, or compare with any type, although the collection's shape excludes that. */
+  readonly unchecked?: readonly string[];
 }
 
-/** Declared collection that takes a job's results. Each result is a record, which no schema checks. */
+/** Declared collection that takes a job's results. Each result is a record, which must fit its shape and keep its rules. */
 export interface JobCollection {
   readonly collection: string;
   /** Fields in which a named reducer, such as `sum`, stores the key and its result. */
   readonly fields?: readonly [key: string, result: string];
+  /** True to write records that do not fit the collection's shape, or without its `derive`. Its checks and references still hold. */
+  readonly raw?: boolean;
 }
 
 /** Input and output of a job. An option that is set overrides the program's default. */

@@ -26,13 +26,19 @@ export function outputMessage(
   return { storeOutput: { prefix: storedPrefix(namespace, prefix) } };
 }
 
-/** Converts the submitter's output. Another collection gets the `fields` and `dropFields` of the program's own. */
+/** Converts the submitter's output. Another collection gets the `fields` and `dropFields` of the program's own, but not its `raw`. */
 export function outputIn(given: string | CollectionOutput, own: Output | undefined): Output {
   if (typeof given === 'string' && !given.startsWith(COLLECTION)) return storeIn(given) ?? { folder: given };
   const output = typeof given === 'string' ? { collection: given.slice(COLLECTION.length) } : given;
   const defaults = own && 'collection' in own ? own : undefined;
   const { fields = defaults?.fields, dropFields = defaults?.dropFields } = output;
-  return { ...output, ...(fields && { fields }), ...(dropFields === true && { dropFields }) };
+  const { raw = defaults?.collection === output.collection && defaults.raw } = output;
+  return {
+    ...output,
+    ...(fields && { fields }),
+    ...(dropFields === true && { dropFields }),
+    ...(raw === true && { raw }),
+  };
 }
 
 /** Moves a prefix of keys, or the prefix of a collection's records, into a namespace. */

@@ -31,6 +31,8 @@ export interface JobRequest {
   readonly inputs?: Readonly<Record<string, NonNullable<JobRequest['input']>>> | undefined;
   /** Conditions as JSON, by the name of the input; the only input has the empty name. Each narrows the program's own condition. */
   readonly conditions?: Readonly<Record<string, string>> | undefined;
+  /** Fields of each condition that the collection's shape does not check. */
+  readonly unchecked?: Readonly<Record<string, readonly string[]>> | undefined;
   /** Values of the program's parameters. A string is read as the parameter's type. */
   readonly params?: Readonly<Record<string, unknown>> | undefined;
   /** Paths of the program's side files. */

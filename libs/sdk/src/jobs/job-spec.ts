@@ -53,7 +53,7 @@ export function jobSpec(given: JobRequest, namespace: Namespace = Namespace.DEFA
     ...(sideFiles.length > 0 && { sideFiles: true }),
     ...(!namespace.isDefault && { namespace: namespace.name }),
   };
-  const conditions = conditionSettings(request.conditions ?? {}, own?.settings);
+  const conditions = conditionSettings(request, own?.settings);
   const settings = { ...own?.settings, ...request.settings, ...extras, ...conditions };
   const code =
     typeof program === 'string'
@@ -87,7 +87,12 @@ function specOf(work: Work, namespace: Namespace): mapreduceV1.JobSpec {
   }));
   const outputCollection =
     output && 'collection' in output
-      ? { collection: qualified(namespace, output.collection), fields: output.fields, dropFields: output.dropFields }
+      ? {
+          collection: qualified(namespace, output.collection),
+          fields: output.fields,
+          dropFields: output.dropFields,
+          raw: output.raw,
+        }
       : undefined;
   const merge = work.merge ?? (output && 'merge' in output && output.merge);
   return {
@@ -151,18 +156,19 @@ function outputOf({ output: given }: JobRequest, own: Partial<PreparedProgram> |
 
 /** Returns the settings that add the submitter's conditions to those of the program. */
 function conditionSettings(
-  given: Readonly<Record<string, string>>,
+  { conditions = {}, unchecked = {} }: JobRequest,
   own: Partial<JobSettings> = {},
 ): Partial<JobSettings> {
-  const both = (first: string | undefined, second: string): string =>
-    first === undefined ? second : `{"$allOf":[${first},${second}]}`;
   let settings: Partial<JobSettings> = {};
-  for (const [name, text] of Object.entries(given)) {
+  for (const [name, text] of Object.entries(conditions)) {
+    const both = (first: Partial<JobSettings> = {}): Partial<JobSettings> => ({
+      condition: first.condition === undefined ? text : `{"$allOf":[${first.condition},${text}]}`,
+      ...(Array.isArray(unchecked[name]) && { unchecked: (first.unchecked ?? []).concat(unchecked[name]) }),
+    });
     const inputs = { ...own.inputs, ...settings.inputs };
-    if (name === '' && own.inputs === undefined) settings = { condition: both(own.condition, text) };
+    if (name === '' && own.inputs === undefined) settings = both(own);
     else if (!Object.hasOwn(inputs, name)) throw unknownSource(name, Object.keys(inputs));
-    else
-      settings = { inputs: { ...inputs, [name]: { ...inputs[name], condition: both(inputs[name]?.condition, text) } } };
+    else settings = { inputs: { ...inputs, [name]: { ...inputs[name], ...both(inputs[name]) } } };
   }
   return settings;
 }

@@ -122,8 +122,12 @@ async function requestOf(name: string, options: JobOptions): Promise<JobRequest>
 }
 
 /** Checks the inputs of a job, and separates their places from their conditions. */
-function inputsOf({ input, inputs = {} }: JobOptions): Pick<JobRequest, 'input' | 'inputs' | 'conditions'> {
+function inputsOf({
+  input,
+  inputs = {},
+}: JobOptions): Pick<JobRequest, 'input' | 'inputs' | 'conditions' | 'unchecked'> {
   const conditions: Record<string, string> = {};
+  const unchecked: Record<string, string[]> = {};
   const placeOf = (given: unknown, name: string, path: string): string | string[] => {
     if (!isPlain(given)) {
       for (const each of [given].flat()) checkText(each, path);
@@ -131,6 +135,7 @@ function inputsOf({ input, inputs = {} }: JobOptions): Pick<JobRequest, 'input' 
     }
     const condition = inputCondition(given, path);
     if (condition !== undefined) conditions[name] = condition;
+    if (given['unchecked'] !== undefined) unchecked[name] = [...(given['unchecked'] as string[])];
     return `collection:${given['collection'] as string}`;
   };
   const named = Object.entries(inputs).map(([name, given]) => [name, placeOf(given, name, `inputs.${name}`)] as const);
@@ -138,6 +143,7 @@ function inputsOf({ input, inputs = {} }: JobOptions): Pick<JobRequest, 'input' 
     input: input === undefined ? undefined : placeOf(input, '', 'input'),
     inputs: Object.fromEntries(named),
     conditions,
+    unchecked,
   };
 }
 

@@ -40,7 +40,7 @@ async function aJob(synod: Client, place: Place, mode: Mode) {
     attempt: (name: string): Promise<StoreSink> =>
       place === 'prefix'
         ? FencedSink.open(synod.store, CLOCK, `job-${name}`, stored, rewrite)
-        : CollectionSink.open(synod.store, CLOCK, `job-${name}`, 'out', rewrite),
+        : CollectionSink.open(synod.store, CLOCK, `job-${name}`, { collection: 'out' }, rewrite),
     put: (id: string, options?: { ttlMs: number }): Promise<unknown> =>
       place === 'prefix' ? synod.kv.put(`out/${id}`, 'mine', options) : out.put({ id, by: 'mine' }, options),
     get: async (id: string): Promise<string> =>

@@ -22,7 +22,7 @@ async function prepared(synod: Client): Promise<Collection> {
 async function open(synod: Client, counter: number, prefix?: string): Promise<DividingSink> {
   const attempt = `job-m00000.1.${counter}`;
   const sink = await (prefix === undefined
-    ? CollectionSink.open(synod.store, CLOCK, attempt, 'out')
+    ? CollectionSink.open(synod.store, CLOCK, attempt, { collection: 'out' })
     : FencedSink.open(synod.store, CLOCK, attempt, Buffer.from(prefix)));
   return new DividingSink(sink, { scratchPrefix: '/nonexistent/', settings: DEFAULT_SETTINGS });
 }

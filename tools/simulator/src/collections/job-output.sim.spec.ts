@@ -20,7 +20,13 @@ async function prepared(synod: Client, records: AnyRecord[] = []): Promise<Colle
 }
 
 function open(synod: Client, rank = '1.1', rewrite?: JobSettings['rewrite']): Promise<CollectionSink> {
-  return CollectionSink.open(synod.store, { monotonicUs: () => 0 }, `job-m00000.${rank}`, 'out', rewrite);
+  return CollectionSink.open(
+    synod.store,
+    { monotonicUs: () => 0 },
+    `job-m00000.${rank}`,
+    { collection: 'out' },
+    rewrite,
+  );
 }
 
 /** Writes records as the engine does, each from one call. */
@@ -189,7 +195,13 @@ it(
     );
     expect(await out.find({}).toArray()).toEqual([{ id: 0, note: null, mail: 'mine' }]);
     await write(
-      await CollectionSink.open(synod.store, { monotonicUs: () => 0 }, 'job-m00000.1.2', 'out', rewrite, true),
+      await CollectionSink.open(
+        synod.store,
+        { monotonicUs: () => 0 },
+        'job-m00000.1.2',
+        { collection: 'out', dropFields: true },
+        rewrite,
+      ),
       results,
     );
     expect(await out.find({}).toArray()).toEqual(results);

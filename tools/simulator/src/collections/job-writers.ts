@@ -66,7 +66,7 @@ export class JobWriters implements Workload<Application> {
 
   private open({ synod }: Application): Promise<CollectionSink> {
     const clock = { monotonicUs: (): number => this.world.now };
-    return CollectionSink.open(synod.store, clock, `${JOB}-m00000.1.${++this.attemptCount}`, LINES);
+    return CollectionSink.open(synod.store, clock, `${JOB}-m00000.1.${++this.attemptCount}`, { collection: LINES });
   }
 
   private async attempt(app: Application): Promise<void> {

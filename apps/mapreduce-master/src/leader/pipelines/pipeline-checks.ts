@@ -42,8 +42,8 @@ export class PipelineChecks {
     return this.each(stages, 'read the store', async (stage) => {
       for (const { input, settings } of sourcesOf(withoutScratch(stage))) {
         if (input.kind !== 'store') continue;
-        const { condition } = settings;
-        await store.checkInput({ prefix: bytesOf(input.prefix), condition, readTs: BigInt(readTs), token });
+        const { condition, unchecked } = settings;
+        await store.checkInput({ prefix: bytesOf(input.prefix), condition, unchecked, readTs: BigInt(readTs), token });
       }
       if (stage.output?.kind === 'store') await store.checkOutput({ token, settings: stage.settings });
       const output = outputs.find((each) => each.stage === stage.name);

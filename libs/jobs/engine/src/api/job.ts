@@ -163,6 +163,8 @@ export interface CollectionInput<Data = unknown> {
   readonly collection: string;
   /** Condition as in `find`, with the operators of `synod/jobs`. It is evaluated once, when the job is submitted. */
   readonly where?: unknown extends Data ? object : OrOperator<InputFields<Data>>;
+  /** Fields that `where` may name, or compare with any type, although the collection's shape excludes that. */
+  readonly unchecked?: readonly string[];
 }
 
 /** Values by field. The compiler does not check a path with dots. */
@@ -207,6 +209,8 @@ export interface CollectionOutput {
    * reads the collection.
    */
   readonly dropFields?: boolean;
+  /** True to write records that do not fit the collection's shape, or without its `derive`. Its checks and references still hold. */
+  readonly raw?: boolean;
 }
 
 /** Choice for an output in the store. */

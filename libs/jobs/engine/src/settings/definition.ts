@@ -58,7 +58,7 @@ export const anInput: Rule = (input, path) => {
  * @throws {SynodError} `invalid-argument`, also for `where: undefined`, which must not select all records
  */
 export function inputCondition(input: unknown, path: string): string | undefined {
-  fields({ collection: aString, where: () => undefined })(input, path);
+  fields({ collection: aString, where: () => undefined, unchecked: SETTING_RULES.unchecked })(input, path);
   const given = input as CollectionInput;
   aString(given.collection, `${path}.collection`);
   return 'where' in given ? naming(given.collection, () => conditionText(conditionOf(given.where))) : undefined;
@@ -171,7 +171,9 @@ export function describeJob(exported: unknown): JobDescription {
 }
 
 export function readingSettings(input: JobInput | undefined): Partial<JobSettings> {
-  const reading = isCollection(input) ? { condition: inputCondition(input, 'input') } : input;
+  const reading = isCollection(input)
+    ? { condition: inputCondition(input, 'input'), unchecked: (input as CollectionInput).unchecked }
+    : input;
   const options = Object.entries(reading ?? {}).filter(
     ([name, value]) => !['files', 'store'].includes(name) && value !== undefined,
   );

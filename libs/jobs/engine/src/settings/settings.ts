@@ -16,6 +16,8 @@ export interface JobSettings extends Reading {
   readonly inputs?: Readonly<Record<string, Partial<JobSettings>>>;
   /** Condition on the records of a collection, as JSON. */
   readonly condition?: string;
+  /** Fields of the condition that the collection's shape does not check. */
+  readonly unchecked?: readonly string[];
   /** Names that stand for `columns` in the files of CSV and Parquet. Unlike `columns`, they do not forbid files of other formats. */
   readonly tableColumns?: readonly string[];
   /** True if a map task only passes the paths of local Parquet files on to a query. One task is then enough. */
@@ -93,6 +95,11 @@ const aCondition: Rule = (text, path) => {
   parseCondition(text as string);
 };
 
+const someFields = rule(
+  'a list of field names',
+  (it) => Array.isArray(it) && it.every((name) => typeof name === 'string'),
+);
+
 const twoNames = rule(
   'two different names, for the key and the result',
   (it) => Array.isArray(it) && it.length === 2 && it[0] !== it[1] && it.every((name) => typeof name === 'string'),
@@ -101,11 +108,18 @@ const twoNames = rule(
 export const SETTING_RULES: Readonly<Record<keyof JobSettings, Rule>> = {
   ...READING_RULES,
   inputs: byName(
-    fields({ ...READING_RULES, condition: aCondition, tableColumns: READING_RULES.columns, passesParquet: aBoolean }),
+    fields({
+      ...READING_RULES,
+      condition: aCondition,
+      unchecked: someFields,
+      tableColumns: READING_RULES.columns,
+      passesParquet: aBoolean,
+    }),
   ),
   passesParquet: aBoolean,
   tableColumns: READING_RULES.columns,
   condition: aCondition,
+  unchecked: someFields,
   params: byName(aString),
   sideFiles: aBoolean,
   lookups: aBoolean,
@@ -115,7 +129,7 @@ export const SETTING_RULES: Readonly<Record<keyof JobSettings, Rule>> = {
   outputInS3: aBoolean,
   namespace: (name, path) => void Namespace.of(name, path),
   outputCollection(output, path) {
-    fields({ collection: aString, fields: twoNames, dropFields: aBoolean })(output, path);
+    fields({ collection: aString, fields: twoNames, dropFields: aBoolean, raw: aBoolean })(output, path);
     checkName(Namespace.split((output as CollectionOutput).collection).name, 'a collection');
   },
   rewrite: fields({ snapshotTs: aString, prefixes: rule('a list', Array.isArray) }),

@@ -55,9 +55,10 @@ export function writeStep(argument: unknown, time: Date): Parts<WriteStep> {
   const timed = (name: string): string => name.replaceAll('{time}', time.toISOString().replace(/[-:]|\.\d+/g, ''));
   const merging = (output as Merging).merge === true && { merge: true };
   if (collection !== undefined) {
-    fields({ collection: aString, merge: aBoolean, dropFields: aBoolean })(output, 'output');
-    const dropping = (output as CollectionOutput).dropFields === true && { dropFields: true };
-    return { kind: 'write', name: collection, place: { collection, ...merging, ...dropping }, writing: {} };
+    fields({ collection: aString, merge: aBoolean, dropFields: aBoolean, raw: aBoolean })(output, 'output');
+    const { dropFields, raw } = output as CollectionOutput;
+    const choices = { ...(dropFields === true && { dropFields }), ...(raw === true && { raw }) };
+    return { kind: 'write', name: collection, place: { collection, ...merging, ...choices }, writing: {} };
   }
   if (store === '') refuse('output.store is empty, so the pipeline could overwrite any key; name a prefix');
   if (store !== undefined)
