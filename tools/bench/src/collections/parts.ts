@@ -6,6 +6,7 @@ import { diskRows } from './disk';
 import { incrementRows } from './increments';
 import { queryRows } from './queries';
 import { readRows } from './reads';
+import { ruleRows } from './rules';
 import { writeRows } from './writes';
 
 /**
@@ -23,7 +24,7 @@ export async function collectionParts(say: (text: string) => void, args: string[
   const [rows = '', records] = positionals;
   const only = new RegExp(rows);
   // Alternatives inside parentheses stay within one part.
-  const namesOnePart = /^(blog|disk|increment|query|read|write)[^|]*$/.test(rows.replace(/\(.*?\)/g, ''));
+  const namesOnePart = /^(blog|disk|increment|query|read|rules|write)[^|]*$/.test(rows.replace(/\(.*?\)/g, ''));
   const tables = [
     namesOnePart ? '' : await collectionsArea(say, only, keyCountOf(records)),
     await writeRows(say, only),
@@ -31,6 +32,7 @@ export async function collectionParts(say: (text: string) => void, args: string[
     await blogRows(say, only, keyCountOf(records)),
     await readRows(say, only, Number(values.cache)),
     await incrementRows(say, only),
+    await ruleRows(say, only),
     only.test('disk') ? await diskRows(say, Number(values.megabytes)) : '',
   ];
   return tables.filter(Boolean).join('\n\n');

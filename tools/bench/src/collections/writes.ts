@@ -83,7 +83,7 @@ function rowsOf(distanceMs: number, layout: string, only: RegExp): (Load & { nam
 }
 
 /** Lets the collections split into shards of at most `SPLIT_BYTES`, and restores the split size. Returns the number of splits. */
-async function split({ etcd }: Client): Promise<number> {
+export async function split({ etcd }: Client): Promise<number> {
   const { ChangeSettings } = serviceDefinition('synod.consensus.v1.StoreAdmin');
   const before = await readStoreState(etcd);
   await etcd.write(ChangeSettings, { splitBytes: SPLIT_BYTES });
