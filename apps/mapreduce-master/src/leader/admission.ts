@@ -68,7 +68,7 @@ export class Admission {
     await this.claim(id, submission);
     try {
       this.reserve(id, submission.bundle?.length ?? 0);
-      await this.refuseTakenOutputs(submission);
+      await this.refuseUnfitOutputs(submission);
       return await this.prepare(id, submission, slots);
     } catch (cause) {
       this.release(id);
@@ -100,20 +100,24 @@ export class Admission {
   }
 
   /**
-   * Refuses a new output in the store that holds data, before the request has a job. The accepted job checks again in any case. Only that
-   * check is left if the store is slow or fails, and in a secure cluster, where a read needs the token of an accepted job.
-   * @throws {SynodError} `already-exists`
+   * Refuses a new output in the store that holds data, and a collection that needs `raw`, before the request has a job. The accepted job
+   * checks again in any case. Only that check is left if the store is slow or fails, and in a secure cluster, where a read needs the token
+   * of an accepted job.
+   * @throws {SynodError} `already-exists`; `failed-precondition` with the reason `needs-raw`
    */
-  async refuseTakenOutputs({ spec, owner }: Submission): Promise<void> {
+  async refuseUnfitOutputs({ spec, owner }: Submission): Promise<void> {
     const { store, timers } = this.ports;
     const outputs = storeOutputsOf(spec, GUARDED).filter(({ isNew }) => isNew);
-    if (owner !== '' || outputs.length === 0) return;
+    const writers = ('stages' in spec ? spec.stages : [spec]).filter(({ settings }) => settings.outputCollection);
+    if (owner !== '' || outputs.length + writers.length === 0) return;
     try {
       await briefly(timers, this.termEnded, async () => {
         for (const { prefix } of outputs) await store.checkEmpty(prefix, undefined);
+        for (const { settings } of writers) await store.checkOutput({ token: undefined, settings });
       });
     } catch (error) {
-      if (!(error instanceof SynodError) || error.kind === 'already-exists') throw error;
+      if (!(error instanceof SynodError) || error.kind === 'already-exists' || error.details.reason === 'needs-raw')
+        throw error;
     }
   }
 

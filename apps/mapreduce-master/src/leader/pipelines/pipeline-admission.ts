@@ -38,7 +38,7 @@ export class PipelineAdmission {
     await this.jobs.claim(id, submission);
     try {
       this.reserve(id, submission.spec);
-      await this.jobs.refuseTakenOutputs(submission);
+      await this.jobs.refuseUnfitOutputs(submission);
       return await this.prepare(id, submission);
     } catch (cause) {
       this.release(id);
