@@ -41,7 +41,7 @@ export function collectionCommand(): Command {
     .option('--without-references', 'do not declare the references in the first line of an export')
     .option('--dry-run', 'check the file and report its conversions, but write nothing');
   withFileOptions(withExistingOptions(importing, 'record')).action(importRecords);
-  subcommand('check', 'Compare the indexes with the records, and fail if they differ.')
+  subcommand('check', 'Compare the records with the indexes, checks and references, and fail if they differ.')
     .argument('<name>')
     .action(check);
   subcommand('drop', 'Remove a collection with all its records. Asks first.')
@@ -87,7 +87,7 @@ function check(name: string, options: EndpointOptions): Promise<void> {
     for (const problem of problems) await print(`${problem}\n`);
     if (problems.length > 0)
       throw new Error(
-        `the indexes differ from the records; drop these indexes with "${SYNOD} collection drop-index", and declare them again`,
+        `the indexes or rules differ from the records; correct a record that breaks a rule, and drop a wrong index with "${SYNOD} collection drop-index" and declare it with a higher version`,
       );
     await print(`${countText(records, 'record')} and ${countText(entries, 'index row')} agree\n`);
   });
