@@ -101,7 +101,7 @@ export async function restoreWithRules(
       report(`Built ${what}${done}.`);
     } catch (error) {
       if (!(error instanceof SynodError)) throw error;
-      failures.push(`the build of ${what} failed (${error.message})`);
+      failures.push(`${what} could not be built (${error.message})`);
     }
   };
   const unready = ', which was not ready at that moment';
