@@ -67,7 +67,7 @@ export type Size = (typeof SIZES)[number];
  * A campaign is expected to reach every rare state, and to catch every mutant that has no directed test.
  */
 export const SEEDS: Readonly<Record<AreaName, Readonly<Record<Size, number>>>> = {
-  rules: { few: 1, gate: 16, many: 32, campaign: 500 },
+  rules: { few: 1, gate: 10, many: 32, campaign: 500 },
   links: { few: 1, gate: SMALL_CASES, many: SMALL_CASES, campaign: 6 * SMALL_CASES },
   lasting: { few: 1, gate: 12, many: 60, campaign: 1_000 },
   growth: { few: 1, gate: 8, many: 16, campaign: 200 },

@@ -11,6 +11,10 @@ interface Shop {
 
 const LAYOUTS = ['whole', 'split'];
 const FAR = { roundTripUs: 2_000 };
+const ITEMS = {
+  key: ['orderId', 'id'],
+  references: { order: ref('orders', { id: 'orderId' }, { onDelete: 'cascade' }) },
+};
 const range = (count: number): number[] => Array.from({ length: count }, (_, at) => at);
 
 /** Declares customer 1 and its orders. In the layout `split`, the records and the indexes of both lie on four shards. */
@@ -138,15 +142,50 @@ describe.each(LAYOUTS)('in collections that are %s', (layout) => {
   });
 
   it(
+    'a cascade is not starved by updates of its children and inserts of their children',
+    onCluster(async (process) => {
+      const { synod, other, sleep } = process;
+      await declare(process, layout);
+      const [{ customers }, { orders }] = [await shopOf(synod), await shopOf(other)];
+      const items = await other.collection('items', ITEMS);
+      await orders.insertMany(range(100).map((id) => ({ id, customerId: 1 })));
+      const loops = [
+        repeat(2, (id) => Promise.allSettled([items.insert({ id, orderId: (7 * id) % 100 })])),
+        repeat(2, (id) => Promise.allSettled([orders.update({ id: (13 * id) % 100 }, { seen: id })])),
+      ];
+      await sleep(50);
+      const deleting = synod.transaction((tx) => customers.in(tx).delete({ id: 1 }), { attemptsMax: 8 });
+      await Promise.allSettled([deleting]);
+      await Promise.all(loops.map((end) => end()));
+      expect([await deleting, await items.find({}).count()]).toEqual([true, 0]);
+    }, FAR),
+  );
+
+  it(
+    'a cascade with more ranges than a commit holds is not starved by inserts between them',
+    onCluster(async (process) => {
+      const { synod, other, sleep } = process;
+      await declare(process, layout);
+      const [{ customers }, { orders }] = [await shopOf(synod), await shopOf(other)];
+      const items = await other.collection('items', ITEMS);
+      await customers.insert({ id: 2 });
+      await orders.insertMany(range(400).map((id) => ({ id, customerId: 1 + (id % 2) })));
+      const inserts = repeat(4, (id) => items.insert({ id, orderId: (14 * id + 1) % 400 }));
+      await sleep(50);
+      const deleting = synod.transaction((tx) => customers.in(tx).delete({ id: 1 }), { attemptsMax: 8 });
+      await Promise.allSettled([deleting]);
+      const inserted = await inserts();
+      expect([await deleting, await items.find({}).count()]).toEqual([true, inserted]);
+    }, FAR),
+  );
+
+  it(
     'a watch and a live query see a cascade as one commit',
     onCluster(async (process) => {
       const { synod, other, sleep } = process;
       await declare(process, layout);
       const [{ customers }, seen] = [await shopOf(synod), await shopOf(other)];
-      const items = await synod.collection('items', {
-        key: ['orderId', 'id'],
-        references: { order: ref('orders', { id: 'orderId' }, { onDelete: 'cascade' }) },
-      });
+      const items = await synod.collection('items', ITEMS);
       await seen.orders.insertMany(range(30).map((id) => ({ id, customerId: 1 })));
       await items.insertMany(range(60).map((id) => ({ id, orderId: id % 30 })));
       const [counts, pages, versions, sizes]: [number[], number[], bigint[], number[]] = [[], [], [], []];

@@ -17,6 +17,8 @@ import {
   KEYS,
   keyOf,
   OLD_VERSION,
+  parentOf,
+  type ReferenceRule,
   REFERENCES,
   shapeOf,
   type Table,
@@ -189,7 +191,18 @@ export class RuleUsers implements Workload<Application> {
     const version = ++this.version;
     for (let tries = 0; tries < 3 && !(await this.declare(app, table, version, this.interruption(app))); tries++)
       await this.mend(app, table);
+    if ('parents' in rule) await this.deleteOldestParent(app, rule);
     await app.sleep(1 + random.below(500_000));
+  }
+
+  /** Deletes the parent of the oldest child, which only the build of a new reference may have listed. */
+  private async deleteOldestParent(app: Application, rule: ReferenceRule): Promise<void> {
+    const { items } = this.replay.last;
+    const parent = [...items]
+      .map(([name, item]) => (tableOf(name) === rule.table ? items.get(parentOf(rule, item) ?? '') : undefined))
+      .find((item) => item !== undefined);
+    if (parent !== undefined)
+      await this.call(app, () => ({ way: 'alone', writes: [deletionOf(rule.parents, parent)] }));
   }
 
   private async restartOldRelease(app: Application): Promise<void> {
