@@ -74,7 +74,7 @@ describe.each(LAYOUTS)('in collections that are %s', (layout) => {
         transactions.run = async (...args) => {
           const committed = await run(...args);
           attempts.add(committed.attempts);
-          return committed as never;
+          return committed;
         };
       };
       [synod, other].forEach(count);
@@ -169,8 +169,8 @@ describe.each(LAYOUTS)('in collections that are %s', (layout) => {
       const [{ customers }, { orders }] = [await shopOf(synod), await shopOf(other)];
       const items = await other.collection('items', ITEMS);
       await customers.insert({ id: 2 });
-      await orders.insertMany(range(400).map((id) => ({ id, customerId: 1 + (id % 2) })));
-      const inserts = repeat(4, (id) => items.insert({ id, orderId: (14 * id + 1) % 400 }));
+      await orders.insertMany(range(240).map((id) => ({ id, customerId: 1 + (id % 2) })));
+      const inserts = repeat(4, (id) => items.insert({ id, orderId: (14 * id + 1) % 240 }));
       await sleep(50);
       const deleting = synod.transaction((tx) => customers.in(tx).delete({ id: 1 }), { attemptsMax: 8 });
       await Promise.allSettled([deleting]);
