@@ -327,7 +327,7 @@ describe.each<[string, () => unknown]>([
 
   it('refuses what its schema refuses', () => {
     const validator = new ShapeValidator(shapeOfNew());
-    const { id: _id, ...withoutId } = RECORD;
+    const withoutId = parseStored(stringifyRecord({ ...RECORD, id: undefined }));
     expect(validator.mismatchIn(RECORD)).toBeUndefined();
     expect(validator.mismatchIn(withoutId)?.path).toEqual(['id']);
     const unfit = { id: 'ab', n: -1, at: '2030-01-01', big: 1, data: 'a', code: '1', state: 'gone', note: 1, other: 1 };
@@ -348,7 +348,7 @@ it('a large shape loses its patterns and its deep parts, and keeps the types of 
   const fields = (count: number, schema: z.ZodType): z.ZodType =>
     z.object(Object.fromEntries(Array.from({ length: count }, (_, n) => [`f${n}`, schema.optional()])));
   for (const schema of [fields(100, z.iso.datetime()), fields(50, fields(50, z.string()))]) {
-    const shape = storedShapeOf(schema as RecordSchema);
+    const shape = storedShapeOf(schema);
     expect(JSON.stringify(shape).length).toBeLessThanOrEqual(SHAPE_BYTES_MAX);
     expect(new ShapeValidator(shape).mismatchIn({ f0: 1 })?.path).toEqual(['f0']);
   }

@@ -18,7 +18,7 @@ let jobCount = 0;
 
 async function open(
   { store }: Client,
-  { raw = false, mode = 'merged' as 'merged' | 'new' } = {},
+  { raw = false, mode = 'merged' }: { raw?: boolean; mode?: 'merged' | 'new' } = {},
 ): Promise<CollectionSink> {
   const job = `job${++jobCount}`;
   await openOutput(store, job, () => Promise.resolve(), { mode });
@@ -108,7 +108,8 @@ it(
     await expect(plain.increment({ id: 1 }, { n: 1 }, { if: { n: not('0') } })).rejects.toThrow('compared with a text');
     await expect(plain.increment({ id: 1, parentID: null }, { n: 1 })).rejects.toThrow('is not in the schema');
     await synod.collection('out', { schema: Item, key: ['id'], derive: () => ({}) });
-    for (const _try of ['with the old definition', 'with the new one'])
+    // The first try has the old definition. Only the second reaches the plan of the leader.
+    for (let tries = 0; tries < 2; tries++)
       await expect(plain.increment({ id: 1 }, { n: 1 })).rejects.toMatchObject({ details: { reason: 'needs-raw' } });
     expect(await plain.get({ id: 1 })).toEqual({ id: 1, n: 0 });
   }),

@@ -79,7 +79,7 @@ describe('a write of a record that is older than the shape', () => {
     [{ stats: {} }, 'stats.views is missing, and only a schema fills in defaults'],
     [{ payment: { ...old.payment, cents: -1 } }, 'payment.cents must be >= 0'],
   ])('is judged by the fields that it sets: %j', (fields, problem) => {
-    expect(problemOf(shape, { ...structuredClone(old), gone: old.gone, ...fields } as object, old)).toBe(problem);
+    expect(problemOf(shape, { ...structuredClone(old), gone: old.gone, ...fields }, old)).toBe(problem);
   });
 
   it('gets no pardon if the record has fitted before', () => {
@@ -159,7 +159,7 @@ describe('a given shape', () => {
   it.each([
     ['fields', wide(511, { type: 'number' })],
     ['members', withValue({ anyOf: Array(510).fill({}) })],
-    ['exclusive members', withValue({ oneOf: [...Array(509).fill(false), {}] })],
+    ['exclusive members', withValue({ oneOf: [...Array<unknown>(509).fill(false), {}] })],
     ['parts', withValue({ allOf: Array(510).fill({}) })],
     ['elements', withValue({ prefixItems: Array(510).fill({}) })],
   ])('works with as many %s as fit', (_name, shape) => {
