@@ -1,3 +1,4 @@
+import { Pattern } from './patterns';
 import { type JsonSchema, listedIn } from './keywords';
 import { type Alternative, childOf, declares, elementsOf, RecordShape, type ShapeType } from './record-shape';
 
@@ -12,6 +13,7 @@ export class ShapeNode {
   private readonly objects: readonly JsonSchema[];
   private readonly declaredFields = new Map<string, ShapeNode>();
   private otherField: ShapeNode | undefined;
+  private allowsEmpty: boolean | undefined;
   private element: ShapeNode | undefined;
 
   private constructor(
@@ -36,11 +38,16 @@ export class ShapeNode {
     return this.element;
   }
 
-  /** Reports whether a text may fit. A list of texts can exclude it, and a least length or a format excludes the empty one. */
+  /** Reports whether a text may fit. Any text is compared with a list of texts, and the empty one also with a least length and a pattern. */
   allowsText(text: string): boolean {
-    const allows = (schema: JsonSchema): boolean =>
-      listedIn(schema)?.includes(text) ?? (text !== '' || (!schema['minLength'] && schema['format'] === undefined));
-    return this.types === undefined || this.schemasOf('string').some(allows);
+    if (this.types === undefined) return true;
+    const texts = this.schemasOf('string').filter((schema) => listedIn(schema)?.includes(text) ?? true);
+    if (text !== '') return texts.length > 0;
+    this.allowsEmpty ??= texts.some(
+      ({ minLength, pattern }) =>
+        !minLength && (typeof pattern !== 'string' || (Pattern.of(pattern)?.test('') ?? true)),
+    );
+    return this.allowsEmpty;
   }
 
   requires(name: string): boolean {
