@@ -34,7 +34,7 @@ it('an organization with hundreds of teams and thousands of members loses a memb
     for (let first = 0; first < count; first += TEAMS)
       await collection.insertMany(Array.from({ length: TEAMS }, (_, at) => ({ ...recordOf(first + at), createdAt: new Date(0) })));
   };
-  await fill(users, TEAMS, (at) => ({ id: `u${at}`, name: '', email: `${at}@example.test` }));
+  await fill(users, MEMBERS, (at) => ({ id: `u${at}`, name: '', email: `${at}@example.test` }));
   await fill(members, MEMBERS, (at) => ({ id: `m${at}`, organizationId, userId: `u${at}`, role: 'member' }));
   await fill(teams, TEAMS, (at) => ({ id: `t${at}`, organizationId, name: '', memberCount: 10 }));
   // The first user is in every team.

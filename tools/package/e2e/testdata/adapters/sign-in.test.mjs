@@ -140,7 +140,7 @@ it('the SCIM lifecycle of @better-auth/test-utils passes, with the rollback of a
 });
 
 it('a session that races with the deletion of its user does not outlive it', async () => {
-  const { internalAdapter, adapter } = await authOf(synod, 'race.').$context;
+  const { internalAdapter, adapter } = await authOf(synod, 'orphans.').$context;
   for (let round = 0; round < 10; round++) {
     const now = { createdAt: new Date(), updatedAt: new Date() };
     const data = { name: 'Ada', email: `ada${round}@example.test`, emailVerified: false, ...now };
