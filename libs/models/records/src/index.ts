@@ -15,6 +15,7 @@ export {
   stringifyRecord,
   stringifyTagged,
   stringifyValue,
+  STORED_MARK,
 } from './record-json';
 export { HIGHEST, NULL, packed } from './tuple';
 export { describe, FieldError, naming } from './field-error';

@@ -63,6 +63,9 @@ export function isPlain(value: unknown): value is Fields {
   return prototype === null || Object.getPrototypeOf(prototype) === null;
 }
 
+/** Symbol with which the SDK marks the objects of a stored record for an update's function. It is no field, and is never stored. */
+export const STORED_MARK: unique symbol = Symbol.for('synod.stored');
+
 /**
  * Converts a record to text. A field that is undefined counts as missing.
  * @throws {FieldError} for a value that would not come back as it is

@@ -287,3 +287,35 @@ it(
     expect(change.mock.calls).toStrictEqual([[STORED]]);
   }),
 );
+
+it.each(STRIPPING)('a function that parses its argument with %s erases nothing', (_name, schema) =>
+  inMemory(async (client) => {
+    await client.things({}, [{ ...STORED }]);
+    const carts = await client.things({ schema });
+    await carts.update(KEY, (cart) => {
+      const { value = cart } = schema['~standard'].validate({ ...cart, status: 'paid' }) as { value?: AnyRecord };
+      return { ...value, status: 'paid' };
+    });
+    expect(await carts.get(KEY)).toEqual({ ...STORED, status: 'paid' });
+  })(),
+);
+
+it(
+  'the function of a migration may pass the objects of an unfit record to other calls',
+  inMemory(async (client) => {
+    const { synod } = client;
+    await client.things({}, [{ ...KEY, owner: { id: 7 }, obsolete: 1 }]);
+    const things = await client.things({
+      schema: z.object({ id: z.int(), owner: z.object({ id: z.int() }), n: z.int() }),
+    });
+    const strict = await synod.collection('strict', { schema: type({ '+': 'reject', id: 'number' }), key: ['id'] });
+    const maps = await synod.collection('maps', { schema: z.record(z.string(), z.int()), key: ['id'] });
+    await things.migrate(async ({ obsolete: _obsolete, ...thing }) => {
+      const owner = thing['owner'] as { id: number };
+      await Promise.all([strict.put(owner), maps.insert(owner)]);
+      const found = [await strict.get(owner), await strict.findOne(owner), await strict.find(owner).first()];
+      return { ...thing, n: found.filter((each) => each?.id === 7).length };
+    });
+    expect(await things.get(KEY)).toEqual({ ...KEY, owner: { id: 7 }, n: 3 });
+  }),
+);

@@ -1,6 +1,6 @@
 // Conditions as a program writes them. An operator holds a function, so no parser of a request's body can make one.
 import { describe, FieldError, QueryError } from '../field-error';
-import { isPlain } from '../record-json';
+import { isPlain, STORED_MARK } from '../record-json';
 import {
   boundTest,
   type Condition,
@@ -112,7 +112,7 @@ class Binder {
       throw new QueryError(
         `a condition is ${describe(given)}: pass an object with fields, or anyOf(a, b), allOf(a, b) or not(a)`,
       );
-    if (CALL in given || Object.getOwnPropertySymbols(given).length > 0)
+    if (CALL in given || Object.getOwnPropertySymbols(given).some((symbol) => symbol !== STORED_MARK))
       throw new QueryError(
         'a condition has a symbol or a spread operator among its fields: combine conditions with allOf',
       );

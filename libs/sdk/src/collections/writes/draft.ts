@@ -4,6 +4,7 @@ import { SynodError } from '@synod/runtime';
 import { carryOverOf, covers, markIfUnfit } from '../../schema/carry-over';
 import { fieldText, hasCycle, isSame, type Path, withValues } from '../../schema/paths';
 import { nullAsDateIn } from '../../schema/alterations';
+import { unmark } from '../../schema/marks';
 import { omissionsOf } from '../../schema/omissions';
 import type { Schemas } from '../../schema/unknown-fields';
 import { checkUpdate } from '../../schema/update';
@@ -73,7 +74,7 @@ async function checkedDraft(context: Context, record: unknown, row: Row | undefi
   if (schema === undefined) return encoded(context, { value: record });
   // The comparison needs a copy, because a transform may change its argument.
   const input = naming(context.layout.name, () => hasCycle(record)) ? undefined : withValues(record);
-  const answer = schema['~standard'].validate(record);
+  const answer = schema['~standard'].validate(unmark(input) ? withValues(input) : record);
   const result = 'then' in answer ? await answer : answer;
   // The caller may have read the record, and pass along the fields of a newer release. These stay, as they do in an update.
   const mayPassAlong = row !== undefined && isPlain(input);
