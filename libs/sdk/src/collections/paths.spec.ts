@@ -85,7 +85,9 @@ it(
     await expect(carts.insertMany(CARTS.slice(1))).rejects.toMatchObject(POSITION);
     await carts.dropIndex('filled');
     await carts.insertMany(CARTS.slice(1));
-    await expect(client.things(declaration)).rejects.toThrow(/can mean a position.*the index filled was not created/);
+    await expect(client.things({ ...declaration, version: 1 })).rejects.toThrow(
+      /can mean a position.*the index filled was not created/,
+    );
   }),
 );
 
