@@ -1,4 +1,6 @@
 import { randomUUID } from 'node:crypto';
+import { collectionPrefix } from '@synod/messages';
+import { rangeOf } from '@synod/routing';
 import { type Client, type Collection, gte, oneOf, openClient, ref } from '@synod/sdk';
 import { z } from 'zod';
 import { closedLoop } from '../measure';
@@ -47,11 +49,13 @@ export async function ruleRows(say: (text: string) => void, only: RegExp): Promi
     const cluster = await startSynod(say);
     const client = await openClient({ endpoints: cluster.endpoints });
     try {
-      await load(await client.collection('customers', { key }), CUSTOMERS, (id) => ({ id, name: 'x'.repeat(400) }));
+      await load(await client.collection('customers', { key }), CUSTOMERS, (id) => ({ id, name: 'x'.repeat(1_000) }));
       if (layout === 'split') {
         for (const orders of Object.values(await referenceSides(client)))
           await load(orders, LOADED_ORDERS, () => orderOf(anyCustomer()));
-        say(`the collections have split ${await split(client)} times`);
+        // On a busy machine, the splits can pause for longer than `split` waits.
+        while ((await shardCounts(client)).includes(1)) await split(client);
+        say(`the collections lie on ${(await shardCounts(client)).join(', ')} shards`);
       }
       for (const { name, sides, customerId } of rowsOf(layout, only)) {
         const loads = Object.entries(await sides(client)).map(([side, orders]) => ({
@@ -68,6 +72,11 @@ export async function ruleRows(say: (text: string) => void, only: RegExp): Promi
     }
   }
   return layouts.length === 0 ? '' : comparison.toString();
+}
+
+async function shardCounts(client: Client): Promise<number[]> {
+  const ranges = (await client.collections()).map(({ name }) => rangeOf({ prefix: collectionPrefix(name) }));
+  return ranges.map((range) => client.store.routing.map.shardsOf(range).length);
 }
 
 function rowsOf(layout: string, only: RegExp): Row[] {
