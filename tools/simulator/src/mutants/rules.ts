@@ -135,6 +135,14 @@ export const RULE_MUTANTS: readonly Mutant[] = [
     replace: "if (broken !== '') return this.advance(stored, rule, 'ready');",
   },
   {
+    name: 'validation-trusts-a-deadline',
+    area: 'rules',
+    breaks: 'A new rule ignores an expired record only once it is deleted.',
+    file: `${RULES}/violations.ts`,
+    find: 'expired === undefined ? live :',
+    replace: 'expired !== null ? live :',
+  },
+  {
     name: 'reference-precedes-the-key-index',
     area: 'rules',
     breaks: 'A reference binds the writers only when every parent has its entry.',
