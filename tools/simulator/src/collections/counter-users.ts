@@ -49,6 +49,8 @@ export class CounterUsers implements Workload<Application> {
   private readonly handles = new Map<Application, Counters>();
   private readonly histories: readonly History[] = IDS.map(() => ({ attempts: new Map(), states: [] }));
   private finalStates: (Counter | undefined)[] = [];
+  /** Version of the last declaration. Each is higher, so that it brings the dropped indexes back. */
+  private version = 0;
 
   constructor(
     private readonly world: World,
@@ -143,7 +145,8 @@ export class CounterUsers implements Workload<Application> {
   private async rebuildIndex(app: Application): Promise<void> {
     try {
       await app.sleep(app.random.below(4_000_000));
-      const counters = await app.synod.collection(this.name, { ...DECLARATION, indexes: { byLeft: ['left'] } });
+      const declaration = { ...DECLARATION, indexes: { byLeft: ['left'] }, version: ++this.version } as const;
+      const counters = await app.synod.collection(this.name, declaration);
       await app.sleep(app.random.below(1_000_000));
       await checkIndexes(counters);
       await counters.dropIndex('byLeft');

@@ -32,6 +32,8 @@ export class ItemUsers implements Workload<Application> {
   /** Number of finished migrations. */
   private migrated = 0;
   private endTs = 0n;
+  /** Version of the last declaration. Each is higher, so that it brings the dropped indexes back. */
+  private version = 0;
 
   constructor(
     private readonly world: World,
@@ -170,7 +172,8 @@ export class ItemUsers implements Workload<Application> {
   }
 
   private async deploy(app: Application): Promise<void> {
-    const items = await app.synod.collection(ITEMS, NEW_RELEASE, this.interruption(app));
+    const release = { ...NEW_RELEASE, version: ++this.version };
+    const items = await app.synod.collection(ITEMS, release, this.interruption(app));
     this.world.probes.sometimes('index-built');
     await app.sleep(1 + app.random.below(1_000_000));
     await app.synod.snapshot(async (snapshot) => {

@@ -26,6 +26,8 @@ export class JobWriters implements Workload<Application> {
   private attemptCount = 0;
   /** Number of results whose write was acknowledged. */
   private writtenCount = 0;
+  /** Version of the last declaration. Each is higher, so that it brings the dropped indexes back. */
+  private version = 0;
 
   constructor(private readonly world: World) {}
 
@@ -93,7 +95,7 @@ export class JobWriters implements Workload<Application> {
 
   private async rebuild(app: Application): Promise<void> {
     await app.sleep(1 + app.random.below(4_000_000));
-    const lines = await app.synod.collection(LINES, WITH_TAGS);
+    const lines = await app.synod.collection(LINES, { ...WITH_TAGS, version: ++this.version });
     await this.read(app);
     if (app.random.below(2) === 0) await lines.dropIndex('byTag');
   }
