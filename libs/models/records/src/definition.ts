@@ -30,8 +30,8 @@ export interface Declaration {
   readonly version?: number | undefined;
   /** Shape of the application's schema; `unknown` if the schema's library gives none. */
   readonly shape?: JsonSchema | 'unknown' | undefined;
-  /** Whether the application computes fields at every write. */
-  readonly derives?: true | undefined;
+  /** Whether the application computes fields at every write; absent if the declaration does not come with the application's schema. */
+  readonly derives?: boolean | undefined;
   readonly checks?: readonly DeclaredCheck[] | undefined;
   readonly references?: readonly DeclaredReference[] | undefined;
 }
@@ -57,6 +57,7 @@ export interface Index extends DeclaredIndex {
  */
 export interface Definition extends Declaration {
   readonly indexes: readonly Index[];
+  readonly derives?: true | undefined;
   readonly checks?: readonly Check[] | undefined;
   readonly references?: readonly Reference[] | undefined;
   /** Names of the collections with a reference to this one. */

@@ -132,6 +132,7 @@ export {
 } from './rules/declaring';
 export {
   addReferences,
+  checkReferences,
   type Definitions,
   keyIndexOf,
   removeReference,

@@ -48,8 +48,11 @@ export interface RuleDeclarations<T> {
   /** Fields that name the key of a record that must exist; see `ref`. */
   readonly references?:
     Readonly<Record<string, Reference<unknown extends T ? string : FieldName<NoInfer<T>> & string>>> | undefined;
-  /** JSON Schema of the records, in place of `schema`. Its `type` may also be `date`, `bigint` or `bytes`. */
-  readonly shape?: Readonly<Record<string, unknown>> | undefined;
+  /**
+   * JSON Schema of the records, in place of `schema`. Its `type` may also be `date`, `bigint` or `bytes`. With a higher
+   * `version`, null says that the collection has no schema and no `derive` any more.
+   */
+  readonly shape?: Readonly<Record<string, unknown>> | null | undefined;
 }
 
 /** Rules of a collection as the cluster stores them. Each field is absent if there is nothing to list. */

@@ -27,6 +27,9 @@ export function declarationOf(
   given: unknown,
 ): Pick<Context, 'declared' | 'schema' | 'derive'> & { readonly parents: readonly Target[] } {
   try {
+    checkObject(given, 'the declaration');
+    const misplaced = ['raw', 'background', 'onProgress'].find((option) => option in given);
+    if (misplaced !== undefined) throw invalid(`${misplaced} belongs into the third argument, after the declaration`);
     checkFields(given, 'the declaration', [
       'schema',
       'key',
@@ -53,8 +56,8 @@ export function declarationOf(
       key: keyFields,
       indexes: Object.entries(indexes).map(indexOf),
       ...rules,
-      shape: shapeIn(schema as RecordSchema | undefined, (given as Fields)['shape']),
-      derives: derive !== undefined || undefined,
+      ...codeIn(schema as RecordSchema | undefined, (given as Fields)['shape']),
+      ...(derive !== undefined && { derives: true }),
     };
     const nested = declared.key.find((field) => field.includes('.'));
     if (nested !== undefined)
@@ -66,10 +69,14 @@ export function declarationOf(
   }
 }
 
-function shapeIn(schema: RecordSchema | undefined, given: unknown): Declaration['shape'] {
-  if (!checksRecords(schema)) return given === undefined ? undefined : checkedShape(given);
-  if (given !== undefined) throw invalid('the declaration has both schema and shape: the schema gives its own shape');
-  return storedShapeOf(schema as RecordSchema);
+/** Only the application's own declaration, which has its schema, can say that there is no `derive`. So can `shape: null`. */
+function codeIn(schema: RecordSchema | undefined, shape: unknown): Pick<Declaration, 'shape' | 'derives'> {
+  if (checksRecords(schema)) {
+    if (shape !== undefined) throw invalid('the declaration has both schema and shape: the schema gives its own shape');
+    return { shape: storedShapeOf(schema as RecordSchema), derives: false };
+  }
+  if (shape === null) return { derives: false };
+  return shape === undefined ? {} : { shape: checkedShape(shape) };
 }
 
 function indexOf([name, given]: [string, unknown]): DeclaredIndex {

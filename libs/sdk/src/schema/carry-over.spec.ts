@@ -319,3 +319,27 @@ it(
     expect(await things.get(KEY)).toEqual({ ...KEY, owner: { id: 7 }, n: 3 });
   }),
 );
+
+it(
+  'an unknown field never passes to another variant of a union',
+  inMemory(async (client) => {
+    const schemaWith = (fields: z.ZodRawShape) =>
+      z.object({
+        id: z.int(),
+        pay: z.discriminatedUnion('kind', [
+          z.object({ kind: z.enum(['card', 'debit']), ...fields }),
+          z.object({ kind: z.literal('cash') }),
+        ]),
+      });
+    const older = await client.things({ schema: schemaWith({}) });
+    const newer = await client.things({ schema: schemaWith({ token: z.string() }) });
+    await newer.put({ id: 1, pay: { kind: 'card', token: 'secret' } });
+    await expect(older.put({ id: 1, pay: { kind: 'cash' } })).rejects.toMatchObject(DROPPED);
+    await expect(older.update(KEY, { pay: { kind: 'cash' } })).rejects.toMatchObject(DROPPED);
+    expect(await older.put({ id: 1, pay: { kind: 'debit' } })).toEqual({
+      id: 1,
+      pay: { kind: 'debit', token: 'secret' },
+    });
+    expect(await newer.put({ id: 1, pay: { kind: 'cash' } })).toEqual({ id: 1, pay: { kind: 'cash' } });
+  }),
+);

@@ -5,7 +5,19 @@ import { isPlain } from '@synod/records';
 import { alterationsOf } from './alterations';
 import { mark, markedPathOf } from './marks';
 import { originsOf, type Stored } from './origins';
-import { type Assignment, childOf, groupsOf, idOf, isSame, objectsOf, type Path, valueAt, withValues } from './paths';
+import {
+  type Assignment,
+  childOf,
+  groupsOf,
+  idOf,
+  isSame,
+  namesOf,
+  objectsOf,
+  type Path,
+  valueAt,
+  withValues,
+} from './paths';
+import { shapeOf } from './shape';
 import { type Schemas, unknownFieldsIn, unnamedFieldsIn } from './unknown-fields';
 import { trial } from './validation';
 
@@ -63,9 +75,21 @@ export async function carryOverOf(schemas: Schemas, stored: Stored, given: unkno
     for (const { path } of heirs) {
       const object = valueAt(given, path);
       const isCopy = isSame(markedPathOf(object, stored.row), owner);
-      if (!isCopy && childOf(object, name) === undefined)
-        restored.push([[...path, name], valueAt(stored.record, field)]);
+      if (isCopy || childOf(object, name) !== undefined) continue;
+      // The field may belong to the former variant, or to all of them.
+      if (changesVariant(schemas, path, valueAt(stored.record, owner), object))
+        return { restored: [], unplaced: field };
+      restored.push([[...path, name], valueAt(stored.record, field)]);
     }
   }
   return { restored };
+}
+
+/** Reports whether two objects are different variants of a union at a path. */
+function changesVariant({ schema }: Schemas, path: Path, before: unknown, after: unknown): boolean {
+  const tags = shapeOf(schema)?.objectAt(namesOf(path)).tags ?? [];
+  return [...tags].some(([name, lists]) => {
+    const [was, is] = [childOf(before, name), childOf(after, name)];
+    return was !== is && !lists.some((list) => list.includes(was) && list.includes(is));
+  });
 }

@@ -85,7 +85,7 @@ export async function cascade(parts: CascadeParts, first: DeletedParents): Promi
     }
     for (const children of toClear) await editChildren(parts, children, (row) => cleared(children, row));
   } catch (error) {
-    const explained = firstChanged === undefined ? error : withAdvice(error, firstChanged);
+    const explained = withCause(firstChanged === undefined ? error : withAdvice(error, firstChanged), first);
     parts.checks.fail(explained);
     throw explained;
   }
@@ -198,6 +198,13 @@ function withAdvice(error: unknown, children: Children): unknown {
       `nothing was written. Begin with the children, in batches: ${childQuery(children, place)}.${call}`,
     { reason: 'too-large', rule: reference.name, cause: error },
   );
+}
+
+/** Tells a caller why its deletion needs the rights to another collection. */
+function withCause(error: unknown, { collection }: DeletedParents): unknown {
+  if (!(error instanceof SynodError) || error.kind !== 'permission-denied') return error;
+  const problem = `a deletion needs the rights to the collections that refer to its record: ${error.message}`;
+  return collection.layout.error(error.kind, problem, error.details);
 }
 
 function nameOf({ collection, definition }: DeletedParents, place: Place): string {

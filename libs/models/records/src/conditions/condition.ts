@@ -87,11 +87,30 @@ export function holdsThroughout(condition: Condition, record: Fields): boolean |
 
 function holdsForAll(condition: Condition, subject: Subject): boolean {
   if (condition.kind === 'all') return condition.parts.every((part) => holdsForAll(part, subject));
-  if (condition.kind === 'any') return condition.parts.some((part) => holdsForAll(part, subject));
-  if (!('field' in condition)) return holds(condition, subject);
-  const values = convertedFor(condition, subject);
-  if ('text' in condition && values.length < valuesAt(subject.record, condition.field).length) return false;
-  return values.every((value) => passes(condition, value));
+  if (condition.kind === 'any') {
+    // Alternatives for one field, as in `anyOf(null, gte(0))`, are tried for each of its elements.
+    const groups = Map.groupBy(condition.parts, (part) => soleFieldOf(part) ?? part);
+    return [...groups].some(([field, parts]) =>
+      typeof field === 'string' && parts.length > 1
+        ? holdsForEach({ kind: 'any', parts }, field, subject)
+        : holdsForAll(parts[0] as Condition, subject),
+    );
+  }
+  return 'field' in condition ? holdsForEach(condition, condition.field, subject) : holds(condition, subject);
+}
+
+function holdsForEach(condition: Condition, field: string, subject: Subject): boolean {
+  const values = valuesAt(subject.record, field);
+  if (values.length === 1) return holds(condition, subject);
+  return values.every((value) => holds(condition, { record: { [field]: [value] } }));
+}
+
+/** Returns the field of a condition that only compares the values of one. */
+function soleFieldOf(condition: Condition): string | undefined {
+  if ('field' in condition) return condition.field;
+  if (condition.kind === 'not') return soleFieldOf(condition.part);
+  const [field, ...others] = 'parts' in condition ? condition.parts.map(soleFieldOf) : [];
+  return others.every((other) => other === field) ? field : undefined;
 }
 
 /** Reports whether `matches` refuses a record, or answers it only by its small fields. */
@@ -197,12 +216,10 @@ function holds(condition: Condition, subject: Subject): boolean {
   if (condition.kind === 'words') return hasWords(condition, subject);
   if (condition.kind === 'some')
     return elementsOf(subject, condition.path).some((element) => holds(condition.part, element));
-  return convertedFor(condition, subject).some((value) => passes(condition, value));
-}
-
-function passes(test: Test, value: string): boolean {
-  if ('ranges' in test) return rangeWith(test.ranges, value) !== undefined;
-  return test.kind === 'contains' ? includesText(value, test.text) : value.endsWith(test.text);
+  const values = convertedFor(condition, subject);
+  if ('ranges' in condition) return values.some((element) => rangeWith(condition.ranges, element) !== undefined);
+  if (condition.kind === 'contains') return values.some((text) => includesText(text, condition.text));
+  return values.some((text) => text.endsWith(condition.text));
 }
 
 function hasWords({ fields, words, prefix }: WordsTest, subject: Subject): boolean {

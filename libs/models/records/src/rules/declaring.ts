@@ -1,9 +1,9 @@
 // How a declaration changes the stored definition. Invariant `old-declarations-change-nothing`: during a deploy, old processes restart.
 //
-//   version of the declaration   indexes and rules                                  shape and derive
-//   lower                        stay                                               stay
-//   equal                        are added, unless dropped at this version          are replaced, if it has them
-//   higher                       are added                                          become exactly those of the declaration
+//   version of the declaration   indexes and rules                             shape                     mark of derive
+//   lower                        stay                                          stays                     stays
+//   equal                        are added, unless dropped at this version     is replaced, if given     is added
+//   higher                       are added                                     the same                  the same; goes if it says so
 import { implies } from '../conditions/implication';
 import {
   asDeclared,
@@ -79,10 +79,14 @@ export function withDeclaration(collection: string, stored: Definition | undefin
   return definition;
 }
 
+/** A script that only adds an index must not remove what guards the application's records. */
 function withVersion(definition: Definition, declared: Declaration): Definition {
-  const { version, shape = definition.shape, derives = definition.derives } = declared;
-  if (isOutdated(definition, declared))
-    return { ...definition, version, shape: declared.shape, derives: declared.derives, dropped: undefined };
+  const { version, shape = definition.shape } = declared;
+  const isHigher = isOutdated(definition, declared);
+  if (isHigher && declared.derives === false)
+    return { ...definition, version, shape: declared.shape, derives: undefined, dropped: undefined };
+  const derives = declared.derives || definition.derives;
+  if (isHigher) return { ...definition, version, shape, derives, dropped: undefined };
   const isSame = derives === definition.derives && JSON.stringify(shape) === JSON.stringify(definition.shape);
   return isSame ? definition : { ...definition, shape, derives };
 }

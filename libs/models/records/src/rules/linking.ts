@@ -2,6 +2,8 @@
 // `referrers`, and has the key index. In a reference to the same collection, both are one.
 import { type Declaration, type Definition, type Index, isHiddenIndex, KEY_INDEX } from '../definition';
 import { collectionError } from '../field-error';
+import { isPlain } from '../record-json';
+import { ShapeNode } from '../shape/shape-node';
 import { refusesNull } from './shape-guard';
 import { checkRuleCount, isOutdated, newParts, withIndex, withoutPart } from './declaring';
 import { childIndexName, childSources, isEnforced, readyChildSource } from './references';
@@ -36,11 +38,9 @@ export function addReferences(all: Definitions, collection: string, declared: De
       fields: parent.key.map((field) => reference.on[field] as string),
       keyIndex: keyIndex.id,
     };
-    checkAcceptsNull(collection, own(), added);
     all.set(collection, { ...own(), references: [...references, added], nextId: id + 1 });
   }
   checkRuleCount(collection, own(), 'reference');
-  checkDerivesNothing(collection, own());
   all.set(collection, withChildIndexes(collection, own(), age === 'new' ? 'ready' : 'building'));
 }
 
@@ -66,11 +66,40 @@ function withReferrer(name: string, parent: Definition, child: string, state: In
   return keyIndexOf(parent) ? listed : withIndex(name, listed, { name: KEY_INDEX, fields: key, unique: true }, state);
 }
 
+/**
+ * Refuses a changed definition whose references contradict its schema or `derive`.
+ * @throws {SynodError} `invalid-argument`
+ */
+export function checkReferences(all: Definitions, collection: string): void {
+  const definition = all.get(collection) as Definition;
+  checkDerivesNothing(collection, definition);
+  for (const reference of definition.references ?? []) {
+    checkAcceptsNull(collection, definition, reference);
+    const parent = all.get(reference.collection);
+    if (parent !== undefined) checkTypes(collection, definition, parent, reference);
+  }
+}
+
+/** Refuses a field that could never name a parent, as a text cannot name a number. */
+function checkTypes(collection: string, child: Definition, parent: Definition, reference: Reference): void {
+  const [own, other] = [child, parent].map(({ shape }) => (isPlain(shape) ? ShapeNode.of(shape) : ShapeNode.ANY));
+  for (const [parentField, field] of Object.entries(reference.on)) {
+    const [given, needed] = [own?.field(field).types, other?.field(parentField).types];
+    if (given === undefined || needed === undefined || !given.isDisjointFrom(needed)) continue;
+    const [is, mustBe] = [given, needed].map((types) => [...types].join(' or '));
+    const problem = `${JSON.stringify(field)} has the type ${is}, but ${parentField} of ${reference.collection} has ${mustBe}`;
+    throw collectionError(collection, 'invalid-argument', `the reference ${reference.name} cannot work: ${problem}`, {
+      rule: reference.name,
+      field,
+    });
+  }
+}
+
 /** Refuses a `setNull` that would fail at the first deletion of a parent. */
 function checkAcceptsNull(collection: string, definition: Definition, { name, clear = [] }: Reference): void {
   const field = clear.find((each) => refusesNull(definition, each));
   if (field === undefined) return;
-  const problem = `the reference ${name} has setNull, but the schema refuses null in ${JSON.stringify(field)}; make the field nullable`;
+  const problem = `the reference ${name} has setNull, but the schema refuses null in ${JSON.stringify(field)}; make the field nullable, or drop the reference`;
   throw collectionError(collection, 'invalid-argument', problem, { rule: name, field });
 }
 

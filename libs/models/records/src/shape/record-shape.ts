@@ -18,6 +18,8 @@ export interface ObjectShape {
   readonly names: ReadonlySet<string>;
   /** Whether the schema provides for other names too, as a map does. */
   readonly isOpen: boolean;
+  /** Fields that tell the variants of a union apart, with the values that each variant lists. */
+  readonly tags: ReadonlyMap<string, readonly (readonly unknown[])[]>;
 }
 
 export type ShapeType = ValueType | 'object' | 'array' | 'null';
@@ -164,8 +166,11 @@ function objectShapeOf(members: readonly Member[]): ObjectShape {
   const objects = members.filter(({ type }) => type === 'object').map(({ schema }) => schema);
   const isOpen = ({ properties, patternProperties, additionalProperties }: JsonSchema): boolean =>
     patternProperties !== undefined || (additionalProperties ?? properties === undefined) !== false;
-  return {
-    names: new Set(objects.flatMap(({ properties }) => (isPlain(properties) ? Object.keys(properties) : []))),
-    isOpen: objects.length === 0 || objects.some(isOpen),
-  };
+  const names = new Set(objects.flatMap(({ properties }) => (isPlain(properties) ? Object.keys(properties) : [])));
+  const tags = new Map<string, unknown[][]>();
+  for (const name of objects.length > 1 ? names : []) {
+    const lists = objects.map((object) => childOf(object, name)).map((field) => isPlain(field) && listedIn(field));
+    if (lists.every((list) => Array.isArray(list))) tags.set(name, lists);
+  }
+  return { names, isOpen: objects.length === 0 || objects.some(isOpen), tags };
 }

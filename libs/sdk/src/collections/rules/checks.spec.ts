@@ -48,6 +48,10 @@ it.each([
   [{ tags: oneOf(['a', 'b']) }, { tags: ['a', 'c'] }, false],
   [{ tags: startsWith('a') }, { tags: ['ab', 'b'] }, false],
   [{ lines: some({ n: 1 }) }, { lines: [{ n: 1 }, { n: 2 }] }, true],
+  [{ 'lines.off': anyOf(null, gte(0)) }, { lines: [{ off: 5 }, {}] }, true],
+  [{ 'lines.off': anyOf(null, gte(0)) }, { lines: [{ off: 5 }, {}, { off: -1 }] }, false],
+  [anyOf({ tags: 'a' }, { tags: startsWith('b') }, { n: 1 }), { tags: ['a', 'bc'] }, true],
+  [anyOf({ tags: 'a' }, { n: 1 }), { tags: ['a', 'bc'] }, false],
   [{ n: gte(0) }, {}, false],
   [{ n: anyOf(null, gte(0)) }, {}, true],
 ])('a comparison in a check holds for every element, and a missing field is null: case %#', (check, fields, isMet) =>

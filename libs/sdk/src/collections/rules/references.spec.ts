@@ -154,6 +154,9 @@ describe('a parent', () => {
       await customers.delete({ id: 1 });
       expect(await all(orders)).toEqual([{ id: 0, customerId: null }, ...ordersOf(2, 1, 1)]);
 
+      const required = { key: ['id'], version: 1, schema: z.object({ id: z.int(), customerId: z.int() }) } as const;
+      await expect(client.synod.collection('orders', required)).rejects.toThrow('refuses null in "customerId"');
+
       await orders.delete({ id: 0 });
       await client.synod.collection('orders', { key: ['id'], checks: { owned: { customerId: not(null) } } });
       await expect(customers.delete({ id: 2 })).rejects.toMatchObject({
@@ -295,6 +298,14 @@ describe('a new reference', () => {
         schema: z.object({ id: z.int(), a: z.int().optional() }),
       },
       'refuses null in "a"',
+    ],
+    [
+      { references: { r: ref('things', { id: 'a' }) }, schema: z.object({ id: z.int(), a: z.string().nullable() }) },
+      '"a" has the type string or null, but id of things has number',
+    ],
+    [
+      { references: { r: ref('things', { id: 'a' }) }, schema: z.object({ id: z.int(), a: z.array(z.int()) }) },
+      '"a" has the type array',
     ],
     [{ references: { r: { collection: 'parents' } } }, 'a result of ref'],
   ])('is refused if it cannot work: case %#', (declaration, message) =>

@@ -79,13 +79,30 @@ it(
 );
 
 it(
-  'only a higher version removes the shape and the mark of derive',
+  'only a higher version that says so removes the shape and the mark of derive',
   inMemory(async (client) => {
-    const things = await client.things({ schema: z.object({ id: z.int() }), derive: () => ({}) });
-    await client.things();
-    expect(await things.describe()).toMatchObject({ derives: true, shape: { type: 'object' } });
-    await client.things({ version: 1 });
-    expect(await things.describe()).toEqual({ name: 'things', key: ['id'], indexes: [], version: 1 });
+    const schema = z.object({ id: z.int() });
+    const things = await client.things({ schema, derive: () => ({}) });
+    const guards = async () => {
+      const { derives, shape } = await things.describe();
+      return { derives, hasShape: shape !== undefined };
+    };
+    for (const declaration of [
+      {},
+      { schema },
+      { shape: null },
+      { version: 1 },
+      { version: 2, shape: { type: 'object' } },
+    ]) {
+      await client.things(declaration);
+      expect(await guards()).toEqual({ derives: true, hasShape: true });
+    }
+    await client.things({ version: 3, schema });
+    expect(await guards()).toEqual({ derives: undefined, hasShape: true });
+    await client.things({ version: 4, derive: () => ({}) });
+    expect(await guards()).toEqual({ derives: true, hasShape: true });
+    await client.things({ version: 5, shape: null });
+    expect(await things.describe()).toEqual({ name: 'things', key: ['id'], indexes: [], version: 5 });
   }),
 );
 

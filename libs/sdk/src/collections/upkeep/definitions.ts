@@ -2,6 +2,7 @@ import type { Row } from '@synod/messages';
 import {
   addReferences,
   checkNotRestoring,
+  checkReferences,
   type Declaration,
   decodeDefinition,
   type Definition,
@@ -25,7 +26,7 @@ export async function declare(context: Context, call: Call): Promise<'whole' | '
   const { version, shape, derives, checks = [], references = [] } = declared;
   await store.spans.found(layout.prefix, call);
   const hasRules = version !== undefined || checks.length + references.length > 0;
-  const describesCode = shape !== undefined || derives !== undefined;
+  const describesCode = shape !== undefined || derives === true;
   if ((hasRules || describesCode) && !(await storesRules(context, call))) {
     const problem = 'a version, checks and references need the end of the upgrade; run "synod upgrade finalize"';
     if (hasRules) throw layout.error('failed-precondition', problem);
@@ -74,6 +75,7 @@ async function storeDeclaration(context: Context, declared: Declaration, call: C
     addReferences(all, name, declared, age);
     const changed = all.get(name) as Definition;
     if (changed === stored) return;
+    checkReferences(all, name);
     // A shard without room accepts a definition, so that a drop works. A new index would then stay half built.
     const shard = store.routing.shardOf(layout.prefix);
     const fullNode = store.routing.blockerOf(shard);
