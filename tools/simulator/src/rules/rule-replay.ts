@@ -91,12 +91,21 @@ export class RuleReplay {
       new Broken('invariant', 'old-declarations-change-nothing', `at version ${version}, ${table} ${problem}`);
     if (version < (before?.version ?? 0)) throw broken(`has left version ${before?.version}`);
     if (!isDeepStrictEqual(shape, shapeOf(version))) throw broken(`has the shape ${JSON.stringify(shape)}`);
+    checkListsChildren(definition);
     const parts = partsOf(definition);
     for (const name of parts.keys())
       if (name === OLD_PART || this.droppedAt.get(name) === version) throw broken(`has got ${name}`);
     for (const [name, state] of before ? partsOf(before) : [])
       if (state === 'ready' && !parts.has(name)) this.droppedAt.set(name, version);
   }
+}
+
+/** Checks that a deletion can find all children of each reference that binds the writers. */
+function checkListsChildren({ key, indexes, references = [] }: Definition): void {
+  const lists = [key, ...indexes.filter(({ state }) => state === 'ready').map(({ fields }) => fields)];
+  for (const { name, fields, state } of references)
+    if (state !== 'preparing' && !lists.some((list) => fields.every((field, at) => list[at] === field)))
+      throw new Broken('invariant', 'no-orphans', `${name} is ${state}, but no ready index lists its children`);
 }
 
 /** Returns the states of the declared indexes and rules. */
