@@ -220,14 +220,18 @@ export class RuleUsers implements Workload<Application> {
     return outcome.kind === 'yes';
   }
 
-  /** Deletes the records that break the rules of a collection, and first the notes that would restrict this. */
+  /** Deletes the records that break the rules of a collection, and first the notes and urgent tasks that could refuse this. */
   private async mend(app: Application, table: Table): Promise<void> {
     const { items } = this.replay.last;
     const names = RULES.filter((rule) => rule.table === table).flatMap((rule) => obstaclesOf(items, rule));
-    const notes = names.some((name) => tableOf(name) !== 'notes')
-      ? [...items.keys()].filter((name) => tableOf(name) === 'notes')
-      : [];
-    const writes = [...notes, ...names].map((name) => deletionOf(tableOf(name), items.get(name) as Item));
+    const blockersOf = (name: string): string[] => [
+      ...(tableOf(name) === 'notes' ? [] : [...items.keys()].filter((other) => tableOf(other) === 'notes')),
+      ...(['users', 'teams'].includes(tableOf(name))
+        ? [...items.keys()].filter((other) => items.get(other)?.['urgent'])
+        : []),
+    ];
+    const doomed = new Set([...names.flatMap(blockersOf), ...names]);
+    const writes = [...doomed].map((name) => deletionOf(tableOf(name), items.get(name) as Item));
     if (writes.length === 0) await app.sleep(100_000);
     else await this.call(app, () => ({ way: 'transaction', writes }));
   }
