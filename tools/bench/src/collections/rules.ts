@@ -41,17 +41,21 @@ const schema = z.object({
 });
 const anyCustomer = uniform(CUSTOMERS);
 
-/** Benchmarks inserts under a rule against the same inserts without it: on one shard, and after the collections have split. */
+/**
+ * Benchmarks inserts under a rule against the same inserts without it: on one shard, with only the parents on other shards, and after all
+ * collections have split.
+ */
 export async function ruleRows(say: (text: string) => void, only: RegExp): Promise<string> {
   const comparison = new Comparison(say, only, { rounds: 5, seconds: 2 });
-  const layouts = ['whole', 'split'].filter((layout) => rowsOf(layout, only).length > 0);
+  const layouts = ['whole', 'apart', 'split'].filter((layout) => rowsOf(layout, only).length > 0);
   for (const layout of layouts) {
     const cluster = await startSynod(say);
     const client = await openClient({ endpoints: cluster.endpoints });
     try {
       await load(await client.collection('customers', { key }), CUSTOMERS, (id) => ({ id, name: 'x'.repeat(1_000) }));
-      if (layout === 'split') {
-        for (const orders of Object.values(await referenceSides(client)))
+      if (layout !== 'whole') {
+        // The orders sort after the customers, whose key index stays on the first shard.
+        for (const orders of layout === 'split' ? Object.values(await referenceSides(client)) : [])
           await load(orders, LOADED_ORDERS, () => orderOf(anyCustomer()));
         // On a busy machine, the splits can pause for longer than `split` waits.
         while ((await shardCounts(client)).includes(1)) await split(client);
