@@ -51,7 +51,7 @@ export function declarationOf(
     if (derive !== undefined) checkFunction(derive, 'derive');
     checkObject(indexes, 'indexes');
     const keyFields = fieldsOf(key, 'key');
-    const { parents, ...rules } = rulesOf(given as Fields, keyFields);
+    const { parents, ...rules } = rulesOf(given, keyFields);
     const declared: Declaration = {
       key: keyFields,
       indexes: Object.entries(indexes).map(indexOf),

@@ -332,7 +332,7 @@ describe('change under load', () => {
         schema: z.object({ id: z.number(), a: z.object({ b: z.number() }) }),
         key: ['id'],
       });
-      const newer = await other.collection('things', { ...BY_N, version: 1 });
+      const newer = await other.collection('things', { ...BY_N, version: 1, schema: z.looseObject({}) });
       await newer.insert({ id: 1, n: 7, a: { b: 1, c: 1 } });
       await older.update({ id: 1 }, (thing) => ({ ...thing, a: { ...thing.a, b: 2 } }));
       await synod.collection('things', PLAIN);
