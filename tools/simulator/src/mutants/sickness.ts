@@ -191,6 +191,40 @@ export const SICKNESS_MUTANTS: readonly Mutant[] = [
     test: { file: `${FAILOVER}.spec.ts`, title: 'asks an avoided node only if no other answers' },
   },
   {
+    name: 'watches-stay-at-an-avoided-member',
+    area: 'lasting',
+    breaks: 'A client moves its watches off a sick or cordoned member.',
+    file: `${METADATA}/etcd-client.ts`,
+    find: 'if (isAvoided(address)) leave();',
+    replace: 'if (isAvoided(address)) void leave;',
+    test: {
+      file: 'tools/simulator/src/lasting/cordon.sim.spec.ts',
+      title:
+        'a cordoned machine gives up the oracle, its shards and its callers, and gets shards back after the cordon',
+    },
+  },
+  {
+    name: 'balancer-waits-for-a-second-witness',
+    area: 'lasting',
+    breaks: 'A node gives no leadership to a peer that it finds unsteady, even as the only witness.',
+    file: `${FITNESS}/judge.ts`,
+    find: ' || table.own.unsteady?.includes(nodeId) === true) return true;',
+    replace: ') return true;',
+    test: trace('sick-peer.txt'),
+  },
+  {
+    name: 'probe-precedes-the-start',
+    area: 'lasting',
+    breaks: 'A node runs no probe before its service has started.',
+    file: `${FITNESS}/fitness.ts`,
+    find: 'if (!this.hasStarted) return;',
+    replace: '',
+    test: {
+      file: `${FITNESS}/fitness.spec.ts`,
+      title: 'a heartbeat from before the first update starts no probe, and a later one does',
+    },
+  },
+  {
     name: 'planner-wants-avoided-leaders',
     area: 'lasting',
     breaks: 'The planner spreads the leaderships over the nodes that are neither sick nor cordoned.',
