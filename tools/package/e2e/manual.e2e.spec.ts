@@ -32,6 +32,7 @@ it('no page with TypeScript lacks a test', () => {
   const here = [
     'start/guide',
     'develop/collections',
+    'develop/deploys',
     'develop/job-inputs',
     'develop/jobs',
     'develop/live-queries',
@@ -41,6 +42,7 @@ it('no page with TypeScript lacks a test', () => {
     'develop/queues',
     'develop/reports',
     'develop/relations',
+    'develop/rules',
     'develop/schemas',
     'develop/sdk',
     'develop/search',
@@ -107,6 +109,14 @@ it.each(['modelling', 'relations'])(
     expect((await runProgram(file)).trim().split('\n')).toEqual(source.match(/(?<=^console\.log.*; \/\/ ).*/gm));
   },
 );
+
+it('the example in "Checks and references" compiles strictly, and its rules hold', async () => {
+  mkdirSync(path.join(folder, 'rules/node_modules'), { recursive: true });
+  symlinkSync(path.join(WORKSPACE, 'node_modules/zod'), path.join(folder, 'rules/node_modules/zod'));
+  const file = program('rules/bills.ts', codeIn(page('develop/rules')).join(''));
+  await typeCheck(file);
+  expect(await runProgram(file)).toBe('check-failed notNegative\n0\n');
+});
 
 it('the jobs in "Writing a job" compile strictly and run', async () => {
   mkdirSync(path.join(folder, 'writing'));

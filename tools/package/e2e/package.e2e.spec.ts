@@ -395,7 +395,7 @@ it('every exported name is documented, and the examples in the documentation com
   );
   const file = program(
     'documented.ts',
-    `import { connect, connectLazily, countOf, many, one, ${operators} } from 'synod';\nimport { startCluster } from 'synod/testing';\nconst synod = await connect();\n${source}await synod.close();\n`,
+    `import { connect, connectLazily, countOf, many, one, ref, ${operators} } from 'synod';\nimport { startCluster } from 'synod/testing';\nconst synod = await connect();\n${source}await synod.close();\n`,
   );
   await typeCheck(file, forRunner);
   expect(await runProgram(file)).toContain('notes/1 buy milk');

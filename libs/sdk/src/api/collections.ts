@@ -528,12 +528,12 @@ export interface Collections {
    * @throws {SynodError} as a declaration without `derive` does
    * @example
    * ```ts
-   * const notes = await synod.collection('notes', {
+   * const memos = await synod.collection('memos', {
    *   key: ['id'],
    *   indexes: { byChange: ['updatedAt'] },
    *   derive: () => ({ updatedAt: new Date() }),
    * });
-   * const { updatedAt } = await notes.put({ id: 1, text: 'Buy tea' });
+   * const { updatedAt } = await memos.put({ id: 1, text: 'Buy tea' });
    * console.log(updatedAt.toISOString());
    * ```
    */
