@@ -4,7 +4,7 @@
 /** End-to-end tests of the gate, by subject. All others run in the campaign. A file that joins should replace one, or be quick. */
 const SUBJECTS = {
   consensus: { 'apps/consensus': ['consensus', 'membership', 'watchers', 'lease-reads', 'etcdctl', 'etcd3-client'] },
-  'storage and transactions': { 'apps/cli': ['sdk', 'store', 'collections', 'queues', 'splits'] },
+  'storage and transactions': { 'apps/cli': ['sdk', 'store', 'collections', 'collection-rules', 'queues', 'splits'] },
   backups: { 'apps/cli': ['backup-moment', 'backup-collection'] },
   jobs: {
     'apps/cli': ['job-collections', 'pipelines', 'sql'],

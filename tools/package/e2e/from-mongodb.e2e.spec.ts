@@ -176,10 +176,10 @@ async function runImports(namespace: string): Promise<void> {
 async function evaluate(name: string, expressions: readonly string[]): Promise<unknown[]> {
   const source = `${codeIn(page)[0]?.replace(/^const \{ id, email \}.*/m, '')}
     const [id, email, city] = ${JSON.stringify([ADA.id, ADA.email, ADA.city])};
-    await posts.put(${JSON.stringify(TEA)});
     async function print(call: () => unknown) {
       await users.find({}).deleteMany({ all: true });
       await users.insertMany(${JSON.stringify([ADA, BOB, CY, DAN])});
+      await posts.put(${JSON.stringify(TEA)});
       const result = await Promise.resolve()
         .then(call)
         .then((value: any) => value?.toArray?.() ?? value)
