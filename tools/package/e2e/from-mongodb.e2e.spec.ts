@@ -212,7 +212,12 @@ it('the calls in the tables compile strictly, and return the expected results', 
   const calls = Object.keys(TABLES)
     .flatMap(lastColumn)
     .map((code) => (/^(users|posts)\./.test(code) ? code : `users.find(${code}, { sort: { id: 'asc' } })`));
-  const results = await evaluate('tables', calls);
+  // One connection would take the first `put` for the copy of an earlier result with `select`.
+  const firstPut = calls.findIndex((call) => call.startsWith('users.put('));
+  const results = [
+    ...(await evaluate('reads', calls.slice(0, firstPut))),
+    ...(await evaluate('writes', calls.slice(firstPut))),
+  ];
   const named = (values: readonly unknown[]) => values.map((value, at) => [calls[at], value]);
   expect(named(results)).toEqual(named(Object.values(TABLES).flat()));
 });
