@@ -107,7 +107,11 @@ const TABLES = {
     { visited: 2, changed: 2 },
     { visited: 4, changed: 4 },
   ],
-  'Expiry and migrations': [BLANK_ADA, { visited: 4, changed: expect.any(Number) as unknown }, true],
+  'Expiry and migrations': [
+    { authorId: 'a', id: '2', title: 'Story' },
+    { visited: 4, changed: expect.any(Number) as unknown },
+    true,
+  ],
 };
 
 /** Code for each warning in the page's prose, with its result or the kind of its error. */
