@@ -209,6 +209,29 @@ describe('a watch', () => {
     expect(starts.slice(0, 2)).toEqual(['2', '5']);
   });
 
+  it('leaves a member that becomes avoided, although that member still answers', async () => {
+    const serving =
+      (revision: number): Watch =>
+      async (requests, responses) => {
+        for await (const { createRequest } of requests) {
+          if (createRequest !== null) responses.send({ created: true, header: { revision: '1' } });
+          responses.send({ header: {}, events: [put(revision)] });
+        }
+      };
+    const [first, second] = [await member(answers, serving(2)), await member(answers, serving(3))];
+    const coordination = client(first, second);
+    const seen: bigint[] = [];
+    await new Promise<void>((resolve) => {
+      const events = (_: unknown, revision: bigint): void => {
+        seen.push(revision);
+        if (revision === 2n) coordination.avoid((address) => address === first);
+        else resolve();
+      };
+      coordination.watch({ key, startRevision: 2n }, { events, compacted: () => undefined });
+    });
+    expect(seen).toEqual([2n, 3n]);
+  });
+
   it('ends when its history is gone, and goes on when it was cancelled for another reason', async () => {
     let dials = 0;
     const address = await member({}, async (requests, responses) => {

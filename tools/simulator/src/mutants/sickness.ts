@@ -198,9 +198,8 @@ export const SICKNESS_MUTANTS: readonly Mutant[] = [
     find: 'if (isAvoided(address)) leave();',
     replace: 'if (isAvoided(address)) void leave;',
     test: {
-      file: 'tools/simulator/src/lasting/cordon.sim.spec.ts',
-      title:
-        'a cordoned machine gives up the oracle, its shards and its callers, and gets shards back after the cordon',
+      file: `${METADATA}/etcd-client.spec.ts`,
+      title: 'leaves a member that becomes avoided, although that member still answers',
     },
   },
   {
