@@ -210,26 +210,29 @@ describe('a watch', () => {
   });
 
   it('leaves a member that becomes avoided, although that member still answers', async () => {
-    const serving =
-      (revision: number): Watch =>
-      async (requests, responses) => {
-        for await (const { createRequest } of requests) {
-          if (createRequest !== null) responses.send({ created: true, header: { revision: '1' } });
-          responses.send({ header: {}, events: [put(revision)] });
-        }
-      };
-    const [first, second] = [await member(answers, serving(2)), await member(answers, serving(3))];
+    const avoided = Promise.withResolvers<undefined>();
+    const first = await member(answers, async (_requests, responses) => {
+      responses.send({ created: true, header: { revision: '1' } });
+      responses.send({ header: {}, events: [put(2)] });
+      await avoided.promise;
+      responses.send({ header: {}, events: [put(3)] });
+    });
+    const second = await member(answers, async (requests, responses) => {
+      for await (const { createRequest } of requests) {
+        if (createRequest !== null) responses.send({ created: true, header: { revision: '2' } });
+        responses.send({ header: {}, events: [put(4)] });
+      }
+    });
     const coordination = client(first, second);
-    const seen: bigint[] = [];
-    await new Promise<void>((resolve) => {
+    const next = await new Promise<bigint>((resolve) => {
       const events = (_: unknown, revision: bigint): void => {
-        seen.push(revision);
-        if (revision === 2n) coordination.avoid((address) => address === first);
-        else resolve();
+        if (revision > 2n) return resolve(revision);
+        coordination.avoid((address) => address === first);
+        avoided.resolve(undefined);
       };
       coordination.watch({ key, startRevision: 2n }, { events, compacted: () => undefined });
     });
-    expect(seen).toEqual([2n, 3n]);
+    expect(next).toBe(4n);
   });
 
   it('ends when its history is gone, and goes on when it was cancelled for another reason', async () => {
