@@ -15,12 +15,12 @@ function trace(name: string): DirectedTest {
 export const SICKNESS_MUTANTS: readonly Mutant[] = [
   {
     name: 'sick-leader-stays',
-    area: 'links',
+    area: 'lasting',
     breaks: 'A leader that two peers find unsteady hands over.',
     file: `${FITNESS}/judge.ts`,
     find: "if (table.sick.includes(table.self)) return 'sick';",
     replace: '',
-    livenessChecks: ['sick-machine-leads-nothing'],
+    test: trace('sick-leader.txt'),
   },
   {
     name: 'sick-node-gets-leaderships',
