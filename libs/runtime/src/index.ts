@@ -143,7 +143,7 @@ export {
   URGENT,
   type Work,
 } from './overload/task';
-export { OVERLOAD_BEGINS, OVERLOAD_ENDS } from './overload/shedding';
+export { amountsToOverload, OVERLOAD_BEGINS, OVERLOAD_ENDS } from './overload/shedding';
 export { AdmissionWindow } from './overload/admission-window';
 export { ServiceTime, waitedTooLong } from './overload/service-time';
 export { Turnstile, Turnstiles } from './overload/turnstile';

@@ -1,4 +1,4 @@
-import { OVERLOAD_BEGINS, OVERLOAD_ENDS } from '@synod/runtime';
+import { amountsToOverload, OVERLOAD_BEGINS, OVERLOAD_ENDS } from '@synod/runtime';
 import type { LogLine } from '@synod/sdk';
 import { memberEffect, storageEffect } from '../store/full-disks';
 import { SYNOD } from '../terminal';
@@ -15,11 +15,6 @@ const QUOTA_PART_MAX = 0.8;
 const SYNCS = { name: 'synod_wal_sync_seconds', slowSeconds: 0.1 };
 /** Warning thresholds for slow syncs. Their fraction of all syncs must exceed `partMax`, and their number must reach `countMin`. */
 const SLOW_SYNCS = { partMax: 0.01, countMin: 10 };
-/**
- * Size from which a past overload is reported, by either measure. A node that is short of processor time for a moment, as when a whole
- * cluster starts on one machine, refuses a few requests, and their callers repeat them.
- */
-const OVERLOAD_MIN = { refused: 100, durationMs: 5_000 };
 /** Age up to which an error in a log is reported. */
 const RECENT_MINUTES = 15;
 
@@ -156,7 +151,7 @@ function overload(
   const ended = log.findLast(
     ({ message, fields }) =>
       message === OVERLOAD_ENDS &&
-      (Number(fields['refused']) >= OVERLOAD_MIN.refused || Number(fields['durationMs']) >= OVERLOAD_MIN.durationMs),
+      amountsToOverload({ refused: Number(fields['refused']), durationMs: Number(fields['durationMs']) }),
   );
   if (ended === undefined || ended.timeMs <= facts.nowMs + clockAheadMs - RECENT_MINUTES * 60_000) return undefined;
   return warning(

@@ -146,5 +146,22 @@ it('an overload causes two log lines, which name its main cause', async () => {
   await time.pass(5_000_000);
   expect(log.warn.mock.calls).toEqual([['overloaded: shedding requests', cause]]);
   expect(log.info.mock.calls).toEqual([['the overload has ended', { ...cause, refused: 101, durationMs: 9_900 }]]);
-  expect(scheduler.shedding.cause).toBeUndefined();
+  expect(scheduler.shedding.isOverloaded).toBe(false);
+});
+
+it.each([
+  { refused: 1, gapUs: 0, isOverloaded: false },
+  { refused: 99, gapUs: 50_000, isOverloaded: false },
+  { refused: 100, gapUs: 0, isOverloaded: true },
+  { refused: 3, gapUs: 2_500_000, isOverloaded: true },
+  { refused: 100, gapUs: 6_000_000, isOverloaded: false },
+])('$refused refusals, $gapUs µs apart, are an overload: $isOverloaded', async ({ refused, gapUs, isOverloaded }) => {
+  const { scheduler, time } = aNode();
+  for (let count = 0; count < refused; count++) {
+    await time.pass(gapUs);
+    scheduler.shedding.note('KV/Range', 'client:1');
+  }
+  await time.pass(4_000_000);
+  expect(scheduler.shedding.isOverloaded).toBe(isOverloaded);
+  expect(scheduler.shedding.totals.get('KV/Range')).toBe(refused);
 });

@@ -2,9 +2,9 @@ import type { Cancel, Clock, Timers } from '../time/clock';
 import type { Log } from '../telemetry/log';
 import { parseOrigin } from '../network/origin';
 
-/** Message of the line that a node logs when an overload begins. Its fields are `request` and `client`, and `user` and `application` if they are known. */
+/** Message of the line that a node logs when it begins to refuse requests. Its fields are `request` and `client`, and `user` and `application` if they are known. */
 export const OVERLOAD_BEGINS = 'overloaded: shedding requests';
-/** Message of the line at the end of an overload. It has the further fields `refused` and `durationMs`. */
+/** Message of the line after the last refusal. It has the further fields `refused` and `durationMs`. */
 export const OVERLOAD_ENDS = 'the overload has ended';
 
 /** Time for which refusals are counted before the first line. The very first one may have hit a client that is not the cause. */
@@ -13,6 +13,23 @@ const SAMPLE_US = 250_000;
 const QUIET_US = 5_000_000;
 /** Maximum number of pairs of request and client that are counted. */
 const CAUSES_MAX = 1_024;
+/** Size from which an episode of refusals is an overload, by either measure. */
+const OVERLOAD_MIN: Refusals = { refused: 100, durationMs: 5_000 };
+
+/** Size of an episode of refusals. */
+interface Refusals {
+  readonly refused: number;
+  /** Time from the first refusal to the last. */
+  readonly durationMs: number;
+}
+
+/**
+ * Tells an overload from a stall. A node that is short of processor time for a moment, as when a whole cluster starts on one machine,
+ * refuses the few requests that waited meanwhile. No client is to blame for those.
+ */
+export function amountsToOverload({ refused, durationMs }: Refusals): boolean {
+  return refused >= OVERLOAD_MIN.refused || durationMs >= OVERLOAD_MIN.durationMs;
+}
 
 interface Cause {
   readonly request: string;
@@ -30,7 +47,7 @@ interface Episode {
   readonly users: Map<string, string>;
 }
 
-/** Record of the requests that a node has refused as `overloaded`. Logs one line when an overload begins, and one when it ends. */
+/** Record of the requests that a node has refused as `overloaded`. Logs one line when refusals begin, and one when they end. */
 export class Shedding {
   /** Number of refusals since the start, by the name of the request. */
   readonly totals = new Map<string, number>();
@@ -39,12 +56,8 @@ export class Shedding {
 
   constructor(private readonly ports: { readonly clock: Clock; readonly timers: Timers; readonly log: Log }) {}
 
-  /** Request and client with the most refusals in the present overload; undefined if there is no overload. */
-  get cause(): Cause | undefined {
-    if (this.episode === undefined) return undefined;
-    const { cause } = [...this.episode.causes.values()].reduce((a, b) => (b.count > a.count ? b : a));
-    const user = cause.user ?? this.episode.users.get(cause.client);
-    return user === undefined ? cause : { ...cause, user };
+  get isOverloaded(): boolean {
+    return this.episode !== undefined && amountsToOverload(sizeOf(this.episode));
   }
 
   /** @param request fixed name such as `Storage/list`, used as a metric label */
@@ -73,7 +86,7 @@ export class Shedding {
   private begin(nowUs: number): Episode {
     const episode: Episode = { sinceUs: nowUs, lastUs: nowUs, refused: 0, causes: new Map(), users: new Map() };
     this.cancelTimer = this.ports.timers.after(SAMPLE_US, () => {
-      this.ports.log.warn(OVERLOAD_BEGINS, { ...this.cause });
+      this.ports.log.warn(OVERLOAD_BEGINS, { ...mainCauseOf(episode) });
       this.endWhenQuiet(episode);
     });
     return episode;
@@ -81,15 +94,25 @@ export class Shedding {
 
   private endWhenQuiet(episode: Episode): void {
     const { clock, timers, log } = this.ports;
-    const { sinceUs, lastUs, refused } = episode;
-    const leftUs = lastUs + QUIET_US - clock.monotonicUs();
+    const leftUs = episode.lastUs + QUIET_US - clock.monotonicUs();
     if (leftUs > 0) {
       this.cancelTimer = timers.after(leftUs, () => this.endWhenQuiet(episode));
       return;
     }
-    log.info(OVERLOAD_ENDS, { ...this.cause, refused, durationMs: Math.round((lastUs - sinceUs) / 1_000) });
+    log.info(OVERLOAD_ENDS, { ...mainCauseOf(episode), ...sizeOf(episode) });
     this.episode = undefined;
   }
+}
+
+function sizeOf({ refused, sinceUs, lastUs }: Episode): Refusals {
+  return { refused, durationMs: Math.round((lastUs - sinceUs) / 1_000) };
+}
+
+/** Returns the request and client with the most refusals. */
+function mainCauseOf({ causes, users }: Episode): Cause {
+  const { cause } = [...causes.values()].reduce((a, b) => (b.count > a.count ? b : a));
+  const user = cause.user ?? users.get(cause.client);
+  return user === undefined ? cause : { ...cause, user };
 }
 
 function causeOf(request: string, client: string, origin: string): Cause {

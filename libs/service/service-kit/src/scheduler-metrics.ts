@@ -6,8 +6,8 @@ const LANES = ['read', 'write', 'long'] as const;
 /** Adds the metrics that show an overload. */
 export function exposeScheduler(metrics: MetricSet, scheduler: Scheduler): void {
   const { shedding } = scheduler;
-  metrics.gauge('synod_overloaded', '1 from the first refusal of an overload until 5 s after the last.', [], () => [
-    { labels: {}, value: Number(shedding.cause !== undefined) },
+  metrics.gauge('synod_overloaded', '1 during an overload, until 5 s after its last refusal.', [], () => [
+    { labels: {}, value: Number(shedding.isOverloaded) },
   ]);
   metrics.counter('synod_requests_shed_total', 'Requests that were refused as overloaded.', ['request'], () =>
     [...shedding.totals].map(([request, value]) => ({ labels: { request }, value })),

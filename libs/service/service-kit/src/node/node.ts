@@ -216,7 +216,7 @@ export class OpenNode {
     const { log, vitals, options } = this;
     const obstacle = (): string | undefined => this.readiness.check();
     const metrics = (): Promise<string> => this.metrics.text();
-    const isOverloaded = (): boolean => this.ports.scheduler.shedding.cause !== undefined;
+    const isOverloaded = (): boolean => this.ports.scheduler.shedding.isOverloaded;
     return nodeService({
       log,
       vitals,

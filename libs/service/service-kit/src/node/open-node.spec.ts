@@ -14,6 +14,7 @@ import { commonOptions, type NodeOptions } from './node-options';
 import { openNode } from './open-node';
 
 const { Check } = serviceDefinition('grpc.health.v1.Health');
+const { GetVitals } = serviceDefinition('synod.node.v1.Node');
 const OWNER = { service: 'storage-shard', format: 1 } as const;
 
 let root: string;
@@ -75,6 +76,33 @@ it('a node answers its probes while it migrates its folder, and assembles its se
   await running.stop();
   expect(seen).toEqual([expect.stringMatching(/^503 /), 2]);
 });
+
+it.each([
+  { refused: 1, overloaded: false },
+  { refused: 100, overloaded: true },
+])(
+  'after $refused refusals, the vitals and the metrics say overloaded: $overloaded',
+  async ({ refused, overloaded }) => {
+    const running = await open(({ ports }) => {
+      for (let count = 0; count < refused; count++) ports.scheduler.shedding.note('KV/Range', 'client:1');
+    });
+    const channels = new GrpcChannels();
+    try {
+      const vitals = await channels.callUnary(
+        addresses.listen,
+        GetVitals,
+        { withMetrics: true },
+        { deadlineMs: 30_000 },
+      );
+      expect(vitals.overloaded).toBe(overloaded);
+      expect(vitals.metrics).toMatch(new RegExp(`^synod_overloaded\\S* ${Number(overloaded)}$`, 'm'));
+      expect(vitals.metrics).toMatch(new RegExp(`^synod_requests_shed_total\\S* ${refused}$`, 'm'));
+    } finally {
+      channels.close();
+      await running.stop();
+    }
+  },
+);
 
 describe('a node that stops', () => {
   it('resigns first, closes the client port before the peer port, and unlocks its folder last', async () => {
