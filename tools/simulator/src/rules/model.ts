@@ -31,6 +31,8 @@ export interface Write {
 export interface Work {
   readonly way: 'alone' | 'transaction' | 'forgiving';
   readonly writes: readonly Write[];
+  /** Number of writes at the end that a transaction sends at once. Their order must not matter. */
+  readonly concurrentCount?: number;
 }
 
 /** New records by name; undefined for a deleted one. */

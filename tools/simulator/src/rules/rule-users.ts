@@ -35,6 +35,7 @@ const RULES = [...CHECKS, ...REFERENCES];
 /** Number of the children of one team in some seeds. A cascade lists them in two pages. */
 const CROWD = 510;
 const CROWDED_TEAM = 99;
+const CROWD_FIRST_ID = 100;
 const TTL_MS_MAX = 1_000;
 
 export const RULE_STATES = [
@@ -124,7 +125,7 @@ export class RuleUsers implements Workload<Application> {
   }
 
   private addCrowd(app: Application): Promise<void> {
-    const members = Array.from({ length: CROWD }, (_, id) => ({ team: CROWDED_TEAM, id: 100 + id }));
+    const members = Array.from({ length: CROWD }, (_, id) => ({ team: CROWDED_TEAM, id: CROWD_FIRST_ID + id }));
     return this.insist(app, [
       putOf('teams', { id: CROWDED_TEAM, lead: null }),
       { kind: 'insert', table: 'users', items: members as unknown as Write['items'] },
@@ -156,7 +157,7 @@ export class RuleUsers implements Workload<Application> {
     if (outcome.kind !== 'yes') throw outcome.error;
   }
 
-  private run(app: Application, { way, writes }: Work, options: CallOptions): Promise<unknown> {
+  private run(app: Application, { way, writes, concurrentCount = 0 }: Work, options: CallOptions): Promise<unknown> {
     const handles = this.handlesOf(app);
     const ttlMs = 1 + app.random.below(TTL_MS_MAX);
     const [first] = writes as [Write];
@@ -164,14 +165,17 @@ export class RuleUsers implements Workload<Application> {
     return app.synod.transaction(async (tx) => {
       // The key of `kv` makes this a commit in two phases.
       if (ttlMs % 2 === 0) tx.increment(`edits/${ttlMs % 8}`);
-      for (const write of writes) {
+      const apply = async (write: Write): Promise<void> => {
         try {
           await send(handles[write.table].in(tx), write, ttlMs, {});
         } catch (error) {
           if (way !== 'forgiving' || !(error instanceof SynodError) || refusalOf(error) === undefined) throw error;
           if (write.kind === 'delete') this.world.probes.sometimes('failed-cascade-was-caught');
         }
-      }
+      };
+      const serialCount = writes.length - concurrentCount;
+      for (const write of writes.slice(0, serialCount)) await apply(write);
+      if (concurrentCount > 0) await Promise.all(writes.slice(serialCount).map(apply));
     }, options);
   }
 
@@ -231,9 +235,12 @@ export class RuleUsers implements Workload<Application> {
         : []),
     ];
     const doomed = new Set([...names.flatMap(blockersOf), ...names]);
-    const writes = [...doomed].map((name) => deletionOf(tableOf(name), items.get(name) as Item));
+    const deletions = [...doomed].map((name) => deletionOf(tableOf(name), items.get(name) as Item));
+    // One by one, the crowd would take longer on a slow network than a transaction may.
+    const crowd = deletions.filter(isOfCrowd);
+    const writes = [...deletions.filter((write) => !isOfCrowd(write)), ...crowd];
     if (writes.length === 0) await app.sleep(100_000);
-    else await this.call(app, () => ({ way: 'transaction', writes }));
+    else await this.call(app, () => ({ way: 'transaction', writes, concurrentCount: crowd.length }));
   }
 
   /** Returns options that sometimes end a build between two pages, as the death of its process would. */
@@ -258,6 +265,10 @@ export class RuleUsers implements Workload<Application> {
   private handlesOf(app: Application): Handles {
     return this.handles.get(app)?.[app.random.below(2)] as Handles;
   }
+}
+
+function isOfCrowd({ table, items: [{ team, id }] }: Write): boolean {
+  return table === 'users' && team === CROWDED_TEAM && Number(id) >= CROWD_FIRST_ID;
 }
 
 async function open({ synod }: Application, raw: boolean): Promise<Handles> {
