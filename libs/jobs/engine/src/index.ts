@@ -20,7 +20,7 @@ export {
 export { jobOutput, resolveOutput } from './files/job-output';
 export type { FileOutput } from './files/output';
 export { stagingFolderOf } from './files/output-folder';
-export { escapeFormula } from './output/table-rows';
+export { escapeFormula } from './output/formulas';
 export { resultFiles } from './files/result-files';
 export { needsScan, parquetSizes, splitStarts, startOfIndivisible } from './files/file-cuts';
 // Records of one file, outside a job.

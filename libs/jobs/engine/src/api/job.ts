@@ -222,13 +222,22 @@ export interface Merging {
   readonly merge?: boolean;
 }
 
-/** Output of a job: a new folder, a prefix for the emitted keys in the store, or a collection. A string names a folder. */
+/** Choice for an output that may exist already. */
+export interface Replacing {
+  /**
+   * True to replace an earlier output. A folder changes in one step, and must hold nothing but an output of Synod. A prefix or a
+   * collection keeps only the new results. An output cannot both merge and replace.
+   */
+  readonly replace?: boolean;
+}
+
+/** Output of a job: a folder, a prefix for the emitted keys in the store, or a collection. A string names a folder. */
 export type JobOutput =
   | string
-  | { readonly folder: string; readonly format?: Format; readonly gzip?: boolean }
-  | TableOutput
-  | ({ readonly store: string } & Merging)
-  | (CollectionOutput & Merging);
+  | ({ readonly folder: string; readonly format?: Format; readonly gzip?: boolean } & Replacing)
+  | (TableOutput & Replacing)
+  | ({ readonly store: string } & Merging & Replacing)
+  | (CollectionOutput & Merging & Replacing);
 
 /** Limits for each task of a job. A worker applies its own limits where the job sets none. */
 export interface JobLimits {

@@ -2,6 +2,7 @@
 import { type Entry, type FileSystem, readWhole } from '@synod/files';
 import type { JobId } from '@synod/mapreduce';
 import { FORMATS, SynodError } from '@synod/runtime';
+import type { Column } from '../settings/table';
 
 export const MANIFEST = '_manifest.json';
 /** Name of the object that holds the job's id while a commit copies the parts. */
@@ -11,6 +12,24 @@ export const COMMIT_MARKER = '_synod-commit';
 export interface OutputManifest {
   readonly job: JobId;
   readonly parts: readonly { readonly name: string; readonly size: number }[];
+  /** Absent if the parts hold pairs or lines, and in the outputs of release 0.5.0. */
+  readonly table?: OwnTable;
+}
+
+/** Layout of a table that Synod has written. A reader needs it to get the same values and types back. */
+export interface OwnTable {
+  readonly format: 'csv' | 'jsonl' | 'parquet';
+  /** Character between the fields. Present for CSV, whose files have a header, doubled quotes, and a row in every other line. */
+  readonly delimiter?: string;
+  /** True if every field of CSV, also in the header, must pass `unescapeFormula`. */
+  readonly escapeFormulas?: boolean;
+  /** Absent if each object was written as it is. Every column may hold null. */
+  readonly columns?: readonly Column[];
+}
+
+/** Returns the layout of the table that a manifest describes; undefined for any other output. */
+export function ownTableOf(manifest: OutputManifest | undefined): OwnTable | undefined {
+  return manifest?.table;
 }
 
 /** Maximum size of a manifest of ours. A larger file of that name belongs to another tool. */
@@ -30,13 +49,14 @@ export async function readManifest(fileSystem: FileSystem, folder: Buffer): Prom
   if (info?.kind !== 'file' || info.size > MANIFEST_BYTES_MAX) return undefined;
   const text = (await readWhole(fileSystem, file, info.stamp)).toString();
   if (!/^\s*\{\s*"synodOutput"/.test(text)) return undefined;
-  const { synodOutput, job, parts } = parseObject(text);
+  const { synodOutput, job, parts, table } = parseObject(text);
   if (typeof synodOutput === 'number' && synodOutput !== FORMATS.jobOutput)
     throw new SynodError(
       'failed-precondition',
       `${file.toString()} has format ${synodOutput}; use the release that wrote it`,
     );
-  if (typeof job === 'string' && Array.isArray(parts) && parts.every(isPart)) return { job, parts };
+  if (typeof job === 'string' && Array.isArray(parts) && parts.every(isPart))
+    return { job, parts, ...(table !== undefined && { table: table as OwnTable }) };
   throw new SynodError('failed-precondition', `${file.toString()} is damaged; run its job again, or remove the file`);
 }
 

@@ -3,11 +3,8 @@ import type { Column, TableSettings } from '../settings/table';
 import type { OutputFormat } from '../settings/settings';
 import { asJson, type Encoder } from '../values/encoding';
 import { type Cell, cellsFor, checkRow } from './cells';
+import { escapeFormula } from './formulas';
 
-/** First characters with which a spreadsheet begins a formula, also in their full-width forms. Source: OWASP, "CSV Injection". */
-const FORMULA = /^(?:[\t\r\n]|\s*[=+\-@＝＋－＠])/;
-/** Text that a spreadsheet reads as a number. CSV input has only text, and its negative numbers must pass unchanged. */
-const NEGATIVE_NUMBER = /^-\d+([.,]\d+)?(e[+-]?\d+)?$/i;
 /** Text that needs quotes. A reader may guess any of the usual delimiters, and may trim spaces. */
 const SPECIAL = /[",;|\t\r\n]|^\s|\s$/;
 
@@ -40,11 +37,6 @@ export function tableHeader(format: OutputFormat, table: TableSettings): string 
   // Quotes tell a reader that a number is a name.
   const needsQuotes = (name: string): boolean => isSpecial(name) || VALUE.test(name);
   return `${table.byteOrderMark === true ? '\uFEFF' : ''}${csvLine(names, table, needsQuotes)}\n`;
-}
-
-/** Puts an apostrophe before text that a spreadsheet would run as a formula. */
-export function escapeFormula(text: string): string {
-  return FORMULA.test(text) && !NEGATIVE_NUMBER.test(text) ? `'${text}` : text;
 }
 
 function isSpecial(field: string): boolean {

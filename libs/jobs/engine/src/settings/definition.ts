@@ -10,11 +10,12 @@ import type {
   Merging,
   NamedInputsDefinition,
   PlainJob,
+  Replacing,
 } from '../api/job';
 import { type Declarations, paramDeclarations } from './params';
 import { INPUT_FORMATS, READING_RULES } from './reading';
 import { CSV_RULES, someColumns, tableOf } from './table';
-import { aBoolean, aFunction, aString, byName, fields, oneOf, rule, type Rule } from './rules';
+import { aBoolean, aFunction, anObject, aString, byName, fields, oneOf, rule, type Rule } from './rules';
 import { type JobSettings, parseSettings, SETTING_RULES } from './settings';
 
 /** Serializable parts of a job definition: settings, input and output. Paths appear exactly as the user wrote them. */
@@ -24,7 +25,8 @@ export interface JobDescription {
   readonly inputs?: Readonly<Record<string, NonNullable<JobDescription['input']>>>;
   readonly params?: Declarations;
   readonly sideFiles?: Readonly<Record<string, string>>;
-  readonly output?: { readonly folder: string } | (({ readonly store: string } | CollectionOutput) & Merging);
+  readonly output?: ({ readonly folder: string } | (({ readonly store: string } | CollectionOutput) & Merging)) &
+    Replacing;
 }
 
 export const SKIPPED_MAX_DEFAULT = 100;
@@ -66,20 +68,17 @@ export function inputCondition(input: unknown, path: string): string | undefined
 
 export const anOutput: Rule = (output, path) => {
   if (typeof output === 'string') return aPath(output, path);
-  if (isCollection(output)) {
-    const { merge = false, ...place } = output as CollectionOutput & Merging;
-    aBoolean(merge, `${path}.merge`);
-    return outputCollection(place, path);
-  }
+  anObject(output, path);
+  const { merge, replace, ...place } = output as Merging & Replacing;
+  const choices = { merge: aBoolean, replace: aBoolean };
+  fields(choices)({ merge, replace }, path);
+  if (merge === true && replace === true) refuse(`${path} has both merge and replace; keep one`);
+  if (isCollection(place)) return outputCollection(place, path);
   const table = { columns: someColumns, ...CSV_RULES };
-  fields({ folder: aPath, store: aString, merge: aBoolean, format: outputFormat, gzip: aBoolean, ...table })(
-    output,
-    path,
-  );
-  if (exactlyOne(output, path, 'folder', 'store') === 'store')
-    fields({ store: aString, merge: aBoolean })(output, path);
-  else if ((output as Merging).merge !== undefined)
-    refuse(`${path}.merge is for a prefix or a collection; a folder must be new`);
+  fields({ folder: aPath, store: aString, ...choices, format: outputFormat, gzip: aBoolean, ...table })(output, path);
+  if (exactlyOne(output, path, 'folder', 'store') === 'store') fields({ store: aString, ...choices })(output, path);
+  else if (merge !== undefined)
+    refuse(`${path}.merge is for a prefix or a collection; a folder must be new, or have replace: true`);
 };
 
 const aJob = fields({
@@ -166,7 +165,9 @@ export function describeJob(exported: unknown): JobDescription {
     ...(inputs && { inputs: mapValues(inputs, placeOf) }),
     ...(job.params && { params: job.params }),
     ...(job.sideFiles && { sideFiles: job.sideFiles }),
-    ...(output && { output: files === undefined ? output : { folder: files.folder } }),
+    ...(output && {
+      output: files === undefined ? output : { folder: files.folder, ...(files.replace === true && { replace: true }) },
+    }),
   };
 }
 

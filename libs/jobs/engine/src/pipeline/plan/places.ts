@@ -2,7 +2,7 @@
 import { isS3, resolvePlace } from '@synod/files';
 import { isPlain } from '@synod/records';
 import { SynodError } from '@synod/runtime';
-import type { CollectionOutput, JobInput, Merging } from '../../api/job';
+import type { CollectionOutput, JobInput, Merging, Replacing } from '../../api/job';
 import type { InputColumnType } from '../../api/pipeline';
 import { anInput, anOutput, placeOf, readingSettings } from '../../settings/definition';
 import { aBoolean, anObject, aString, fields, oneOf, rule } from '../../settings/rules';
@@ -53,21 +53,29 @@ export function writeStep(argument: unknown, time: Date): Parts<WriteStep> {
   const given = output as { folder?: string; store?: string; collection?: string; format?: string; gzip?: boolean };
   const { folder, store, collection, format = 'jsonl', gzip = false } = given;
   const timed = (name: string): string => name.replaceAll('{time}', time.toISOString().replace(/[-:]|\.\d+/g, ''));
-  const merging = (output as Merging).merge === true && { merge: true };
+  const { merge, replace } = output as Merging & Replacing;
+  const mode = { ...(merge === true && { merge }), ...(replace === true && { replace }) };
   if (collection !== undefined) {
-    fields({ collection: aString, merge: aBoolean, dropFields: aBoolean, raw: aBoolean })(output, 'output');
+    fields({ collection: aString, merge: aBoolean, replace: aBoolean, dropFields: aBoolean, raw: aBoolean })(
+      output,
+      'output',
+    );
     const { dropFields, raw } = output as CollectionOutput;
     const choices = { ...(dropFields === true && { dropFields }), ...(raw === true && { raw }) };
-    return { kind: 'write', name: collection, place: { collection, ...merging, ...choices }, writing: {} };
+    return { kind: 'write', name: collection, place: { collection, ...mode, ...choices }, writing: {} };
   }
   if (store === '') refuse('output.store is empty, so the pipeline could overwrite any key; name a prefix');
-  if (store !== undefined)
-    return { kind: 'write', name: store, place: { store: timed(store), ...merging }, writing: {} };
+  if (store !== undefined) return { kind: 'write', name: store, place: { store: timed(store), ...mode }, writing: {} };
   // Rows are no pairs, so every format but text is a table.
   const outputTable = tableOf({ ...(format !== 'text' && { columns: '*' }), ...given });
   const writing = { outputFormat: format, outputGzip: gzip, ...(outputTable && { outputTable }) };
   parseSettings(JSON.stringify(writing));
-  return { kind: 'write', name: folder!, place: { folder: timed(folder!) }, writing: writing as Partial<JobSettings> };
+  return {
+    kind: 'write',
+    name: folder!,
+    place: { folder: timed(folder!), ...mode },
+    writing: writing as Partial<JobSettings>,
+  };
 }
 
 /** Replaces the column types that only `read` has, so that one list of columns can serve both. Every column of an output may hold null. */
