@@ -4,6 +4,21 @@ import type { Database } from './database';
 import { folded } from './sql-text';
 
 /**
+ * Kinds of node that only read, as DuckDB's syntax tree names them. All other kinds are refused, because a release of DuckDB may add one
+ * that writes: DuckDB 2 takes COPY inside WITH, and the locked database lets it overwrite an input.
+ */
+const READING_KINDS: ReadonlySet<unknown> = new Set([
+  // Queries.
+  ...['SELECT_NODE', 'SET_OPERATION_NODE', 'RECURSIVE_CTE_NODE'],
+  // Tables.
+  ...['BASE_TABLE', 'SUBQUERY', 'JOIN', 'TABLE_FUNCTION', 'EXPRESSION_LIST', 'EMPTY', 'PIVOT', 'SHOW_REF'],
+  // DISTINCT, LIMIT and ORDER BY.
+  ...['DISTINCT_MODIFIER', 'LIMIT_MODIFIER', 'ORDER_MODIFIER', 'ORDER_DEFAULT', 'ASCENDING', 'DESCENDING'],
+  // Classes of expressions.
+  ...['BETWEEN', 'CASE', 'CAST', 'COLLATE', 'COLUMN_REF', 'COMPARISON', 'CONJUNCTION', 'CONSTANT', 'FUNCTION'],
+  ...['LAMBDA', 'OPERATOR', 'PARAMETER', 'POSITIONAL_REFERENCE', 'STAR', 'TYPE', 'WINDOW'],
+]);
+/**
  * Table functions that only compute. Locking the database is not enough: `enable_logging` changes settings despite the lock, and `query`
  * runs text that this check has not seen.
  */
@@ -13,6 +28,9 @@ const PLANNER = 'json_serialize_plan';
 
 /** Node of DuckDB's syntax tree. Each field exists only in some kinds of node. */
 interface Node {
+  /** Kind of an expression, whose `type` names its operator. */
+  readonly class?: string;
+  /** Kind of any other node. In a constant, an object that describes its data type. */
   readonly type?: unknown;
   readonly alias?: string;
   readonly table_name?: string;
@@ -24,7 +42,7 @@ interface Node {
 
 interface Parsed {
   readonly error_type?: string;
-  readonly statements?: readonly Node[];
+  readonly statements?: readonly { readonly node?: Node }[];
 }
 
 /** One query that reads only tables. */
@@ -39,15 +57,12 @@ export class Statement {
     const { error_type: errorType, statements } = JSON.parse(json) as Parsed;
     // Only this call shows the place of a syntax error.
     if (errorType === 'parser') (await database.wait(database.connection.prepare(text))).destroySync();
-    if (statements?.length !== 1)
+    if (statements?.length !== 1 || statements[0]!.node?.type === undefined)
       throw badInput('the query must be exactly one SELECT statement; a PIVOT must list its values with IN');
     const nodes = nodesOf(statements);
-    for (const { type, function: call, function_name: scalar = '' } of nodes) {
-      const name = folded(type === 'TABLE_FUNCTION' ? (call?.function_name ?? '') : scalar);
-      if (type === 'TABLE_FUNCTION' ? !TABLE_FUNCTIONS.includes(name) : name === PLANNER)
-        throw badInput(
-          `a query may not call ${JSON.stringify(name)}; it reads only its declared tables, and ${TABLE_FUNCTIONS.join(', ')}`,
-        );
+    for (const node of nodes) {
+      checkKind(node);
+      checkCall(node);
     }
     return new Statement(text, nodes);
   }
@@ -83,6 +98,21 @@ export class Statement {
     });
     return [...new Map(expected.map((name) => [folded(name), name])).values()];
   }
+}
+
+function checkKind(node: Node): void {
+  const kind = node.class ?? node.type;
+  if (typeof kind !== 'string' || READING_KINDS.has(kind)) return;
+  const name = kind.replace(/(_QUERY)?_NODE$/, '');
+  throw badInput(`a query may only read, so it cannot contain ${name}; to store rows, write the result of a SELECT`);
+}
+
+function checkCall({ type, function: call, function_name: scalar = '' }: Node): void {
+  const name = folded(type === 'TABLE_FUNCTION' ? (call?.function_name ?? '') : scalar);
+  if (type === 'TABLE_FUNCTION' ? TABLE_FUNCTIONS.includes(name) : name !== PLANNER) return;
+  throw badInput(
+    `a query may not call ${JSON.stringify(name)}; it reads only its declared tables, and ${TABLE_FUNCTIONS.join(', ')}`,
+  );
 }
 
 function namesIn({ column_names: parts = [], using_columns: shared = [] }: Node): readonly string[] {

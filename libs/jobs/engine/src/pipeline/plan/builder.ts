@@ -11,6 +11,12 @@ import type { AggregateField, AggregateStep, RowFunction, SortedStep, Step } fro
 /** Maximum number of steps. It ends an endless loop in `build`, and keeps the settings of a stage small. */
 export const STEPS_MAX = 2_000;
 
+/**
+ * Value by which `synod sql` asks for the column names. Rows cannot show them: there may be no row, and an object lists the names that are
+ * numbers first. The name has a dot, so it is no parameter.
+ */
+export const HEADER_VALUE = 'synod.header';
+
 /** Step without the fields that `Graph.add` fills in. */
 type NewStep = { [S in Step as S['kind']]: Omit<S, 'id' | 'from' | 'origin' | 'unusedGroups'> }[Step['kind']];
 /** Methods of a public interface, without their types. The arguments come from users, and may be anything. */
@@ -57,8 +63,9 @@ export class Graph {
     const from = Object.entries(tables as object).map(([name, rows]) => rowsIn(rows, `the table ${name} of sql`));
     if (from.length === 0) refuse('sql needs at least one table');
     const names = Object.keys(tables as object);
+    const { [HEADER_VALUE]: header, ...parameters } = values as Record<string, KeyPart>;
     return this.add(
-      { kind: 'sql', tables: names, query: query as string, values: values as Record<string, KeyPart> },
+      { kind: 'sql', tables: names, query: query as string, values: parameters, startsWithHeader: header === true },
       from,
     );
   }

@@ -68,6 +68,8 @@ export interface SqlStep extends StepOf<'sql'> {
   readonly tables: readonly string[];
   readonly query: string;
   readonly values: Readonly<Record<string, KeyPart>>;
+  /** Whether the first row of the result is an array of its column names. */
+  readonly startsWithHeader: boolean;
 }
 
 export interface WriteStep extends StepOf<'write'> {
