@@ -23,6 +23,13 @@ export { stagingFolderOf } from './files/output-folder';
 export { escapeFormula } from './output/formulas';
 export { resultFiles } from './files/result-files';
 export { needsScan, parquetSizes, splitStarts, startOfIndivisible } from './files/file-cuts';
+// Types of columns, and the one converter of cells.
+export { COLUMN_TYPES_TEXT, decimalOf, isColumnType } from './cells/column-types';
+export { cellText, type Converter, converterOf } from './cells/converter';
+export { forRecord } from './cells/record-values';
+export { exactNumber, isDecimal, parseDecimal } from './values/decimal';
+export { type Time, timeKindOf, timeText } from './values/times';
+export { decodeRow } from './pipeline/rows/row-json';
 // Records of one file, outside a job.
 export { type FileRecord, type FileRecords, openRecords } from './local/file-records';
 export type { Annotation } from './input/projection';

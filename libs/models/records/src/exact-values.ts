@@ -1,8 +1,6 @@
-// `Number`, `Date` and `JSON.parse` change some values without a word. These functions notice that.
+// `Number` and `JSON.parse` change some values without a word. These functions notice that.
 
 const DECIMAL = /^[+-]?(?=\.?\d)(\d*)(?:\.(\d*))?(?:e([+-]?\d+))?$/i;
-const TIME =
-  /^((?:[+-]\d\d)?\d{4}-\d\d-\d\d)(?:[T ](\d\d:\d\d)(?::(\d\d)(?:[.,](\d+))?)? ?(Z|UTC|[+-]\d\d(?::?\d\d)?)?)?$/i;
 /** Strings, names with their colon, braces and numbers of valid JSON. */
 export const JSON_TOKENS = /("[^"\\]*(?:\\.[^"\\]*)*")(\s*:\s*)?|[{}]|-?\d[\d.eE+-]*/g;
 
@@ -55,23 +53,4 @@ export function lossIn(json: string, keeps: (token: string) => boolean = fitsNum
     }
   }
   return undefined;
-}
-
-export interface ParsedTime {
-  readonly date: Date;
-  /** Whether the text has a time of day, but no zone. `date` then assumes UTC. */
-  readonly lacksZone: boolean;
-  /** Whether the text has digits below a millisecond, which `date` lacks. */
-  readonly isRounded: boolean;
-}
-
-/** Parses ISO 8601, also as SQL databases print it. A day alone is midnight in UTC. Returns undefined for a day such as 30 February. */
-export function parseTime(text: string): ParsedTime | undefined {
-  const [, day, minute, second = '00', fraction = '', zone] = TIME.exec(text) ?? [];
-  const midnight = `${day}T00:00:00.000Z`;
-  if (new Date(midnight).toJSON() !== midnight) return undefined;
-  const offset = zone === undefined || /^[ZU]/i.test(zone) ? 'Z' : zone.padEnd(5, '0');
-  const date = new Date(`${day}T${minute ?? '00:00'}:${second}.${fraction.padEnd(3, '0').slice(0, 3)}${offset}`);
-  if (Number.isNaN(date.getTime())) return undefined;
-  return { date, lacksZone: minute !== undefined && zone === undefined, isRounded: /[1-9]/.test(fraction.slice(3)) };
 }

@@ -1,6 +1,7 @@
 // Values in the JSON that other languages write. Each is read exactly, or refused with the reason.
 import { SynodError } from '@synod/runtime';
-import { fitsNumber, parseTime } from './exact-values';
+import { fitsNumber } from './exact-values';
+import { parseTime } from './iso-times';
 import { FieldError } from './field-error';
 
 /** Length up to which every number without an exponent fits a double. */

@@ -217,7 +217,9 @@ export { type OptionWords, parseSort, REQUEST_FIELDS, rewordAdvice, sortOptionOf
 
 // Rows and spans of shards, for people.
 export { type Bound, boundAt, rowText, spanText } from './bounds';
-export { JSON_TOKENS, fitsNumber, isDecimal, lossIn, parseTime } from './exact-values';
+export { JSON_TOKENS, fitsNumber, isDecimal, lossIn } from './exact-values';
+export { type ParsedTime, parseTime } from './iso-times';
+export { ExactSum } from './totals/exact-sum';
 export { parseJson, survivesParsing } from './foreign-json';
 export { refuseOperators } from './update-operators';
 export { jsonSizeOf } from './json-size';

@@ -2,6 +2,7 @@
 import type { Groups } from '@synod/kernel';
 import type { Attempt } from '../../attempt/attempt';
 import type { Place } from '../../attempt/failure';
+import type { ColumnType } from '../../cells/column-types';
 import type { Subject } from '../../user/call';
 import { KeyGroup } from '../../user/subjects';
 import { type ReadStep, type RowFunction, type Step, stepError } from '../plan/steps';
@@ -45,6 +46,8 @@ export interface Reduction {
   readonly attempt: Attempt;
   /** Runs `work` as one call of user code. Its rows go to the later steps of the stage, and its errors are blamed on `subject`. */
   readonly produce: (subject: Subject, work: (take: Take) => void) => void;
+  /** Tells the output the columns of the rows, before the first row. A query knows them even if it has no rows. */
+  readonly announce?: (columns: readonly { readonly name: string; readonly type: ColumnType }[]) => void;
 }
 
 /** Separator between a sort key and its row. The text of a row never has this character. */
