@@ -15,6 +15,7 @@ export interface JobFlags {
   readonly invalidUtf8?: 'fail' | 'replace';
   readonly output?: string;
   readonly merge?: boolean;
+  readonly replace?: boolean;
   readonly raw?: true;
   readonly unchecked?: readonly string[];
   readonly reducers?: number;
@@ -40,14 +41,16 @@ const NOT_FOR_PIPELINES = [
 /** A day, or a day with a time and its zone. */
 const TIME = /^(\d{4}-\d\d-\d\d)(T\d\d:\d\d(:\d\d(\.\d{1,3})?)?(Z|[+-]\d\d:\d\d))?$/;
 
-export const MERGE = [
-  '--merge',
-  'write into a prefix or a collection that holds data; results replace equal keys',
-] as const;
+/** Adds the choices for an output that holds data. */
+export function withOutputChoice(command: Command): Command {
+  return command
+    .option('--merge', 'write into a prefix or a collection that holds data; results replace equal keys')
+    .addOption(new Option('--replace', 'replace an earlier output, and leave none of its rows').conflicts('merge'));
+}
 
 /** Adds the arguments that `run` and `submit` share. */
 export function withJobArguments(command: Command): Command {
-  return command
+  command
     .argument(
       '<program>',
       'wordcount, index, grep, sort, or a TypeScript file that default-exports a job or a pipeline',
@@ -81,8 +84,8 @@ export function withJobArguments(command: Command): Command {
     )
     .option('--param <name=value>', 'value of a parameter that the job declares; may be repeated', repeated)
     .option('--side-file <name=path>', "file for a side file that the job declares (default: the job's own)", repeated)
-    .option('--output <place>', "a new folder, store:PREFIX or collection:NAME (default: the job's own)")
-    .option(...MERGE)
+    .option('--output <place>', "a new folder, store:PREFIX or collection:NAME (default: the job's own)");
+  return withOutputChoice(command)
     .option('--raw', 'write results that do not fit the shape of the output collection, or without its derive')
     .option('--reducers <count>', 'number of reduce tasks and output files (default: by size)', parseCount)
     .option('--split-size <size>', 'input for one map task, such as 16MiB (default: by size)', parseSize)
@@ -100,7 +103,7 @@ export function withJobArguments(command: Command): Command {
 
 /** Checks the arguments, and loads the program. Needs no cluster. */
 export async function requestOf(name: string, flags: JobFlags): Promise<JobRequest> {
-  const { output, merge, reducers, splitSize, pattern, words, encoding, invalidUtf8, time } = flags;
+  const { output, merge, replace, reducers, splitSize, pattern, words, encoding, invalidUtf8, time } = flags;
   const params = byName('--param', flags.param);
   const program = await loadProgram(name, { params, time }).catch((error: Error) => {
     // A name without an extension is a mistyped built-in program.
@@ -112,7 +115,7 @@ export async function requestOf(name: string, flags: JobFlags): Promise<JobReque
     ...(encoding !== undefined && { encoding }),
     ...(invalidUtf8 && { invalidUtf8 }),
   };
-  const common = { program, params, time, merge, reducers, splitBytes: splitSize };
+  const common = { program, params, time, merge, replace, reducers, splitBytes: splitSize };
   if (isPipeline(program)) {
     const refused = NOT_FOR_PIPELINES.find((flag) => flags[flag] !== undefined);
     if (refused === undefined) return common;

@@ -47,7 +47,10 @@ export function resultText({ jobId, output, reduces, skipped, counters, stages }
   );
   const places = stages
     .filter((stage) => stage.output !== '')
-    .map((stage) => `${countText(stage.rows, 'row')} of stage ${stage.name} in ${stage.output}\n`);
+    .map(
+      ({ rows, name, output, kept }) =>
+        `${countText(rows, 'row')} of stage ${name} ${kept ? 'kept in' : 'in'} ${output}\n`,
+    );
   return [...(stages.length > 0 ? places : [`${results} in ${output}\n`]), ...notes].join('');
 }
 
@@ -74,19 +77,21 @@ export function jobDetails(job: JobStatus): string {
 
 function stageTable(job: JobStatus): string {
   const { bold } = colorsOf(process.stdout);
-  const rows = job.stages.map(({ name, state, progress, rows: count, elapsedMs, jobId, after, inputs, output }) => [
-    name,
-    ...(state === 'waiting'
-      ? [hasEnded(job.state) ? 'not run' : state, '', '']
-      : [
-          stateText(state) + (hasEnded(state) ? '' : ` ${percentText(progress)}`),
-          String(count),
-          secondsText(elapsedMs),
-        ]),
-    jobId,
-    [...after, ...inputs].join(', '),
-    output,
-  ]);
+  const rows = job.stages.map(
+    ({ name, state, progress, rows: count, elapsedMs, jobId, after, inputs, output, kept }) => [
+      name,
+      ...(state === 'waiting'
+        ? [hasEnded(job.state) ? 'not run' : state, '', '']
+        : [
+            (kept ? 'kept' : stateText(state)) + (hasEnded(state) ? '' : ` ${percentText(progress)}`),
+            String(count),
+            secondsText(elapsedMs),
+          ]),
+      jobId,
+      [...after, ...inputs].join(', '),
+      output,
+    ],
+  );
   return table([['stage', 'state', 'rows', 'time', 'job', 'reads', 'output'].map(bold), ...rows]);
 }
 

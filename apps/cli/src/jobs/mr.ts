@@ -5,7 +5,7 @@ import { type EndpointOptions, type Target, withClient, withNamespace } from '..
 import { withTrace } from '../story-text';
 import { colorsOf, progressBar, proseText, SYNOD } from '../terminal';
 import { sizeText } from '../units';
-import { type JobFlags, MERGE, requestOf, withJobArguments } from './job-arguments';
+import { type JobFlags, requestOf, withJobArguments, withOutputChoice } from './job-arguments';
 import { printResults } from './job-results';
 import { jobDetails, jobTable, jsonLine, resultText, statusText } from './job-text';
 
@@ -13,6 +13,7 @@ interface Options extends EndpointOptions {
   readonly json?: boolean;
   readonly stage?: string;
   readonly merge?: boolean;
+  readonly replace?: boolean;
 }
 
 type JobAction = (client: Masters, jobId: string, options: Options, target: Target) => Promise<void>;
@@ -46,7 +47,7 @@ export function mrCommand(): Command {
       'one JSON object for each record',
     ),
     jobCommand('cancel', 'Stop a job. No output folder appears; results in the store stay.', cancel),
-    jobCommand('retry', 'Start a failed or cancelled job again, and print the new id.', retry).option(...MERGE),
+    withOutputChoice(jobCommand('retry', 'Start a failed or cancelled job again, and print the new id.', retry)),
   ];
   const mr = new Command('mr').alias('jobs').description('Run MapReduce jobs.');
   for (const each of commands) mr.addCommand(each);
@@ -146,8 +147,8 @@ async function cancel(client: Masters, jobId: string): Promise<void> {
     throw new SynodError('failed-precondition', `it is too late to cancel job ${jobId}; its state is ${state}`);
 }
 
-async function retry(client: Masters, jobId: string, { merge }: Options): Promise<void> {
-  const next = await client.retry(jobId, UNLIMITED, { merge });
+async function retry(client: Masters, jobId: string, { merge, replace }: Options): Promise<void> {
+  const next = await client.retry(jobId, UNLIMITED, { merge, replace });
   process.stderr.write(`${next.repeats}\n`);
   process.stdout.write(`${next.jobId}\n`);
 }

@@ -43,7 +43,7 @@ export interface JobOptions extends CallOptions {
   readonly sideFiles?: Readonly<Record<string, string>>;
   /**
    * Output: `store:PREFIX`, `collection:NAME`, or a folder, local or `s3://BUCKET/FOLDER`. The folder must not exist yet, and appears when
-   * the job succeeds. A prefix or a collection must be empty, unless it is also an input, or `merge` is set.
+   * the job succeeds. A prefix or a collection must be empty, unless it is also an input, or `merge` is set. See also `replace`.
    */
   readonly output?: string | JobCollection;
   /**
@@ -51,6 +51,11 @@ export interface JobOptions extends CallOptions {
    * stays. Two results with one key still fail the job. In a pipeline, the option applies to all outputs in the store.
    */
   readonly merge?: boolean;
+  /**
+   * True to replace an earlier output. A folder changes in one step. A prefix or a collection gets the new results, and then loses all
+   * else. The output may not overlap an input. In a pipeline, the option applies to all outputs.
+   */
+  readonly replace?: boolean;
   /** Number of reduce tasks and output files. By default, the number depends on the size of the data. */
   readonly reducers?: number;
   /** Size of the input of one map task. By default, the size depends on the input and the cluster. */
@@ -117,6 +122,8 @@ export interface StageProgress {
   /** Number of rows that the stage has written so far. */
   readonly rows: number;
   readonly elapsedMs: number;
+  /** True if a retry has kept the stage's output from an earlier run. */
+  readonly kept?: boolean;
 }
 
 /** Record or key on which the code of a job failed. */
@@ -172,9 +179,10 @@ export interface Job {
   cancel(options?: CallOptions): Promise<boolean>;
   /**
    * Restarts a failed or cancelled job. The new job runs the same code over the whole input, and reads the input's current contents.
-   * If the job has left results in a new prefix or collection, delete them first, or set `merge`.
+   * If the job has left results in a new prefix or collection, set `replace` or `merge`. A pipeline keeps its finished outputs, unless
+   * their input files have changed or `replace` is set, and writes the rest.
    */
-  retry(options?: CallOptions & Pick<JobOptions, 'merge'>): Promise<Job>;
+  retry(options?: CallOptions & Pick<JobOptions, 'merge' | 'replace'>): Promise<Job>;
   /** Yields the console output that the job has written so far. The logs of a lost worker are missing. */
   logs(options?: Pick<CallOptions, 'signal'>): AsyncIterable<JobLog>;
   /**
@@ -211,7 +219,7 @@ export interface ListedJob extends Job {
  */
 export interface Jobs {
   /**
-   * Starts a job or a pipeline. A pipeline takes only `params`, `time`, `reducers`, `splitBytes` and `requestId`.
+   * Starts a job or a pipeline. A pipeline takes only `params`, `time`, `merge`, `replace`, `reducers`, `splitBytes` and `requestId`.
    * @param program `wordcount`, `index`, `grep`, `sort`, or the path of a TypeScript file whose default export is a job or a pipeline
    */
   run(program: string, options?: JobOptions): Promise<Job>;

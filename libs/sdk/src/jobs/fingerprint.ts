@@ -16,7 +16,8 @@ const SOURCE_MAP = /\n\/\/# sourceMappingURL=data:application\/json;base64,([\w+
  * @param spec message that `jobSpec` has made of the request
  */
 export function fingerprintOf(request: JobRequest, spec: mapreduceV1.JobSpec): string {
-  const { program, input, inputs = {}, conditions = {}, output, merge, time, reducers = 0, splitBytes = 0 } = request;
+  const { program, input, inputs = {}, conditions = {}, output } = request;
+  const { merge, replace, time, reducers = 0, splitBytes = 0 } = request;
   const own = typeof program === 'string' ? undefined : program;
   // The master keeps the ids of each namespace apart.
   const placeOf = (given: NonNullable<JobRequest['input']>): unknown =>
@@ -31,7 +32,7 @@ export function fingerprintOf(request: JobRequest, spec: mapreduceV1.JobSpec): s
     output: target && ('collection' in target ? target : outputMessage(target, Namespace.DEFAULT)),
     folder: own && ownPaths(own, request).some((path) => !isS3(path) && !isAbsolute(path)) ? process.cwd() : undefined,
     settings: request.settings ?? {},
-    ...{ conditions, merge, time, reducers, splitBytes },
+    ...{ conditions, merge, replace, time, reducers, splitBytes },
   };
   return digest(JSON.stringify(asked, (_, value: unknown) => (isPlain(value) ? inOrder(value) : value)));
 }

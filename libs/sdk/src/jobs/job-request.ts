@@ -7,7 +7,7 @@ import {
   prepareProgram,
 } from '@synod/engine';
 import { SynodError } from '@synod/runtime';
-import { invalid } from '../arguments';
+import { invalid, wrong } from '../arguments';
 import { conditionAt, placesAt, valuesAt } from './job-time';
 
 export const BUILT_INS = {
@@ -41,6 +41,8 @@ export interface JobRequest {
   readonly output?: string | CollectionOutput | undefined;
   /** Whether results may go into a prefix or a collection that holds data. */
   readonly merge?: boolean | undefined;
+  /** Whether the results take the place of an earlier output. */
+  readonly replace?: boolean | undefined;
   /** Number of output partitions. By default, the number depends on the size of the map outputs. */
   readonly reducers?: number | undefined;
   /** Size of the input of one map task. By default, the size depends on the input and on the workers' number of task slots. */
@@ -82,6 +84,15 @@ export function withTime(request: JobRequest): JobRequest {
       conditions: Object.fromEntries(Object.entries(conditions).map(([name, json]) => [name, conditionAt(time, json)])),
     }),
   };
+}
+
+/** Submitter's choice for outputs that hold data. It wins over the choice in the program. */
+export type OutputChoice = Pick<JobRequest, 'merge' | 'replace'>;
+
+export function checkChoice({ merge, replace }: OutputChoice): void {
+  for (const [name, value] of Object.entries({ merge, replace }))
+    if (value !== undefined && typeof value !== 'boolean') throw wrong(value, name, 'true or false');
+  if (merge === true && replace === true) throw invalid('merge and replace are both set; choose one');
 }
 
 /** Refuses a time that would have no effect, so that nobody takes today's results for those of a backfill. */

@@ -18,16 +18,14 @@ import {
   qualified,
   STORE,
 } from './job-places';
-import { BUILT_INS, type JobRequest, withTime } from './job-request';
+import { BUILT_INS, checkChoice, type JobRequest, type OutputChoice, withTime } from './job-request';
 
 /** Job or stage without its program, after the submitter's choices have been applied. */
-interface Work {
+interface Work extends OutputChoice {
   readonly input?: Input;
   readonly inputs?: StageDescription['inputs'];
   /** Absent in a stage that writes scratch data. */
   readonly output?: Output | undefined;
-  /** Choice of the submitter, which wins over that of the output. */
-  readonly merge?: boolean | undefined;
   readonly reducers: number;
   readonly splitBytes: number;
   readonly settings: Partial<JobSettings>;
@@ -39,7 +37,8 @@ interface Work {
  */
 export function jobSpec(given: JobRequest, namespace: Namespace = Namespace.DEFAULT): mapreduceV1.JobSpec {
   const request = withTime(given);
-  const { program, merge, reducers = 0, splitBytes = 0 } = request;
+  checkChoice(request);
+  const { program, merge, replace, reducers = 0, splitBytes = 0 } = request;
   const own = typeof program === 'string' ? undefined : program;
   if (own?.stages !== undefined) checkPipelineOptions(request, own.name);
   const places = own?.stages === undefined ? { ...inputsOf(request, own), output: outputOf(request, own) } : {};
@@ -60,10 +59,10 @@ export function jobSpec(given: JobRequest, namespace: Namespace = Namespace.DEFA
       ? { builtIn: BUILT_INS[program] }
       : { user: { name: program.name, bundle: program.bundle, sideFiles } };
   if (own?.stages === undefined)
-    return { ...code, ...specOf({ ...places, merge, reducers, splitBytes, settings }, namespace) };
+    return { ...code, ...specOf({ ...places, merge, replace, reducers, splitBytes, settings }, namespace) };
   const stages = own.stages.map((stage) => ({
     name: stage.name,
-    spec: specOf(workOf(stage, { merge, reducers, splitBytes, settings: extras }), namespace),
+    spec: specOf(workOf(stage, { merge, replace, reducers, splitBytes, settings: extras }), namespace),
   }));
   return { ...code, settings: JSON.stringify(settings), stages, ...(merge === true && { merge }) };
 }
@@ -73,6 +72,7 @@ function workOf({ inputs, output, settings, reducers }: StageDescription, submit
     inputs,
     output,
     merge: output === undefined || 'folder' in output ? undefined : submitted.merge,
+    replace: output && submitted.replace,
     reducers: reducers ?? (settings.mapOnly ? 0 : submitted.reducers),
     splitBytes: submitted.splitBytes,
     settings: { ...settings, ...submitted.settings },
@@ -94,14 +94,19 @@ function specOf(work: Work, namespace: Namespace): mapreduceV1.JobSpec {
           raw: output.raw,
         }
       : undefined;
-  const merge = work.merge ?? (output && 'merge' in output && output.merge);
+  const merge = work.merge ?? (work.replace !== true && output && 'merge' in output && output.merge);
+  const replace = work.replace ?? (work.merge !== true && output?.replace);
   return {
     ...(input === undefined ? { inputs: named } : inputMessage(input, namespace)),
     ...(output && outputMessage(output, namespace)),
     ...(merge === true && { merge }),
     reducers,
     splitBytes,
-    settings: JSON.stringify({ ...settings, ...(outputCollection && { outputCollection }) }),
+    settings: JSON.stringify({
+      ...settings,
+      ...(outputCollection && { outputCollection }),
+      ...(replace === true && { replace }),
+    }),
   };
 }
 

@@ -10,7 +10,7 @@ import { endable } from '../iteration';
 import { checkOptions, guard } from '../signatures/guard';
 import { JOB, JOB_ITERATION_OPTIONS, RESULT_FILE, SCHEDULED_JOB_OPTIONS } from '../signatures/signatures';
 import type { JobStatus } from './job-progress';
-import { checkTimeIsUsed, isPipeline, type JobRequest, loadProgram } from './job-request';
+import { checkChoice, checkTimeIsUsed, isPipeline, type JobRequest, loadProgram } from './job-request';
 import { outputOf, resultsOf } from './job-results';
 import { jobSpec } from './job-spec';
 import { lastOf, type Masters } from './masters';
@@ -83,8 +83,7 @@ export class ClusterJobs implements Jobs {
       cancel: async (options) => (await masters.cancel(id, calls.begin(options))).state === 'cancelled',
       retry: async (options) => {
         const call = calls.begin(options);
-        checkMerge(options?.merge);
-        return this.job((await masters.retry(id, call, { merge: options?.merge })).jobId);
+        return this.job((await masters.retry(id, call, options)).jobId);
       },
       results: async (options) => {
         const call = calls.begin(options);
@@ -114,11 +113,11 @@ export async function checkJob(calls: Calls, program: string, options: JobOption
 async function requestOf(name: string, options: JobOptions): Promise<JobRequest> {
   checkJobOptions(options);
   const places = inputsOf(options);
-  const { params, sideFiles, output, merge, reducers, splitBytes, pattern, words } = options;
+  const { params, sideFiles, output, merge, replace, reducers, splitBytes, pattern, words } = options;
   const time = options.time && new Date(options.time);
   const settings = { ...(pattern !== undefined && { pattern }), ...(words && { words }) };
   const program = await loadProgram(name, { params, time });
-  return { program, ...places, params, sideFiles, output, merge, reducers, splitBytes, time, settings };
+  return { program, ...places, params, sideFiles, output, merge, replace, reducers, splitBytes, time, settings };
 }
 
 /** Checks the inputs of a job, and separates their places from their conditions. */
@@ -154,17 +153,13 @@ function checkJobOptions(options: unknown): void {
   const { output } = options;
   if (isPlain(output)) SETTING_RULES.outputCollection(output, 'output');
   else if (output !== undefined) checkText(output, 'output');
-  checkMerge(options['merge']);
+  checkChoice(options);
   for (const name of TEXT_OPTIONS) if (options[name] !== undefined) checkText(options[name], name);
   for (const name of NUMBER_OPTIONS) if (options[name] !== undefined) checkInteger(options[name], name, 0);
   const { words = 'unicode', time } = options;
   if (time !== undefined && !(isDate(time) && /^\d{4}-/.test(time.toJSON() ?? '')))
     throw wrong(time, 'time', 'a valid Date of the years 0 to 9999');
   if (words !== 'unicode' && words !== 'whitespace') throw wrong(words, 'words', '"unicode" or "whitespace"');
-}
-
-function checkMerge(merge: unknown): void {
-  if (merge !== undefined && typeof merge !== 'boolean') throw wrong(merge, 'merge', 'true or false');
 }
 
 function progressOf(job: JobStatus): JobProgress {

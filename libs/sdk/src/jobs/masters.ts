@@ -32,7 +32,7 @@ import {
   type TaskStatus,
   taskStatus,
 } from './job-progress';
-import type { JobRequest } from './job-request';
+import { checkChoice, type JobRequest, type OutputChoice } from './job-request';
 import { jobSpec } from './job-spec';
 
 interface Rules {
@@ -123,17 +123,17 @@ export class Masters {
   }
 
   /** Restarts a failed or cancelled job. Returns the id of the new job, and a description of the work that will be repeated. */
-  retry(
-    jobId: string,
-    call = UNLIMITED,
-    { merge }: Pick<JobRequest, 'merge'> = {},
-  ): Promise<{ jobId: string; repeats: string }> {
-    return this.ask(
-      this.methods.RetryJob,
-      { requestId: this.requestId(), jobId, ...(merge === true && { merge }) },
-      CHANGE,
-      call,
-    );
+  async retry(jobId: string, call = UNLIMITED, choice: OutputChoice = {}): Promise<{ jobId: string; repeats: string }> {
+    checkChoice(choice);
+    const { merge, replace } = choice;
+    const job = replace === true ? { replacingJobId: jobId } : { jobId, ...(merge === true && { merge }) };
+    try {
+      return await this.ask(this.methods.RetryJob, { requestId: this.requestId(), ...job }, CHANGE, call);
+    } catch (cause) {
+      if (replace !== true || !(cause instanceof SynodError) || cause.details.reason !== 'job-not-found') throw cause;
+      await this.job(jobId, call); // Throws if the job is really unknown.
+      throw new SynodError('failed-precondition', 'replace needs masters of release 0.6.0 or later; upgrade them');
+    }
   }
 
   /** Cancels a job, unless the job has ended or is committing. Returns the state of the job. */

@@ -116,7 +116,7 @@ const AFTERWARDS = 'call it after the transaction';
 
 const LIST = 'limit reverse after keysOnly metadata';
 const MESSAGE_NAMES = 'delayMs runAt attemptsMax backoffMs id idTtlMs replace group priority limitKey resultTtlMs';
-const JOB_NAMES = 'input inputs params sideFiles output merge reducers splitBytes pattern words';
+const JOB_NAMES = 'input inputs params sideFiles output merge replace reducers splitBytes pattern words';
 
 export const ENTRIES_OPTIONS = storingNothing(timed(LIST, refuse.NOT_FOR_ENTRIES));
 export const TRANSACTION_ENTRIES_OPTIONS = storingNothing(only(LIST, refuse.NOT_FOR_ENTRIES));
@@ -276,7 +276,7 @@ export const JOB = surface<Job>('job', {
   logs: sync(call('options')),
   done: call('options', timed()),
   cancel: call('options', timed()),
-  retry: call('options', timed('merge')),
+  retry: call('options', timed('merge replace')),
   results: call('options', timed('stage')),
   skipped: call('options', timed()),
 });
