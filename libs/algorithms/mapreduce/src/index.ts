@@ -31,6 +31,7 @@ export {
   type WorkerView,
 } from './scheduler/views';
 export { addCounters, type Counters } from './counters';
+export { absentColumnReason, absentColumnsCounter, shownCounters } from './scheduler/job/absent-columns';
 // Pipelines, as a state machine that runs its stages through the scheduler.
 export { Pipelines, type PipelinesOptions } from './pipeline/pipelines';
 export type {

@@ -7,7 +7,7 @@ import { OpenedFile } from '../input/opened-file';
 import { ParquetFile } from '../input/parquet/file';
 import { namedFormat, type Reading } from '../settings/reading';
 import { AttemptError, PATH_ERRORS } from '../attempt/failure';
-import { withFolders } from '../input/folder-columns';
+import { fileReading } from '../input/file-reading';
 import type { InputFile, InputFiles } from './glob-walk';
 
 /** Size of the window in which the planner looks for a row, and the smallest part of a scan that is worth this extra read. */
@@ -82,11 +82,8 @@ async function withFile<T>(
   reading: Reading,
   use: (opened: OpenedFile) => Promise<T>,
 ): Promise<T> {
-  const opened = new OpenedFile(
-    await input.open(file),
-    file.document,
-    withFolders(reading, Buffer.concat([input.folder, file.document])),
-  );
+  const placed = await fileReading(input.manifests, Buffer.concat([input.folder, file.document]), reading);
+  const opened = new OpenedFile(await input.open(file), file.document, placed);
   try {
     return await use(opened);
   } catch (error) {

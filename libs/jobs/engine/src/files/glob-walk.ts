@@ -19,6 +19,7 @@ import { SynodError } from '@synod/runtime';
 import { type FolderFilter, passes, undecidedColumn } from '../input/folder-columns';
 import { refuseTable, refuseTableAround } from './lake-tables';
 import { Listings } from './listings';
+import { Manifests } from './manifests';
 import { isStagingFolder } from './output-folder';
 import { isPartName, MANIFEST } from './output-manifest';
 
@@ -40,6 +41,8 @@ export interface InputFiles {
   readonly files: readonly InputFile[];
   /** Opens the version of a file that the search found. */
   open(file: InputFile): Promise<Source>;
+  /** Manifests of the outputs among the files. */
+  readonly manifests: Manifests;
 }
 
 export interface SearchOptions {
@@ -106,7 +109,8 @@ export async function findFiles(
   const sorted = all.sort((a, b) => a.document.compare(b.document));
   const distinct = sorted.filter(({ document }, at) => at === 0 || !document.equals(sorted[at - 1]!.document));
   const files = await stampFiles(fileSystem, folder, distinct);
-  return { folder, files, open: ({ document, stamp }) => fileSystem.open(Buffer.concat([folder, document]), stamp) };
+  const open: InputFiles['open'] = ({ document, stamp }) => fileSystem.open(Buffer.concat([folder, document]), stamp);
+  return { folder, files, open, manifests: new Manifests(fileSystem) };
 }
 
 async function searchGlob(scope: Scope, pattern: string): Promise<Search> {

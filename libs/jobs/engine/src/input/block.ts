@@ -1,4 +1,5 @@
 import type { Vector } from '../api/job';
+import type { OwnTable } from '../files/output-manifest';
 import type { FolderColumn } from './folder-columns';
 import type { Table } from './table';
 
@@ -24,8 +25,10 @@ export class Document {
     readonly format: 'text' | 'jsonl' | 'json' | 'csv' | 'parquet' | 'value',
     /** Columns and dialect of a CSV document. */
     readonly table?: Table,
-    /** Fields that the folders of a JSON document add to each object. */
-    readonly folders?: readonly FolderColumn[],
+    /** Fields that an object of a JSON document gets if it lacks them: those of its folders, and null for the optional columns. */
+    readonly constants: readonly FolderColumn[] = [],
+    /** Layout that the manifest records, if the document is a part of an output. */
+    readonly own?: OwnTable,
   ) {}
 
   get name(): string {

@@ -129,12 +129,15 @@ function isLineEnd(byte: number): boolean {
 
 /**
  * Returns the fields of one row.
+ * @param empty value of an empty field without quotes
  * @throws {SyntaxError} if a quoted field is malformed
  */
-export function csvFields(row: string, dialect: Dialect): string[] {
+export function csvFields(row: string, dialect: Dialect): string[];
+export function csvFields(row: string, dialect: Dialect, empty: '' | null): (string | null)[];
+export function csvFields(row: string, dialect: Dialect, empty: '' | null = ''): (string | null)[] {
   const { delimiter, quotes } = dialect;
   const trims = skipsSpaces(dialect);
-  const fields: string[] = [];
+  const fields: (string | null)[] = [];
   for (let start = 0, end = 0; start <= row.length; start = end + 1) {
     if (trims) while (row[start] === ' ') start++;
     if (quotes !== 'none' && row.startsWith('"', start)) {
@@ -154,7 +157,8 @@ export function csvFields(row: string, dialect: Dialect): string[] {
       let last = end;
       if (trims) while (last > start && row[last - 1] === ' ') last--;
       const field = row.slice(start, last);
-      fields.push(quotes === 'backslash' && field.includes('\\"') ? field.replace(/\\(["\\])/g, '$1') : field);
+      if (field === '') fields.push(empty);
+      else fields.push(quotes === 'backslash' && field.includes('\\"') ? field.replace(/\\(["\\])/g, '$1') : field);
     }
   }
   return fields;

@@ -3,17 +3,18 @@
 import { isUtf8 } from 'node:buffer';
 import type { Reading } from '../settings/reading';
 import { badInput } from '../attempt/failure';
-import { csvFields, type Dialect } from './csv';
+import { unescapeFormula } from '../output/formulas';
+import { csvFields, CsvScanner, type Dialect } from './csv';
 import { invalidText } from './encodings';
+import type { PlacedReading } from './file-reading';
 import { checkHeader, namesValues, provenTitles, quotesValues, titleRows } from './find-header';
-import type { FileReading } from './projection';
 import { Table } from './table';
 import { decoded, fits, type Head, type Row, type Sample, SAMPLE_ROWS, sampleWith, shown } from './table-sample';
 
 const DELIMITERS = [',', ';', '\t', '|'];
 /** First line by which a file tells Excel its delimiter. */
 const SEPARATOR_LINE = /^"?sep=([\t !#-~])"?[,;\t]*(?:\r\n?|\n|$)/i;
-/** Name of a CSV file that a job has written. Each of its rows is a record. */
+/** Name of a CSV file that a job has written, but whose manifest is gone or does not describe it. Each of its rows is a record. */
 const JOB_PART = /(?:^|\/)part-\d{5,}\.csv(?:\.gz)?$/;
 
 /**
@@ -25,8 +26,9 @@ export function detectTable(
   head: Head,
   from: number,
   usual: string,
-  reading: FileReading,
+  reading: PlacedReading,
 ): { table: Table; start: number } | undefined {
+  if (isReadAsWritten(reading)) return ownTableIn(head, from, reading);
   const text = head.bytes.toString('latin1');
   const separatorLine = SEPARATOR_LINE.exec(text.slice(from, from + 1_000));
   let start = from + (reading.skipLines ? 0 : (separatorLine?.[0].length ?? 0));
@@ -51,11 +53,39 @@ export function detectTable(
   return { table: found.table, start: found.start ?? text.length };
 }
 
+/** Reports whether a file is a CSV part of an output, and no option asks for another reading of it. */
+function isReadAsWritten({ own, delimiter, header = true, skipLines = 0, quotes = 'doubled' }: PlacedReading): boolean {
+  if (own?.format !== 'csv') return false;
+  return (delimiter ?? own.delimiter) === own.delimiter && header === true && skipLines === 0 && quotes === 'doubled';
+}
+
+/** Returns the table in a part whose manifest tells how it was written. Nothing is detected, and no line is skipped. */
+function ownTableIn(
+  { name, bytes, complete }: Head,
+  from: number,
+  reading: PlacedReading,
+): { table: Table; start: number } | undefined {
+  const { delimiter = ',', escapeFormulas: hasEscapes = false } = reading.own!;
+  const dialect: Dialect = { delimiter, quotes: 'doubled', trim: reading.trim ?? false };
+  const scanner = new CsvScanner(bytes, dialect);
+  const end = scanner.rowEnd(from);
+  const start = scanner.nextRow(end);
+  if (start === bytes.length && !complete) return undefined;
+  const fields = headerNames(name, bytes.toString('latin1', from, end), dialect, { ...reading, trim: dialect.trim });
+  const names = hasEscapes ? fields.map(unescapeFormula) : fields;
+  const emptyRows = names.length === 1 ? 'all' : 'with-bytes';
+  const guesses = { titleLines: 0, remarks: [] };
+  return {
+    table: new Table(name, { dialect, names, header: undefined, emptyRows, hasEscapes, guesses }, reading),
+    start,
+  };
+}
+
 /** @param rivals the same rows with other delimiters */
 function tableIn(
   file: string,
   sample: Sample,
-  reading: FileReading,
+  reading: PlacedReading,
   rivals: readonly Sample[],
 ): { table: Table; start: number | undefined } {
   const { header, skipLines, format, invalidUtf8 } = reading;
@@ -75,7 +105,9 @@ function tableIn(
     throw badInput(
       `the first line of ${file}, ${shown(rows[0]!)}, could be a title; set input.header to true if it is the header, and otherwise set input.skipLines`,
     );
-  const form = { dialect, header: undefined, keepsEmptyRows: fromJob, guesses: { titleLines, remarks } };
+  const emptyRows = fromJob ? 'with-bytes' : 'none';
+  const hasEscapes = reading.own?.escapeFormulas === true;
+  const form = { dialect, header: undefined, emptyRows, hasEscapes, guesses: { titleLines, remarks } } as const;
   const [first] = rows;
   if (first === undefined)
     return { table: new Table(file, { ...form, names: [] }, { format, invalidUtf8 }), start: undefined };
@@ -85,7 +117,7 @@ function tableIn(
   }
   const certain = header === true || (fromJob && quotesValues(first, dialect.delimiter));
   if (!certain) checkHeader(file, rows);
-  const names = headerNames(file, first, dialect, reading);
+  const names = headerNames(file, first.text, dialect, reading);
   const table = new Table(file, { ...form, names, header: fromJob ? undefined : decoded(first.text) }, reading);
   return { table, start: first.next };
 }
@@ -166,7 +198,7 @@ function refuseBareEscapes(file: string, rows: readonly Row[], { quotes }: Diale
   );
 }
 
-function headerNames(file: string, { text }: Row, dialect: Dialect, { invalidUtf8, trim }: Reading): string[] {
+function headerNames(file: string, text: string, dialect: Dialect, { invalidUtf8, trim }: Reading): string[] {
   if (invalidUtf8 === 'fail' && !isUtf8(Buffer.from(text, 'latin1')))
     throw badInput(invalidText(`the header of ${file}`));
   try {

@@ -1,9 +1,10 @@
 import type { FileSystem } from '@synod/files';
 import { RecordTooLongError, type Separators } from '@synod/mapreduce';
-import { withFolders } from './folder-columns';
 import { badInput, badPath, PATH_ERRORS } from '../attempt/failure';
 import type { FileRange } from '../attempt/orders';
+import type { Manifests } from '../files/manifests';
 import { type Block, sizeOf } from './block';
+import { fileReading } from './file-reading';
 import { OpenedFile } from './opened-file';
 import { ParquetFile } from './parquet/file';
 import type { FileReading } from './projection';
@@ -20,6 +21,7 @@ export class FileInput {
 
   constructor(
     private readonly fileSystem: FileSystem,
+    private readonly manifests: Manifests,
     private readonly folder: Uint8Array,
     private readonly range: FileRange,
     private readonly separators: Separators,
@@ -34,7 +36,8 @@ export class FileInput {
     let file: OpenedFile | undefined;
     try {
       const path = Buffer.concat([this.folder, name]);
-      file = new OpenedFile(await this.fileSystem.open(path, range.stamp), name, withFolders(this.reading, path));
+      const reading = await fileReading(this.manifests, path, this.reading);
+      file = new OpenedFile(await this.fileSystem.open(path, range.stamp), name, reading);
       checkUnchanged(file);
       const layout = await file.inspect(range.start === 0 ? range.end : 0);
       if (layout === 'parquet') yield* this.rowGroups(file);

@@ -4,6 +4,7 @@ import path from 'node:path';
 import { growingFileStamp, localFiles } from '@synod/files';
 import { LINE_SEPARATORS } from '@synod/mapreduce';
 import { DEFAULT_SETTINGS } from '../settings/settings';
+import { Manifests } from '../files/manifests';
 import { FileInput } from './file-input';
 
 const folder = mkdtempSync(path.join(tmpdir(), 'synod-stamp-'));
@@ -24,6 +25,7 @@ async function readAfter(change: () => void, planned = 'old\n'): Promise<string>
   let text = '';
   for await (const { bytes } of new FileInput(
     localFiles,
+    new Manifests(localFiles),
     Buffer.from(`${folder}/`),
     range,
     LINE_SEPARATORS,

@@ -12,6 +12,7 @@ import { DEFAULT_SETTINGS } from '../settings/settings';
 import { runJob } from '../testing/local-engine';
 import { BLOCK_BYTES } from './block';
 import { certainRowEnd, csvFields, CsvScanner, lastRowEnd } from './csv';
+import { Manifests } from '../files/manifests';
 import { FileInput } from './file-input';
 import { streamRecords } from './stream-records';
 
@@ -45,7 +46,16 @@ describe('text input', () => {
       truncateSync(`${folder}/giant`, 2 ** 30);
       const firstBlock = (start: number) => {
         const range = { document: Buffer.from('/giant'), start, end: start + 10 };
-        return new FileInput(localFiles, Buffer.from(folder), range, LINE_SEPARATORS, DEFAULT_SETTINGS).blocks().next();
+        return new FileInput(
+          localFiles,
+          new Manifests(localFiles),
+          Buffer.from(folder),
+          range,
+          LINE_SEPARATORS,
+          DEFAULT_SETTINGS,
+        )
+          .blocks()
+          .next();
       };
       await expect(firstBlock(0)).rejects.toMatchObject(
         inputFailure('giant: the record at byte 0 is longer than 134217728'),
@@ -179,7 +189,12 @@ describe('CSV input', () => {
       close() {},
     };
     const file = { document: Buffer.from('f.csv'), size: bytes.length, stamp: '' };
-    const input = { folder: Buffer.alloc(0), files: [file], open: async () => source };
+    const input = {
+      folder: Buffer.alloc(0),
+      files: [file],
+      open: async () => source,
+      manifests: new Manifests(localFiles),
+    };
     const reading = { ...describeJob(parsed).settings, header: true };
     const starts = await splitStarts(input, file, reading, splitBytes, new AbortController().signal);
     const rowFrom = (offset: number): number =>

@@ -2,8 +2,8 @@ import { namedFormat, TABLE_OPTIONS } from '../settings/reading';
 import { badInput } from '../attempt/failure';
 import { Document } from './block';
 import { detectTable } from './detect-table';
+import type { PlacedReading } from './file-reading';
 import { type JsonShape, jsonShape } from './json-values';
-import type { FileReading } from './projection';
 import type { Head } from './table-sample';
 
 const NEWLINE = 0x0a;
@@ -24,7 +24,7 @@ export interface Layout {
 }
 
 /** Returns the layout of a text, or undefined if the head is too short to tell. */
-export function layoutOf(rawName: Buffer, head: Head, reading: FileReading): Layout | undefined {
+export function layoutOf(rawName: Buffer, head: Head, reading: PlacedReading): Layout | undefined {
   const { name, bytes } = head;
   const format = namedFormat(name, reading);
   const start = byteOrderMarkSize(bytes);
@@ -36,14 +36,16 @@ export function layoutOf(rawName: Buffer, head: Head, reading: FileReading): Lay
     const found = detectTable(head, start, format === 'tsv' ? '\t' : ',', options);
     return (
       found && {
-        document: new Document(rawName, 'csv', found.table),
+        document: new Document(rawName, 'csv', found.table, undefined, reading.own),
         start: found.start,
         shape: 'lines',
         returns: false,
       }
     );
   }
-  const option = TABLE_OPTIONS.find((it) => reading[it] !== undefined);
+  const option = TABLE_OPTIONS.find(
+    (it) => reading[it] !== undefined && (it !== 'optionalColumns' || format === 'text'),
+  );
   if (option !== undefined)
     throw badInput(`input.${option} is for tables, but ${name} is read as ${format}; set input.format`);
   const json = format === 'text' ? '' : bytes.toString('latin1', start);
@@ -52,7 +54,11 @@ export function layoutOf(rawName: Buffer, head: Head, reading: FileReading): Lay
   const returns =
     shape === 'lines' && !bytes.includes(NEWLINE) && bytes.subarray(0, head.complete ? undefined : -1).includes(RETURN);
   const records = format === 'text' ? 'text' : shape === 'lines' ? 'jsonl' : 'json';
-  const document = new Document(rawName, records, undefined, reading.folders);
+  const constants = new Map([
+    ...(reading.optionalColumns ?? []).map((it) => [it, null] as const),
+    ...(reading.folders ?? []),
+  ]);
+  const document = new Document(rawName, records, undefined, [...constants], reading.own);
   return { document, start: start + headingBytes, headingBytes, shape, returns };
 }
 

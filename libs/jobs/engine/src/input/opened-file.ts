@@ -6,10 +6,10 @@ import { BLOCK_BYTES, RECORD_BYTES_MAX } from './block';
 import { type Compression, decompressed, namedCompression } from './compression';
 import { lastRowEnd } from './csv';
 import { encodingOf, transcoder } from './encodings';
+import type { PlacedReading } from './file-reading';
 import { JsonFlattener } from './json-values';
 import { type Layout, layoutOf, returnsToNewlines } from './layout';
 import { Lookahead } from './lookahead';
-import type { FileReading } from './projection';
 import { signatureOf } from './signatures';
 import { equalPieces, streamRecords } from './stream-records';
 
@@ -34,7 +34,7 @@ export class OpenedFile {
   constructor(
     readonly source: Source,
     readonly rawName: Buffer,
-    readonly reading: FileReading,
+    readonly reading: PlacedReading,
   ) {
     this.name = rawName.toString();
   }

@@ -5,6 +5,7 @@ import { Namespace, isNamespacedKey } from '@synod/messages';
 import type { Attempt } from '../attempt/attempt';
 import type { SplitOrder } from '../attempt/orders';
 import type { StorePort } from '../attempt/store-port';
+import { Manifests } from '../files/manifests';
 import { type Block, type Input, type InputBlock, sizeOf, withoutFirst } from './block';
 import { FileInput } from './file-input';
 import type { Demand } from './projection';
@@ -68,8 +69,9 @@ async function* fileBlocks(
   let lineCount = 0;
   const reading = { ...attempt.settings, ...demand };
   const detected = guessReporter(attempt);
+  const manifests = new Manifests(fileSystem);
   for (const range of ranges) {
-    const file = new FileInput(fileSystem, folder, range, separators, reading, detected);
+    const file = new FileInput(fileSystem, manifests, folder, range, separators, reading, detected);
     let isLineOpen = false;
     for await (const block of file.blocks()) {
       if (takesBlocks) lineCount += countNewlines(block.bytes);

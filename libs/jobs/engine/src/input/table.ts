@@ -1,5 +1,6 @@
 import type { FolderColumn } from './folder-columns';
 import { badInput } from '../attempt/failure';
+import { unescapeFormula } from '../output/formulas';
 import { csvFields, type Dialect } from './csv';
 import { type FileReading, projectionOf } from './projection';
 
@@ -35,17 +36,14 @@ export function rowMaker<Values, At = number>(
   return compiled.get(code) as RowMaker<Values, At>;
 }
 
-/** Compiles a function that cuts a row at its marks, and creates only the wanted fields. Each character of the row must be one byte. */
-function rowCutter(
-  columns: readonly (readonly [name: string, at: number])[],
-  width: number,
-): RowMaker<string, RowPlace> {
-  const end = (at: number): string => (at === width - 1 ? 'values.length' : `marks[firstMark + ${at}] - start`);
-  const field = (at: number): string => `values.substring(${at === 0 ? 0 : `${end(at - 1)} + 1`}, ${end(at)})`;
-  return rowMaker(
-    columns.map(([name, at]) => [name, field(at)]),
-    'const { marks, firstMark, start } = at;',
-  );
+/** Column that a job reads, with its place in a row. */
+type Column = readonly [name: string, at: number];
+type Field = string | null;
+
+/** Returns the code that cuts a field from a row at its marks. Each character of the row must be one byte. */
+function cutCode(at: number, width: number): string {
+  const end = (of: number): string => (of === width - 1 ? 'values.length' : `marks[firstMark + ${of}] - start`);
+  return `values.substring(${at === 0 ? 0 : `${end(at - 1)} + 1`}, ${end(at)})`;
 }
 
 /** Decisions of detection that the job reports. */
@@ -62,34 +60,43 @@ export interface TableForm {
   readonly names: readonly string[];
   /** Text of the header row, if a row that repeats it is an error. */
   readonly header: string | undefined;
-  /** Whether a row of only delimiters and spaces is a record. */
-  readonly keepsEmptyRows: boolean;
+  /** Rows without a value that are records: none, those with a delimiter or a space, or also the empty lines of a single column. */
+  readonly emptyRows: 'none' | 'with-bytes' | 'all';
+  /** True if Synod has written the fields with escaped formulas. */
+  readonly hasEscapes: boolean;
   readonly guesses: Guesses;
 }
 
 /** Columns and dialect of a CSV document. */
 export class Table {
-  private readonly make: RowMaker<readonly string[]>;
+  private readonly make: RowMaker<readonly Field[]>;
   /** Variant of `make` with the unnamed columns in their places. */
-  private readonly makeWide: RowMaker<readonly string[]>;
+  private readonly makeWide: RowMaker<readonly Field[]>;
   private readonly cut: RowMaker<string, RowPlace> | undefined;
   readonly width: number;
   /** Names of the columns that the job reads, and their places in a row. */
   readonly names: readonly string[];
   private readonly places: readonly number[];
   /** Columns without a name. Spreadsheets export many of them, so they are in a row only where they hold something. */
-  private readonly unnamed: (readonly [name: string, at: number])[] = [];
+  private readonly unnamed: readonly Column[] = [];
 
   private readonly constants: readonly FolderColumn[];
   private readonly header: string | undefined;
   readonly dialect: Dialect;
-  readonly keepsEmptyRows: boolean;
+  readonly emptyRows: TableForm['emptyRows'];
   readonly guesses: Guesses;
 
-  constructor(file: string, { dialect, names, header, keepsEmptyRows, guesses }: TableForm, reading: FileReading) {
+  /** @param isNullable test for the columns in which an empty field without quotes is null; by default, every field is text */
+  constructor(
+    private readonly file: string,
+    private readonly form: TableForm,
+    private readonly reading: FileReading,
+    isNullable: (column: string) => boolean = () => false,
+  ) {
+    const { dialect, names, header, emptyRows, guesses } = form;
     this.dialect = dialect;
     this.header = header;
-    this.keepsEmptyRows = keepsEmptyRows;
+    this.emptyRows = emptyRows;
     this.guesses = guesses;
     const wanted = reading.columns;
     const firstUnnamed = names.indexOf('');
@@ -108,14 +115,22 @@ export class Table {
     }
     if (wanted === undefined) this.unnamed = columns.filter(([, at]) => names[at] === '');
     const named = columns.filter(([, at]) => wanted !== undefined || names[at] !== '');
-    this.make = rowMaker(named.map(([name, at]) => [name, `values[${at}]`]));
-    this.makeWide = rowMaker(columns.map(([name, at]) => [name, `values[${at}]`]));
+    const take = ([name, at]: Column) => [name, `values[${at}]${isNullable(name) ? '' : " ?? ''"}`] as const;
+    const cut = ([name, at]: Column) =>
+      [name, `${cutCode(at, names.length)}${isNullable(name) ? ' || null' : ''}`] as const;
+    this.make = rowMaker(named.map(take));
+    this.makeWide = rowMaker(columns.map(take));
     this.width = names.length;
     this.constants = projection.constants;
     this.names = [...columns, ...this.constants].map(([name]) => name);
     this.places = columns.map(([, at]) => at);
     const plain = !dialect.trim && this.unnamed.length === 0;
-    this.cut = plain ? rowCutter(named, this.width) : undefined;
+    this.cut = plain ? rowMaker(named.map(cut), 'const { marks, firstMark, start } = at;') : undefined;
+  }
+
+  /** Returns the same table, but `parse` gives null for an empty field without quotes in the columns that pass a test. */
+  withNulls(isNullable: (column: string) => boolean): Table {
+    return new Table(this.file, this.form, this.reading, isNullable);
   }
 
   /** Returns the fields of a row by column name. @throws {SyntaxError} if the row does not fit the header */
@@ -130,7 +145,7 @@ export class Table {
     for (let at = 0; at < this.constants.length; at++) columns[this.places.length + at]!.push(this.constants[at]![1]);
     if (!this.isPlain(text, place)) {
       const fields = this.fieldsOf(text);
-      return this.places.forEach((at, column) => columns[column]!.push(fields[at]));
+      return this.places.forEach((at, column) => columns[column]!.push(fields[at] ?? ''));
     }
     const { marks, firstMark, start } = place;
     for (let column = 0; column < this.places.length; column++) {
@@ -145,20 +160,22 @@ export class Table {
   /** Reports whether a row can be cut at its marks. @throws {SyntaxError} if the row is a header */
   private isPlain(text: string, place: RowPlace): boolean {
     if (this.width > 1 && text === this.header) throw new SyntaxError('the row repeats the CSV header');
+    if (this.form.hasEscapes && text.includes("'")) return false;
     return this.cut !== undefined && place.marks !== undefined && text.length === place.end - place.start;
   }
 
-  private fieldsOf(text: string): string[] {
-    const fields = csvFields(text, this.dialect);
-    if (fields.length === this.width) return fields;
-    throw new SyntaxError(`the CSV header has ${this.width} fields, but the row has ${fields.length}`);
+  private fieldsOf(text: string): Field[] {
+    const fields = csvFields(text, this.dialect, null);
+    if (fields.length !== this.width)
+      throw new SyntaxError(`the CSV header has ${this.width} fields, but the row has ${fields.length}`);
+    return this.form.hasEscapes && text.includes("'") ? fields.map((field) => field && unescapeFormula(field)) : fields;
   }
 
   private parseAny(text: string): Record<string, unknown> {
     const fields = this.fieldsOf(text);
-    if (this.unnamed.every(([, at]) => fields[at] === '')) return this.make(fields, 0);
+    if (this.unnamed.every(([, at]) => !fields[at])) return this.make(fields, 0);
     const row = this.makeWide(fields, 0);
-    for (const [name, at] of this.unnamed) if (fields[at] === '') delete row[name];
+    for (const [name, at] of this.unnamed) if (!fields[at]) delete row[name];
     return row;
   }
 }

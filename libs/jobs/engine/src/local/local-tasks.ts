@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { partitionCount } from '@synod/kernel';
-import { addCounters } from '@synod/mapreduce';
+import { absentColumnReason, addCounters, shownCounters } from '@synod/mapreduce';
 import { allSkippedReason } from '../attempt/all-skipped';
 import { badInput } from '../attempt/failure';
 import type { Program } from '../programs/program';
@@ -59,6 +59,8 @@ export async function runTasks(
     if (report.run !== undefined) runs.set(attempt, report.run.offsets);
     reports.push(report);
   }
+  const absence = absentColumnReason(reports.flatMap(({ counters }) => Object.entries(counters)));
+  if (absence !== undefined) throw badInput(absence);
   if (program.kind === 'map-only') return checked(reports);
   const sources = [{ address: 'local', attempts: [...runs.keys()] }];
   for (let start = 0; start < partitionCount(partitions); start++) {
@@ -76,7 +78,7 @@ function checked(reports: Finished[]): Finished[] {
     reports.flatMap(({ skipped }) => skipped.map(({ place, message }) => ({ ...place, message }))),
   );
   if (reason !== undefined) throw badInput(reason);
-  return reports;
+  return reports.map((report) => ({ ...report, counters: shownCounters(Object.entries(report.counters)) }));
 }
 
 /** @param runs offsets of the partitions in each map output */

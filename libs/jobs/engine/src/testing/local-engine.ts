@@ -4,6 +4,7 @@ import { localFiles } from '@synod/files';
 import { addCounters } from '@synod/mapreduce';
 import { FORMATS } from '@synod/runtime';
 import { splitStarts } from '../files/file-cuts';
+import { Manifests } from '../files/manifests';
 import { ALL_ROWS, INTO_STORE, lookupsIn, pagesOf, writeFiles } from '../input/local-input';
 import { inTemporaryFolder, runTasks } from '../local/local-tasks';
 import type { ResultSink } from '../attempt/result-sink';
@@ -89,6 +90,7 @@ async function cut(
     const input = {
       folder: Buffer.from(folder),
       files: [file],
+      manifests: new Manifests(localFiles),
       open: () => localFiles.open(Buffer.concat([folder, document])),
     };
     const starts = await splitStarts(input, file, settings, splitBytes, new AbortController().signal);

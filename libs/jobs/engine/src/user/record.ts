@@ -2,12 +2,22 @@ import { isUtf8 } from 'node:buffer';
 import { parseStored } from '@synod/records';
 import type { JobContext, JobStore } from '../api/context';
 import type { Count, Emit, MapCall } from '../api/job';
+import type { Document } from '../input/block';
 import { invalidText } from '../input/encodings';
 import { parseJson, stringifyJson } from '../values/exact-json';
 import { pairIn } from '../input/pair-lines';
+import type { Table } from '../input/table';
 import type { JobSettings } from '../settings/settings';
 import type { Call } from './call';
 import type { RecordSpan } from './subjects';
+
+/** Replacements for the parsers that give `data`. */
+export interface Parsers {
+  readonly table?: Table;
+  readonly json?: (text: string) => unknown;
+}
+
+const USUAL_PARSERS: Parsers = {};
 
 /** Record as `map` sees it. Fields are computed on first use, so a job pays only for the fields that it reads. */
 export class LazyRecord implements MapCall {
@@ -34,11 +44,15 @@ export class LazyRecord implements MapCall {
   }
 
   get data(): unknown {
-    return (this.parsed ??= this.parse());
+    return (this.parsed ??= this.parse(USUAL_PARSERS));
   }
 
   get key(): string {
     return this.span.block.document.name;
+  }
+
+  get origin(): Document {
+    return this.span.block.document;
   }
 
   get document(): string {
@@ -77,6 +91,21 @@ export class LazyRecord implements MapCall {
     return this.call.attempt.lookups;
   }
 
+  /** Returns a new copy of `data`. */
+  parse({ table, json = parseJson }: Parsers): unknown {
+    if (this.text === undefined) this.checkOpen();
+    const { rows, document } = this.span.block;
+    if (rows !== undefined) return rows.at(this.span.offset);
+    if (document.table !== undefined) return (table ?? document.table).parse(this.value, this.span);
+    if (document.isTagged) return parseStored(this.value);
+    const mayBePair = document.format === 'text' && this.settings.format === 'auto';
+    const data = (mayBePair ? pairIn(this.value, document.name) : undefined) ?? this.parseJson(json);
+    const { constants } = document;
+    if (constants.length === 0 || typeof data !== 'object' || data === null || Array.isArray(data)) return data;
+    const lacking = constants.filter(([name]) => !Object.hasOwn(data, name));
+    return lacking.length === 0 ? data : { ...data, ...Object.fromEntries(lacking) };
+  }
+
   toJSON(): object {
     return { id: this.id, key: this.key, offset: this.offset, value: this.value };
   }
@@ -110,27 +139,14 @@ export class LazyRecord implements MapCall {
     return text;
   }
 
-  private parse(): unknown {
-    if (this.text === undefined) this.checkOpen();
-    const { rows, document } = this.span.block;
-    if (rows !== undefined) return rows.at(this.span.offset);
-    if (document.table !== undefined) return document.table.parse(this.value, this.span);
-    if (document.isTagged) return parseStored(this.value);
-    const mayBePair = document.format === 'text' && this.settings.format === 'auto';
-    const data = (mayBePair ? pairIn(this.value, document.name) : undefined) ?? this.parseJson();
-    const { folders } = document;
-    if (!folders?.length || typeof data !== 'object' || data === null || Array.isArray(data)) return data;
-    return { ...data, ...Object.fromEntries(folders.filter(([name]) => !Object.hasOwn(data, name))) };
-  }
-
-  private parseJson(): unknown {
+  private parseJson(parse: (text: string) => unknown): unknown {
     const { value } = this;
     try {
-      return parseJson(value);
+      return parse(value);
     } catch (error) {
       const { format } = this.span.block.document;
       // A file that is meant to be JSON has a broken record, and the parser's message says so.
-      if (format !== 'text' && format !== 'value') throw error;
+      if ((format !== 'text' && format !== 'value') || error instanceof RangeError) throw error;
       throw new SyntaxError(
         `data is the record as JSON, but this record is not JSON (${(error as Error).message}); use value for its text, or set input.format`,
       );

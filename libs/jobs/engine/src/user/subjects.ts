@@ -102,12 +102,12 @@ export class Records {
     return this.start++ === 0 ? new RecordSpan(block, 0, bytes.length, bytes.length) : undefined;
   }
 
-  private nextRow(csv: CsvScanner, { dialect, width, keepsEmptyRows }: Table): RecordSpan | undefined {
+  private nextRow(csv: CsvScanner, { dialect, width, emptyRows }: Table): RecordSpan | undefined {
     while (this.start < csv.bytes.length) {
       const { start } = this;
       const end = csv.rowEnd(start);
       this.start = csv.nextRow(end);
-      if (keepsEmptyRows ? start === end : csv.isEmpty(start, end)) continue;
+      if (emptyRows === 'none' ? csv.isEmpty(start, end) : emptyRows === 'with-bytes' && start === end) continue;
       const plain = !csv.quoted && csv.endMark - csv.firstMark === width - 1;
       const span = new RecordSpan(
         this.block,

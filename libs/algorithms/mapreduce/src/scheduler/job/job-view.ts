@@ -8,6 +8,7 @@ import {
   type TaskView,
   type WorkerView,
 } from '../views';
+import { shownCounters } from './absent-columns';
 import type { Job } from './job';
 import type { JobState } from './job-state';
 import { estimateProgress } from './progress';
@@ -31,7 +32,7 @@ export function jobView<P extends Payloads>(job: Job<P>): JobView<P> {
     reduces: taskCounts(state, state.reduces),
     reduceStarts: state.reduceStarts,
     mapsRerun: sum(state.maps, (task) => task.outputsLost),
-    counters: Object.fromEntries(state.counters),
+    counters: shownCounters(state.counters),
     skippedCount: state.skippedCount,
     workers: job.running ? workerViews(job) : [],
     backupCount: job.backupCount,

@@ -8,6 +8,7 @@ import { joinPartitions } from '../policies/partition-sizes';
 import { Penalties } from '../policies/penalties';
 import type { Roster, Worker } from '../roster';
 import type { MachineFault } from '../views';
+import { absentColumnReason, shownCounters } from './absent-columns';
 import type { JobState } from './job-state';
 import { completionOf, type TaskTable } from './task-table';
 
@@ -167,11 +168,16 @@ export class Job<P extends Payloads> {
   private endPhaseIfDone(): void {
     const { id: job, shuffles, maps, reduces, skippedCount, counters, plan } = this.state;
     if (plan === undefined) return;
+    const shown = counters.size > COUNTERS_MAX ? Object.keys(shownCounters(counters)) : [];
+    // No reduce may run after a wrong name, because a reduce writes into the store before the commit.
+    const absence = maps.allDone && reduces.tasks.length === 0 ? absentColumnReason(counters) : undefined;
     if (skippedCount > plan.skipsMax) {
       const reason = `user code failed on ${skippedCount} records, but the job may skip at most ${plan.skipsMax}`;
       this.decide({ kind: 'failed', cause: 'too-many-skips', reason });
-    } else if (counters.size > COUNTERS_MAX) {
-      const example = JSON.stringify([...counters.keys()].at(-1));
+    } else if (absence !== undefined) {
+      this.decide({ kind: 'failed', cause: 'input', reason: absence });
+    } else if (shown.length > COUNTERS_MAX) {
+      const example = JSON.stringify(shown.at(-1));
       const reason = `the job has more than ${COUNTERS_MAX} counters, such as ${example}; to count by a value of the data, emit the value as a key`;
       this.decide({ kind: 'failed', cause: 'user', reason });
     } else if (shuffles && reduces.tasks.length === 0) {

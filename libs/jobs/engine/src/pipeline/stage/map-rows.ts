@@ -1,5 +1,5 @@
 // The map tasks of a stage: records become rows, pass the fused steps, and go to a shuffle or to the output.
-import type { Emit, JobRecord } from '../../api/job';
+import type { Emit } from '../../api/job';
 import type { Place } from '../../attempt/failure';
 import type { Call, Subject } from '../../user/call';
 import { type MapRun, settleMap } from '../../user/map';
@@ -14,7 +14,7 @@ const FLUSH_BYTES = 32 * 2 ** 20;
 
 /** Way from a record of one input to the end of its map task. */
 export interface RowFlow {
-  readonly rowOf: (record: JobRecord) => unknown;
+  readonly rowOf: (record: LazyRecord) => unknown;
   readonly steps: readonly RowStep[];
   /** Returns the receiver of the rows. */
   readonly senderTo: (emit: Emit) => Sender;

@@ -32,6 +32,7 @@ import { sortedShuffle } from '../shuffles/sorted';
 import { topShuffle } from '../shuffles/top';
 import { mapRows, type RowFlow } from './map-rows';
 import { checkedOutput, finalOutput, type RowOutput, scratchOutput } from './row-output';
+import { rowParser } from './row-parser';
 
 /** Places that `runLocal` replaces with scratch data. */
 export interface StandIns {
@@ -68,11 +69,11 @@ export function stageProgram(steps: readonly Step[], stage: StageSettings, stand
   // Without DuckDB, the pipeline fails in its first task, and not after the stages before its query.
   if (steps.some(({ kind }) => kind === 'sql')) findDuckDb();
   const rowSteps = (ids: readonly StepId[]): RowStep[] => ids.map((id) => steps[id] as RowStep);
-  const feedOf = ({ source }: Attempt) => {
-    const { read: id, steps: ids, side } = stage.feeds[source]!;
+  const feedOf = (attempt: Attempt) => {
+    const { read: id, steps: ids, side } = stage.feeds[attempt.source]!;
     const read = id === undefined ? undefined : (steps[id] as ReadStep);
     const isScratch = id === undefined || standIns.reads.has(id);
-    const flow: Omit<RowFlow, 'senderTo'> = { rowOf: readerOf(read, isScratch), steps: rowSteps(ids) };
+    const flow: Omit<RowFlow, 'senderTo'> = { rowOf: readerOf(read, isScratch, attempt), steps: rowSteps(ids) };
     return { flow, side, plainRead: isScratch || ids.length > 0 ? undefined : read };
   };
   const outputTo = (results: Results): RowOutput => {
@@ -144,11 +145,12 @@ function shuffleOf(step: ShuffleStep, steps: readonly Step[]): Shuffle {
 }
 
 /** Returns the function that makes a row of a record. */
-function readerOf(read: ReadStep | undefined, isScratch: boolean): RowFlow['rowOf'] {
+function readerOf(read: ReadStep | undefined, isScratch: boolean, attempt: Attempt): RowFlow['rowOf'] {
+  const parse = rowParser(read?.types, attempt);
   const readers: Record<ReadStep['row'], RowFlow['rowOf']> = {
-    data: ({ data }) => data,
+    data: parse,
     line: ({ value }) => value,
-    entry: ({ key, data }) => ({ key, value: data }),
+    entry: (record) => ({ key: record.key, value: parse(record) }),
     'text entry': ({ key, value }) => ({ key, value }),
   };
   const plain = isScratch ? ({ value }: JobRecord): unknown => decodeRow(value) : readers[read!.row];

@@ -1,0 +1,114 @@
+// Parses the records of a `read`. Unlike the `data` of a plain job, a row has null for an empty cell, exact numbers, and the types that the
+// manifest of an output records.
+import { absentColumnsCounter } from '@synod/mapreduce';
+import type { InputColumnType } from '../../api/pipeline';
+import type { Attempt } from '../../attempt/attempt';
+import type { ColumnType } from '../../cells/column-types';
+import { converterOf } from '../../cells/converter';
+import type { Document } from '../../input/block';
+import { recordedTypes } from '../../input/file-reading';
+import { parseJsonCell, rowJsonParser } from '../../input/json-numbers';
+import type { LazyRecord } from '../../user/record';
+import { shown } from '../../values/encoding';
+
+type Parse = (record: LazyRecord) => unknown;
+type Fields = Record<string, unknown>;
+type Types = Readonly<Record<string, ColumnType>>;
+/** Function that makes the value of a column from a cell that is not null. */
+type CellReader = readonly [name: string, read: (cell: unknown) => unknown];
+
+/**
+ * Returns the function that parses the records of one map attempt.
+ * @param declared types of `input.columns`; the caller converts these cells
+ */
+export function rowParser(declared: Readonly<Record<string, InputColumnType>> | undefined, attempt: Attempt): Parse {
+  const types =
+    declared &&
+    (Object.fromEntries(Object.entries(declared).map(([name, type]) => [name, type.replace('?', '')])) as Types);
+  const absent = declared && new AbsentColumns(Object.keys(declared), attempt);
+  const ofStore = { json: rowJsonParser({ types: {}, others: 'of the store' }) };
+  const parseValue: Parse = (record) => record.parse(ofStore);
+
+  const parserOf = ({ format, table, own }: Document): Parse => {
+    if (format === 'value') return parseValue;
+    if (format === 'parquet') return (record) => record.data;
+    const recorded = types === undefined ? recordedTypes(own) : {};
+    const converters = Object.entries(recorded).map(([name, type]) => recordedReader(name, type));
+    if (table !== undefined) {
+      const parsers = { table: table.withNulls((name) => declared?.[name] !== 'string') };
+      const jsonColumns = Object.entries(types ?? recorded).filter(([, type]) => type === 'json');
+      return withCells(
+        (record) => record.parse(parsers),
+        [...jsonColumns.map(([name]) => jsonReader(name)), ...converters],
+      );
+    }
+    const parsers = { json: rowJsonParser({ types: types ?? recorded, others: types ? 'dropped' : 'of files' }) };
+    if (absent === undefined) return withCells((record) => record.parse(parsers), converters);
+    return (record) => {
+      const row = record.parse(parsers);
+      absent.see(row);
+      return row;
+    };
+  };
+
+  let document: Document | undefined;
+  let parse: Parse;
+  return (record) => {
+    if (record.origin !== document) {
+      document = record.origin;
+      parse = parserOf(document);
+    }
+    return parse(record);
+  };
+}
+
+function withCells(parse: Parse, readers: readonly CellReader[]): Parse {
+  if (readers.length === 0) return parse;
+  return (record) => {
+    const row = parse(record) as Fields;
+    for (const [name, read] of readers) if (Object.hasOwn(row, name) && row[name] !== null) row[name] = read(row[name]);
+    return row;
+  };
+}
+
+function jsonReader(name: string): CellReader {
+  const read = (cell: unknown): unknown => {
+    try {
+      return cell === '' ? null : parseJsonCell(cell as string);
+    } catch (error) {
+      throw new TypeError(`the column ${shown(name)} needs JSON, not ${shown(cell)}: ${(error as Error).message}`);
+    }
+  };
+  return [name, read];
+}
+
+function recordedReader(name: string, type: ColumnType): CellReader {
+  const { expected, convert } = converterOf(type);
+  const read = (cell: unknown): unknown => {
+    // The integers of an output may lie beyond 2^53.
+    const value = convert(cell) ?? (type === 'integer' ? converterOf('bigint').convert(cell) : undefined);
+    if (value !== undefined) return value;
+    throw new TypeError(`by the folder's manifest, the column ${shown(name)} needs ${expected}, not ${shown(cell)}`);
+  };
+  return [name, read];
+}
+
+/** Declared columns that no JSON record of an attempt has had so far. JSON has no header, so only all tasks together can find a wrong name. */
+class AbsentColumns {
+  private counter: string | undefined;
+
+  constructor(
+    private names: readonly string[],
+    private readonly attempt: Attempt,
+  ) {}
+
+  see(row: unknown): void {
+    if (this.names.length === 0 || typeof row !== 'object' || row === null) return;
+    if (this.counter !== undefined && !this.names.some((name) => Object.hasOwn(row, name))) return;
+    const { userCounters, source } = this.attempt;
+    if (this.counter !== undefined) userCounters.delete(this.counter);
+    this.names = this.names.filter((name) => !Object.hasOwn(row, name));
+    this.counter = absentColumnsCounter(source, this.names);
+    userCounters.set(this.counter, 1);
+  }
+}
