@@ -1,5 +1,6 @@
 import type { FolderColumn } from './folder-columns';
 import type { Reading } from '../settings/reading';
+import type { StageSettings } from '../settings/stages';
 import { badInput } from '../attempt/failure';
 
 /** Needs of the function that gets the rows of a table. */
@@ -13,6 +14,8 @@ export type Annotation = 'timestamp' | 'local timestamp' | 'day' | 'time of day'
 
 /** Settings for reading one file. */
 export interface FileReading extends Reading, Demand {
+  /** Work of the job, if it is a stage of a pipeline. The rows of a pipeline have typed values. */
+  readonly stage?: StageSettings;
   readonly tableColumns?: readonly string[];
   /** Columns that the folders above the file give. */
   readonly folders?: readonly FolderColumn[];

@@ -1,6 +1,7 @@
 // Turns the entries of leaves into the cells of rows. Source: Melnik et al., "Dremel", VLDB 2010, §4.
 import { isUtf8 } from 'node:buffer';
 import type { Vector } from '../../api/job';
+import { cellText } from '../../cells/converter';
 import { rowMaker } from '../table';
 import { countOf, type Entries, type Leaf, type Pages } from './pages';
 import type { Shape } from './schema';
@@ -168,7 +169,7 @@ class EntryQueue {
 
 /** Returns the key of a map as text. Older writers store text as bytes without an annotation. */
 function keyText(key: unknown): string {
-  if (key !== null && !ArrayBuffer.isView(key)) return (key as string | number | bigint | boolean).toString();
+  if (key !== null && !ArrayBuffer.isView(key)) return cellText(key) ?? (key as number).toString();
   if (key !== null && isUtf8(key as Uint8Array)) return Buffer.from(key as Uint8Array).toString();
   throw new Error('it is a map whose keys cannot be text; name the other columns in input.columns');
 }

@@ -21,7 +21,7 @@ const TYPES: [Omit<SchemaElement, 'name'>, fc.Arbitrary<unknown>][] = [
   [{ type: 'DOUBLE' }, fc.double()],
   [{ type: 'INT32', converted_type: 'DATE' }, fc.integer({ min: -1e5, max: 1e5 })],
   [{ type: 'INT64', converted_type: 'TIMESTAMP_MICROS' }, small],
-  [{ type: 'INT64', converted_type: 'DECIMAL', precision: 18, scale: 2 }, fc.integer()],
+  [{ type: 'INT64', converted_type: 'DECIMAL', precision: 15, scale: 2 }, fc.integer()],
   [{ type: 'BYTE_ARRAY', converted_type: 'UTF8' }, fc.string()],
   [{ type: 'BYTE_ARRAY', converted_type: 'UTF8' }, fc.string({ unit: 'grapheme' })],
 ];

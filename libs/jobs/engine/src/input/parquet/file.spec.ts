@@ -1,8 +1,12 @@
+import path from 'node:path';
 import { defineJob } from '../../api/define-job';
+import { definePipeline } from '../../api/pipeline';
+import { cellText } from '../../cells/converter';
 import { runLocal } from '../../local/run-local';
 import type { Checkpoint, ResultSink } from '../../attempt/result-sink';
 import { runJob } from '../../testing/local-engine';
 import { readRecords, sample } from '../../testing/read-records';
+import { Decimal } from '../../values/decimal';
 
 const rows = (count: number): object[] => Array.from({ length: count }, (_, id) => ({ id, city: `city ${id % 3}` }));
 const GROUPS = { 'f.parquet': sample('groups.parquet') };
@@ -19,9 +23,9 @@ describe('Parquet that DuckDB wrote', () => {
       float: 1.5,
       double: 0.1,
       tenths: 0.3,
-      price: -1234.56,
-      wide: '12345678901234567890.12',
-      padded: 1.5,
+      price: Decimal.from('-1234.56'),
+      wide: Decimal.from('12345678901234567890.12'),
+      padded: Decimal.from('1.5').round(18),
       whole: 12345678901234567890123n,
       text: '北京 €',
       blob: Uint8Array.of(0xff, 0),
@@ -107,6 +111,42 @@ describe('Parquet that DuckDB wrote', () => {
     await expect(readRecords('f.parquet', content)).rejects.toMatchObject({
       failure: { kind: 'input', message: expect.stringContaining(message) as string },
     });
+  });
+});
+
+describe('the rows of a pipeline', () => {
+  /** Returns the first row of `types.parquet`, with the class and the text of each value. */
+  async function firstRow(columns: string[]): Promise<unknown> {
+    const shown = (value: object): unknown => {
+      if (Array.isArray(value)) return value.map(shown);
+      if (cellText(value) !== undefined) return `${value.constructor.name} ${cellText(value)}`;
+      return Object.fromEntries(Object.entries(value).map(([name, field]) => [name, field && shown(field as object)]));
+    };
+    const files = path.join(__dirname, '../../../testdata/types.parquet');
+    const pipeline = definePipeline(({ read }) =>
+      read<object>({ files, columns }).map(shown).write({ collection: 'out' }),
+    );
+    return (await runLocal(pipeline)).outputs['out']![0];
+  }
+
+  it('have a class for each decimal and time, also inside structs and lists', async () => {
+    const expected = {
+      tenths: 'Decimal 0.3',
+      price: 'Decimal -1234.56',
+      padded: 'Decimal 1.500000000000000000',
+      whole: 'Decimal 12345678901234567890123',
+      date: 'PlainDate 1969-12-31',
+      time: 'PlainTime 13:14:15.000016',
+      local: 'PlainDateTime 1969-12-31T23:59:59.999999',
+      instant: 'Instant 2026-01-02T02:04:05.000Z',
+      nanos: 'PlainDateTime 2026-01-02T03:04:05.123456789',
+      struct: { day: 'PlainDate 2026-01-02', prices: [['Decimal 1.25']] },
+    };
+    expect(await firstRow(Object.keys(expected))).toEqual(expected);
+  });
+
+  it('cannot hold an infinite day', async () => {
+    await expect(firstRow(['never'])).rejects.toThrow(/in the column "never", .*day/);
   });
 });
 

@@ -2,7 +2,7 @@
 //
 //   chunks.ts     fetches a window of each column, and verifies its pages
 //   pages.ts      keeps one page of a column, and decodes some entries at a time (encodings.ts)
-//   types.ts      converts them into the values that user code sees
+//   types.ts      converts them into the values that user code sees, by their meaning.ts
 //   columns.ts    adds the nulls, and assembles the lists, maps and records of schema.ts
 import type * as Hyparquet from 'hyparquet' with { 'resolution-mode': 'import' };
 import type { Source } from '@synod/files';
@@ -17,7 +17,7 @@ import { readFooter } from './footer';
 import { type Library, loadLibrary } from './library';
 import { type Leaf, Pages } from './pages';
 import { type Shape, shapeOf } from './schema';
-import { annotated, leafType } from './types';
+import { leafType } from './types';
 
 /** Maximum number of cells in a batch, so that a wide table has short batches. */
 const BATCH_CELLS_MAX = 2 ** 17;
@@ -79,7 +79,7 @@ export class ParquetFile {
     if (repeated !== undefined)
       throw badInput(`in ${document.name}, the column ${JSON.stringify(repeated)} occurs twice`);
     const tools = {
-      typeOf: (element: Hyparquet.SchemaElement) => annotated(leafType(library, element, reading.invalidUtf8), reading),
+      typeOf: (element: Hyparquet.SchemaElement) => leafType(library, element, reading),
       refuse: ({ path }: Hyparquet.SchemaTree, problem: string) => this.refuse(path, problem),
     };
     this.shapes = named.map((name) => shapeOf(children[present.indexOf(name)]!, tools));

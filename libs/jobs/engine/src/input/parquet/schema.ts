@@ -1,7 +1,8 @@
 // Finds the lists, maps and records in a column. Source: the Apache Parquet format, `LogicalTypes.md`, "Nested Types".
 import type { SchemaElement, SchemaTree } from 'hyparquet' with { 'resolution-mode': 'import' };
+import { kindOf } from './meaning';
 import type { Leaf } from './pages';
-import { kindOf, type LeafType } from './types';
+import type { LeafType } from './types';
 
 /** Structure of a value. An entry whose definition level is below `definition` is null, or an empty list. */
 export type Shape = { readonly leaves: readonly Leaf[] } & (

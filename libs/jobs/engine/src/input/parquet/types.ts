@@ -1,23 +1,34 @@
-// Values of Parquet columns as user code sees them. Source: the Apache Parquet format, `LogicalTypes.md`.
+// Values of Parquet columns as user code sees them. The rows of a pipeline have a class for each decimal and time. The `data` of a job has
+// ISO 8601 text for times, and numbers for the decimal columns that fit them.
 import { isUtf8 } from 'node:buffer';
 import type { SchemaElement } from 'hyparquet' with { 'resolution-mode': 'import' };
 import { narrowIntegers } from '@synod/kernel';
-import type { Reading } from '../../settings/reading';
+import { Decimal } from '../../values/decimal';
 import { narrowed, parseJson } from '../../values/exact-json';
+import { dayAt, instantAt, localTimeAt, timeOfDayAt } from '../../values/times';
 import type { Annotation, FileReading } from '../projection';
 import type { Library } from './library';
+import { type Meaning, meaningOf, type TimeMeaning } from './meaning';
 import { dates, timesOfDay, timestamp, timestamps } from './times';
 
 export type Column = ArrayLike<unknown>;
-type Convert = (value: never) => unknown;
 type ConvertAll = (column: never) => Column;
+/** Physical values of a column of times. A timestamp of the type INT96 is a bigint of 96 bits. */
+type Units = BigInt64Array | Int32Array | readonly bigint[];
 
 /** Julian day of 1970-01-01, from which the timestamps of type INT96 are converted. */
 const JULIAN_EPOCH = 2_440_588n;
-const DIGITS = { MILLIS: 3, MICROS: 6, NANOS: 9 } as const;
 /** Number of decimal digits that survive the way through a double. */
-const DOUBLE_DIGITS = 15;
-const TEXT_KINDS = ['UTF8', 'STRING', 'ENUM', 'JSON'];
+export const DOUBLE_DIGITS = 15;
+const TIME_AT = { instant: instantAt, 'local time': localTimeAt, 'time of day': timeOfDayAt } as const;
+const ANNOTATIONS: Readonly<Partial<Record<Meaning['kind'], Annotation>>> = {
+  instant: 'timestamp',
+  'local time': 'local timestamp',
+  'time of day': 'time of day',
+  day: 'day',
+  decimal: 'decimal',
+  json: 'JSON text',
+};
 
 export interface LeafType {
   readonly element: SchemaElement;
@@ -25,109 +36,146 @@ export interface LeafType {
   readonly text: ((bytes: Buffer, start: number, end: number) => string) | undefined;
   /** Turns physical values into those that user code sees. Numbers stay in a typed array. */
   readonly convert: (column: Column) => Column;
-  /** Whether the values are objects, which two rows must not share. */
+  /** Whether the values are objects that user code can change. Two rows must not share them. */
   readonly mutable: boolean;
 }
 
-/** Returns the annotation of a field, in its older or its newer form. */
-export function kindOf({ converted_type, logical_type }: SchemaElement): string | undefined {
-  return converted_type ?? logical_type?.type;
-}
-
-export function leafType(library: Library, element: SchemaElement, invalidUtf8: Reading['invalidUtf8']): LeafType {
-  const kind = kindOf(element) ?? '';
+export function leafType(library: Library, element: SchemaElement, reading: FileReading): LeafType {
+  const meaning = meaningOf(element);
+  const { kind } = meaning;
+  const { invalidUtf8, stage, annotate } = reading;
   const text = (bytes: Buffer, start: number, end: number): string => {
     const decoded = bytes.toString(undefined, start, end);
     if (!decoded.includes('\ufffd') || invalidUtf8 === 'replace' || isUtf8(bytes.subarray(start, end))) return decoded;
     throw new Error("a string is not valid UTF-8; set input.invalidUtf8 to 'replace'");
   };
-  const isBytes = element.type?.endsWith('BYTE_ARRAY') === true;
-  const convert = decimalsOf(element) ?? (isBytes ? bytesOf(library, kind) : (timesOf(element) ?? numbersOf(element)));
+  const plain = (stage && rowValues(meaning)) ?? dataValues(library, element, meaning);
+  const convert = annotate === undefined ? plain : annotated(plain, element, annotate);
   return {
     element,
-    text: TEXT_KINDS.includes(kind) ? text : undefined,
+    text: kind === 'text' || kind === 'json' ? text : undefined,
     convert: (column) => (column.length === 0 ? [] : convert(column as never)),
-    mutable: isBytes && !['UTF8', 'STRING', 'ENUM', 'UUID', 'FLOAT16', 'DECIMAL'].includes(kind),
+    mutable: kind === 'bytes' || kind === 'json' || kind === 'geometry',
   };
 }
 
-/** Returns a type whose values pass through `annotate`, if the reader has that function. */
-export function annotated(type: LeafType, { annotate }: FileReading): LeafType {
-  const annotation = annotationOf(type.element);
-  if (annotate === undefined || annotation === undefined) return type;
-  const convert = annotation === 'JSON text' ? unchanged : type.convert;
-  return { ...type, convert: (column) => Array.from(convert(column), (value) => annotate(annotation, value)) };
+/** Returns a conversion whose values pass through `annotate`, if their type has an annotation. */
+function annotated(
+  convert: ConvertAll,
+  element: SchemaElement,
+  annotate: NonNullable<FileReading['annotate']>,
+): ConvertAll {
+  const { kind } = meaningOf(element);
+  const annotation = ANNOTATIONS[kind] ?? (element.type === 'INT64' ? 'int64' : undefined);
+  if (annotation === undefined) return convert;
+  return (column) => mapped(kind === 'json' ? column : convert(column), (value) => annotate(annotation, value));
 }
 
-function annotationOf(element: SchemaElement): Annotation | undefined {
-  const { type, logical_type: logical } = element;
-  const kind = kindOf(element) ?? '';
-  if (logical?.type === 'TIMESTAMP' && !logical.isAdjustedToUTC) return 'local timestamp';
-  if (type === 'INT96' || kind.startsWith('TIMESTAMP')) return 'timestamp';
-  if (kind.startsWith('TIME')) return 'time of day';
-  if (kind === 'JSON') return 'JSON text';
-  if (kind === 'DATE') return 'day';
-  if (kind === 'DECIMAL') return 'decimal';
-  return type === 'INT64' ? 'int64' : undefined;
+/** Returns the conversion for the rows of a pipeline, if it differs from that for a job. */
+function rowValues(meaning: Meaning): ConvertAll | undefined {
+  if (meaning.kind === 'decimal') return decimals(meaning.scale);
+  if (meaning.kind === 'day') return each(dayAt);
+  if (!('digits' in meaning)) return undefined;
+  const timeAt = TIME_AT[meaning.kind];
+  const unitNanos = 10n ** BigInt(9 - meaning.digits);
+  return (column: Units) => mapped(unitsOf(column), (units: bigint) => timeAt(units * unitNanos));
 }
 
-function each(convert: Convert): (column: Column) => Column {
-  return (column) => Array.from(column, (value) => convert(value as never));
+/** Returns the conversion for the `data` of a job. */
+function dataValues({ parsers, parseFloat16 }: Library, { type }: SchemaElement, meaning: Meaning): ConvertAll {
+  switch (meaning.kind) {
+    case 'boolean':
+    case 'text':
+    case 'null':
+      return unchanged;
+    case 'float':
+      return meaning.bits === 16 ? each(parseFloat16) : unchanged;
+    case 'integer':
+      if (type === 'INT64') return (column) => wideIntegers(column, meaning);
+      return meaning.isSigned ? unchanged : (column: Int32Array) => new Uint32Array(column);
+    case 'decimal':
+      if (meaning.precision <= DOUBLE_DIGITS) return decimalNumbers(meaning.scale);
+      return meaning.scale === 0 ? wholeDecimals : decimals(meaning.scale);
+    case 'day':
+      return dates;
+    case 'instant':
+    case 'local time':
+    case 'time of day':
+      return (column: Units) => timeTexts(unitsOf(column), meaning);
+    case 'json':
+      return each(parseJson);
+    case 'uuid':
+      return each((bytes: Uint8Array) => parsers.uuidFromBytes(bytes));
+    case 'geometry':
+      return each((bytes: Uint8Array) => parsers.geometryFromBytes(bytes));
+    case 'bytes':
+      return each((bytes: Uint8Array) => bytes.slice());
+  }
+}
+
+function each(convert: (value: never) => unknown): ConvertAll {
+  return (column) => mapped(column, convert);
+}
+
+function mapped(column: Column, convert: (value: never) => unknown): unknown[] {
+  const values = new Array<unknown>(column.length);
+  for (let at = 0; at < values.length; at++) values[at] = convert(column[at] as never);
+  return values;
 }
 
 function unchanged(column: Column): Column {
   return column;
 }
 
-function bytesOf({ parsers, parseFloat16 }: Library, kind: string): ConvertAll {
-  if (kind === 'JSON') return each(parseJson);
-  if (kind === 'UUID') return each((bytes: Uint8Array) => parsers.uuidFromBytes(bytes));
-  if (kind === 'FLOAT16') return each(parseFloat16);
-  if (kind === 'GEOMETRY' || kind === 'GEOGRAPHY') return each((bytes: Uint8Array) => parsers.geometryFromBytes(bytes));
-  return TEXT_KINDS.includes(kind) ? unchanged : each((bytes: Uint8Array) => bytes.slice());
+function wideIntegers(column: BigInt64Array, { isSigned }: { readonly isSigned: boolean }): Column {
+  const small = smallIntegers(column);
+  if (small !== undefined && (isSigned || !small.some((number) => number < 0))) return small;
+  return mapped(isSigned ? column : new BigUint64Array(column), narrowed);
 }
 
-function numbersOf({ type, converted_type: converted = 'INT_64', logical_type: logical }: SchemaElement): ConvertAll {
-  const unsigned = converted.startsWith('UINT') || (logical?.type === 'INTEGER' && !logical.isSigned);
-  if (type === 'INT32' && unsigned) return (column: Int32Array) => new Uint32Array(column);
-  if (type !== 'INT64') return unchanged;
-  return (column: BigInt64Array) => {
-    const small = smallIntegers(column);
-    if (small !== undefined && !(unsigned && small.some((number) => number < 0))) return small;
-    return Array.from(unsigned ? new BigUint64Array(column) : column, narrowed);
-  };
+/** Returns times as counts of their unit since 1970, or since midnight. */
+function unitsOf(column: Units): BigInt64Array | bigint[] {
+  if (column instanceof BigInt64Array) return column;
+  if (column instanceof Int32Array) return BigInt64Array.from(column, (units) => BigInt(units));
+  const nanos = column.map((it) => ((it >> 64n) - JULIAN_EPOCH) * 86_400_000_000_000n + BigInt.asIntN(64, it));
+  return nanos.every((it) => BigInt.asIntN(64, it) === it) ? new BigInt64Array(nanos) : nanos;
 }
 
-function timesOf({ type, converted_type: converted, logical_type: logical }: SchemaElement): ConvertAll | undefined {
-  if (type === 'INT96') return julianTimes;
-  if (type === 'INT32' && (logical?.type === 'DATE' || converted === 'DATE')) return dates;
-  const newer = logical?.type === 'TIMESTAMP' || logical?.type === 'TIME' ? logical : undefined;
-  const [kind, unit] = newer ? [newer.type, newer.unit] : (converted ?? '').split('_');
-  const digits = DIGITS[unit as keyof typeof DIGITS];
-  const zone = newer?.isAdjustedToUTC === false ? '' : 'Z';
-  const wide = (column: BigInt64Array | Int32Array): BigInt64Array =>
-    column instanceof BigInt64Array ? column : BigInt64Array.from(column, (units) => BigInt(units));
-  if (kind === 'TIMESTAMP') return (column) => timestamps(wide(column), digits, zone);
-  return kind === 'TIME' ? (column) => timesOfDay(wide(column), digits) : undefined;
+function timeTexts(units: BigInt64Array | bigint[], { kind, digits }: TimeMeaning): string[] {
+  const zone = kind === 'instant' ? 'Z' : '';
+  if (Array.isArray(units)) return units.map((it) => timestamp(it, digits, zone));
+  return kind === 'time of day' ? timesOfDay(units, digits) : timestamps(units, digits, zone);
 }
 
-function julianTimes(column: readonly bigint[]): string[] {
-  const nanos = column.map((it) => ((it >> 64n) - JULIAN_EPOCH) * 86_400_000_000_000n + BigInt.asUintN(64, it));
-  if (nanos.every((it) => BigInt.asIntN(64, it) === it)) return timestamps(new BigInt64Array(nanos), 9, 'Z');
-  return nanos.map((it) => timestamp(it, 9, 'Z'));
-}
-
-function decimalsOf(element: SchemaElement): ConvertAll | undefined {
-  const { logical_type: logical } = element;
-  if (logical?.type !== 'DECIMAL' && element.converted_type !== 'DECIMAL') return undefined;
-  const { precision = Infinity, scale = 0 } = logical?.type === 'DECIMAL' ? logical : element;
-  const convert = decimal(precision, scale);
+function decimals(scale: number): ConvertAll {
   return (column: Column) => {
-    const stored = (column instanceof BigInt64Array && smallIntegers(column)) || column;
-    const values = new Array<unknown>(stored.length);
-    for (let at = 0; at < values.length; at++) values[at] = convert(stored[at] as never);
-    return values.every((value) => typeof value === 'number') ? new Float64Array(values) : values;
+    const units = unscaled(column);
+    const values = new Array<Decimal>(units.length);
+    for (let at = 0; at < values.length; at++) values[at] = Decimal.ofUnits(units[at]!, scale);
+    return values;
   };
+}
+
+/** Returns the conversion for a decimal column of which a double holds all digits. */
+function decimalNumbers(scale: number): ConvertAll {
+  const factor = Number(`1e${scale}`);
+  return (column: Column) => {
+    const units = unscaled(column);
+    const numbers = new Float64Array(units.length);
+    for (let at = 0; at < numbers.length; at++) numbers[at] = Number(units[at]) / factor;
+    return numbers;
+  };
+}
+
+function wholeDecimals(column: Column): Column {
+  const values = mapped(unscaled(column), (units: number | bigint) => narrowed(BigInt(units)));
+  return values.every((value) => typeof value === 'number') ? new Float64Array(values) : values;
+}
+
+/** Returns the digits of decimals as integers. */
+function unscaled(column: Column): ArrayLike<number | bigint> {
+  if (column instanceof BigInt64Array) return smallIntegers(column) ?? column;
+  return column instanceof Int32Array ? column : (mapped(column, bigEndian) as (number | bigint)[]);
 }
 
 /** Converts 64-bit integers without creating bigints. Returns undefined if one of them is not safe. */
@@ -144,22 +192,6 @@ function safeIntegers(halves: Int32Array): Float64Array | undefined {
     numbers[at] = number;
   }
   return numbers;
-}
-
-/** A decimal is a number if a double holds all its digits. Otherwise it is a bigint if its type has no fraction, or else its text. */
-function decimal(precision: number, scale: number): Convert {
-  const factor = Number(`1e${scale}`);
-  return (stored: number | bigint | Uint8Array) => {
-    const unscaled = typeof stored === 'object' ? bigEndian(stored) : stored;
-    if (scale === 0) return narrowed(BigInt(unscaled));
-    const number = Number(unscaled);
-    if (precision <= DOUBLE_DIGITS || (Math.abs(number) < 10 ** DOUBLE_DIGITS && scale <= 22)) return number / factor;
-    const digits = String(unscaled)
-      .replace('-', '')
-      .padStart(scale + 1, '0');
-    const text = `${number < 0 ? '-' : ''}${digits.slice(0, -scale)}.${digits.slice(-scale)}`;
-    return digits.replace(/^0+|0+$/g, '').length <= DOUBLE_DIGITS ? Number(text) : text;
-  };
 }
 
 function bigEndian(bytes: Uint8Array): number | bigint {

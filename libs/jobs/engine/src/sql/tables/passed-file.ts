@@ -9,7 +9,7 @@ import { type FolderColumn, withFolders } from '../../input/folder-columns';
 import { OpenedFile } from '../../input/opened-file';
 import { readFooter } from '../../input/parquet/footer';
 import { loadLibrary } from '../../input/parquet/library';
-import { kindOf } from '../../input/parquet/types';
+import { kindOf } from '../../input/parquet/meaning';
 import { projectionOf } from '../../input/projection';
 import { namedFormat, type Reading } from '../../settings/reading';
 import { stringifyJson } from '../../values/exact-json';
