@@ -91,6 +91,26 @@ describe('a time limit', () => {
   );
 
   it(
+    'names the reads that have used it up, and no node',
+    inMemory(async (client) => {
+      const work = client.synod.transaction(async (tx) => {
+        for (const key of ['a', 'b', 'c', 'd', 'e', 'f', 'g', 'h']) {
+          const endOutage = client.beginOutage();
+          await Promise.all([tx.get(key), client.sleep(4_000).then(endOutage)]);
+        }
+        tx.put('a', '');
+      });
+      await expect(work).rejects.toMatchObject({
+        details: { reason: 'time-limit' },
+        message: expect.stringMatching(
+          /^the transaction's function and its reads used up .* 30000 ms; nothing/,
+        ) as string,
+      });
+      expect(await client.synod.kv.get('a')).toBeUndefined();
+    }),
+  );
+
+  it(
     'names the conflicts that have used it up',
     inMemory(async ({ synod, sleep }) => {
       const rivals = numbered(40).map((_, at) => sleep(at * 100).then(() => synod.kv.put('a', '')));

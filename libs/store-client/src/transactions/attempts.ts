@@ -136,6 +136,7 @@ export class Attempts<T> {
     if (direct !== undefined) checkNotOutdated(transaction, this.hold.ts);
     if (run === undefined) throw failure;
     const { ranges, writes } = run.footprint;
+    if (writes.length > 0) this.time.checkTimeIsLeft();
     if (hasSurplusRows(run.footprint) && writes.length > 0) await checkRowsSupported(router, { call: this.time.limit });
     if (ranges.length <= TRANSACTION_RANGES_MAX || writes.length === 0) return run;
     transaction.mergeRanges(await scanRights(this.parts, ranges, this.time.limit));

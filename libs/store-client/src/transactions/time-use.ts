@@ -47,6 +47,17 @@ export class TimeUse {
     this.retryUs = this.clock.monotonicUs();
   }
 
+  /**
+   * Throws if the time limit has ended during the function. Without `timeoutMs`, each read has a limit of its own, so the function may run
+   * on. Its commit would not be sent, and would blame a node.
+   */
+  checkTimeIsLeft(): void {
+    if (this.clock.monotonicUs() < this.limit.deadlineUs) return;
+    const cause = `the transaction's function and its reads used up the time limit of ${Math.round(this.limit.timeoutUs / 1_000)} ms`;
+    const message = `${cause}; nothing was written; read less in one transaction, or raise timeoutMs`;
+    throw new SynodError('unavailable', message, { reason: 'time-limit' });
+  }
+
   /** Returns the error for the caller. It names conflicts or the function if they took most of an exhausted time limit. */
   explain(error: unknown): unknown {
     const nowUs = this.clock.monotonicUs();
