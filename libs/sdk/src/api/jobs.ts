@@ -169,7 +169,8 @@ export interface Job {
   progress(options?: Pick<CallOptions, 'signal'>): AsyncIterable<JobProgress>;
   /**
    * Waits until the job ends. A timeout or an abort signal stops only the wait, not the job.
-   * @throws {SynodError} if the job fails or is cancelled; `outcome-unknown` if the job may still be running
+   * @throws {SynodError} if the job fails or is cancelled; `unavailable` with the reason `time-limit` if it is still running at the timeout;
+   * `outcome-unknown` if the job may still be running
    */
   done(options?: CallOptions): Promise<JobProgress>;
   /**

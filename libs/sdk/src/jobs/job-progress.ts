@@ -139,6 +139,11 @@ function stageOf(stage: mapreduceV1.StageStatus__Output): StageStatus {
   return { ...stage, state, rows: Number(stage.rows), elapsedMs: Number(stage.elapsedMs) };
 }
 
+/** Returns a share of the work in percent. Only success gives 100. */
+export function percentOf(state: StageStatus['state'], share: number): number {
+  return state === 'succeeded' ? 100 : Math.min(99, Math.floor(share * 100));
+}
+
 export function badRecordOf(record: mapreduceV1.BadRecord__Output): BadRecord {
   return { ...record, offset: Number(record.offset) };
 }

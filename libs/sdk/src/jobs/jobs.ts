@@ -2,14 +2,14 @@ import { isDate } from 'node:util/types';
 import { inputCondition, SETTING_RULES } from '@synod/engine';
 import { isPlain } from '@synod/records';
 import { type Call, type Clock, conceal, type Timers, UNLIMITED, waitFor } from '@synod/runtime';
-import type { Job, JobOptions, JobProgress, Jobs, ListedJob, StageProgress } from '../api/jobs';
+import type { Job, JobOptions, JobProgress, Jobs, ListedJob } from '../api/jobs';
 import type { CallOptions } from '../api/options';
 import { checkInteger, checkObject, checkText, wrong } from '../arguments';
 import type { Calls } from '../calls';
 import { endable } from '../iteration';
 import { checkOptions, guard } from '../signatures/guard';
 import { JOB, JOB_ITERATION_OPTIONS, RESULT_FILE, SCHEDULED_JOB_OPTIONS } from '../signatures/signatures';
-import type { JobStatus } from './job-progress';
+import { type JobStatus, percentOf } from './job-progress';
 import { checkChoice, checkTimeIsUsed, isPipeline, type JobRequest, loadProgram } from './job-request';
 import { outputOf, resultsOf } from './job-results';
 import { jobSpec } from './job-spec';
@@ -174,8 +174,4 @@ function progressOf(job: JobStatus): JobProgress {
     ...(stages.length > 0 && { stages }),
     ...(job.parent !== '' && { parent: job.parent }),
   };
-}
-
-function percentOf(state: StageProgress['state'], share: number): number {
-  return state === 'succeeded' ? 100 : Math.min(99, Math.floor(share * 100));
 }

@@ -1,7 +1,9 @@
 import path from 'node:path';
+import { serviceDefinition } from '@synod/messages';
 import { formatAddress, GrpcChannels, GrpcServer, type ServiceHandlers } from '@synod/rpc';
 import type { Routes } from '@synod/routing';
 import {
+  callWithin,
   type Channels,
   silentLog,
   SynodError,
@@ -239,6 +241,49 @@ it('a watch leaves silent masters, and finally reports that the job may still ru
     .catch((error: unknown) => error);
   expect(await cluster.time.until(failure)).toMatchObject({ kind: 'outcome-unknown' });
   expect(calls.mock.calls.slice(0, 3).map(([address]) => address)).toEqual(['m:1', 'm:2', 'm:1']);
+});
+
+describe('a wait that reaches its time limit', () => {
+  /** Waits for 8 s at a master that sends an update every second, until it falls silent or refuses calls. */
+  function waitAt(updateCount: number, then: 'silence' | 'refusal' = 'silence'): Promise<unknown> {
+    const cluster = new MemoryCluster();
+    const ports = cluster.ports('client:0');
+    const { responseSerialize, responseDeserialize } = serviceDefinition('synod.mapreduce.v1.MapReduce').WatchJob;
+    const update = responseDeserialize(responseSerialize({ job: { ...running.job, progress: 0.25 } }));
+    let sent = 0;
+    async function* callServerStream() {
+      while (sent++ < updateCount) {
+        yield update;
+        await new Promise<void>((wake) => ports.timers.after(1_000_000, wake));
+      }
+      if (then === 'refusal') throw new SynodError('unavailable', 'm:1: connection refused');
+      await new Promise(() => undefined);
+    }
+    const masters = new Masters({ ...ports, channels: { callServerStream } as unknown as Channels }, () => ['m:1']);
+    const wait = lastOf(masters.watch('j', callWithin(ports.clock, 8_000_000)));
+    return cluster.time.until(wait.catch((error: unknown) => error));
+  }
+
+  it('says that the job is still running, and how to go on', async () => {
+    expect(await waitAt(Infinity)).toMatchObject({
+      kind: 'unavailable',
+      details: { reason: 'time-limit' },
+      message:
+        'the wait ended after 8000 ms, and job j is still running (mapping, 25%); to go on waiting, call done() again, or run "synod mr watch j"',
+    });
+  });
+
+  it.each([
+    [0, 'silence', /^job j may still be running; the MapReduce master did not answer in 8000 ms/],
+    [5, 'silence', /^job j may still be running; the MapReduce master did not answer in the last 4000 ms: .*m:1/],
+    [2, 'refusal', /^job j may still be running; the MapReduce master did not answer in the last 7000 ms: .*refused/],
+  ] as const)('names a master that has sent %d updates before its %s', async (updateCount, then, message) => {
+    expect(await waitAt(updateCount, then)).toMatchObject({
+      kind: 'unavailable',
+      details: expect.not.objectContaining({ reason: 'time-limit' }) as object,
+      message: expect.stringMatching(message) as string,
+    });
+  });
 });
 
 it.each(['unavailable', 'overloaded', 'already-exists'] as const)(

@@ -28,6 +28,7 @@ import {
   badRecordOf,
   failureOf,
   type JobStatus,
+  percentOf,
   progressOf,
   type TaskStatus,
   taskStatus,
@@ -43,11 +44,19 @@ interface Rules {
   readonly patienceUs: number;
 }
 
+/** State of a job, and the time at which a watch received it. */
+interface Update {
+  readonly job: JobStatus;
+  readonly atUs: number;
+}
+
 const READ: Rules = { effect: 'read', tryTimeoutUs: 10_000_000, patienceUs: 10_000_000 };
 /** Starting or stopping a job. The masters record request ids in their journal, and so detect a repeat. */
 const CHANGE: Rules = { effect: 'idempotent', tryTimeoutUs: 30_000_000, patienceUs: 10_000_000 };
 /** A healthy master sends an update every second, and a master can restart within the patience. */
 const WATCH: Rules = { effect: 'read', tryTimeoutUs: 5_000_000, patienceUs: 15_000_000 };
+/** Time without an update after which a watch that has reached its deadline blames the master. A healthy master has missed two by then. */
+const SILENT_US = 3_000_000;
 /** The master may have to wait for a slow worker. */
 const LOGS: Rules = { ...READ, tryTimeoutUs: 60_000_000 };
 /** Number of jobs in one answer. With their counters, all jobs of a master may not fit into one message. */
@@ -188,15 +197,19 @@ export class Masters {
   /**
    * Yields a job's progress, at most once every 100 ms, until the job ends.
    * @throws {SynodError} after the final update, if the job failed or was cancelled; `not-found` if no master knows the job;
-   * `unavailable` at the call's deadline; `outcome-unknown` if the watch fails for any other reason
+   * `unavailable` at the call's deadline, with the reason `time-limit` if the master was answering; `outcome-unknown` if the watch fails
+   * for any other reason
    */
   async *watch(jobId: string, call = UNLIMITED): AsyncGenerator<JobStatus> {
+    const { clock } = this.ports;
     let failed: mapreduceV1.Job__Output | null = null;
+    let latest: Update | undefined;
     try {
       // A master that shuts down may end the stream before the job ends.
       while (failed === null) {
         for await (const { job } of this.stream(this.methods.WatchJob, jobId, WATCH, call)) {
           const progress = progressOf(job);
+          latest = { job: progress, atUs: clock.monotonicUs() };
           yield progress;
           if (progress.state === 'succeeded') return;
           if (progress.state !== 'failed' && progress.state !== 'cancelled') continue;
@@ -205,8 +218,9 @@ export class Masters {
         }
       }
     } catch (cause) {
-      const hasEnded = call.signal?.aborted === true || this.ports.clock.monotonicUs() >= call.deadlineUs;
-      if (hasEnded || !(cause instanceof SynodError) || cause.kind === 'not-found') throw cause;
+      if (call.signal?.aborted === true || !(cause instanceof SynodError) || cause.kind === 'not-found') throw cause;
+      const nowUs = clock.monotonicUs();
+      if (nowUs >= call.deadlineUs) throw endOfWait({ jobId, call, nowUs, latest }, cause);
       // A failed job can have the same kinds of error, and the caller would then submit the job again.
       throw new SynodError('outcome-unknown', `job ${jobId} may still be running; ${cause.message}`, { cause });
     }
@@ -272,7 +286,7 @@ export class Masters {
           for (let message = first; message.done !== true; message = await next()) yield message.value;
           return;
         } catch (error) {
-          if (!(error instanceof SynodError)) throw error;
+          if (!(error instanceof SynodError) || clock.monotonicUs() >= call.deadlineUs) throw error;
           const login = error.kind === 'unauthenticated' ? this.ports.tokens?.renewToken(token) : undefined;
           const hasNewToken = login !== undefined && (await waitFor(waiting, call, login, 'a login')) !== token;
           if (!hasNewToken && !mayResend(error, { idempotent: true })) throw error;
@@ -349,6 +363,28 @@ export class Masters {
     const proof = this.ports.prove?.(parseRelayed(route)?.node ?? route, method, request);
     return { ...proof, ...(token !== undefined && { token }) };
   }
+}
+
+/** Returns the error of a watch that has reached its deadline before the end of its job. */
+function endOfWait(
+  { jobId, call, nowUs, latest }: { jobId: string; call: Call; nowUs: number; latest: Update | undefined },
+  cause: SynodError,
+): SynodError {
+  const ms = (us: number): string => `${Math.ceil(us / 1_000)} ms`;
+  const inDoubt = (why: string): SynodError =>
+    new SynodError(cause.kind, `job ${jobId} may still be running; ${why}`, { ...cause.details, cause });
+  if (latest === undefined) return inDoubt(cause.message);
+  const silentUs = nowUs - latest.atUs;
+  if (silentUs >= SILENT_US) {
+    const { message } = cause.cause instanceof SynodError ? cause.cause : cause;
+    return inDoubt(`the MapReduce master did not answer in the last ${ms(silentUs)}: ${message}`);
+  }
+  const { state, progress } = latest.job;
+  const news = `job ${jobId} is still running (${state}, ${percentOf(state, progress)}%)`;
+  const advice = `to go on waiting, call done() again, or run "synod mr watch ${jobId}"`;
+  return new SynodError('unavailable', `the wait ended after ${ms(call.timeoutUs)}, and ${news}; ${advice}`, {
+    reason: 'time-limit',
+  });
 }
 
 function isSilence({ kind }: SynodError): boolean {
