@@ -6,7 +6,8 @@ import { folderForEachTest } from './testing/query-bench';
 const folder = folderForEachTest();
 
 it.each([
-  ["exports.version = () => 'v1.4.10'", 'DuckDB 1.4.10 is too old'],
+  ["exports.version = () => 'v1.4.10'", 'not tested with DuckDB 1.4.10'],
+  ["exports.version = () => 'v2.1.0'", 'not tested with DuckDB 2.1.0'],
   ["throw new Error('no binary')", 'does not load (no binary)'],
 ])('with a package that does %s, the error says what to install', (code, message) => {
   const own = path.join(folder(), 'node_modules/@duckdb/node-api');

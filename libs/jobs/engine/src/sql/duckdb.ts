@@ -3,7 +3,7 @@ import { createRequire } from 'node:module';
 import { badPath } from '../attempt/failure';
 
 const PACKAGE = '@duckdb/node-api';
-/** Release that the tests run. The sandbox and the check of a stream's end are not known to work in earlier ones. */
+/** Release that the tests run. In any other, the sandbox may let a query write, and the rules of time zones may be old. */
 const RELEASE = '2.0.1-r.2';
 const REMEDY = `run "npm install ${PACKAGE}@${RELEASE}" where synod is installed, on every worker`;
 
@@ -15,8 +15,13 @@ export interface DuckDb {
   readonly DuckDBBlobVector: {
     readonly prototype: { getItem: (this: unknown, row: number) => { readonly bytes: Buffer } | null };
   };
+  readonly TIME_NS: ValueType;
   readonly ResultReturnType: { readonly INVALID: number };
   version(): string;
+  timeNSValue(nanos: bigint): object;
+  timestampTZValue(micros: bigint): object;
+  timestampTZNanosValue(nanos: bigint): object;
+  timestampNanosValue(nanos: bigint): object;
 }
 
 export interface Instance {
@@ -42,7 +47,12 @@ export interface Prepared {
   bindDouble(at: number, value: number): void;
   bindVarchar(at: number, value: string): void;
   bindBlob(at: number, value: Uint8Array): void;
+  bindDecimal(at: number, value: { readonly value: bigint; readonly width: number; readonly scale: number }): void;
+  bindDate(at: number, value: { readonly days: number }): void;
+  bindTime(at: number, value: { readonly micros: bigint }): void;
   bindTimestamp(at: number, value: { readonly micros: bigint }): void;
+  /** Binds a value that a function of the library has made. */
+  bindValue(at: number, value: object, type?: ValueType): void;
   run(): Promise<unknown>;
   stream(): Promise<Result>;
   destroySync(): void;
@@ -64,12 +74,16 @@ export interface Chunk {
 export interface ValueType {
   readonly typeId: number;
   readonly alias?: string | undefined;
+  readonly width: number;
+  readonly scale: number;
   readonly keyType: ValueType;
   readonly valueType: ValueType;
   readonly entryNames: readonly string[];
   readonly entryTypes: readonly ValueType[];
   readonly memberTags: readonly string[];
   readonly memberTypes: readonly ValueType[];
+  /** Returns the type as SQL, without its alias. */
+  toString(): string;
 }
 
 /**
@@ -84,7 +98,7 @@ export function findDuckDb(from: string = __filename): string {
   }
 }
 
-/** @throws {AttemptError} of the kind `path` if DuckDB is missing, too old, or has no binary for this machine */
+/** @throws {AttemptError} of the kind `path` if DuckDB is missing, is not the tested release, or has no binary for this machine */
 export function loadDuckDb(from: string = __filename): DuckDb {
   const file = findDuckDb(from);
   let library: DuckDb;
@@ -94,6 +108,11 @@ export function loadDuckDb(from: string = __filename): DuckDb {
     throw badPath(`${PACKAGE} does not load (${(error as Error).message.split('\n', 1)[0]}); ${REMEDY}`);
   }
   const version = library.version().replace(/^v/, '');
-  if (version.localeCompare(RELEASE.replace(/-.*/, ''), 'en', { numeric: true }) >= 0) return library;
-  throw badPath(`DuckDB ${version} is too old; ${REMEDY}`);
+  if (version === RELEASE.replace(/-.*/, '')) return library;
+  throw badPath(`Synod is not tested with DuckDB ${version}; ${REMEDY}`);
+}
+
+/** Returns the name of a type without its parts, such as `DECIMAL` or `LIST`. */
+export function kindOf(library: DuckDb, type: ValueType): string {
+  return type.alias === 'JSON' ? 'JSON' : (library.DuckDBTypeId[type.typeId] ?? '');
 }

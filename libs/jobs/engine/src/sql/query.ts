@@ -7,19 +7,11 @@
 // The user's text reaches only DuckDB's parser before step 4.
 import { AttemptError } from '../attempt/failure';
 import { Database, type DatabaseOptions } from './database';
-import { resultRows, type Values } from './result-rows';
+import { type Query, resultRows } from './results/result-rows';
 import { folded, identifier } from './sql-text';
 import { Statement } from './statement';
 import { checkUnchanged } from './tables/passed-file';
 import { Table, type TableSpec } from './tables/table';
-
-export interface Query {
-  readonly text: string;
-  readonly values: Values;
-  readonly tables: readonly TableSpec[];
-  /** Whether the rows of the result become records as they are. */
-  readonly writesRecords?: boolean;
-}
 
 /**
  * Runs a query, and yields the rows of its result in order, some at a time.
@@ -27,7 +19,7 @@ export interface Query {
  * @throws {AttemptError} if the query is wrong, or an input has changed
  */
 export async function* runQuery(
-  query: Query,
+  query: Query & { readonly tables: readonly TableSpec[] },
   messages: Iterable<readonly [table: number, message: Buffer]>,
   context: DatabaseOptions,
 ): AsyncGenerator<object[]> {
@@ -42,10 +34,10 @@ export async function* runQuery(
     await checkFiles(tables, context);
     const hints = await createViews(database, statement, tables);
     await database.lock();
-    const kept = query.writesRecords === true ? tables.map((table) => table.shape()) : [];
+    const shapes = tables.map((table) => table.shape());
     let hasRows = false;
     try {
-      for await (const rows of resultRows(database, query.text, query.values, kept)) {
+      for await (const rows of resultRows(database, query, shapes)) {
         hasRows = true;
         yield rows;
       }

@@ -7,6 +7,7 @@ import { withFolders } from '../../input/folder-columns';
 import { type SqlStep, type Step, stepError } from '../plan/steps';
 import { type EmitText, NO_SUBJECT, type Reduction, type Sender, type Shuffle } from './shuffle';
 import { runQuery } from '../../sql/query';
+import type { ResultColumn } from '../../sql/results/result-columns';
 import { folded, identifier } from '../../sql/sql-text';
 import { fileMessage, headerMessage, type PreparedRow, prepareRow, RowSender } from '../../sql/tables/messages';
 import { inspectFile } from '../../sql/tables/passed-file';
@@ -96,7 +97,8 @@ class QueryShuffle implements Shuffle {
     };
   }
 
-  async reduce({ groups, attempt, produce }: Reduction): Promise<void> {
+  async reduce(reduction: Reduction): Promise<void> {
+    const { groups, attempt, produce } = reduction;
     const { query: text, values, tables: names, from } = this.step;
     const tables = names.map((name, side) => ({
       name,
@@ -105,7 +107,11 @@ class QueryShuffle implements Shuffle {
     }));
     const { scratchPrefix, settings, progress, fileSystem } = attempt;
     const options = { folder: `${scratchPrefix}.sql`, limits: settings.limits, progress, fileSystem };
-    const query = { text, values, tables, writesRecords: this.writesRecords };
+    const announce = (columns: readonly ResultColumn[]): void => {
+      reduction.announce?.(columns.map(({ name, type }) => ({ name, type })));
+      if (this.step.startsWithHeader) produce(NO_SUBJECT, (take) => take(columns.map(({ name }) => name)));
+    };
+    const query = { text, values, tables, writesRecords: this.writesRecords, announce };
     for await (const rows of runQuery(query, messagesIn(groups), options))
       produce(NO_SUBJECT, (take) => rows.forEach((row) => take(row)));
   }

@@ -6,6 +6,8 @@ import { FIELDS_MAX, KIND, scaleOf, type Shape } from './shape';
 /** Type of a column, or the reason why it can have none. */
 export type ColumnType = { readonly sql: string } | { readonly problem: string };
 
+/** Maximum number of digits of a decimal in DuckDB. */
+export const DIGITS_MAX = 38;
 const CELLS = KIND.emptyCell | KIND.integerCell | KIND.int64Cell | KIND.floatCell | KIND.decimalCells;
 const SMALL_INTEGERS = KIND.integer | KIND.smallBigint;
 /** Types of values that are not nested, each with the kinds that it holds exactly. The first type that fits is chosen. */

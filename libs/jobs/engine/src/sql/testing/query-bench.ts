@@ -3,12 +3,15 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { localFiles } from '@synod/files';
 import { where } from '@synod/harness';
+import { isPlain } from '@synod/records';
 import type { JobLimits } from '../../api/job';
 import type { ExecutorReport } from '../../attempt/orders';
 import { Progress } from '../../attempt/progress';
+import { cellText } from '../../cells/converter';
 import { findDuckDb, loadDuckDb } from '../duckdb';
 import { runQuery } from '../query';
-import type { Values } from '../result-rows';
+import type { Values } from '../results/parameters';
+import type { ResultColumn } from '../results/result-columns';
 import { literal } from '../sql-text';
 import { prepareRow, RowSender } from '../tables/messages';
 import type { TableSpec } from '../tables/table';
@@ -23,6 +26,7 @@ export interface BenchOptions {
   readonly limits?: JobLimits;
   readonly writesRecords?: boolean;
   readonly report?: (report: ExecutorReport) => void;
+  readonly announce?: (columns: readonly ResultColumn[]) => void;
   /** Runs after each batch of the result. */
   readonly onRows?: () => void;
 }
@@ -50,7 +54,14 @@ export function folderForEachTest(): () => string {
 export async function query(
   text: string,
   tables: Readonly<Record<string, TestTable>> = {},
-  { values = {}, limits = {}, writesRecords = false, report = () => undefined, onRows }: BenchOptions = {},
+  {
+    values = {},
+    limits = {},
+    writesRecords = false,
+    report = () => undefined,
+    announce = () => undefined,
+    onRows,
+  }: BenchOptions = {},
 ): Promise<Record<string, unknown>[]> {
   const messages: [number, Buffer][] = [];
   const specs: TableSpec[] = [];
@@ -71,7 +82,7 @@ export async function query(
   const context = { folder: path.join(scratch, 'sql'), fileSystem: localFiles, limits, progress: new Progress(report) };
   const result: object[] = [];
   try {
-    for await (const rows of runQuery({ text, values, tables: specs, writesRecords }, messages, context)) {
+    for await (const rows of runQuery({ text, values, tables: specs, writesRecords, announce }, messages, context)) {
       result.push(...rows);
       onRows?.();
     }
@@ -91,6 +102,18 @@ export async function writeParquet(file: string, select: string, options = ''): 
   await connection.runAndReadAll(`COPY (${select}) TO ${literal(file)} (FORMAT parquet${options})`);
   connection.closeSync();
   instance.closeSync();
+}
+
+/** Returns a text that shows the class and all digits of each value. Jest takes any two times of `Temporal` for equal. */
+export function inFull(value: unknown): string {
+  if (Array.isArray(value)) return `[${value.map(inFull).join(', ')}]`;
+  if (isPlain(value))
+    return `{${Object.entries(value)
+      .map(([name, field]) => `${name}: ${inFull(field)}`)
+      .join(', ')}}`;
+  return value === null
+    ? 'null'
+    : `${(value as object).constructor.name} ${cellText(value) ?? String(value as string)}`;
 }
 
 /** Returns the failure of an attempt as `kind: message`. */

@@ -1,40 +1,51 @@
-// Values of a query's result as user code sees them. Numbers follow the rules for Parquet in docs/develop/job-inputs.md.
-import { badInput } from '../attempt/failure';
-import { timesOfDay, timestamp } from '../input/parquet/times';
-import { narrowed, parseJson } from '../values/exact-json';
-import type { Chunk, DuckDb, Result, ValueType } from './duckdb';
+// Values of a query's result as user code sees them. The type of a column alone decides the type of its values.
+import { badInput } from '../../attempt/failure';
+import { cellText } from '../../cells/converter';
+import { Decimal } from '../../values/decimal';
+import { narrowed, parseJson } from '../../values/exact-json';
+import { dayAt, instantAt, localTimeAt, timeOfDayAt } from '../../values/times';
+import { type Chunk, type DuckDb, kindOf, type Result, type ValueType } from '../duckdb';
 
 type Convert = (value: never) => unknown;
 type Refuse = (problem: string) => never;
+/** Use of a result: as rows of later steps and of files, or as records of a collection. */
+type Use = 'rows' | 'records';
 
-/** Number of decimal digits that survive the way through a double. */
-const DOUBLE_DIGITS = 15;
-const DATE_MS_MAX = 8.64e15;
-const DAY_MS = 86_400_000n;
+/** Column whose values are converted. */
+interface Place {
+  readonly library: DuckDb;
+  readonly use: Use;
+  readonly refuse: Refuse;
+}
+
 /** Largest 64-bit integer, which stands for an infinite timestamp. */
 const INFINITE = 2n ** 63n - 1n;
 
 const same: Convert = (value) => value;
 const SCALARS: Readonly<Record<string, Convert>> = {
   ...each('BOOLEAN TINYINT SMALLINT INTEGER UTINYINT USMALLINT UINTEGER BIGNUM VARCHAR ENUM SQLNULL', same),
-  ...each('BIGINT UBIGINT HUGEINT UHUGEINT', narrowed),
-  ...each('TIMESTAMP TIMESTAMP_TZ', ({ micros }: { micros: bigint }) => instant(micros, 6)),
-  TIMESTAMP_S: ({ seconds }: { seconds: bigint }) => instant(seconds * 1_000n, 3),
-  TIMESTAMP_MS: ({ millis }: { millis: bigint }) => instant(millis, 3),
-  TIMESTAMP_NS: ({ nanos }: { nanos: bigint }) => instant(nanos, 9),
-  DATE: ({ days }: { days: number }) => instant(BigInt(days) * DAY_MS, 3),
-  TIME: ({ micros }: { micros: bigint }) => timesOfDay(BigInt64Array.of(micros), 6)[0],
-  TIME_NS: ({ nanos }: { nanos: bigint }) => timesOfDay(BigInt64Array.of(nanos), 9)[0],
-  DECIMAL: decimal,
+  DECIMAL: ({ value, scale }: { value: bigint; scale: number }) => Decimal.ofUnits(value, scale),
   UUID: String,
   BLOB: ({ bytes }: { bytes: Uint8Array }) => new Uint8Array(bytes),
+};
+/** Converters of times. Each throws a `RangeError` for a time that `Temporal` cannot hold. */
+const TIMES: Readonly<Record<string, Convert>> = {
+  DATE: ({ days }: { days: number }) => dayAt(days),
+  TIMESTAMP_TZ: ({ micros }: { micros: bigint }) => instantAt(micros * 1_000n),
+  TIMESTAMP_TZ_NS: ({ nanos }: { nanos: bigint }) => instantAt(finite(nanos)),
+  TIMESTAMP_S: ({ seconds }: { seconds: bigint }) => localTimeAt(seconds * 1_000_000_000n),
+  TIMESTAMP_MS: ({ millis }: { millis: bigint }) => localTimeAt(millis * 1_000_000n),
+  TIMESTAMP: ({ micros }: { micros: bigint }) => localTimeAt(micros * 1_000n),
+  TIMESTAMP_NS: ({ nanos }: { nanos: bigint }) => localTimeAt(finite(nanos)),
+  TIME: ({ micros }: { micros: bigint }) => timeOfDayAt(micros * 1_000n),
+  TIME_NS: ({ nanos }: { nanos: bigint }) => timeOfDayAt(nanos),
 };
 
 /**
  * Returns a function that converts a chunk of a result into rows.
  * @throws {AttemptError} if a name occurs twice, or a type has no form in JavaScript
  */
-export function rowReader(library: DuckDb, result: Result): (chunk: Chunk) => Record<string, unknown>[] {
+export function rowReader(library: DuckDb, result: Result, use: Use): (chunk: Chunk) => Record<string, unknown>[] {
   const names = result.columnNames();
   const converters = names.map((name, at) => {
     const refuse: Refuse = (problem) => {
@@ -42,7 +53,7 @@ export function rowReader(library: DuckDb, result: Result): (chunk: Chunk) => Re
     };
     if (names.indexOf(name) !== at) refuse('occurs twice; give one of them another name with AS');
     if (name === '__proto__') refuse('needs another name');
-    return converterOf(library, typeOf(result, at, refuse), refuse);
+    return converterOf(typeOf(result, at, refuse), { library, use, refuse });
   });
   return (chunk) => {
     const rows = Array.from({ length: chunk.rowCount }, (): Record<string, unknown> => ({}));
@@ -76,16 +87,23 @@ function columnsOf(library: DuckDb, chunk: Chunk, count: number): unknown[][] {
   }
 }
 
-function converterOf(library: DuckDb, type: ValueType, refuse: Refuse): Convert {
-  const convert = presentConverterOf(library, type, refuse);
+function converterOf(type: ValueType, place: Place): Convert {
+  const convert = presentConverterOf(type, place);
   return convert === same ? same : (value) => (value === null ? null : convert(value));
 }
 
 /** Returns the converter of the values that are not null. */
-function presentConverterOf(library: DuckDb, type: ValueType, refuse: Refuse): Convert {
-  const inner = (part: ValueType): Convert => converterOf(library, part, refuse);
-  const kind = type.alias === 'JSON' ? 'JSON' : (library.DuckDBTypeId[type.typeId] ?? '');
+function presentConverterOf(type: ValueType, place: Place): Convert {
+  const { library, use, refuse } = place;
+  const inner = (part: ValueType): Convert => converterOf(part, place);
+  const kind = kindOf(library, type);
+  if (Object.hasOwn(TIMES, kind)) return timeConverter(TIMES[kind]!, refuse);
   switch (kind) {
+    case 'BIGINT':
+    case 'UBIGINT':
+    case 'HUGEINT':
+    case 'UHUGEINT':
+      return use === 'rows' ? narrowed : (value: bigint) => recordNumber(value, refuse);
     case 'FLOAT':
     case 'DOUBLE':
       return (value: number) =>
@@ -112,7 +130,9 @@ function presentConverterOf(library: DuckDb, type: ValueType, refuse: Refuse): C
         Object.fromEntries(names.map((name, at) => [name, fields[at]!(entries[name]!)]));
     }
     case 'MAP': {
-      const [keyOf, valueOf] = [inner(type.keyType), inner(type.valueType)];
+      // A key becomes text, which a record always holds.
+      const keyOf = converterOf(type.keyType, { ...place, use: 'rows' });
+      const valueOf = inner(type.valueType);
       return ({ entries }: { entries: { key: never; value: never }[] }) =>
         Object.fromEntries(entries.map(({ key, value }) => [keyText(keyOf(key), refuse), valueOf(value)]));
     }
@@ -126,23 +146,32 @@ function presentConverterOf(library: DuckDb, type: ValueType, refuse: Refuse): C
 }
 
 function keyText(key: unknown, refuse: Refuse): string {
-  if (key instanceof Date) return key.toISOString();
-  return typeof key === 'object' ? refuse('is a map whose keys cannot be text; use map_entries') : `${key as string}`;
+  return cellText(key) ?? refuse('is a map whose keys cannot be text; use map_entries');
 }
 
-/** Returns a Date if it holds all digits, and otherwise ISO 8601 text. @param digits decimal digits of the unit below a second */
-function instant(units: bigint, digits: number): Date | string {
-  if (units >= INFINITE || units <= -INFINITE) return units > 0n ? 'infinity' : '-infinity';
-  const perMs = 10n ** BigInt(digits - 3);
-  const ms = Number(units / perMs);
-  return units % perMs === 0n && Math.abs(ms) <= DATE_MS_MAX ? new Date(ms) : timestamp(units, digits, 'Z');
+/** In a collection, numbers and bigints never compare equal, and do not sort together. So a column may not have both. */
+function recordNumber(value: bigint, refuse: Refuse): number {
+  const number = narrowed(value);
+  if (typeof number === 'number') return number;
+  return refuse(
+    `has the integer ${value}, which a collection cannot hold as a number; cast the column to BIGNUM for bigints in all records, or to VARCHAR`,
+  );
 }
 
-function decimal({ value, scale }: { value: bigint; scale: number }): number | bigint | string {
-  if (scale === 0) return narrowed(value);
-  const digits = String(value < 0n ? -value : value).padStart(scale + 1, '0');
-  const text = `${value < 0n ? '-' : ''}${digits.slice(0, -scale)}.${digits.slice(-scale)}`;
-  return digits.replaceAll(/^0+|0+$/g, '').length <= DOUBLE_DIGITS ? Number(text) : text;
+function timeConverter(convert: Convert, refuse: Refuse): Convert {
+  return (value) => {
+    try {
+      return convert(value);
+    } catch (error) {
+      const remedy = 'cast it to VARCHAR, or replace it, as in if(isfinite(x), x, NULL)';
+      return refuse(`has a value that JavaScript lacks: ${(error as Error).message}; ${remedy}`);
+    }
+  };
+}
+
+function finite(nanos: bigint): bigint {
+  if (nanos >= INFINITE || nanos <= -INFINITE) throw new RangeError('a time is infinite');
+  return nanos;
 }
 
 function each(kinds: string, convert: Convert): Record<string, Convert> {

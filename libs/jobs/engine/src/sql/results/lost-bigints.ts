@@ -1,8 +1,8 @@
 // SQL has one kind of integer, and a small one comes back as a number. In a collection, 5 and 5n are different values and different keys.
-import { badInput } from '../attempt/failure';
-import type { DuckDb, Result, ValueType } from './duckdb';
-import { folded } from './sql-text';
-import { KIND, type Shape } from './tables/shape';
+import { badInput } from '../../attempt/failure';
+import { type DuckDb, kindOf, type Result, type ValueType } from '../duckdb';
+import { folded } from '../sql-text';
+import { KIND, type Shape } from '../tables/shape';
 
 /**
  * Refuses a result in which a column of the same name would turn the bigints of a table into numbers.
@@ -14,7 +14,7 @@ export function refuseLostBigints(library: DuckDb, result: Result, tables: reado
     for (const [own, field] of parent.fields) if (folded(own) === folded(name)) check(field, type, place);
   };
   const check = (shape: Shape, type: ValueType, place: string): void => {
-    const kind = library.DuckDBTypeId[type.typeId];
+    const kind = kindOf(library, type);
     if (kind === 'STRUCT')
       type.entryNames.forEach((name, at) => checkField(shape, name, type.entryTypes[at]!, `${place}.${name}`));
     if (kind === 'LIST' && shape.items !== undefined) check(shape.items, type.valueType, `${place}[]`);
