@@ -85,14 +85,20 @@ export const FORMATS = {
   backupRecord: 1,
   /** Quota of a namespace, and the size of its part in each shard, in the cluster's metadata. */
   quotaRecords: 1,
-  /** File `_manifest.json` of a job's output in S3. */
-  jobOutput: 1,
+  /** File `_manifest.json` of a job's output. 2: has parts in the folders of partitions. Any other keeps format 1. */
+  jobOutput: 2,
+  /** Fields `table` and `queryColumns` of that manifest. Release 0.5.0 ignores them. */
+  outputTable: 1,
+  /** File in a staging folder that lists the partitions and the columns of an attempt's results. */
+  attemptIndex: 1,
   /** Checkpoint in the fence row of a job's task. 2: lies inside a call of user code. Any other keeps format 1, and carries no number. */
   taskCheckpoint: 2,
   /** Text of a job's parameter. 2: begins with `tagged:`, and needs store version 8. Any other keeps format 1, and carries no number. */
   jobParams: 2,
   /** Fields `guardsOutputs` and `output.merge` of a job in the journal, and the value `new` of its row. Release 0.5.0 ignores them. */
   guardedOutputs: 1,
+  /** Setting `replace` of a job in the journal, and the fields by which a retry keeps outputs. A job with `replace` needs store version 8. */
+  repeatedRuns: 1,
   /** Rows in which the tasks of a job list the keys of their results. The names of the rows carry the number. */
   resultKeys: 1,
   /** Settings of the stages of a pipeline, and the rows that pass from one stage to the next. */
@@ -112,6 +118,7 @@ export const OLDEST_FORMATS = {
   backup: 1,
   collectionRows: 1,
   collectionExport: 1,
+  jobOutput: 1,
   listCursor: 1,
   queryCursor: 1,
   table: 1,
@@ -138,6 +145,7 @@ export const STORE_VERSIONS = [
       'absent-when-full',
       'cordons',
       'collection-rules',
+      'replaced-outputs',
     ],
   },
 ] as const;

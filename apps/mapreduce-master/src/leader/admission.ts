@@ -168,7 +168,7 @@ export class Admission {
     });
     const { plan, documents = 0 } = found ?? {};
     if (plan !== undefined) this.reserve(id, journalBytes(plan));
-    if (spec.output.kind === 'folder') await jobOutput(fileSystem, spec.output.path, id, 'result', allowed).probe();
+    if (spec.output.kind === 'folder') await jobOutput(fileSystem, spec.output.path, id, { allowed }).probe();
     return { job: { ...spec, settings, ...acceptanceOf(this.ports, submission, readTs), documents }, plan };
   }
 

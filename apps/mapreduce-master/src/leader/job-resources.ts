@@ -1,5 +1,5 @@
 import { type AllFiles, confinedFiles, isS3 } from '@synod/files';
-import { jobOutput, type FileOutput, partExtension } from '@synod/engine';
+import { jobOutput, type FileOutput } from '@synod/engine';
 import type { AttemptId, JobId, SchedulerEvent } from '@synod/mapreduce';
 import { SynodError } from '@synod/runtime';
 import type { JobFolders } from '../files/job-folders';
@@ -92,14 +92,13 @@ export class JobResources {
     const { id, job, ports, term } = this;
     const folder = this.folder();
     if (folder === undefined) return this.checkResults();
-    const extension = partExtension(job.settings);
     try {
-      await this.retries.persist(term.ended, () => folder.commit(parts, extension));
+      await this.retries.persist(term.ended, () => folder.commit(parts, job.settings));
     } catch (error) {
       const failure = this.failure('commit the output', error);
       // Invariant `only-success-has-files`.
       const published = await this.retries
-        .persist(term.ended, () => folder.published(parts, extension))
+        .persist(term.ended, () => folder.published(parts, job.settings))
         .catch(() => false);
       if (published !== true) return { kind: 'commit-failed', ...failure };
       ports.log.warn('the output of a job is visible, but could not be synced', failure);
@@ -159,13 +158,10 @@ export class JobResources {
     if (output.kind !== 'folder') return undefined;
     const { fileSystem, folders } = this.ports;
     const isScratch = folders.scratch !== undefined && output.path.startsWith(`${folders.scratch}/`);
-    return jobOutput(
-      fileSystem,
-      output.path,
-      this.id,
-      isScratch ? 'scratch' : 'result',
-      folders.allowedForJob(this.job),
-    );
+    return jobOutput(fileSystem, output.path, this.id, {
+      use: isScratch ? 'scratch' : 'result',
+      allowed: folders.allowedForJob(this.job),
+    });
   }
 
   private async divide(slots: number, checkInputs: PlanChecks['checkInputs']): Promise<Plan> {

@@ -103,7 +103,7 @@ export async function planJob(
   }
   const first = inputs[0] as FoundInput;
   // A job without data still runs its tasks: a total over no rows is a row, and a CSV file has its header.
-  if (splits.length === 0) splits.push(emptySplit(first.name));
+  if (splits.length === 0) splits.push(emptySplit(first));
   // Only the built-in `sort` needs a sample, and it has one input.
   const plan = await planOf(job, splits, () =>
     'found' in first ? sampleLines(first.found, first.settings) : store.sample(rowsOf(first.prefix)),
@@ -111,8 +111,9 @@ export async function planJob(
   return { ...plan, documents: fileCount(inputs) };
 }
 
-function emptySplit(source: string): SizedSplit {
-  const files = { folder: Buffer.from('/').toString('base64'), ranges: [] };
+function emptySplit({ name: source, ...input }: FoundInput): SizedSplit {
+  // The manifest of the folder may name the columns of the rows that a query did not find.
+  const files = { folder: ('found' in input ? input.found.folder : Buffer.from('/')).toString('base64'), ranges: [] };
   return { split: source === '' ? { files } : { files, source }, bytes: 0 };
 }
 

@@ -12,6 +12,10 @@ export function objectStamp(size: number, etag: string): string {
   return `${size} ${bare(etag)}`;
 }
 
+export function stampedEtag(stamp: string): string {
+  return stamp.slice(stamp.indexOf(' ') + 1);
+}
+
 /** Returns an entity tag without its quotes, which some servers omit. */
 function bare(etag: string): string {
   return etag.replace(/^(W\/)?"|"$/g, '');
@@ -30,7 +34,7 @@ export class ObjectSource implements Source {
     private readonly stamp: string,
   ) {
     this.size = parseInt(stamp, 10);
-    this.etag = stamp.slice(stamp.indexOf(' ') + 1);
+    this.etag = stampedEtag(stamp);
   }
 
   async read(offset: number, into: Uint8Array, until = 0): Promise<number> {

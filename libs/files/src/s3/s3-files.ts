@@ -2,7 +2,7 @@ import type { Entry, FileInfo, FileSystem, Path, Sink, Source } from '../file-sy
 import { inParallel } from '../in-parallel';
 import { type ObjectName, objectOf } from '../places';
 import type { S3AccessSource } from './access';
-import { ObjectSource, objectStamp } from './object-source';
+import { ObjectSource, objectStamp, stampedEtag } from './object-source';
 import { BRIEF, type Patience, S3Requests } from './requests';
 import { S3Error } from './s3-error';
 import { COPY_PART_BYTES, copyObject, ObjectSink } from './uploads';
@@ -85,10 +85,19 @@ export class S3Files implements FileSystem {
   }
 
   /** Writes a small object unless it exists. A server without conditional writes replaces the object. */
-  async putIfAbsent(path: Path, body: Buffer): Promise<void> {
+  putIfAbsent(path: Path, body: Buffer): Promise<void> {
+    return this.putIfUnchanged(path, body, undefined);
+  }
+
+  /**
+   * Writes a small object unless it has changed. A server without conditional writes replaces the object in any case.
+   * @param stamp version that the object must have; undefined if it must not exist
+   */
+  async putIfUnchanged(path: Path, body: Buffer, stamp: string | undefined): Promise<void> {
     const put = { ...objectOf(path), method: 'PUT', body } as const;
+    const headers = stamp === undefined ? { 'if-none-match': '*' } : { 'if-match': `"${stampedEtag(stamp)}"` };
     try {
-      await this.requests.call({ ...put, headers: { 'if-none-match': '*' } });
+      await this.requests.call({ ...put, headers });
     } catch (error) {
       if (!(error instanceof S3Error)) throw error;
       if (error.status === 501 || error.s3Code === 'NotImplemented') await this.requests.call(put);

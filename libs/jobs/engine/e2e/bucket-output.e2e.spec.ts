@@ -3,6 +3,7 @@ import { S3Server, whereInstalled } from '@synod/harness';
 import { BucketOutput } from '../src/files/bucket-output';
 import { findFiles } from '../src/files/glob-walk';
 import { stagingFolderOf } from '../src/files/output-folder';
+import { DEFAULT_SETTINGS } from '../src/settings/settings';
 
 whereInstalled('weed', 'the commit of an output in S3', () => {
   const PARTS = ['a', 'b'];
@@ -41,9 +42,9 @@ whereInstalled('weed', 'the commit of an output in S3', () => {
 
   it('succeeds for two masters at once, and for a third one after the cleanup', async () => {
     const output = await staged('job-1');
-    await Promise.all([output.commit(PARTS, ''), output.commit(PARTS, '')]);
+    await Promise.all([output.commit(PARTS, DEFAULT_SETTINGS), output.commit(PARTS, DEFAULT_SETTINGS)]);
     await output.release();
-    await output.commit(PARTS, '');
+    await output.commit(PARTS, DEFAULT_SETTINGS);
     expect(await stored()).toEqual(COMMITTED);
     expect(String(await server.request('GET', `jobs/${parent}/out/part-00001`))).toBe('b of job-1');
   });
@@ -51,30 +52,30 @@ whereInstalled('weed', 'the commit of an output in S3', () => {
   it('shows a job nothing if it stops half-way, and can be continued', async () => {
     const output = await staged('job-1');
     failSecondCopy();
-    await expect(output.commit(PARTS, '')).rejects.toThrow('stopped');
+    await expect(output.commit(PARTS, DEFAULT_SETTINGS)).rejects.toThrow('stopped');
     expect(await stored()).toContain('out/part-00000');
     expect(await visible()).toEqual(['other']);
-    await output.commit(PARTS, '');
+    await output.commit(PARTS, DEFAULT_SETTINGS);
     expect(await visible()).toEqual(['other', 'out/part-00000', 'out/part-00001']);
   });
 
   it('leaves nothing if it is given up, even if a deposed master tries again', async () => {
     const output = await staged('job-1');
     failSecondCopy();
-    await expect(output.commit(PARTS, '')).rejects.toThrow('stopped');
+    await expect(output.commit(PARTS, DEFAULT_SETTINGS)).rejects.toThrow('stopped');
     await output.release();
-    await expect(output.commit(PARTS, '')).rejects.toThrow('is missing');
+    await expect(output.commit(PARTS, DEFAULT_SETTINGS)).rejects.toThrow('is missing');
     expect(await stored()).toEqual(['other']);
   });
 
   it('succeeds for only one of two jobs, and the other removes nothing of it', async () => {
     const [first, rival] = [await staged('job-1'), await staged('job-2')];
     failSecondCopy();
-    await expect(first.commit(PARTS, '')).rejects.toThrow('stopped');
-    await expect(rival.commit(PARTS, '')).rejects.toMatchObject({ kind: 'already-exists' });
-    await first.commit(PARTS, '');
+    await expect(first.commit(PARTS, DEFAULT_SETTINGS)).rejects.toThrow('stopped');
+    await expect(rival.commit(PARTS, DEFAULT_SETTINGS)).rejects.toMatchObject({ kind: 'already-exists' });
+    await first.commit(PARTS, DEFAULT_SETTINGS);
     await first.release();
-    await expect(rival.commit(PARTS, '')).rejects.toMatchObject({ kind: 'already-exists' });
+    await expect(rival.commit(PARTS, DEFAULT_SETTINGS)).rejects.toMatchObject({ kind: 'already-exists' });
     await rival.release();
     expect(await stored()).toEqual(COMMITTED);
     expect(String(await server.request('GET', `jobs/${parent}/out/part-00000`))).toBe('a of job-1');

@@ -3,7 +3,6 @@ export * from './jobs';
 // Settings, and the file formats that a planner must know.
 export { DEFAULT_SETTINGS, type JobSettings, parseSettings, SETTING_RULES } from './settings/settings';
 export { inputCondition } from './settings/definition';
-export { partExtension } from './settings/file-formats';
 export { settingsFor, unknownSource } from './settings/sources';
 export { PASSED_VARIABLES, passedVariables } from './settings/variables';
 export type { StageDescription } from './pipeline/plan/planner';
@@ -20,7 +19,7 @@ export {
 export { jobOutput, resolveOutput } from './files/job-output';
 export type { FileOutput } from './files/output';
 export { stagingFolderOf } from './files/output-folder';
-export { escapeFormula } from './output/formulas';
+export { escapeFormula } from './manifest/formulas';
 export { resultFiles } from './files/result-files';
 export { needsScan, parquetSizes, splitStarts, startOfIndivisible } from './files/file-cuts';
 // Types of columns, and the one converter of cells.

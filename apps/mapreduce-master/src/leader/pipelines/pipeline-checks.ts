@@ -21,8 +21,7 @@ export class PipelineChecks {
   outputFolders({ stages }: PipelineSpec): Promise<void> {
     const allowed = this.ports.folders.allowedFor(this.owner);
     return this.each(stages, 'create the output', async ({ output }) => {
-      if (output?.kind === 'folder')
-        await jobOutput(this.ports.fileSystem, output.path, this.id, 'result', allowed).probe();
+      if (output?.kind === 'folder') await jobOutput(this.ports.fileSystem, output.path, this.id, { allowed }).probe();
     });
   }
 

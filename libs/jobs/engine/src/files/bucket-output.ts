@@ -1,9 +1,12 @@
 import { inParallel, readWhole, S3Error, type S3Files } from '@synod/files';
-import { type AttemptId, type JobId, partName } from '@synod/mapreduce';
+import type { AttemptId, JobId } from '@synod/mapreduce';
 import { SynodError } from '@synod/runtime';
-import type { FileOutput } from './output';
+import { COMMIT_MARKER, MANIFEST, readManifest } from '../manifest/output-manifest';
+import { isPartPath } from '../manifest/part-names';
+import { outputExists, refuseForeignFiles } from './earlier-output';
+import type { FileOutput, OutputOptions, OutputSettings } from './output';
 import { stagingFolderOf } from './output-folder';
-import { COMMIT_MARKER, encodeManifest, isPartName, MANIFEST, readManifest } from './output-manifest';
+import { manifestFor, partTagOf, planParts, type PlannedPart } from './publication';
 
 const COPIES_AT_ONCE = 8;
 
@@ -18,6 +21,9 @@ const COPIES_AT_ONCE = 8;
  *
  * A new leader and a deposed leader may commit at the same time. Both read the same list of parts from the journal, so both write the same
  * bytes under the same names.
+ *
+ * The parts that replace an earlier output have the job's tag in their names, so both outputs lie side by side for a while. Step 3
+ * overwrites the manifest, and a step 4 removes the earlier parts.
  */
 export class BucketOutput implements FileOutput {
   private readonly staging: string;
@@ -27,68 +33,85 @@ export class BucketOutput implements FileOutput {
     private readonly s3: S3Files,
     private readonly folder: string,
     private readonly job: JobId,
+    private readonly options: OutputOptions = {},
   ) {
     this.staging = stagingFolderOf(folder, job);
     this.marker = `${folder}/${COMMIT_MARKER}`;
   }
 
   async probe(): Promise<void> {
-    await this.refuseExisting();
+    await this.refuseTaken();
     const trial = `${this.staging}/trial`;
     await this.s3.putIfAbsent(trial, Buffer.from(this.job));
     await this.s3.remove([trial]);
   }
 
   prepare(): Promise<void> {
-    return this.refuseExisting();
+    return this.refuseTaken();
   }
 
-  async commit(attempts: readonly AttemptId[], extension: string): Promise<void> {
-    if (await this.published()) return;
-    const staged = new Map((await this.s3.list(this.staging)).map(({ name, info }) => [name.toString(), info?.size]));
-    const parts = attempts.map((attempt, index) => {
-      const size = staged.get(attempt);
-      if (size !== undefined) return { from: `${this.staging}/${attempt}`, name: partName(index) + extension, size };
-      throw new SynodError(
-        'failed-precondition',
-        `${this.staging}/${attempt} is missing; masters and workers must use the same S3 server`,
-      );
-    });
-    if ((await this.claim()) === 'committed') return;
-    await inParallel(parts, COPIES_AT_ONCE, ({ from, name, size }) =>
-      this.s3.copy(from, `${this.folder}/${name}`, size),
-    );
-    const manifest = { job: this.job, parts: parts.map(({ name, size }) => ({ name, size })) };
-    await this.s3.putIfAbsent(`${this.folder}/${MANIFEST}`, encodeManifest(manifest));
-    if (!(await this.published())) throw this.taken();
+  async commit(attempts: readonly AttemptId[], settings: OutputSettings): Promise<void> {
+    if (!(await this.published())) await this.publish(attempts, settings);
+    if (this.options.replace === true) await this.removeUncommitted();
   }
 
   async published(): Promise<boolean> {
-    return (await readManifest(this.s3, Buffer.from(`${this.folder}/`)))?.job === this.job;
+    return (await this.manifest())?.job === this.job;
   }
 
   async release(): Promise<void> {
     // Without its sources, a late commit can copy nothing more.
-    await this.removeFrom(this.staging, () => true);
-    if ((await this.claimant()) === this.job) {
-      if ((await readManifest(this.s3, Buffer.from(`${this.folder}/`))) === undefined)
-        await this.removeFrom(this.folder, isPartName);
-      await this.s3.remove([this.marker]);
-    }
+    await this.s3.remove((await this.objectsIn(this.staging)).map((name) => `${this.staging}/${name}`));
+    await this.removeUncommitted();
+    await this.dropClaim();
     // Killed attempts leave unfinished uploads. No reader sees them, so keys without the right to list them are good enough.
     await this.s3.abortUploads(this.staging).catch((error: unknown) => {
       if (!(error instanceof S3Error) || error.kind === 'unavailable') throw error;
     });
   }
 
-  /** Makes this job the only one that may write the output, even among the jobs of several clusters. */
-  private async claim(): Promise<'claimed' | 'committed'> {
-    if ((await this.s3.stat(this.folder)) === undefined) await this.s3.putIfAbsent(this.marker, Buffer.from(this.job));
+  private async publish(attempts: readonly AttemptId[], settings: OutputSettings): Promise<void> {
+    const { s3, staging, folder, job } = this;
+    const tag = this.options.replace === true ? partTagOf(job) : '';
+    const plan = await planParts(s3, staging, attempts, settings, tag);
+    const sizes = new Map((await s3.list(staging)).map(({ name, info }) => [name.toString(), info?.size]));
+    const sizeOf = ({ staged }: PlannedPart): number => sizes.get(staged) ?? this.refuseMissing(staged);
+    const manifest = manifestFor(job, plan, sizeOf);
+    const earlier = await this.claim();
+    if (earlier?.job === job) return;
+    const [first] = plan.parts;
+    if (first !== undefined && (await s3.stat(`${staging}/${first.staged}`)) === undefined) {
+      // The job has ended meanwhile. Nobody else would remove this late claim, which keeps out all later jobs.
+      await this.dropClaim();
+      this.refuseMissing(first.staged);
+    }
+    await inParallel(plan.parts, COPIES_AT_ONCE, (part) =>
+      s3.copy(`${staging}/${part.staged}`, `${folder}/${part.name}`, sizeOf(part)),
+    );
+    // The condition keeps a deposed master from overwriting the manifest of a later job.
+    await s3.putIfUnchanged(`${folder}/${MANIFEST}`, manifest, earlier?.stamp);
+    if (!(await this.published())) throw outputExists(folder);
+  }
+
+  /** Makes this job the only one that may write the output, even among the jobs of several clusters. Returns the present manifest. */
+  private async claim(): ReturnType<typeof readManifest> {
+    const { s3, folder, job } = this;
+    const replaces = this.options.replace === true;
+    if (replaces) await this.refuseTaken();
+    // A server without conditional writes would overwrite a marker.
+    if ((await s3.stat(replaces ? this.marker : folder)) === undefined)
+      await s3.putIfAbsent(this.marker, Buffer.from(job));
     // A marker goes only after the manifest has come, so this order of the reads misses no owner.
     const claimant = await this.claimant();
-    const manifest = await readManifest(this.s3, Buffer.from(`${this.folder}/`));
-    if ((manifest?.job ?? claimant) !== this.job) throw this.taken();
-    return manifest === undefined ? 'claimed' : 'committed';
+    const manifest = await this.manifest();
+    if (manifest?.job === job || (claimant === job && (replaces || manifest === undefined))) return manifest;
+    if (!replaces) throw outputExists(folder);
+    if (claimant === undefined) throw new SynodError('unavailable', `another job has just written ${folder}`);
+    throw new SynodError(
+      'already-exists',
+      `job ${claimant} is writing the output ${folder}; run this job again after that one, or remove ${this.marker} if that job no longer exists`,
+      { reason: 'output-exists' },
+    );
   }
 
   private async claimant(): Promise<JobId | undefined> {
@@ -96,18 +119,42 @@ export class BucketOutput implements FileOutput {
     return info && (await readWhole(this.s3, this.marker, info.stamp)).toString();
   }
 
-  private async removeFrom(folder: string, chosen: (name: string) => boolean): Promise<void> {
-    const names = (await this.s3.list(folder)).filter(({ kind }) => kind === 'file').map(({ name }) => name.toString());
-    await this.s3.remove(names.filter(chosen).map((name) => `${folder}/${name}`));
+  private async dropClaim(): Promise<void> {
+    if ((await this.claimant()) === this.job) await this.s3.remove([this.marker]);
   }
 
-  private async refuseExisting(): Promise<void> {
-    if ((await this.s3.stat(this.folder)) !== undefined) throw this.taken();
+  /** Removes the parts that the manifest does not name, if this job has the claim. */
+  private async removeUncommitted(): Promise<void> {
+    if ((await this.claimant()) !== this.job) return;
+    const objects = await this.objectsIn(this.folder);
+    const committed = new Set((await this.manifest())?.parts.map(({ name }) => name));
+    // The claim has lasted until after the listing, so no listed part belongs to a later job.
+    if ((await this.claimant()) !== this.job) return;
+    const others = objects.filter((name) => isPartPath(name) && !committed.has(name));
+    await this.s3.remove(others.map((name) => `${this.folder}/${name}`));
   }
 
-  private taken(): SynodError {
-    return new SynodError('already-exists', `the output ${this.folder} exists; remove it or choose another`, {
-      reason: 'output-exists',
-    });
+  private manifest(): ReturnType<typeof readManifest> {
+    return readManifest(this.s3, `${this.folder}/`);
+  }
+
+  /** Returns the relative paths of all objects below a folder. */
+  private async objectsIn(folder: string): Promise<string[]> {
+    const pages = await Array.fromAsync(this.s3.listBelow(folder, ''));
+    return pages.flat().flatMap(({ name }) => (name.length === 0 ? [] : [name.toString()]));
+  }
+
+  private async refuseTaken(): Promise<void> {
+    const found = await this.s3.stat(this.folder);
+    if (found === undefined) return;
+    if (this.options.replace !== true) throw outputExists(this.folder);
+    await refuseForeignFiles(this.s3, this.folder, found.kind);
+  }
+
+  private refuseMissing(staged: string): never {
+    throw new SynodError(
+      'failed-precondition',
+      `${this.staging}/${staged} is missing; masters and workers must use the same S3 server`,
+    );
   }
 }

@@ -17,11 +17,12 @@ import {
 } from '@synod/files';
 import { SynodError } from '@synod/runtime';
 import { type FolderFilter, passes, undecidedColumn } from '../input/folder-columns';
+import { MANIFEST } from '../manifest/output-manifest';
+import { folderAndName, isPartName } from '../manifest/part-names';
 import { refuseTable, refuseTableAround } from './lake-tables';
 import { Listings } from './listings';
 import { Manifests } from './manifests';
 import { isStagingFolder } from './output-folder';
-import { isPartName, MANIFEST } from './output-manifest';
 
 /** Function that rejects with `permission-denied` if a job may not use an absolute path. The path need not exist. */
 export type PathCheck = (file: Buffer) => Promise<void>;
@@ -165,7 +166,9 @@ async function stampFiles(fileSystem: FileSystem, folder: Buffer, found: readonl
     if (info === undefined) throw new SynodError('not-found', `${file.toString()} vanished during the search`);
     return { ...info, document };
   });
-  const newest = files.toSorted((a, b) => b.modifiedMs - a.modifiedMs).slice(0, GROWING_FILES_MAX);
+  // The part of an output never grows. A longer file of its name belongs to the next output.
+  const mayGrow = files.filter(({ document }) => !isPartName(folderAndName(document.toString())[1]));
+  const newest = mayGrow.toSorted((a, b) => b.modifiedMs - a.modifiedMs).slice(0, GROWING_FILES_MAX);
   await inParallel(newest, STATS_AT_ONCE, async (file) => {
     // Perhaps only the workers may read the file. Otherwise the map task reports the problem.
     file.stamp = await fileSystem.growingStamp(Buffer.concat([folder, file.document]), file).catch(() => file.stamp);

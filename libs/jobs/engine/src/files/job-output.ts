@@ -1,19 +1,12 @@
-import { type AllFiles, type AllowedFolders, isS3, resolvePlace } from '@synod/files';
+import { type AllFiles, isS3, resolvePlace } from '@synod/files';
 import type { JobId } from '@synod/mapreduce';
 import { SynodError } from '@synod/runtime';
 import { BucketOutput } from './bucket-output';
-import type { FileOutput } from './output';
-import { OutputFolder, type OutputUse } from './output-folder';
+import type { FileOutput, OutputOptions } from './output';
+import { OutputFolder } from './output-folder';
 
-/** @param allowed folders that a local output must not leave; undefined if the caller has named the output for itself */
-export function jobOutput(
-  { s3 }: AllFiles,
-  folder: string,
-  job: JobId,
-  use: OutputUse = 'result',
-  allowed?: AllowedFolders,
-): FileOutput {
-  return isS3(folder) ? new BucketOutput(s3, folder, job) : new OutputFolder(folder, job, use, allowed);
+export function jobOutput({ s3 }: AllFiles, folder: string, job: JobId, options: OutputOptions = {}): FileOutput {
+  return isS3(folder) ? new BucketOutput(s3, folder, job, options) : new OutputFolder(folder, job, options);
 }
 
 /** Returns the absolute path or the URL of an output folder. @throws {SynodError} `invalid-argument` if no job can write there */

@@ -1,5 +1,5 @@
 import type { Entry, FileSystem } from '@synod/files';
-import { committedAmong, isPartName } from './output-manifest';
+import { Manifests } from '../manifest/manifests';
 
 /** Number of subfolders that one search lists one by one in object storage, which avoids the objects of all other folders. */
 const SINGLE_LISTINGS = 16;
@@ -16,26 +16,25 @@ export class Listings {
   private readonly ahead = new Map<string, Entry[]>();
   private aheadObjects = 0;
   private singleListings = 0;
+  private readonly manifests: Manifests;
 
   /** @param seen receiver of the number of files in each listing */
   constructor(
     private readonly fileSystem: FileSystem,
     private readonly signal: AbortSignal | undefined,
     private readonly seen: (files: number) => void,
-  ) {}
+  ) {
+    this.manifests = new Manifests(fileSystem);
+  }
 
   /** Returns the entries of a folder, without the parts that no job has committed. May leave out the names without a prefix. */
   async entriesOf(folder: Buffer, prefix = ''): Promise<Entry[]> {
     const { fileSystem, signal } = this;
-    let entries = this.ahead.get(folder.toString());
-    if (entries === undefined) {
-      entries = await fileSystem.list(folder, signal, prefix);
-      this.seen(entries.filter(({ kind }) => kind !== 'folder').length);
-      // The manifest and the marker of a commit decide which parts count.
-      if (prefix !== '' && entries.some(({ name }) => isPartName(name.toString())))
-        entries = entries.concat(await fileSystem.list(folder, signal, '_'));
-    }
-    return committedAmong(fileSystem, folder, entries);
+    const ahead = this.ahead.get(folder.toString());
+    if (ahead !== undefined) return this.manifests.committed(folder, ahead);
+    const entries = await fileSystem.list(folder, signal, prefix);
+    this.seen(entries.filter(({ kind }) => kind !== 'folder').length);
+    return this.manifests.committed(folder, entries, prefix);
   }
 
   /** Announces that the search needs everything below a folder. */

@@ -11,6 +11,7 @@ import {
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { partName } from '@synod/mapreduce';
+import { DEFAULT_SETTINGS } from '../settings/settings';
 import { OutputFolder } from './output-folder';
 
 const PARTS = ['a', 'b', 'c'];
@@ -19,7 +20,7 @@ let output: OutputFolder;
 
 beforeEach(async () => {
   out = path.join(mkdtempSync(path.join(tmpdir(), 'synod-output-')), 'o'.repeat(250));
-  output = new OutputFolder(out, 'job-1', 'result', { open: [path.dirname(out)], closed: [], own: [] });
+  output = new OutputFolder(out, 'job-1', { allowed: { open: [path.dirname(out)], closed: [], own: [] } });
   await output.prepare();
   for (const attempt of [...PARTS, 'superseded']) {
     writeFileSync(output.partFile(attempt), attempt);
@@ -34,37 +35,37 @@ const contents = () =>
 
 describe('the commit of an output folder', () => {
   it('succeeds for two masters at once, and for a third one later', async () => {
-    await Promise.all([output.commit(PARTS, ''), output.commit(PARTS, '')]);
-    await output.commit(PARTS, '');
+    await Promise.all([output.commit(PARTS, DEFAULT_SETTINGS), output.commit(PARTS, DEFAULT_SETTINGS)]);
+    await output.commit(PARTS, DEFAULT_SETTINGS);
     expect(contents()).toEqual(PARTS);
   });
 
   it('succeeds again after a deposed master has recreated the result folder', async () => {
-    await output.commit(PARTS, '.csv');
+    await output.commit(PARTS, { ...DEFAULT_SETTINGS, outputFormat: 'csv' });
     mkdirSync(path.join(path.dirname(output.partFile('a')), 'result'));
-    await output.commit(PARTS, '.csv');
+    await output.commit(PARTS, { ...DEFAULT_SETTINGS, outputFormat: 'csv' });
     expect(contents()).toEqual(PARTS);
   });
 
   it('shows nothing if it stops half-way, and can be continued', async () => {
-    await expect(output.commit(['a', 'missing'], '')).rejects.toThrow('ENOENT');
+    await expect(output.commit(['a', 'missing'], DEFAULT_SETTINGS)).rejects.toThrow('ENOENT');
     expect(contents).toThrow('ENOENT');
-    await output.commit(PARTS, '');
+    await output.commit(PARTS, DEFAULT_SETTINGS);
     expect(contents()).toEqual(PARTS);
   });
 
   it('does not take a foreign folder for its own', async () => {
     mkdirSync(out);
-    await expect(output.commit(['lost'], '')).rejects.toThrow('ENOENT');
+    await expect(output.commit(['lost'], DEFAULT_SETTINGS)).rejects.toThrow('ENOENT');
     writeFileSync(path.join(out, partName(0)), 'foreign');
-    await expect(output.commit(PARTS, '')).rejects.toMatchObject({ kind: 'already-exists' });
+    await expect(output.commit(PARTS, DEFAULT_SETTINGS)).rejects.toMatchObject({ kind: 'already-exists' });
   });
 
   it('creates nothing if a deposed master runs it after the end of the job', async () => {
-    await output.commit([], '');
+    await output.commit([], DEFAULT_SETTINGS);
     await output.release();
     rmSync(out, { recursive: true });
-    await expect(output.commit([], '')).rejects.toThrow('ENOENT');
+    await expect(output.commit([], DEFAULT_SETTINGS)).rejects.toThrow('ENOENT');
     await output.release();
     expect(readdirSync(path.dirname(out))).toEqual([]);
   });
@@ -79,10 +80,12 @@ describe('an output in a job folder', () => {
   let before: string[];
 
   beforeEach(() => {
-    confined = new OutputFolder(at('users/ann/day/out'), 'job-2', 'result', {
-      open: [at('users/ann')],
-      closed: [],
-      own: [],
+    confined = new OutputFolder(at('users/ann/day/out'), 'job-2', {
+      allowed: {
+        open: [at('users/ann')],
+        closed: [],
+        own: [],
+      },
     });
     for (const folder of ['other', 'other/.out.synod-job-2']) {
       mkdirSync(at(`${folder}/result`), { recursive: true });
@@ -100,7 +103,7 @@ describe('an output in a job folder', () => {
     await confined.probe();
     await confined.prepare();
     writeFileSync(confined.partFile('a'), 'a');
-    await confined.commit(['a'], '');
+    await confined.commit(['a'], DEFAULT_SETTINGS);
     await confined.release();
     expect(readdirSync(at('users/ann/day'), { recursive: true })).toEqual(['out', `out/${partName(0)}`]);
   });
@@ -111,7 +114,7 @@ describe('an output in a job folder', () => {
       await confined.prepare();
       writeFileSync(confined.partFile('a'), 'a');
       divert(name);
-      await expect(confined.commit(['a'], '')).rejects.toMatchObject(DENIED);
+      await expect(confined.commit(['a'], DEFAULT_SETTINGS)).rejects.toMatchObject(DENIED);
       await confined.release().catch((error: unknown) => expect(error).toMatchObject(DENIED));
       expect(outside()).toEqual(before);
     },

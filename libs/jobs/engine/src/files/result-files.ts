@@ -1,10 +1,11 @@
 import type { FileSystem } from '@synod/files';
 import { SynodError } from '@synod/runtime';
-import { isPartName, listCommitted } from './output-manifest';
+import { Manifests } from '../manifest/manifests';
+import { folderAndName, isPartitionPath, isPartName } from '../manifest/part-names';
 
 /** One file of a job's output folder. */
 export interface ResultFile {
-  /** Name of the file, such as `part-00000.csv`. */
+  /** Path of the file in the folder, such as `part-00000.csv` or `year=2026/part-00001.csv`. */
   readonly name: string;
   readonly size: number;
   /** Yields the bytes as they are stored. */
@@ -17,17 +18,26 @@ const PIECE_BYTES = 256 * 1024;
 export async function resultFiles(fileSystem: FileSystem, folder: string, signal?: AbortSignal): Promise<ResultFile[]> {
   if ((await fileSystem.stat(folder))?.kind !== 'folder')
     throw new SynodError('not-found', `there is no folder ${folder}; it was removed, or this machine does not see it`);
-  const entries = await listCommitted(fileSystem, Buffer.from(`${folder}/`), signal);
+  const manifests = new Manifests(fileSystem);
   const files: ResultFile[] = [];
-  for (const entry of entries.sort((a, b) => a.name.length - b.name.length || a.name.compare(b.name))) {
-    const name = entry.name.toString();
-    if (!isPartName(name)) continue;
-    const file = `${folder}/${name}`;
-    const info = entry.info ?? (await fileSystem.stat(file));
-    if (info === undefined) throw new SynodError('not-found', `${file} has vanished`);
-    files.push({ name, size: info.size, stream: () => piecesOf(fileSystem, file, info.stamp) });
+  const partitions = [''];
+  for (const partition of partitions) {
+    const path = Buffer.from(`${folder}/${partition}`);
+    for (const entry of await manifests.committed(path, await fileSystem.list(path, signal))) {
+      const name = partition + entry.name.toString();
+      if (entry.kind === 'folder' && isPartitionPath(`${name}/`)) partitions.push(`${name}/`);
+      if (!isPartName(entry.name.toString())) continue;
+      const file = `${folder}/${name}`;
+      const info = entry.info ?? (await fileSystem.stat(file));
+      if (info === undefined) throw new SynodError('not-found', `${file} has vanished`);
+      files.push({ name, size: info.size, stream: () => piecesOf(fileSystem, file, info.stamp) });
+    }
   }
-  return files;
+  return files.sort((a, b) => numberOf(a) - numberOf(b));
+}
+
+function numberOf({ name }: ResultFile): number {
+  return parseInt(folderAndName(name)[1].slice('part-'.length), 10);
 }
 
 async function* piecesOf(fileSystem: FileSystem, file: string, stamp: string): AsyncGenerator<Uint8Array> {

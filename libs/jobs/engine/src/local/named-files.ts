@@ -1,11 +1,11 @@
 import { randomBytes } from 'node:crypto';
 import { type AllFiles, escapeGlob, resolvePlace } from '@synod/files';
 import { SynodError } from '@synod/runtime';
+import type { Replacing } from '../api/job';
 import { findFiles } from '../files/glob-walk';
 import { jobOutput, resolveOutput } from '../files/job-output';
 import { stagingFolderOf } from '../files/output-folder';
 import type { JobDescription } from '../settings/definition';
-import { partExtension } from '../settings/file-formats';
 import type { JobSettings } from '../settings/settings';
 import { settingsFor } from '../settings/sources';
 import type { OutputOrder, SplitOrder } from '../attempt/orders';
@@ -37,13 +37,13 @@ export function namedSplits(
 /** Lets `run` write the parts of a job's own output folder, and publishes them as a master does. */
 export async function intoNamedFolder<T>(
   fileSystem: AllFiles,
-  place: string,
+  { folder: place, replace }: { readonly folder: string } & Replacing,
   settings: JobSettings,
   run: (outputOf: (index: number) => OutputOrder) => Promise<T>,
 ): Promise<T> {
   const folder = resolveOutput(place);
   const job = `local-${randomBytes(5).toString('hex')}`;
-  const output = jobOutput(fileSystem, folder, job);
+  const output = jobOutput(fileSystem, folder, job, { replace });
   const parts: string[] = [];
   await output.probe();
   try {
@@ -52,7 +52,7 @@ export async function intoNamedFolder<T>(
       parts[index] = `attempt-${index}`;
       return { kind: 'file', path: `${stagingFolderOf(folder, job)}/${parts[index]}` };
     });
-    await output.commit(parts, partExtension(settings));
+    await output.commit(parts, settings);
     return result;
   } finally {
     // A failure to clean up costs only space, and must not hide the outcome of the job.

@@ -129,7 +129,7 @@ async function runJob(job: object, records: LocalInput | undefined, options: Loc
       const plan = { program, settings, splits, partitions: 1, folder, outputOf };
       return runTasks(plan, { store, fileSystem, report: () => undefined });
     });
-  const ownFolder = records === undefined && output && 'folder' in output ? output.folder : undefined;
+  const ownFolder = records === undefined && output && 'folder' in output ? output : undefined;
   const reports = await (ownFolder === undefined
     ? run(() => INTO_STORE)
     : intoNamedFolder(fileSystem, ownFolder, settings, run));

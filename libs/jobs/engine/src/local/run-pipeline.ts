@@ -95,7 +95,7 @@ class LocalRun {
   async stage(description: StageDescription): Promise<void> {
     const { name, output, settings } = description;
     const writeId = settings.stage!.write;
-    const ownFolder = this.records === undefined && output && 'folder' in output ? output.folder : undefined;
+    const ownFolder = this.records === undefined && output && 'folder' in output ? output : undefined;
     if (ownFolder !== undefined)
       return intoNamedFolder(this.fileSystem, ownFolder, settings, (outputOf) =>
         this.run(description, 'own', outputOf),

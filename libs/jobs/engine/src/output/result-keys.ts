@@ -49,7 +49,7 @@ export function keyListPrefix(part?: number): string {
 export function encodeKeyLists(names: Iterable<string>): Map<number, string> {
   const lists = new Map<number, string>();
   for (const name of names) {
-    const line = shortened(name);
+    const line = listedName(name);
     const part = crc32(Buffer.from(line)) % KEY_LIST_PARTS;
     lists.set(part, `${lists.get(part) ?? ''}${line}\n`);
   }
@@ -64,7 +64,8 @@ export function decodeKeyList(list: Buffer): string[] {
   return names;
 }
 
-function shortened(name: string): string {
+/** Returns a name as a list holds it. */
+export function listedName(name: string): string {
   if (Buffer.byteLength(name) <= NAME_BYTES_MAX) return name;
   return `${Buffer.from(name).toString('utf8', 0, KEPT_BYTES)}…${hash('sha256', name, 'base64url').slice(0, DIGEST_LENGTH)}`;
 }

@@ -3,7 +3,7 @@ import type { Column, TableSettings } from '../settings/table';
 import type { OutputFormat } from '../settings/settings';
 import { asJson, type Encoder } from '../values/encoding';
 import { type Cell, cellsFor, checkRow } from './cells';
-import { escapeFormula } from './formulas';
+import { escapeFormula } from '../manifest/formulas';
 
 /** Text that needs quotes. A reader may guess any of the usual delimiters, and may trim spaces. */
 const SPECIAL = /[",;|\t\r\n]|^\s|\s$/;

@@ -34,6 +34,8 @@ export interface JobSettings extends Reading {
   readonly outputGzip: boolean;
   /** Mark of a job that writes to S3. Nothing reads it, but journals and the digests of requests include it. */
   readonly outputInS3?: true;
+  /** True if the output takes the place of an earlier one. It is a setting, so that masters and workers of 0.5.0 refuse the job. */
+  readonly replace?: boolean | undefined;
   /** Namespace of the keys that the program sees. */
   readonly namespace?: string;
   /** Collection that takes the results, by its qualified name. */
@@ -127,6 +129,7 @@ export const SETTING_RULES: Readonly<Record<keyof JobSettings, Rule>> = {
   outputTable: aTable,
   outputGzip: aBoolean,
   outputInS3: aBoolean,
+  replace: aBoolean,
   namespace: (name, path) => void Namespace.of(name, path),
   outputCollection(output, path) {
     fields({ collection: aString, fields: twoNames, dropFields: aBoolean, raw: aBoolean })(output, path);

@@ -15,6 +15,8 @@ export interface TableSettings {
   readonly delimiter?: string;
   readonly byteOrderMark?: boolean;
   readonly escapeFormulas?: boolean;
+  /** Columns whose values choose the folder of a row. */
+  readonly partitionBy?: readonly string[];
 }
 
 const aType = oneOf(
@@ -40,7 +42,7 @@ export const CSV_RULES = {
   escapeFormulas: aBoolean,
 };
 
-const aColumnList: Rule = (columns, path) => {
+export const aColumnList: Rule = (columns, path) => {
   rule('a list of one or more columns', (list) => Array.isArray(list) && list.length > 0)(columns, path);
   const names = new Set<string>();
   for (const column of columns as readonly Column[]) {
