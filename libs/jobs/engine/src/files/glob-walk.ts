@@ -21,7 +21,7 @@ import { MANIFEST } from '../manifest/output-manifest';
 import { folderAndName, isPartName } from '../manifest/part-names';
 import { refuseTable, refuseTableAround } from './lake-tables';
 import { Listings } from './listings';
-import { Manifests } from './manifests';
+import { Manifests } from '../manifest/manifests';
 import { isStagingFolder } from './output-folder';
 
 /** Function that rejects with `permission-denied` if a job may not use an absolute path. The path need not exist. */

@@ -62,9 +62,9 @@ it.each<[string, FolderFilter, number, number]>([
   expect(prefixes).toHaveLength(listings);
 });
 
-it('a glob lists only its prefix', async () => {
+it('a glob lists only its prefix, and looks for a manifest', async () => {
   expect(await find(YEAR, 't/day=2026-02-*/**')).toHaveLength(28 * 24);
-  expect(prefixes).toEqual(['t/day=2026-02-', 't/day=2026-02-']);
+  expect(prefixes).toEqual(['t/day=2026-02-', 't/_', 't/day=2026-02-']);
 });
 
 it.each(['t', 't/o/part-*'])('%s leaves out the parts of an unfinished commit', async (glob) => {

@@ -1,5 +1,5 @@
 import type { Vector } from '../api/job';
-import type { OwnTable } from '../files/output-manifest';
+import type { OwnTable } from '../manifest/output-manifest';
 import type { FolderColumn } from './folder-columns';
 import type { Table } from './table';
 

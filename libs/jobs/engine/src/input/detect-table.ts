@@ -3,7 +3,7 @@
 import { isUtf8 } from 'node:buffer';
 import type { Reading } from '../settings/reading';
 import { badInput } from '../attempt/failure';
-import { unescapeFormula } from '../output/formulas';
+import { unescapeFormula } from '../manifest/formulas';
 import { csvFields, CsvScanner, type Dialect } from './csv';
 import { invalidText } from './encodings';
 import type { PlacedReading } from './file-reading';

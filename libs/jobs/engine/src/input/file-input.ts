@@ -2,7 +2,7 @@ import type { FileSystem } from '@synod/files';
 import { RecordTooLongError, type Separators } from '@synod/mapreduce';
 import { badInput, badPath, PATH_ERRORS } from '../attempt/failure';
 import type { FileRange } from '../attempt/orders';
-import type { Manifests } from '../files/manifests';
+import type { Manifests } from '../manifest/manifests';
 import { type Block, sizeOf } from './block';
 import { fileReading } from './file-reading';
 import { OpenedFile } from './opened-file';

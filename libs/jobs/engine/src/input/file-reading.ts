@@ -1,7 +1,7 @@
 // The place of a file adds to the settings of its input: the columns of its folders, and the layout that the manifest of an output records.
 import type { ColumnType } from '../cells/column-types';
-import type { Manifests } from '../files/manifests';
-import { type OwnTable, ownTableOf } from '../files/output-manifest';
+import type { Manifests } from '../manifest/manifests';
+import { type OwnTable, ownTableOf } from '../manifest/output-manifest';
 import { withFolders } from './folder-columns';
 import type { FileReading } from './projection';
 

@@ -4,7 +4,7 @@ import path from 'node:path';
 import { growingFileStamp, localFiles } from '@synod/files';
 import { LINE_SEPARATORS } from '@synod/mapreduce';
 import { DEFAULT_SETTINGS } from '../settings/settings';
-import { Manifests } from '../files/manifests';
+import { Manifests } from '../manifest/manifests';
 import { FileInput } from './file-input';
 
 const folder = mkdtempSync(path.join(tmpdir(), 'synod-stamp-'));

@@ -12,7 +12,7 @@ import { DEFAULT_SETTINGS } from '../settings/settings';
 import { runJob } from '../testing/local-engine';
 import { BLOCK_BYTES } from './block';
 import { certainRowEnd, csvFields, CsvScanner, lastRowEnd } from './csv';
-import { Manifests } from '../files/manifests';
+import { Manifests } from '../manifest/manifests';
 import { FileInput } from './file-input';
 import { streamRecords } from './stream-records';
 

@@ -5,7 +5,7 @@ import { Namespace, isNamespacedKey } from '@synod/messages';
 import type { Attempt } from '../attempt/attempt';
 import type { SplitOrder } from '../attempt/orders';
 import type { StorePort } from '../attempt/store-port';
-import { Manifests } from '../files/manifests';
+import { Manifests } from '../manifest/manifests';
 import { type Block, type Input, type InputBlock, sizeOf, withoutFirst } from './block';
 import { FileInput } from './file-input';
 import type { Demand } from './projection';

@@ -1,6 +1,6 @@
 import type { FolderColumn } from './folder-columns';
 import { badInput } from '../attempt/failure';
-import { unescapeFormula } from '../output/formulas';
+import { unescapeFormula } from '../manifest/formulas';
 import { csvFields, type Dialect } from './csv';
 import { type FileReading, projectionOf } from './projection';
 

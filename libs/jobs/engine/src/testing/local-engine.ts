@@ -4,7 +4,7 @@ import { localFiles } from '@synod/files';
 import { addCounters } from '@synod/mapreduce';
 import { FORMATS } from '@synod/runtime';
 import { splitStarts } from '../files/file-cuts';
-import { Manifests } from '../files/manifests';
+import { Manifests } from '../manifest/manifests';
 import { ALL_ROWS, INTO_STORE, lookupsIn, pagesOf, writeFiles } from '../input/local-input';
 import { inTemporaryFolder, runTasks } from '../local/local-tasks';
 import type { ResultSink } from '../attempt/result-sink';
