@@ -104,7 +104,7 @@ export { compareBytes, prefixEnd, successor } from './bytes/byte-order';
 export { isNear } from './spelling';
 export { partitionPoint } from './partition-point';
 export { crc32 } from './bytes/crc32';
-export { decodeText, markedEncoding } from './bytes/text';
+export { decodeText, markedEncoding, transcoder, utf8MarkSize } from './bytes/text';
 export { ByteReader, ByteWriter } from './bytes/record-bytes';
 export { spaceOf } from './disk/disk-space';
 export { diskFolderParts, diskNameParts } from './disk/disk-name';

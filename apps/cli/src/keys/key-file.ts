@@ -1,5 +1,5 @@
 import { isUtf8 } from 'node:buffer';
-import { SynodError } from '@synod/runtime';
+import { markedEncoding, SynodError, transcoder } from '@synod/runtime';
 import { type Encoding, type KeyLine, parseKeyLine } from './key-line';
 
 /** Longest line. JSON may take six bytes for each byte of the largest value. */
@@ -29,7 +29,6 @@ async function* parseLines<T>(chunks: AsyncIterable<Buffer>, parse: (text: strin
     for await (const bytes of linesOf(asUtf8(chunks))) {
       if (!isUtf8(bytes) || bytes.includes(0))
         throw invalid('this is not UTF-8 text; save the file as UTF-8, uncompressed');
-      // Trimming also removes a byte order mark.
       const text = bytes.toString().trim();
       if (text !== '') yield parse(text);
       number++;
@@ -48,16 +47,10 @@ async function* asUtf8(chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
 
 /** Returns a function that converts each chunk of a file, and without an argument its end. */
 function converterFor(start: Buffer): (chunk?: Buffer) => Buffer {
-  const encoding = { fffe: 'utf-16le', feff: 'utf-16be' }[start.toString('hex', 0, 2)];
-  if (encoding === undefined) return (chunk) => chunk ?? Buffer.alloc(0);
-  const decoder = new TextDecoder(encoding, { fatal: true });
-  return (chunk) => {
-    try {
-      return Buffer.from(decoder.decode(chunk, { stream: chunk !== undefined }));
-    } catch {
-      throw invalid('the file begins as UTF-16, but this line or a later one is not');
-    }
-  };
+  const encoding = markedEncoding(start);
+  // The check of each line can name the one that is not UTF-8.
+  if (encoding === undefined || encoding === 'utf-8') return (chunk) => chunk ?? Buffer.alloc(0);
+  return transcoder(encoding, () => invalid('the file begins as UTF-16, but this line or a later one is not'));
 }
 
 /** Splits at LF, CR and CRLF. A JSON string contains neither character. */

@@ -18,7 +18,7 @@ describe('decodeText', () => {
     ['f is not valid UTF-8 in line 2', Buffer.from('a\r\n\xb1\xb1\xbe\xa9', 'latin1')],
     ['f is not valid UTF-16LE in line 1', utf16('\ufeff\ud800a')],
     ['f has NUL bytes', utf16('get')],
-    ['f is UTF-32', Buffer.of(0xff, 0xfe, 0, 0, 0x61, 0, 0, 0)],
+    ['f has NUL bytes, as UTF-32', Buffer.of(0xff, 0xfe, 0, 0, 0x61, 0, 0, 0)],
   ])('says that %s', (message, bytes) => {
     expect(() => decodeText(bytes, 'f')).toThrow(message);
   });

@@ -74,6 +74,15 @@ it.each<[string, JsonSchema, RegExp]>([
   await expect(read(content, shape)).rejects.toThrow(problem);
 });
 
+it.each<[JsonSchema, unknown]>([
+  [{ type: ['string', 'null'] }, null],
+  [{}, null],
+  [TEXT, ''],
+  [NUMBER, undefined],
+])('an empty cell without quotes, with the shape %j, is %j', async (shape, value) => {
+  expect(await read('id,x\n1,\n', shape)).toBe(value);
+});
+
 it('the flags for values need no --types, and --types decides between the types of a union', async () => {
   expect(await read(cell('2030-01-31 00:00:00'), DATE, '--utc')).toEqual(DAY);
   expect(await read(cell('1.234,5'), NUMBER, '--decimal ,')).toBe(1234.5);

@@ -68,7 +68,7 @@ export function nested(row: Fields, node: ShapeNode, prefix = ''): Fields {
   for (const [name, cells] of groups) {
     const [inner, path] = [node.field(name), prefix + name];
     if (fields.has(name)) throw fieldError(path, 'has a column of its own, and also columns for its fields');
-    const isEmpty = cells.every(([, cell]) => cell === '');
+    const isEmpty = cells.every(([, cell]) => (cell ?? '') === '');
     if (isEmpty && inner.types?.has('null')) fields.set(name, null);
     else if (!isEmpty || node.requires(name)) fields.set(name, nested(Object.fromEntries(cells), inner, `${path}.`));
   }

@@ -60,7 +60,8 @@ describe('Extended JSON', () => {
 describe('--types', () => {
   it.each([
     ['007', 'string', '007'],
-    ['', 'string', ''],
+    ['', 'string', null],
+    ['""', 'string', ''],
     ['', 'number', null],
     ['\\N', 'string --null \\N', null],
     ['1.234,5', 'number --decimal ,', 1234.5],

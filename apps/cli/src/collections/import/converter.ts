@@ -58,7 +58,11 @@ export class Converter {
 
   private fieldsOf(fields: Fields, prefix: string, { node: object, isCell }: Omit<Spot, 'field'>): Fields {
     for (const name of Object.keys(fields)) {
-      const [given, node] = [fields[name], object.field(name)];
+      const node = object.field(name);
+      const isEmptyCell = isCell && fields[name] === null;
+      // Where the shape allows no null, an empty cell is an empty text, as it is with quotes.
+      const given = isEmptyCell && node.types?.has('null') === false ? '' : fields[name];
+      if (isEmptyCell && given === null) this.count(prefix + name, 'empty cell to null');
       const value = this.valueOf(given, { field: prefix + name, node, isCell });
       // A text for a missing value leaves out a field that is optional, but not nullable.
       const isLeftOut = value === null && given !== null && node.types?.has('null') === false && object.declares(name);
@@ -91,7 +95,10 @@ export class Converter {
   }
 
   private typeByShape(literal: Literal, { field, node, isCell }: Spot): FieldType | undefined {
-    return isCell ? typeOfText(literal.text, field, node, this.rules) : typeOfValue(literal, field, node, this.rules);
+    const isUntyped = isCell && literal.origin === 'string';
+    return isUntyped
+      ? typeOfText(literal.text, field, node, this.rules)
+      : typeOfValue(literal, field, node, this.rules);
   }
 
   private objectOf(given: Fields, spot: Spot, wanted: FieldType | undefined): unknown {

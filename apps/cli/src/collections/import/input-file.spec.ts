@@ -46,6 +46,15 @@ it.each([
   await expect(readFile(content, flags)).rejects.toThrow(problem);
 });
 
+it('without a shape, an empty cell is null, and a cell with only quotes is empty text', async () => {
+  const { records, notes } = await readFile('id,x\na,\nb,""\n');
+  expect(records).toEqual([
+    { id: 'a', x: null },
+    { id: 'b', x: '' },
+  ]);
+  expect(notes).toContain('"x": empty cell to null (1 value)');
+});
+
 it('spaces after most delimiters stay', async () => {
   expect(JSON.stringify((await readFile('id, x\n1, a\n2,"b, c"\n')).records)).toContain('" a"');
 });

@@ -1,7 +1,15 @@
 // Opens the file of an import with the readers of jobs.
 import type { FileHandle } from 'node:fs/promises';
-import { type Annotation, AttemptError, type FileRecord, type FileRecords, openRecords } from '@synod/engine';
+import {
+  type Annotation,
+  AttemptError,
+  decimalOf,
+  type FileRecord,
+  type FileRecords,
+  openRecords,
+} from '@synod/engine';
 import type { Source } from '@synod/files';
+import type { Fields } from '@synod/records';
 import { SynodError } from '@synod/runtime';
 import { type Heading, headingIn } from '../export-lines';
 import { Literal } from './literal';
@@ -10,6 +18,10 @@ import { checkApplicable, type FileOptions, readingOf, withFlags } from './optio
 export interface InputFile extends FileRecords {
   /** First line of an export. `read` skips that line. */
   readonly heading: Heading | undefined;
+  /** Whether the file is a part of an output whose manifest has types for its columns. */
+  readonly hasTypes: boolean;
+  /** Returns the fields of a record with the types of that manifest. May change the argument. */
+  typed(fields: Fields): Fields;
 }
 
 export async function openInput(handle: FileHandle, name: string, options: FileOptions): Promise<InputFile> {
@@ -26,7 +38,20 @@ export async function openInput(handle: FileHandle, name: string, options: FileO
       rethrow(error);
     }
   }
-  return { ...file, remarks: file.remarks.map(withFlags), heading, read };
+  const columns = Object.entries(file.types);
+  // In JSON lines, such a cell is parsed already.
+  const texts = columns.filter(([, type]) => type !== 'string' && (type !== 'json' || file.format === 'csv'));
+  const literals = texts.map(([column, type]) => ({ column, origin: type, type: storedType(type, options) }));
+  function typed(fields: Fields): Fields {
+    for (const { column, origin, type } of literals) {
+      const cell = Object.hasOwn(fields, column)
+        ? (fields[column] as Literal | string | number | boolean | null)
+        : null;
+      if (cell !== null) fields[column] = new Literal(origin, String(cell), type);
+    }
+    return fields;
+  }
+  return { ...file, remarks: file.remarks.map(withFlags), heading, hasTypes: columns.length > 0, typed, read };
 }
 
 /** Runs `work`, and adds the place of a record to its error. */
@@ -51,6 +76,14 @@ function parquetLiteral(annotation: Annotation, value: unknown, { utc = false }:
   if (annotation === 'JSON text') return new Literal(annotation, text, 'json');
   const isInstant = annotation === 'timestamp' || (annotation === 'local timestamp' && utc);
   return new Literal(annotation, text, isInstant ? 'date' : 'string');
+}
+
+/** Returns the type in a record for a column of an output. It is the type that the same column of Parquet gets. */
+function storedType(type: FileRecords['types'][string], { utc = false }: FileOptions): Literal['type'] {
+  if (decimalOf(type) !== undefined) return decimalOf(type)?.scale === 0 ? 'integer' : 'number';
+  if (type === 'binary') return 'bytes';
+  if (type.includes('timestamp')) return utc || !type.startsWith('local') ? 'date' : 'string';
+  return type === 'date' || type.startsWith('time') ? 'string' : (type as Literal['type']);
 }
 
 /** Returns the bytes that a file has now. Lines that are appended later would be written without a check. */

@@ -99,11 +99,14 @@ export function checkApplicable(options: FileOptions, format: string): void {
 }
 
 /** Refuses a flag for a type that no field has. It applies to a collection without a shape, where only `--types` names types. */
-export function checkTypesNamed(options: FileOptions, format: string): void {
+export function checkTypesNamed(
+  options: FileOptions,
+  { format, hasTypes }: { format: string; hasTypes: boolean },
+): void {
   const types = new Set(options.types?.values());
   if (options.decimal !== undefined && !types.has('number') && !types.has('bigint'))
     throw new UsageError('--decimal applies to the fields that --types names as numbers');
-  if (options.utc === true && format !== 'parquet' && !types.has('date'))
+  if (options.utc === true && format !== 'parquet' && !hasTypes && !types.has('date'))
     throw new UsageError('--utc applies to the fields that --types names as dates');
   if (options.extendedJson === true && format === 'csv' && !types.has('json'))
     throw new UsageError('in CSV, --extended-json applies to the fields that --types names as json');

@@ -66,7 +66,7 @@ export async function checkRecordFile(
 ): Promise<CheckedFile> {
   const { layout, definition, storedTypes, storedKeys } = destination;
   const shape = convertingShape(file, destination, options);
-  if (shape === undefined) checkTypesNamed(options, file.format);
+  if (shape === undefined) checkTypesNamed(options, file);
   const dialect = await dialectOf(file, destination, options, onProgress);
   // Spreadsheets write semicolons where the comma is the decimal sign.
   const decimal = options.decimal ?? (file.delimiter === ';' ? 'unknown' : '.');
@@ -103,7 +103,7 @@ export async function checkRecordFile(
 
   const notes = [...file.remarks];
   if (dialect === 'extended' && file.format.startsWith('json')) notes.push("read the file as MongoDB's Extended JSON");
-  if (file.format === 'csv' && options.types === undefined && shape === undefined)
+  if (file.format === 'csv' && options.types === undefined && shape === undefined && !file.hasTypes)
     notes.push('all fields of the CSV are strings; --types names other types');
   notes.push(...converter.report());
   return { count, notes, keys: seen, lines: () => linesOf(file, destination, dialect, new Converter(rules)) };
@@ -141,7 +141,7 @@ async function* linesOf(
   for await (const { place, content, share } of file.read()) {
     yield atPlace(place, () => {
       const fields = typeof content === 'string' ? parseFields(content, dialect) : content;
-      const { record, expiresAt } = recordLineOf(converter.convert(fields));
+      const { record, expiresAt } = recordLineOf(converter.convert(file.typed(fields)));
       const key = Object.fromEntries(definition.key.map((field) => [field, record[field]]));
       return { record, key, expiresAt, place, share, bytes: layout.recordValue(stringifyRecord(record), []).length };
     });
@@ -160,7 +160,7 @@ async function dialectOf(
   onProgress: OnProgress,
 ): Promise<Dialect> {
   if (extendedJson !== undefined) return extendedJson ? 'extended' : 'plain';
-  if (file.heading !== undefined) return 'plain';
+  if (file.heading !== undefined || file.hasTypes) return 'plain';
   let unclearPlace: string | undefined;
   let count = 0;
   for await (const { place, content, share } of file.read()) {

@@ -63,9 +63,8 @@ describe('encodings', () => {
     ['the header of f.csv is not valid UTF-8; name its encoding', bytes(`${BEIJING}\nx\n`)],
     ['the record is not valid UTF-8; name its encoding', bytes('a\ncaf\xe9\n')],
     ['looks like UTF-16 without a byte order mark', utf16('a,b\n1,2\n')],
-    ['has the encoding UTF-32', bytes('\xff\xfe\0\0a\0\0\0')],
+    ['or like UTF-32', bytes('\xff\xfe\0\0a\0\0\0\n\0\0\0b\0\0\0')],
     ['is not valid gbk', bytes('a\nx\xb1'), { encoding: 'gbk' }],
-    ['is UTF-8, not latin1', Buffer.from(`a\n${'é'.repeat(10)}\n`), { encoding: 'latin1' }],
     ['input.encoding must be the name of an encoding', bytes('a'), { encoding: 'ansi' }],
   ])('a job fails with: %s', async (message, content, options = {}) => {
     await expect(readRecords('f.csv', content, options)).rejects.toThrow(message);

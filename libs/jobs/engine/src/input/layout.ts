@@ -1,3 +1,4 @@
+import { utf8MarkSize } from '@synod/runtime';
 import { namedFormat, TABLE_OPTIONS } from '../settings/reading';
 import { badInput } from '../attempt/failure';
 import { Document } from './block';
@@ -27,7 +28,7 @@ export interface Layout {
 export function layoutOf(rawName: Buffer, head: Head, reading: PlacedReading): Layout | undefined {
   const { name, bytes } = head;
   const format = namedFormat(name, reading);
-  const start = byteOrderMarkSize(bytes);
+  const start = utf8MarkSize(bytes);
   if (format === 'parquet') throw badInput(`${name} is not a Parquet file`);
   if (format === 'csv' || format === 'tsv') {
     // Old data: the journal has a comma for every job from the SDK of 0.2.0. It holds for the job's CSV files only.
@@ -60,11 +61,6 @@ export function layoutOf(rawName: Buffer, head: Head, reading: PlacedReading): L
   ]);
   const document = new Document(rawName, records, undefined, [...constants], reading.own);
   return { document, start: start + headingBytes, headingBytes, shape, returns };
-}
-
-/** Returns the size of the UTF-8 byte order mark at the start of a document: 3 or 0. */
-export function byteOrderMarkSize(bytes: Uint8Array): number {
-  return bytes[0] === 0xef && bytes[1] === 0xbb && bytes[2] === 0xbf ? 3 : 0;
 }
 
 /** Replaces each CR with LF, in place. */

@@ -5,7 +5,7 @@ import { badInput } from '../attempt/failure';
 import { BLOCK_BYTES, RECORD_BYTES_MAX } from './block';
 import { type Compression, decompressed, namedCompression } from './compression';
 import { lastRowEnd } from './csv';
-import { encodingOf, transcoder } from './encodings';
+import { refuseWideText, transcoderFor } from './encodings';
 import type { PlacedReading } from './file-reading';
 import { JsonFlattener } from './json-values';
 import { type Layout, layoutOf, returnsToNewlines } from './layout';
@@ -26,7 +26,7 @@ export class OpenedFile {
   /** Position in the file after the last read. */
   position = 0;
   compression: Compression | undefined;
-  private encoding: string | undefined;
+  private isTranscoded = false;
   /** First bytes of the file. They are read once, because a second read would be a second request to object storage. */
   private head: Buffer = Buffer.alloc(0);
   private text: Lookahead | undefined;
@@ -63,9 +63,10 @@ export class OpenedFile {
     let text = (this.text = new Lookahead(this.unpacked()));
     const start = await text.peek(HEAD_BYTES);
     this.refuseBinary(this.compression === undefined ? signature : signatureOf(start));
-    this.encoding = encodingOf(name, start, reading);
-    if (this.encoding !== undefined)
-      text = this.text = new Lookahead(converted(text, transcoder(name, this.encoding, reading)));
+    const convert = transcoderFor(name, start, reading);
+    this.isTranscoded = convert !== undefined;
+    if (convert !== undefined) text = this.text = new Lookahead(converted(text, convert));
+    refuseWideText(name, await text.peek(HEAD_BYTES), reading);
     for (let size = HEAD_BYTES; size <= RECORD_BYTES_MAX; size *= 2) {
       const bytes = await text.peek(size);
       const layout = layoutOf(this.rawName, { name, bytes, complete: bytes.length < size }, reading);
@@ -76,7 +77,7 @@ export class OpenedFile {
 
   /** Reports whether a task can start in the middle of the file. Offsets in the text are then offsets in the file. */
   isDivisible({ shape }: Layout): boolean {
-    return this.compression === undefined && this.encoding === undefined && shape === 'lines';
+    return this.compression === undefined && !this.isTranscoded && shape === 'lines';
   }
 
   /** Returns the first bytes of the text, as UTF-8. */

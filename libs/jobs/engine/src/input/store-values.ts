@@ -1,9 +1,10 @@
 import { readableRecord } from '@synod/records';
+import { markedEncoding } from '@synod/runtime';
 import type { Reading } from '../settings/reading';
 import { type Block, Document } from './block';
-import { encodingOf, transcoder } from './encodings';
+import { refuseWideText, transcoderFor } from './encodings';
 import { JsonFlattener } from './json-values';
-import { byteOrderMarkSize, layoutOf, returnsToNewlines } from './layout';
+import { layoutOf, returnsToNewlines } from './layout';
 
 /** Returns the records of a value in the store. With a format, the value is read as a file with that content would be. */
 export function valueBlock(key: Buffer, value: Buffer, reading: Reading): Block {
@@ -21,11 +22,17 @@ export function valueBlock(key: Buffer, value: Buffer, reading: Reading): Block 
       offset: 0,
       bytes: reading.encoding === undefined ? value : asUtf8(key, value, reading),
     };
-  if (format === 'text' && reading.encoding === undefined && value[0]! < 0xef && !endsLinesWithReturn(value)) {
+  if (
+    format === 'text' &&
+    reading.encoding === undefined &&
+    markedEncoding(value) === undefined &&
+    !endsLinesWithReturn(value)
+  ) {
     return { document: new Document(key, 'text'), offset: 0, bytes: value };
   }
   const name = key.toString();
   const text = asUtf8(key, value, reading);
+  refuseWideText(name, text, reading);
   const { document, start, shape, returns } = layoutOf(key, { name, bytes: text, complete: true }, reading)!;
   let bytes = text.subarray(start);
   if (returns) bytes = returnsToNewlines(Buffer.from(bytes));
@@ -42,10 +49,6 @@ function endsLinesWithReturn(value: Buffer): boolean {
 }
 
 function asUtf8(key: Buffer, value: Buffer, reading: Reading): Buffer {
-  const name = key.toString();
-  const encoding = encodingOf(name, value, reading);
-  if (encoding === undefined) return value;
-  const convert = transcoder(name, encoding, reading);
-  const text = Buffer.concat([convert(value), convert()]);
-  return reading.format === 'auto' ? text.subarray(byteOrderMarkSize(text)) : text;
+  const convert = transcoderFor(key.toString(), value, reading);
+  return convert === undefined ? value : Buffer.concat([convert(value), convert()]);
 }

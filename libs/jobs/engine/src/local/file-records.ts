@@ -1,21 +1,25 @@
 // Reads one whole file outside a job, with the readers and the detection of a map task.
 import { isUtf8 } from 'node:buffer';
-import type { Source } from '@synod/files';
+import path from 'node:path';
+import { localFiles, type Source } from '@synod/files';
 import { LINE_SEPARATORS } from '@synod/mapreduce';
 import type { InputFormat } from '../api/job';
 import { badInput } from '../attempt/failure';
+import type { ColumnType } from '../cells/column-types';
 import { invalidText } from '../input/encodings';
+import { fileReading, type PlacedReading, recordedTypes } from '../input/file-reading';
 import type { Layout } from '../input/layout';
 import { OpenedFile } from '../input/opened-file';
 import { ParquetFile } from '../input/parquet/file';
 import type { FileReading } from '../input/projection';
+import { Manifests } from '../manifest/manifests';
 import { namedFormat } from '../settings/reading';
 import { Records } from '../user/subjects';
 
 export interface FileRecord {
   /** Position for a message, such as `line 7`. Counts from 1. */
   readonly place: string;
-  /** Unparsed JSON, or the values of a row by column name. */
+  /** Unparsed JSON, or the values of a row by column name. An empty cell of CSV without quotes is null. */
   readonly content: string | Record<string, unknown>;
   /** Part of the file that has been read, from 0 to 1. */
   readonly share: number;
@@ -26,6 +30,8 @@ export interface FileRecords {
   /** Arrangement of the records. `json` is an array, or values over several lines. */
   readonly format: 'jsonl' | 'json' | 'csv' | 'parquet';
   readonly delimiter?: string | undefined;
+  /** Types that the manifest of an output records for the columns of its CSV or JSON lines. */
+  readonly types: Readonly<Record<string, ColumnType>>;
   /** Decisions of detection that a person should see. */
   readonly remarks: readonly string[];
   /** Yields the records from the first one on. May be called again. */
@@ -39,20 +45,27 @@ const [NEWLINE, RETURN] = [0x0a, 0x0d];
 /**
  * Detects the format of a file. Unlike a job, it also knows JSON and CSV by their content, because a pipe has no name.
  * @param source bytes of the file; they must stay readable after `close`
+ * @param name local path of the file, by which the manifest of an output is found
  * @throws {AttemptError} if the file cannot be read without a guess
  */
 export async function openRecords(source: Source, name: string, given: FileReading): Promise<FileRecords> {
-  const format = given.format === 'auto' ? await detectFormat(source, name, given) : given.format;
-  const reading = { ...given, format };
+  const placed = await fileReading(new Manifests(localFiles), Buffer.from(path.resolve(name)), {
+    ...given,
+    folderColumns: false,
+  });
+  const format =
+    given.format === 'auto' ? (placed.own?.format ?? (await detectFormat(source, name, given))) : given.format;
+  const reading: PlacedReading = { ...placed, format };
   const file = new OpenedFile(source, NAME, reading);
   const layout = await file.inspect().finally(() => file.close());
-  if (layout === 'parquet') return { format: layout, remarks: [], read: () => parquetRows(source, reading) };
+  if (layout === 'parquet') return { format: layout, types: {}, remarks: [], read: () => parquetRows(source, reading) };
   const { table } = layout.document;
   // An import needs the first line of an export.
   const start = layout.start - (layout.headingBytes ?? 0);
   return {
     format: table !== undefined ? 'csv' : layout.shape === 'lines' ? 'jsonl' : 'json',
     delimiter: table?.dialect.delimiter,
+    types: recordedTypes(reading.own),
     remarks: table?.guesses.remarks ?? [],
     read: () => textRecords(new OpenedFile(source, NAME, reading), { ...layout, start }),
   };
@@ -89,6 +102,7 @@ async function* parquetRows(source: Source, reading: FileReading): AsyncGenerato
 async function* textRecords(file: OpenedFile, layout: Layout): AsyncGenerator<FileRecord> {
   const { document, shape, start } = layout;
   const { size } = file.source;
+  const table = document.table?.withNulls(() => true);
   try {
     await file.inspect(size);
     let line = 1 + lineEnds(await file.firstText(), 0, start);
@@ -108,7 +122,7 @@ async function* textRecords(file: OpenedFile, layout: Layout): AsyncGenerator<Fi
         let content: FileRecord['content'];
         try {
           // Trimming also removes the byte order marks of files that were joined.
-          content = document.table?.parse(text, span) ?? text.trim();
+          content = table?.parse(text, span) ?? text.trim();
         } catch (error) {
           throw badInput(`${place}: ${(error as Error).message}`);
         }

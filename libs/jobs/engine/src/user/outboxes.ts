@@ -1,5 +1,6 @@
 import type { Fold } from '@synod/kernel';
 import { naming, stringifyRecord } from '@synod/records';
+import { utf8MarkSize } from '@synod/runtime';
 import type { Vector } from '../api/job';
 import { PAIR_OVERHEAD_BYTES } from '../output/pair-spool';
 import type { Results } from '../output/results';
@@ -151,7 +152,7 @@ export function resultOutbox(results: Results, receiver: PairReceiver = results)
 function readableLines(receiver: PairReceiver): PairReceiver {
   return {
     refusal: (key, value) =>
-      value[value.length - 1] === 0x0d || (key[0] === 0xef && key[1] === 0xbb && key[2] === 0xbf)
+      value[value.length - 1] === 0x0d || utf8MarkSize(key) > 0
         ? "a pair begins with a byte order mark or ends with a carriage return, which a reader of text drops; remove it, or choose the output format 'jsonl'"
         : receiver.refusal(key, value),
     add: (key, value) => receiver.add(key, value),
