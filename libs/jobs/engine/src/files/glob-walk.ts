@@ -21,7 +21,7 @@ import { MANIFEST } from '../manifest/output-manifest';
 import { folderAndName, isPartName } from '../manifest/part-names';
 import { refuseTable, refuseTableAround } from './lake-tables';
 import { Listings } from './listings';
-import { Manifests } from '../manifest/manifests';
+import type { Manifests } from '../manifest/manifests';
 import { isStagingFolder } from './output-folder';
 
 /** Function that rejects with `permission-denied` if a job may not use an absolute path. The path need not exist. */
@@ -111,7 +111,7 @@ export async function findFiles(
   const distinct = sorted.filter(({ document }, at) => at === 0 || !document.equals(sorted[at - 1]!.document));
   const files = await stampFiles(fileSystem, folder, distinct);
   const open: InputFiles['open'] = ({ document, stamp }) => fileSystem.open(Buffer.concat([folder, document]), stamp);
-  return { folder, files, open, manifests: new Manifests(fileSystem) };
+  return { folder, files, open, manifests: scope.listings.manifests };
 }
 
 async function searchGlob(scope: Scope, pattern: string): Promise<Search> {

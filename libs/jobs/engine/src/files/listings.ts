@@ -16,7 +16,7 @@ export class Listings {
   private readonly ahead = new Map<string, Entry[]>();
   private aheadObjects = 0;
   private singleListings = 0;
-  private readonly manifests: Manifests;
+  readonly manifests: Manifests;
 
   /** @param seen receiver of the number of files in each listing */
   constructor(
