@@ -10,6 +10,7 @@ const WINDOWS_BYTES = 16 * 2 ** 20;
 const WINDOW_BYTES_MIN = 64 * 1024;
 /** Largest gap between two column chunks that one request covers. To read so much costs less than another request. */
 const GAP_BYTES_MAX = 64 * 1024;
+const HEADER_BYTES_USUAL = 256;
 /** Maximum size of a page header, which may hold two values as statistics. */
 const HEADER_BYTES_MAX = 16 * 2 ** 20;
 /** Maximum size of the current pages and the dictionaries of all columns together, after decompression. */
@@ -51,6 +52,18 @@ export async function openChunks(library: Library, slice: Slice, metas: readonly
   return chunks;
 }
 
+/** Reports whether the first data page of a chunk has a checksum. Reads little more than the page's header. */
+export async function hasChecksums(library: Library, slice: Slice, meta: ColumnMetaData): Promise<boolean> {
+  const start = Number(meta.data_page_offset);
+  const chunk = new Chunk(
+    { library, slice, pagesBytes: 0 },
+    meta,
+    start,
+    await slice(start, start + HEADER_BYTES_USUAL),
+  );
+  return (await chunk.header()).crc !== undefined;
+}
+
 /** Cursor over the pages of one column in one row group. */
 export class Chunk {
   private readonly windowBytes: number;
@@ -68,9 +81,13 @@ export class Chunk {
     this.end = offset + Number(meta.total_compressed_size);
   }
 
+  get hasPages(): boolean {
+    return this.offset < this.end;
+  }
+
   /** Returns the next page as it is stored. @throws {Error} if the page is damaged or too large */
   async next(): Promise<{ header: PageHeader; stored: Buffer }> {
-    if (this.offset >= this.end) throw new Error('it has fewer values than rows');
+    if (!this.hasPages) throw new Error('it has fewer values than rows');
     const header = await this.header();
     this.account(header);
     const size = header.compressed_page_size;
@@ -83,7 +100,7 @@ export class Chunk {
   }
 
   /** Parses a page header. Its size is known only afterwards, so a header at the end of the window needs a second try. */
-  private async header(): Promise<PageHeader> {
+  async header(): Promise<PageHeader> {
     for (;;) {
       const { length } = this.held;
       const final = this.offset + length >= this.end || length >= HEADER_BYTES_MAX;

@@ -7,13 +7,14 @@
 import type * as Hyparquet from 'hyparquet' with { 'resolution-mode': 'import' };
 import type { Source } from '@synod/files';
 import type { Vector } from '../../api/job';
-import { AttemptError, badInput } from '../../attempt/failure';
+import { badInput } from '../../attempt/failure';
 import { BATCH_ROWS, type Block, Document, type Rows } from '../block';
 import { type FileReading, type Projection, projectionOf } from '../projection';
 import { type RowMaker, rowMaker } from '../table';
+import { blamed, sliceOf } from './blame';
 import { openChunks, type Slice } from './chunks';
 import { columnReader } from './columns';
-import { readFooter } from './footer';
+import { metadataOf, startOf } from './footer';
 import { type Library, loadLibrary } from './library';
 import { type Leaf, Pages } from './pages';
 import { type Shape, shapeOf } from './schema';
@@ -51,13 +52,9 @@ export class ParquetFile {
   static async open(source: Source, rawName: Buffer, reading: FileReading): Promise<ParquetFile> {
     const library = await loadLibrary();
     const document = new Document(rawName, 'parquet');
-    const slice: Slice = async (start, end) => {
-      if (!(start >= 0 && start <= end)) throw new Error('an offset lies outside the file');
-      return source.slice(start, end).catch((cause: unknown) => Promise.reject(new ReadError('', { cause })));
-    };
+    const metadata = await metadataOf(source, document.name);
     try {
-      const metadata = library.parquetMetadata(await readFooter(slice, source.size), { geoparquet: false });
-      const parquet = new ParquetFile(library, slice, document, metadata, reading);
+      const parquet = new ParquetFile(library, sliceOf(source), document, metadata, reading);
       if (parquet.groups.every(({ start }) => start >= 0 && start < source.size)) return parquet;
       throw new Error('a row group lies outside the file');
     } catch (error) {
@@ -90,7 +87,8 @@ export class ParquetFile {
     const paths = children.flatMap(leafPaths);
     const places = this.leaves.map(({ path }) => paths.indexOf(path));
     let firstRow = 0;
-    for (const { columns, num_rows } of metadata.row_groups) {
+    for (const group of metadata.row_groups) {
+      const { columns, num_rows } = group;
       const rows = Number(num_rows);
       if (!(rows >= 0)) throw new Error('a row group has no number of rows');
       if (rows === 0) continue;
@@ -100,7 +98,7 @@ export class ParquetFile {
       if (columns.length !== paths.length) throw new Error('a row group has other columns than the schema');
       if (!all.some(({ num_values }) => num_values >= rows))
         throw new Error('a row group has more rows than its columns have values');
-      const start = Number(all[0]?.data_page_offset ?? 0);
+      const start = startOf(group);
       this.groups.push({ start, end: start + sizeOf(all), chunks, wantedBytes: sizeOf(chunks), firstRow, rows });
       firstRow += rows;
     }
@@ -181,16 +179,4 @@ function partOf(vector: Vector, start: number, end: number): Vector {
   if (length === vector.length) return vector;
   if (codes !== undefined) return { length, values, codes: codes.slice(start, end) };
   return { length, values: (values as unknown[]).slice(start, end), codes };
-}
-
-/** Failure to fetch bytes. Another attempt may succeed, so the file is not to blame. */
-class ReadError extends Error {}
-
-function blamed(error: unknown, file: string, column?: string): unknown {
-  if (error instanceof ReadError) return error.cause;
-  if (error instanceof AttemptError) return error;
-  const place = column === undefined ? '' : `in the column ${JSON.stringify(column)}, `;
-  const remedy =
-    column === undefined ? '' : '; a job that does not need this column can name the others in input.columns';
-  return badInput(`cannot read ${file} as Parquet: ${place}${(error as Error).message}${remedy}`);
 }

@@ -6,6 +6,7 @@ import { narrowIntegers } from '@synod/kernel';
 import { Decimal } from '../../values/decimal';
 import { narrowed, parseJson } from '../../values/exact-json';
 import { dayAt, instantAt, localTimeAt, timeOfDayAt } from '../../values/times';
+import { parseJsonCell } from '../json-numbers';
 import type { Annotation, FileReading } from '../projection';
 import type { Library } from './library';
 import { type Meaning, meaningOf, type TimeMeaning } from './meaning';
@@ -75,6 +76,7 @@ function annotated(
 function rowValues(meaning: Meaning): ConvertAll | undefined {
   if (meaning.kind === 'decimal') return decimals(meaning.scale);
   if (meaning.kind === 'day') return each(dayAt);
+  if (meaning.kind === 'json') return each(parseJsonCell);
   if (!('digits' in meaning)) return undefined;
   const timeAt = TIME_AT[meaning.kind];
   const unitNanos = 10n ** BigInt(9 - meaning.digits);

@@ -1,8 +1,11 @@
 import type { Database } from '../database';
+import { testedValue } from '../parquet/declared-columns';
 import { exactGlob, identifier, listOf, literal } from '../sql-text';
+import { converted } from '../types/conversion';
+import { parseType } from '../types/sql-type';
 import { type Branch, type Column, NULL_TYPE } from './branch';
 import { declaredType, numberCellsType } from './column-types';
-import type { PassedFile } from './passed-file';
+import type { PassedColumn, PassedFile } from './passed-file';
 import type { DeclaredTypes } from './row-branch';
 import { cellKind } from './shape';
 
@@ -27,12 +30,9 @@ export async function parquetBranches(
   const kinds = new Map<string, number>();
   for (const [name, value] of detectsNumbers === true ? files.flatMap(({ constants }) => constants) : [])
     if (value !== null) kinds.set(name, (kinds.get(name) ?? 0) | cellKind(value));
-  const groups = new Map<string, PassedFile[]>();
-  for (const file of files) {
-    const key = JSON.stringify([file.schema, file.columns, file.constants.map(([name]) => name)]);
-    if (!groups.has(key)) groups.set(key, []);
-    groups.get(key)!.push(file);
-  }
+  const groups = Map.groupBy(files, ({ schema, columns, constants, isBySpark, isEmpty }) =>
+    JSON.stringify([schema, columns, constants.map(([name]) => name), isBySpark, isEmpty]),
+  );
   const branches: Branch[] = [];
   for (const group of groups.values())
     branches.push(await branchOf(database, `${id}-${branches.length}`, group, declared, kinds));
@@ -53,18 +53,28 @@ async function branchOf(
     return exactGlob(link);
   });
   const [first] = files as [PassedFile];
-  const options = `hive_partitioning = false, filename = ${literal(PATH_COLUMN)}`;
+  const options = [
+    `hive_partitioning = false, filename = ${literal(PATH_COLUMN)}`,
+    // The format leaves NaN out of the smallest and the largest value.
+    'can_have_nan = true',
+    `int96_as = '${first.isBySpark ? 'timestamp' : 'timestamp_ns'}'`,
+  ].join(', ');
   const described = await database.run(`DESCRIBE FROM read_parquet(${literal(globs[0]!)}, ${options})`);
   const types = new Map(described.map(([name, type]) => [name as string, type as string]));
   const typed = (name: string, value: string, type: string): Column => {
     const wanted = Object.hasOwn(declared, name) ? declaredType(declared[name]!) : type;
-    // A cast between time zones is slow, and changes nothing in UTC.
-    const stays = wanted === type || (wanted === 'TIMESTAMPTZ' && type.startsWith('TIMESTAMP'));
-    return stays ? { name, value, type } : { name, value: `${value}::${wanted}`, type: wanted };
+    return { name, value: converted(value, parseType(type), parseType(wanted), name), type: wanted };
+  };
+  const stored = ({ name, hidesStatistics, needsTest, type = types.get(name)! }: PassedColumn): Column => {
+    const place = `${name} of ${first.name}${files.length > 1 ? ' or a file like it' : ''}`;
+    // DuckDB knows no bounds for the result of `try`, so it skips no rows by the statistics, the page index or the Bloom filter.
+    const read = hidesStatistics ? `try(${identifier(name)})` : identifier(name);
+    const value = converted(read, parseType(types.get(name)!), parseType(type), place);
+    return typed(name, needsTest ? testedValue(declared[name]!, value, place) : value, type);
   };
   const fileNumber = `string_split(${identifier(PATH_COLUMN)}, '.')[-2]::INTEGER`;
   const all = [
-    ...first.columns.map((name) => typed(name, identifier(name), types.get(name)!)),
+    ...first.columns.map(stored),
     ...first.constants.map(([name], at) => {
       const values = files.map(({ constants }) => constants[at]![1]);
       if (values.every((value) => value === null)) return typed(name, 'NULL', NULL_TYPE);
@@ -78,5 +88,5 @@ async function branchOf(
   // `read` makes rows with exactly the declared columns, in their order.
   const names = Object.keys(declared);
   const columns = names.length === 0 ? all : names.map((name) => all.find((column) => column.name === name)!);
-  return { from: `read_parquet(${listOf(globs)}, ${options})`, origin: first.name, columns };
+  return { from: `read_parquet(${listOf(globs)}, ${options})`, origin: first.name, columns, isEmpty: first.isEmpty };
 }

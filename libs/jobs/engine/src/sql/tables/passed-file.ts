@@ -1,19 +1,22 @@
-// A map task does not read a local Parquet file. It checks the file, and passes its path on to the query's task.
+// A map task does not read the rows of a local Parquet file. It checks the file, and passes its path on to the query's task.
 import { createHash } from 'node:crypto';
-import type { FileMetaData, SchemaElement } from 'hyparquet' with { 'resolution-mode': 'import' };
+import type { FileMetaData } from 'hyparquet' with { 'resolution-mode': 'import' };
 import { type FileSystem, isS3, type Source } from '@synod/files';
-import type { InputColumnType } from '../../api/pipeline';
 import { badInput, badPath, PATH_ERRORS } from '../../attempt/failure';
 import type { FileRange } from '../../attempt/orders';
 import { type FolderColumn, withFolders } from '../../input/folder-columns';
 import { OpenedFile } from '../../input/opened-file';
-import { readFooter } from '../../input/parquet/footer';
+import { metadataOf } from '../../input/parquet/footer';
 import { loadLibrary } from '../../input/parquet/library';
-import { kindOf } from '../../input/parquet/meaning';
 import { projectionOf } from '../../input/projection';
 import { namedFormat, type Reading } from '../../settings/reading';
 import { stringifyJson } from '../../values/exact-json';
+import { verifyChecksums } from '../parquet/checksums';
+import { declaredConstant, fitOf } from '../parquet/declared-columns';
+import { fileColumns, isWrittenBySpark } from '../parquet/schema-types';
+import { chunksOf, hasTrueStatistics, isMisread } from '../parquet/trust';
 import { folded } from '../sql-text';
+import { typeText } from '../types/sql-type';
 import type { DeclaredTypes } from './row-branch';
 
 /** Parquet file that DuckDB reads itself. */
@@ -25,40 +28,43 @@ export interface PassedFile {
   /** Hash of the file's schema. */
   readonly schema: string;
   /** Columns of the file that the table has. */
-  readonly columns: readonly string[];
+  readonly columns: readonly PassedColumn[];
   /** Columns that the file lacks, with their value in every row. */
   readonly constants: readonly FolderColumn[];
+  /** Whether timestamps of the type INT96 have no digits below a microsecond. */
+  readonly isBySpark: boolean;
+  readonly isEmpty: boolean;
+}
+
+export interface PassedColumn {
+  readonly name: string;
+  /** SQL type that the file's schema stands for. If it is absent, DuckDB's own choice holds. */
+  readonly type: string | undefined;
+  /** Whether DuckDB must not see the statistics of the column. */
+  readonly hidesStatistics: boolean;
+  /** Whether the query must test each value against the declared type. */
+  readonly needsTest: boolean;
 }
 
 export interface FileChoice {
-  readonly reading: Reading;
+  readonly reading: Reading & { readonly skippedMax: number };
   readonly declared?: DeclaredTypes | undefined;
 }
 
-/** Reports for each declared type whether a Parquet column already has it. */
-const HOLDS: Readonly<Record<string, (element: SchemaElement, kind: string) => boolean>> = {
-  string: (_, kind) => kind === 'UTF8' || kind === 'STRING',
-  integer: ({ type }, kind) => (type === 'INT32' || type === 'INT64') && /^(|INT_\d+|UINT_(8|16|32))$/.test(kind),
-  bigint: (element, kind) => HOLDS['integer']!(element, kind),
-  number: (element, kind) => element.type === 'DOUBLE' || kind === 'DECIMAL' || HOLDS['integer']!(element, kind),
-  boolean: ({ type }) => type === 'BOOLEAN',
-  date: (_, kind) => kind === 'DATE',
-  timestamp: ({ logical_type: type }, kind) =>
-    type?.type === 'TIMESTAMP' ? type.isAdjustedToUTC : kind.startsWith('TIMESTAMP'),
-  'utc-timestamp': (_, kind) => kind.startsWith('TIMESTAMP'),
-};
-
 /**
- * Decides who reads a file. All ranges of a file get the same answer. Synod reads a Parquet file whose declared columns need a
- * conversion or a check, because a row that fails must be a bad record.
+ * Decides who reads a file. All ranges of a file get the same answer. Synod reads a Parquet file that DuckDB would misread, and one whose
+ * declared columns need a conversion, or may have a bad record.
  * @returns `passed` for a later range of a file that DuckDB reads, the header for CSV, and `rows` for any other file that Synod must read
+ * @throws {AttemptError} if a page in the range is damaged
  */
 export async function inspectFile(
   fileSystem: FileSystem,
   folder: Uint8Array,
-  { document, stamp, start }: FileRange,
-  { reading, declared = {} }: FileChoice,
+  range: FileRange,
+  choice: FileChoice,
 ): Promise<PassedFile | 'passed' | { readonly header: readonly string[] } | 'rows'> {
+  const { document, stamp } = range;
+  const { reading } = choice;
   const path = Buffer.concat([folder, document]);
   const place = { path: path.toString('latin1'), name: Buffer.from(document).toString(), stamp };
   if (isS3(path)) return ['csv', 'tsv'].includes(namedFormat(place.name, reading)) ? { header: [] } : 'rows';
@@ -69,23 +75,14 @@ export async function inspectFile(
     if (layout !== 'parquet')
       return layout.document.table === undefined ? 'rows' : { header: layout.document.table.names };
     if (reading.invalidUtf8 === 'replace') return 'rows';
-    // The footer of a large file takes 10 ms to parse.
-    if (start > 0 && Object.keys(declared).length === 0) return 'passed';
-    const { metadata, elements } = await footerOf(file);
-    const present = elements.map(({ name }) => name);
-    if (present.includes('') || new Set(present.map(folded)).size < present.length)
-      throw badInput(
-        `DuckDB would rename columns of ${place.name} whose names are empty or differ only in case; rename them with map`,
-      );
-    const { named: columns, constants } = projectionOf(place.name, present, file.reading);
-    const isReady = ([name, type]: [string, InputColumnType]): boolean =>
-      present.includes(name)
-        ? needsNoConversion(type, elements[present.indexOf(name)]!, metadata)
-        : isReadyConstant(type, new Map(constants).get(name) ?? null);
-    if (!Object.entries(declared).every(isReady)) return 'rows';
-    if (start > 0) return 'passed';
+    const metadata = await metadataOf(source, file.name);
+    const content = await contentOf(file, metadata, choice);
+    if (content === undefined) return 'rows';
+    await verifyChecksums(file, metadata, new Set(content.columns.map(({ name }) => name)), range);
+    if (range.start > 0) return 'passed';
     const schema = createHash('sha256').update(stringifyJson(metadata.schema)!).digest('base64');
-    return { ...place, schema, columns, constants };
+    const isEmpty = metadata.row_groups.every(({ num_rows }) => num_rows === 0n);
+    return { ...place, ...content, schema, isEmpty, isBySpark: isWrittenBySpark(metadata) };
   } finally {
     await file.close();
   }
@@ -108,33 +105,37 @@ async function openUnchanged(
   throw badInput(`${name} changed while the job ran; run the job again`);
 }
 
-async function footerOf({ source, name }: OpenedFile): Promise<{ metadata: FileMetaData; elements: SchemaElement[] }> {
-  const library = await loadLibrary();
-  try {
-    const footer = await readFooter((start, end) => source.slice(start, end), source.size);
-    const metadata = library.parquetMetadata(footer, { geoparquet: false });
-    return { metadata, elements: library.parquetSchema(metadata).children.map(({ element }) => element) };
-  } catch (error) {
-    throw 'syscall' in (error as Error)
-      ? error
-      : badInput(`cannot read ${name} as Parquet: ${(error as Error).message}`);
+/** Returns the columns that a file gives to its table; undefined if Synod must read the file. */
+async function contentOf(
+  file: OpenedFile,
+  metadata: FileMetaData,
+  { reading, declared = {} }: FileChoice,
+): Promise<Pick<PassedFile, 'columns' | 'constants'> | undefined> {
+  const all = fileColumns(await loadLibrary(), metadata, file.reading);
+  const present = all.map(({ name }) => name);
+  if (present.includes('') || new Set(present.map(folded)).size < present.length)
+    throw badInput(
+      `DuckDB would rename columns of ${file.name} whose names are empty or differ only in case; rename them with map`,
+    );
+  const projection = projectionOf(file.name, present, file.reading);
+  const chunksByName = chunksOf(metadata);
+  const columns: PassedColumn[] = [];
+  for (const name of projection.named) {
+    const column = all[present.indexOf(name)]!;
+    const chunks = chunksByName.get(name) ?? [];
+    if (isMisread(column, chunks)) return undefined;
+    const isTrusted = hasTrueStatistics(metadata, chunks);
+    const fit = Object.hasOwn(declared, name) ? fitOf(declared[name]!, column, isTrusted ? chunks : undefined) : 'sure';
+    // A test in the query can fail the job, but cannot skip a record.
+    if (fit === 'none' || (fit === 'tested' && reading.skippedMax > 0)) return undefined;
+    const type = column.type === undefined ? undefined : typeText(column.type);
+    columns.push({ name, type, hidesStatistics: !isTrusted, needsTest: fit === 'tested' });
   }
-}
-
-function needsNoConversion(type: InputColumnType, element: SchemaElement, { row_groups }: FileMetaData): boolean {
-  if (element.repetition_type === 'REPEATED' || !HOLDS[type.replace('?', '')]!(element, kindOf(element) ?? ''))
-    return false;
-  if (type.endsWith('?') || element.repetition_type === 'REQUIRED') return true;
-  return row_groups.every(({ columns }) => {
-    const chunk = columns.find(({ meta_data }) => meta_data?.path_in_schema[0] === element.name);
-    return chunk?.meta_data?.statistics?.null_count === 0n;
-  });
-}
-
-/** Reports whether a cast of a folder's value is sure to give what `read` would. */
-function isReadyConstant(type: InputColumnType, value: string | null): boolean {
-  if (value === null) return type.endsWith('?');
-  if (type.startsWith('string')) return true;
-  if (type.startsWith('date')) return /^\d{4}-/.test(value) && new Date(value).toJSON() === `${value}T00:00:00.000Z`;
-  return /^(integer|bigint|number)/.test(type) && /^\d{1,15}$/.test(value);
+  const constants: FolderColumn[] = [];
+  for (const [name, text] of projection.constants) {
+    const value = Object.hasOwn(declared, name) ? declaredConstant(declared[name]!, text) : text;
+    if (value === undefined) return undefined;
+    constants.push([name, value]);
+  }
+  return { columns, constants };
 }

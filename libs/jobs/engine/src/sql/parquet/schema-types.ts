@@ -1,0 +1,103 @@
+// The SQL types of the columns of a Parquet file. They are the same whether DuckDB reads the file, or Synod does.
+import type { FileMetaData, SchemaTree } from 'hyparquet' with { 'resolution-mode': 'import' };
+import type { OpenedFile } from '../../input/opened-file';
+import { metadataOf } from '../../input/parquet/footer';
+import { type Library, loadLibrary } from '../../input/parquet/library';
+import { meaningOf } from '../../input/parquet/meaning';
+import type { Leaf } from '../../input/parquet/pages';
+import { type Shape, shapeOf } from '../../input/parquet/schema';
+import { leafType } from '../../input/parquet/types';
+import { type FileReading, projectionOf } from '../../input/projection';
+import { folded } from '../sql-text';
+import { NULL_TYPE, SQL_DIGITS_MAX, type SqlType, typeText } from '../types/sql-type';
+
+const SCALARS = {
+  boolean: 'BOOLEAN',
+  text: 'VARCHAR',
+  json: 'JSON',
+  uuid: 'UUID',
+  bytes: 'BLOB',
+  day: 'DATE',
+  null: NULL_TYPE,
+  geometry: undefined,
+} as const;
+const TIMES = { instant: 'TIMESTAMPTZ', 'local time': 'TIMESTAMP', 'time of day': 'TIME' } as const;
+const INTEGERS: Readonly<Record<number, string>> = { 8: 'TINYINT', 16: 'SMALLINT', 32: 'INTEGER', 64: 'BIGINT' };
+
+/** Column of a Parquet file, without the columns inside it. */
+export interface FileColumn {
+  readonly name: string;
+  readonly tree: SchemaTree;
+  /** Absent if Synod cannot read the column, such as an interval. */
+  readonly shape: Shape | undefined;
+  /** Absent if Synod cannot read the column, or SQL cannot hold its type. */
+  readonly type: SqlType | undefined;
+}
+
+/** Returns the types of the columns that a job reads from a Parquet file. Leaves out a column that has no type in SQL. */
+export async function sqlTypesOf({ source, name, reading }: OpenedFile): Promise<[name: string, type: string][]> {
+  const columns = fileColumns(await loadLibrary(), await metadataOf(source, name), reading);
+  const present = columns.map((column) => column.name);
+  const named = new Set(projectionOf(name, present, reading).named);
+  return columns.flatMap((it) => (named.has(it.name) && it.type !== undefined ? [[it.name, typeText(it.type)]] : []));
+}
+
+export function fileColumns(library: Library, metadata: FileMetaData, reading: FileReading): FileColumn[] {
+  const isBySpark = isWrittenBySpark(metadata);
+  return library.parquetSchema(metadata).children.map((tree) => {
+    const shape = readableShape(library, tree, reading);
+    return { name: tree.element.name, tree, shape, type: shape && shapeType(shape, isBySpark) };
+  });
+}
+
+/** Reports whether Spark has written a file. Its timestamps of the type INT96 have no digits below a microsecond. */
+export function isWrittenBySpark({ created_by: writer = '', key_value_metadata: notes = [] }: FileMetaData): boolean {
+  return writer.startsWith('parquet-mr') && notes.some(({ key }) => key.startsWith('org.apache.spark.'));
+}
+
+class UnreadableColumn extends Error {}
+
+function readableShape(library: Library, tree: SchemaTree, reading: FileReading): Shape | undefined {
+  const refuse = (): never => {
+    throw new UnreadableColumn();
+  };
+  try {
+    return shapeOf(tree, { typeOf: (element) => leafType(library, element, reading), refuse });
+  } catch (error) {
+    if (error instanceof UnreadableColumn) return undefined;
+    throw error;
+  }
+}
+
+function shapeType(shape: Shape, isBySpark: boolean): SqlType | undefined {
+  if (shape.kind === 'leaf') return scalarType(shape.leaves[0]!, isBySpark);
+  if (shape.kind === 'record') {
+    const names = new Set(shape.fields.map(([name]) => folded(name)));
+    if (names.size < shape.fields.length || names.values().some((name) => /^$|\0/.test(name))) return undefined;
+    const fields = shape.fields.map(([name, field]) => [name, shapeType(field, isBySpark)] as const);
+    return fields.every((field): field is [string, SqlType] => field[1] !== undefined) ? { fields } : undefined;
+  }
+  const inner = shapeType(shape.of, isBySpark);
+  if (inner === undefined || shape.kind === 'optional') return inner;
+  if (shape.kind === 'list') return { item: inner };
+  const [key, value] = (inner as { item: Extract<SqlType, { fields: unknown }> }).item.fields;
+  return { key: key![1], value: value![1] };
+}
+
+function scalarType({ element }: Leaf, isBySpark: boolean): string | undefined {
+  const meaning = meaningOf(element);
+  switch (meaning.kind) {
+    case 'integer':
+      return INTEGERS[meaning.bits] && (meaning.isSigned ? '' : 'U') + INTEGERS[meaning.bits];
+    case 'float':
+      return meaning.bits === 64 ? 'DOUBLE' : 'FLOAT';
+    case 'decimal':
+      return meaning.precision <= SQL_DIGITS_MAX ? `DECIMAL(${meaning.precision},${meaning.scale})` : undefined;
+    case 'instant':
+    case 'local time':
+    case 'time of day':
+      return TIMES[meaning.kind] + (meaning.digits < 9 || (element.type === 'INT96' && isBySpark) ? '' : '_NS');
+    default:
+      return SCALARS[meaning.kind];
+  }
+}
