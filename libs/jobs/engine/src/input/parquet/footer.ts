@@ -5,6 +5,8 @@ import type { Slice } from './chunks';
 import { loadLibrary } from './library';
 import { checkStruct } from './thrift';
 
+/** Name of the writer in the footers of Synod's own files. */
+export const OWN_WRITER = 'Synod';
 /** Size of the first read from the end of a file. Most footers fit in it. */
 const TAIL_BYTES = 64 * 1024;
 /** Size of the footer's length and the magic number, with which a file ends. */

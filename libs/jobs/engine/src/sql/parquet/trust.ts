@@ -1,5 +1,6 @@
 // The parts of a Parquet file that DuckDB 2 gets wrong. `direct-reading.fuzz.spec.ts` compares it with Synod's reader.
 import type { ColumnMetaData, FileMetaData } from 'hyparquet' with { 'resolution-mode': 'import' };
+import { OWN_WRITER } from '../../input/parquet/footer';
 import { meaningOf } from '../../input/parquet/meaning';
 import type { FileColumn } from './schema-types';
 
@@ -12,8 +13,6 @@ const WRITERS: readonly (readonly [pattern: RegExp, major: number, minor: number
   [/^parquet-cpp-arrow version (\d+)\.(\d+)/, 7, 0],
   [/^parquet-mr version (\d+)\.(\d+)/, 1, 10],
 ];
-
-const OWN_WRITER = 'Synod';
 
 /** Returns the chunks of all row groups that have rows, by the name of their outermost column. */
 export function chunksOf({ row_groups: groups }: FileMetaData): Map<string, ColumnMetaData[]> {
