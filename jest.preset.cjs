@@ -11,7 +11,7 @@ module.exports = {
   reporters: ['default', '<rootDir>/tools/test/counts-reporter.cjs'],
   roots: ['<rootDir>/apps', '<rootDir>/libs', '<rootDir>/tools'],
   maxWorkers: 2,
-  setupFilesAfterEnv: ['<rootDir>/tools/test/equal-buffers.cjs', '<rootDir>/tools/test/property-seed.cjs'],
+  setupFilesAfterEnv: ['<rootDir>/tools/test/equality.cjs', '<rootDir>/tools/test/property-seed.cjs'],
   transform: {
     [`^.+\\.ts$|/tools/.+\\.mjs$|/node_modules/(${ES_MODULES}).+\\.m?js$`]: '<rootDir>/tools/build/jest-transform.cjs',
   },

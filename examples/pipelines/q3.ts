@@ -1,19 +1,21 @@
-import { definePipeline } from 'synod/jobs';
+import { compare, Decimal, definePipeline } from 'synod/jobs';
 
-const day = Date.parse('1995-03-15');
+const day = Temporal.PlainDate.from('1995-03-15');
+const money = 'decimal(15,2)';
+const one = Decimal.from('1.00');
 const params = { customers: 'customer.csv', orders: 'orders.csv', items: 'lineitem.csv', output: 'q3' };
 export default definePipeline({ params }, ({ read, params: { customers, orders, items, output } }) => {
   const people = read({ files: customers, columns: { id: 'integer', segment: 'string' } });
   const builders = people.filter((c) => c.segment === 'BUILDING');
   const open = read({ files: orders, columns: { id: 'integer', customer: 'integer', placed: 'date', rank: 'integer' } })
-    .filter((o) => o.placed.getTime() < day)
+    .filter((o) => compare(o.placed, day) < 0)
     .join(builders, (o) => o.customer, (c) => c.id);
-  read({ files: items, columns: { order: 'integer', shipped: 'date', price: 'number', discount: 'number' } })
-    .filter((i) => i.shipped.getTime() > day)
-    .map((i) => ({ order: i.order, revenue: i.price * (1 - i.discount) }))
+  read({ files: items, columns: { order: 'integer', shipped: 'date', price: money, discount: money } })
+    .filter((i) => compare(i.shipped, day) > 0)
+    .map((i) => ({ order: i.order, revenue: i.price.times(one.minus(i.discount)) }))
     .join(open, (i) => i.order, ([o]) => o.id)
     .groupBy(([, [o]]) => [o.id, o.placed, o.rank])
     .aggregate(({ sum }) => ({ revenue: sum(([i]) => i.revenue) }))
-    .top(10, ({ key: [, placed], revenue }) => [-revenue, placed])
+    .top(10, ({ key: [, placed], revenue }) => [revenue.negated(), placed])
     .write({ folder: output });
 });

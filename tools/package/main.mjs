@@ -111,7 +111,7 @@ function manifest() {
   );
   // A client that submits the file of a job compiles it with the application's esbuild.
   // DuckDB's versions are prereleases, which no range covers. The engine checks the version when it loads the package.
-  const peers = { ...PEERS, ...(flags.client ? { esbuild: '*' } : { '@duckdb/node-api': '*' }) };
+  const peers = { ...PEERS, ...(flags.client ? { esbuild: '*' } : { '@duckdb/node-api': '2.0.1-r.2' }) };
   return {
     name: 'synod',
     version,

@@ -17,6 +17,10 @@ export default function setUp() {
   process.env['SYNOD_SECRET_FILE'] = path.join(folder, 'secret');
   process.once('exit', () => rmSync(folder, { recursive: true, force: true }));
   if (IN_NX_TASK || process.env['SYNOD_BUILT'] !== undefined) return;
-  for (const generator of ['tools/contracts/generate.mjs', 'tools/build/compile-kernel.mjs'])
+  for (const generator of [
+    'tools/contracts/generate.mjs',
+    'tools/build/compile-kernel.mjs',
+    'tools/build/embed-values.mjs',
+  ])
     execFileSync(process.execPath, [generator], { cwd: WORKSPACE, stdio: ['ignore', 2, 2] });
 }

@@ -54,7 +54,7 @@ where(peersFolder !== undefined, 'the peers of .ci/tools.sh in NODE_PATH', 'adap
     expect(peerDependencies).toEqual({
       ...tested,
       keyv: `${rangeOf('keyv')} || ${rangeOf('keyv-6')}`,
-      '@duckdb/node-api': '*',
+      '@duckdb/node-api': '2.0.1-r.2',
     });
   });
 

@@ -1,7 +1,8 @@
 // The module `synod/jobs` of the package, without the operators of conditions.
 export { defineJob } from './api/define-job';
 export { definePipeline } from './api/pipeline';
-export { Decimal, type DecimalInput, type Rounding } from './values/decimal';
+export { compare, Decimal } from './values/for-programs';
+export type { DecimalInput, Rounding } from './values/decimal';
 export type * from './api/pipeline';
 export type * from './api/job';
 export type * from './api/context';

@@ -1,4 +1,5 @@
-import { fitsNumber, lossIn, parseTime } from './exact-values';
+import { fitsNumber, lossIn } from './exact-values';
+import { parseTime } from './iso-times';
 
 it.each(['0', '-0.0', '1.10', '.5', '1E3', '0.10000000000000001', '9007199254740992', '5e-324', '0.48398208618164062'])(
   'a number holds %s',
@@ -21,6 +22,6 @@ it('digits in a string, and one name in two objects, are no loss', () => {
 it.each(['1970-01-01', '1970-01-01 02:00:00+02', '1970-01-01T05:30+05:30', '1970-01-01 00:00:00.000000 UTC'])(
   '%s is the epoch',
   (text) => {
-    expect(parseTime(text)).toEqual({ date: new Date(0), lacksZone: false, isRounded: false });
+    expect(parseTime(text)).toMatchObject({ date: new Date(0), finerNanos: 0, lacksZone: false, isRounded: false });
   },
 );

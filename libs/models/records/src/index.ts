@@ -219,6 +219,7 @@ export { type OptionWords, parseSort, REQUEST_FIELDS, rewordAdvice, sortOptionOf
 export { type Bound, boundAt, rowText, spanText } from './bounds';
 export { JSON_TOKENS, fitsNumber, isDecimal, lossIn } from './exact-values';
 export { type ParsedTime, parseTime } from './iso-times';
+export { parseWithTags, stringifyWithTags, untag } from './record-json';
 export { ExactSum } from './totals/exact-sum';
 export { parseJson, survivesParsing } from './foreign-json';
 export { refuseOperators } from './update-operators';

@@ -34,7 +34,7 @@ const LENGTH_MAX = 128 << 20;
 const TOKEN = /("[^"\\]*(?:\\.[^"\\]*)*")\s*(:)?|[{}[\]]|-?\d[\d.eE+-]*/g;
 
 /** Function that converts an object with a tag to its value. */
-type Untag = (tag: string, tagged: Fields, field: string) => unknown;
+export type Untag = (tag: string, tagged: Fields, field: string) => unknown;
 
 /** Rules by which a value becomes text. */
 interface Dialect {
@@ -43,6 +43,8 @@ interface Dialect {
   readonly depthMax: number;
   /** Name of the value in an error; undefined for a record. */
   readonly name?: string;
+  /** Returns the text of an object that a record cannot hold; undefined to refuse it. */
+  readonly textOfOther?: ((value: unknown) => string | undefined) | undefined;
 }
 
 /** Progress of one conversion to text. */
@@ -88,6 +90,11 @@ export function stringifyValue(value: unknown): string {
   return stringify(value, RECORD, LENGTH_MAX);
 }
 
+/** Converts as `stringifyValue` does, but asks a function for the text of each object that a record cannot hold. */
+export function stringifyWithTags(value: unknown, textOfOther: Dialect['textOfOther']): string {
+  return stringify(value, { ...RECORD, textOfOther }, LENGTH_MAX);
+}
+
 /**
  * Converts a value that is no part of a record, such as a message, by the rules of records.
  * @param name name of the value in an error
@@ -112,9 +119,14 @@ export function stringifyName(name: string): string {
  * @throws {SynodError} `corrupt`
  */
 export function parseStored(text: string): Fields {
+  return parseWithTags(text, untag);
+}
+
+/** Converts as `parseStored` does, but with another function for the tags. */
+export function parseWithTags(text: string, convert: Untag): Fields {
   try {
     const parsed = JSON.parse(text) as Fields;
-    return text.includes('"$') ? (revive(parsed, '', untag) as Fields) : parsed;
+    return text.includes('"$') ? (revive(parsed, '', convert) as Fields) : parsed;
   } catch (cause) {
     throw new SynodError('corrupt', 'a stored record of a collection is malformed', { cause });
   }
@@ -203,6 +215,8 @@ function textOf(value: unknown, writing: Writing): string {
 
 function taggedTextOf(value: unknown, writing: Writing): string {
   const { dialect, path } = writing;
+  const other = dialect.textOfOther?.(value);
+  if (other !== undefined) return other;
   if (!dialect.hasTags || !(isDate(value) || isUint8Array(value))) throw unfit(dialect, path.join('.'), value);
   if (isUint8Array(value) && value.length > writing.lengthMax) throw tooLong(writing);
   if (Buffer.isBuffer(value)) return `{"$buffer":"${value.toString('base64')}"}`;
@@ -269,7 +283,8 @@ function fieldAt(name: string, outer: string): string {
   return name.startsWith('$') && outer !== '' ? outer : name;
 }
 
-function untag(tag: string, tagged: Fields): unknown {
+/** Returns the value of an object with a tag that `stringifyRecord` has written. */
+export function untag(tag: string, tagged: Fields): unknown {
   const text = tagged[tag] as string;
   if (tag === '$date') return new Date(text);
   if (tag === '$bigint') return BigInt(text);

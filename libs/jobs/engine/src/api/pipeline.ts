@@ -1,9 +1,13 @@
+import type { ColumnType, ValueOf } from '../cells/column-types';
+import type { Comparable } from '../values/compare';
+import type { Decimal } from '../values/decimal';
+import type { Time } from '../values/times';
 import type { ParamDeclarations, Params, ParamValues } from './context';
-import type { CollectionInput, CollectionOutput, JobLimits, ReadingOptions, Merging } from './job';
-import type { ColumnType, TableOutput } from './table';
+import type { CollectionInput, CollectionOutput, JobLimits, Merging, ReadingOptions, Replacing } from './job';
+import type { TableOutput } from './table';
 
-/** Part of a key. A number equals the bigint of the same value. */
-export type KeyPart = string | number | bigint | boolean | Date | Uint8Array | null;
+/** Part of a key. A number, a bigint and a `Decimal` of the same value are equal, and so are a `Date` and its `Temporal.Instant`. */
+export type KeyPart = string | number | bigint | Decimal | boolean | Time | Uint8Array | null;
 
 /** Key by which rows are grouped, joined or sorted. An array is a tuple, and sorts by its first part, then by the second, and so on. */
 export type RowKey = KeyPart | readonly KeyPart[];
@@ -12,8 +16,9 @@ export type RowKey = KeyPart | readonly KeyPart[];
 export type MatchingKey<K> =
   null | (K extends readonly unknown[] ? { readonly [At in keyof K]: Widened<K[At]> } : Widened<K>);
 
-type Widened<K> =
-  null | (K extends string ? string : K extends number | bigint ? number | bigint : K extends boolean ? boolean : K);
+type Widened<K> = null | (K extends boolean ? boolean : Comparable<K>);
+
+type Numeric = number | bigint | Decimal;
 
 /** Makes the compiler take an array for a tuple. */
 type KeyOrTuple = RowKey | readonly [KeyPart, ...KeyPart[]];
@@ -47,6 +52,8 @@ export interface Rows<T> {
   union<U = T>(...others: readonly Rows<U>[]): Rows<T | U>;
   /** Keeps one of each set of equal rows. The order of an object's fields does not matter. */
   distinct(): Rows<T>;
+  /** Converts the named columns as `columns` of `read` does, and keeps the others. A query then knows their types, even without rows. */
+  typed<Row, const C extends InputColumns>(this: Rows<Row>, types: C): Rows<Omit<Row, keyof C> & RowOf<C>>;
   write(output: PipelineOutput<T>): void;
 }
 
@@ -76,37 +83,27 @@ type AggregateValues<A> = { -readonly [Name in keyof A]: A[Name] extends Aggrega
 export interface Aggregators<T, None = never> {
   /** Counts the rows, or with `value` those whose value is not null. */
   readonly count: (value?: (row: T) => unknown) => Aggregate<number>;
-  /** Adds without rounding errors, and rounds only the total. The sum of no values is 0. */
-  readonly sum: <V extends number | bigint | null>(
+  /** Adds the digits that the values print. A sum of decimals is exact, and one of numbers is rounded once. The sum of no values is the number 0. */
+  readonly sum: <V extends Numeric | null>(
     value: (row: T) => V,
-  ) => Aggregate<V extends bigint ? bigint | ([None] extends [never] ? never : 0) : number>;
-  readonly avg: <V extends number | bigint | null>(value: (row: T) => V) => Aggregate<number | (V & null) | None>;
+  ) => Aggregate<
+    V extends bigint | Decimal ? (V extends bigint ? bigint : Decimal) | ([None] extends [never] ? never : 0) : number
+  >;
+  /** Gives the number that is nearest to the exact mean. */
+  readonly avg: <V extends Numeric | null>(value: (row: T) => V) => Aggregate<number | (V & null) | None>;
   readonly min: <V extends KeyOrTuple>(value: (row: T) => V) => Aggregate<V | None>;
   readonly max: <V extends KeyOrTuple>(value: (row: T) => V) => Aggregate<V | None>;
 }
 
-interface InputValues {
-  string: string;
-  integer: number;
-  bigint: bigint;
-  number: number;
-  boolean: boolean;
-  date: Date;
-  timestamp: Date;
-  'utc-timestamp': Date;
-}
+/** Type to which a column of an input is converted. With a question mark, a cell without a value is null; otherwise it is a bad record. */
+export type InputColumnType = ColumnType | `${ColumnType}?`;
 
-/**
- * Type to which a column of an input is converted. A `timestamp` must have a zone, and a `utc-timestamp` without one counts as UTC.
- * With a question mark, a cell without a value is null; otherwise it is a bad record.
- */
-export type InputColumnType = keyof InputValues | `${keyof InputValues}?`;
+/** Types of columns by their names. */
+export type InputColumns = Readonly<Record<string, InputColumnType>>;
 
 /** Row that has the given columns. */
 export type RowOf<C> = {
-  -readonly [Name in keyof C]: C[Name] extends `${infer Type extends keyof InputValues}?`
-    ? InputValues[Type] | null
-    : InputValues[C[Name] & keyof InputValues];
+  -readonly [Name in keyof C]: C[Name] extends `${infer Type}?` ? ValueOf<Type> | null : ValueOf<C[Name]>;
 };
 
 /** Files, folders or globs, with the options of a job's input. */
@@ -115,9 +112,11 @@ export type FilesInput = { readonly files: string | readonly string[] } & Readin
 /** Function that starts the rows of an input. Nothing checks the type `T` at run time. */
 export interface Read {
   /** Reads the named columns of files, and converts each to its type. */
-  <const C extends Readonly<Record<string, InputColumnType>>>(
-    input: Omit<FilesInput, 'columns'> & { readonly columns: C },
-  ): Rows<RowOf<C>>;
+  <const C extends InputColumns>(input: Omit<FilesInput, 'columns'> & { readonly columns: C }): Rows<RowOf<C>>;
+  /** Converts the columns that `types` names, and keeps the others as they are. */
+  <const C extends InputColumns>(
+    input: (FilesInput | CollectionInput) & { readonly types: C },
+  ): Rows<Record<string, unknown> & RowOf<C>>;
   /** Reads each line of files as text. */
   (input: FilesInput & { readonly format: 'text' }): Rows<string>;
   /** Reads the keys with a prefix. Each value is parsed as JSON, or with the format `text` stays whole as text. */
@@ -139,25 +138,32 @@ export type Sql = <T = Record<string, unknown>>(
 
 type FieldOf<T> = unknown extends T ? string : T extends unknown ? keyof T & string : never;
 
-/** Table whose columns are the given fields. A column may also have a type of `read`. */
+/** Table whose columns are the given fields. It needs no `columns` if its rows come from a query, or from a `read` that has them. */
 type WithColumns<Table, Field extends string> = Table extends { readonly columns: infer Columns }
   ? Omit<Table, 'columns'> & {
-      readonly columns:
-        | Readonly<Record<Field, ColumnType | InputColumnType>>
+      readonly columns?:
+        | Readonly<Record<Field, InputColumnType>>
         | (readonly string[] extends Columns ? readonly Field[] : never)
         | (Columns & '*');
     }
   : never;
 
-/** Place for rows: a new folder, a declared collection, or a prefix in the store. `{time}` in a folder or a prefix stands for the pipeline's time. */
-export type PipelineOutput<T = unknown> =
-  | { readonly folder: string; readonly format?: 'jsonl'; readonly gzip?: boolean }
-  | (T extends string ? { readonly folder: string; readonly format: 'text'; readonly gzip?: boolean } : never)
-  | WithColumns<TableOutput, FieldOf<T>>
-  | (Omit<CollectionOutput, 'fields'> & Merging)
-  | ([T] extends [{ readonly key: string | number | bigint; readonly value: unknown }]
-      ? { readonly store: string } & Merging
-      : never);
+/** Place for rows: a folder, a declared collection, or a prefix in the store. `{time}` in a folder or a prefix stands for the pipeline's time. */
+export type PipelineOutput<T = unknown> = Replacing &
+  (
+    | {
+        readonly folder: string;
+        readonly format?: 'jsonl';
+        readonly gzip?: boolean;
+        readonly partitionBy?: readonly FieldOf<T>[];
+      }
+    | (T extends string ? { readonly folder: string; readonly format: 'text'; readonly gzip?: boolean } : never)
+    | WithColumns<TableOutput, FieldOf<T>>
+    | (Omit<CollectionOutput, 'fields'> & Merging)
+    | ([T] extends [{ readonly key: string | number | bigint; readonly value: unknown }]
+        ? { readonly store: string } & Merging
+        : never)
+  );
 
 /** Argument of the function that describes a pipeline. */
 export interface PipelineContext<P = Params> {

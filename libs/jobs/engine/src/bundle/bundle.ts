@@ -5,6 +5,7 @@ import { pathToFileURL } from 'node:url';
 import type * as Esbuild from 'esbuild';
 import { OPERATOR_NAMES } from '@synod/records';
 import { loadNative, SynodError } from '@synod/runtime';
+import { VALUES_CODE } from '../gen/values-code';
 import { NO_ADDONS } from '../values/errors';
 
 /**
@@ -12,6 +13,7 @@ import { NO_ADDONS } from '../values/errors';
  * copy of the engine.
  */
 const JOBS_MODULE = `
+export { compare, Decimal } from 'synod/jobs/values';
 export const defineJob = (job) => ({ ...job, [Symbol.for('synod.job')]: true });
 export const definePipeline = (first, second) => ({ ...(second && first), build: second ?? first, [Symbol.for('synod.pipeline')]: true });
 export const runLocal = () => { throw new Error('runLocal is for tests, and cannot run inside a job'); };
@@ -19,11 +21,21 @@ class Operator { constructor(...call) { this['synod.operator'] = () => call; } }
 ${OPERATOR_NAMES.map((name) => `export const ${name} = (...operands) => new Operator('${name}', operands);`).join('\n')}
 `;
 
+const VALUES_PATH = '/node_modules/synod/values';
+
 const jobsModule: Esbuild.Plugin = {
   name: 'synod/jobs',
   setup(build) {
     build.onResolve({ filter: /^synod\/jobs$/ }, () => ({ path: '/node_modules/synod/jobs', namespace: 'synod' }));
-    build.onLoad({ filter: /./, namespace: 'synod' }, () => ({ contents: JOBS_MODULE }));
+    // A program that uses none of these values does not contain them.
+    build.onResolve({ filter: /^synod\/jobs\/values$/, namespace: 'synod' }, () => ({
+      path: VALUES_PATH,
+      namespace: 'synod',
+      sideEffects: false,
+    }));
+    build.onLoad({ filter: /./, namespace: 'synod' }, (file) => ({
+      contents: file.path === VALUES_PATH ? VALUES_CODE : JOBS_MODULE,
+    }));
   },
 };
 

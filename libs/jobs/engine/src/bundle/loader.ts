@@ -13,6 +13,8 @@ const HEAP_MB = 1_024;
 /** Value of the program, in a form that can be sent to another thread. */
 export type Copy =
   | readonly ['value', unknown]
+  /** `Decimal`, or a value of `Temporal`, as the name of its class and its text. */
+  | readonly ['text', className: string, text: string]
   | readonly ['array', items: readonly Copy[]]
   | readonly ['object', fields: readonly (readonly [string, Copy])[]]
   /** Function without its code. `kind` is the name of its constructor, such as `AsyncFunction`. */
@@ -60,6 +62,8 @@ const copy = (value) => {
   if (copies.has(value)) return copies.get(value);
   if (Array.isArray(value)) return ['array', value.map(copy)];
   if (![Object.prototype, null].includes(Object.getPrototypeOf(value))) {
+    if (Symbol.for('synod.decimal') in value) return ['text', 'Decimal', String(value)];
+    if (value[Symbol.toStringTag]?.startsWith?.('Temporal.')) return ['text', value.constructor.name, String(value)];
     const call = value['synod.operator']?.();
     return call === undefined ? ['value', value] : ['operator', call[0], call[1].map(copy)];
   }

@@ -3,6 +3,7 @@ import { Operator, type OperatorName } from '@synod/records';
 import { SynodError } from '@synod/runtime';
 import type { PipelineContext } from '../api/pipeline';
 import { AGGREGATORS, setOrigin } from '../pipeline/plan/builder';
+import { Decimal } from '../values/decimal';
 import { userSource } from '../values/errors';
 import type { BuildCall, Copy, Loaded } from './loader';
 
@@ -45,6 +46,8 @@ function valueOf(copy: Copy, results: readonly unknown[]): unknown {
   switch (copy[0]) {
     case 'value':
       return copy[1];
+    case 'text':
+      return (copy[1] === 'Decimal' ? Decimal : Temporal[copy[1] as 'Instant']).from(copy[2]);
     case 'array':
       return all(copy[1]);
     case 'object':

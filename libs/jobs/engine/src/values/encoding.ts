@@ -1,7 +1,11 @@
 import { isUtf8 } from 'node:buffer';
-import { inspect, types } from 'node:util';
+import { types } from 'node:util';
+import { isDecimal, trimmed } from './decimal';
 import { stringifyJson } from './exact-json';
+import { shown } from './shown';
 import { firstPart, PART, partsIn } from './unfit-parts';
+
+export { shown };
 
 /** Emitted value in the form that the next stage stores. */
 export type Encoded = string | number | bigint | Uint8Array;
@@ -17,6 +21,8 @@ export function asKey(key: unknown): string | Uint8Array {
   // NaN stands for any text that was no number, so its group would mix unrelated records.
   if ((typeof key === 'number' && !Number.isNaN(key)) || typeof key === 'bigint') return String(key);
   if (types.isUint8Array(key)) return key;
+  // Equal decimals are one key, whatever their scale.
+  if (isDecimal(key)) return trimmed(key).toString();
   const remedy =
     typeof key === 'object' && key !== null
       ? '; convert it to text, or use a pipeline, which groups by Dates and tuples'
@@ -26,13 +32,18 @@ export function asKey(key: unknown): string | Uint8Array {
 
 export function asNumber(value: unknown): number | bigint {
   if (typeof value === 'number' || typeof value === 'bigint') return value;
-  const remedy = typeof value === 'string' ? '; convert text, such as a cell of CSV, with Number(…)' : '';
+  const remedy =
+    typeof value === 'string'
+      ? '; convert text, such as a cell of CSV, with Number(…)'
+      : isDecimal(value)
+        ? '; emit its units, or use a pipeline, whose aggregate takes decimals'
+        : '';
   throw new TypeError(`sum, min and max need a number as value, not ${shown(value)}${remedy}`);
 }
 
 export function asText(value: unknown): string {
   if (typeof value === 'string') return value;
-  if (typeof value === 'number' || typeof value === 'bigint') return String(value);
+  if (typeof value === 'number' || typeof value === 'bigint' || isDecimal(value)) return value.toString();
   return types.isUint8Array(value) ? strictText(value) : asJson(value);
 }
 
@@ -97,8 +108,4 @@ export function strictText(bytes: Uint8Array): string {
   if (!isUtf8(bytes))
     throw new TypeError('emitted bytes are needed as text, but are not valid UTF-8; emit them as base64');
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString();
-}
-
-export function shown(value: unknown): string {
-  return inspect(value, { depth: 0, maxStringLength: 60, maxArrayLength: 3 });
 }

@@ -60,6 +60,13 @@ export function timeOfDayAt(nanos: bigint): Temporal.PlainTime {
   return new Temporal.PlainTime(...clockAt(Number(nanos)));
 }
 
+/** Returns the time of a kind for which `nanosOf` gives `nanos`. */
+export function timeAt(kind: TimeKind, nanos: bigint): Exclude<Time, Date> {
+  if (kind === 'day') return dayAt(Number(nanos / DAY_NANOS));
+  if (kind === 'instant') return instantAt(nanos);
+  return kind === 'local time' ? localTimeAt(nanos) : timeOfDayAt(nanos);
+}
+
 /** Returns the nanoseconds since 1970, on the value's own clock; for a time of day, those since midnight. */
 export function nanosOf(time: Time): bigint {
   if (time instanceof Temporal.Instant) return time.epochNanoseconds;

@@ -39,12 +39,15 @@ export class ExactSum {
       const units = Math.round(value * scale);
       if (Math.abs(units) >= UNITS_MAX) break;
       if (units / scale !== value) continue;
-      if (places !== this.places || Math.abs(this.units) >= UNITS_MAX) this.carry();
-      this.places = places;
-      this.units += units;
-      return;
+      return this.addSmall(units, places);
     }
     this.addLong(value);
+  }
+
+  /** Adds `units / 10 ** places`. */
+  addUnits(units: number | bigint, places: number): void {
+    if (typeof units === 'number' && Math.abs(units) < UNITS_MAX) this.addSmall(units, places);
+    else this.addDigits(BigInt(units), -places);
   }
 
   /** Adds an integer, or the `text` of another sum. */
@@ -73,6 +76,12 @@ export class ExactSum {
       const beyond = quotient + BigInt(Math.sign(Number(dividend % divisor)));
       if (rounded(quotient) === rounded(beyond)) return rounded(quotient);
     }
+  }
+
+  private addSmall(units: number, places: number): void {
+    if (places !== this.places || Math.abs(this.units) >= UNITS_MAX) this.carry();
+    this.places = places;
+    this.units += units;
   }
 
   private addLong(value: number): void {

@@ -1,12 +1,16 @@
 // Keys as text whose order in UTF-8 is the order of the keys. No such text is a prefix of another.
-// Source: FoundationDB's tuple layer. Differs from the keys of collections: a number equals the bigint of its value, and the result is
-// valid text, which the shuffle takes without a buffer.
+// Source: FoundationDB's tuple layer. Differs from the keys of collections: equal numbers are equal keys in any form and scale, and so
+// are equal instants. The result is valid text, which the shuffle takes without a buffer.
 import { types } from 'node:util';
 import type { KeyPart } from '../../api/pipeline';
+import { compareAlike, compareTexts, decimalOfKey } from '../../values/compare';
+import { Decimal, isDecimal, trimmed } from '../../values/decimal';
 import { shown } from '../../values/encoding';
+import { DAY_MS, daysOf, MS_NANOS, nanosOf, type Time, timeAt, type TimeKind, timeKindOf } from '../../values/times';
 
 /** First character of a part. Parts of different types sort in this order. */
-const TYPE = { null: 'A', boolean: 'B', number: 'D', Date: 'M', text: 'S', bytes: 'Y', tuple: 'Z' } as const;
+const TYPE = { null: 'A', boolean: 'B', number: 'D', text: 'S', bytes: 'Y', tuple: 'Z' } as const;
+const TIME_TYPE: Readonly<Record<TimeKind, string>> = { day: 'K', 'local time': 'L', instant: 'M', 'time of day': 'N' };
 const END = '\0';
 /** Character after a double that holds its number exactly. `<` and `>` announce a difference. */
 const EXACT = '=';
@@ -18,7 +22,7 @@ export function isKeyPart(value: unknown): value is KeyPart {
   if (typeof value === 'number') return !Number.isNaN(value);
   if (typeof value !== 'object')
     return typeof value === 'string' || typeof value === 'bigint' || typeof value === 'boolean';
-  return value === null || (types.isDate(value) ? !Number.isNaN(value.getTime()) : types.isUint8Array(value));
+  return value === null || isDecimal(value) || timeKindOf(value) !== undefined || types.isUint8Array(value);
 }
 
 /** @throws {TypeError} if the value is no key */
@@ -36,13 +40,14 @@ function encodePart(part: unknown): string {
     const remedy =
       part === undefined
         ? 'check the name of the field, or add `?? null` if it may be missing'
-        : 'use text, a number, a bigint, a boolean, a Date, bytes, null or an array of those';
+        : 'use text, a number, a bigint, a Decimal, a boolean, a Date, a day or time of Temporal, bytes, null or an array of those';
     throw new TypeError(`a key is or holds ${Array.isArray(part) ? 'an array in an array' : shown(part)}; ${remedy}`);
   }
   if (part === null) return TYPE.null;
   if (typeof part === 'boolean') return TYPE.boolean + Number(part);
-  if (typeof part === 'bigint') return encodeBigint(TYPE.number, part);
-  if (types.isDate(part)) return encodeDouble(TYPE.Date, part.getTime(), EXACT);
+  if (typeof part === 'bigint' || isDecimal(part)) return encodeDecimal(Decimal.from(part));
+  const kind = timeKindOf(part);
+  if (kind !== undefined) return encodeTime(kind, part as Time);
   return TYPE.bytes + Buffer.from(part as Uint8Array).toString('hex') + END;
 }
 
@@ -54,12 +59,27 @@ function escaped(text: string): string {
 }
 
 /** Writes the nearest double, and then the difference to it in the same way. */
-function encodeBigint(type: string, value: bigint): string {
-  const nearest = Number(value);
-  if (!Number.isFinite(nearest)) throw new TypeError('a key is a bigint beyond the range of numbers; use its text');
-  const rest = value - BigInt(nearest);
-  if (rest === 0n) return encodeDouble(type, nearest, EXACT);
-  return encodeDouble(type, nearest, rest < 0n ? '<' : '>') + encodeBigint(type, rest);
+function encodeDecimal(value: Decimal): string {
+  const nearest = value.toNumber();
+  if (typeof value.units === 'number' && Math.abs(value.units) < 1e15 && value.scale < 300)
+    return encodeDouble(TYPE.number, nearest, EXACT);
+  if (!Number.isFinite(nearest) || (nearest === 0 && value.units !== 0))
+    throw new TypeError('a key is a bigint or a Decimal beyond the range of numbers; use its text');
+  const rest = value.minus(decimalOfKey(nearest));
+  if (rest.units === 0) return encodeDouble(TYPE.number, nearest, EXACT);
+  return encodeDouble(TYPE.number, nearest, rest.units < 0 ? '<' : '>') + encodeDecimal(rest);
+}
+
+/** Writes the milliseconds, and then the nanoseconds that remain, if there are any. */
+function encodeTime(kind: TimeKind, time: Time): string {
+  const type = TIME_TYPE[kind];
+  if (kind === 'day') return encodeDouble(type, daysOf(time as Temporal.PlainDate) * DAY_MS, EXACT);
+  if (types.isDate(time)) return encodeDouble(type, time.getTime(), EXACT);
+  const nanos = nanosOf(time);
+  const finer = ((nanos % MS_NANOS) + MS_NANOS) % MS_NANOS;
+  const ms = Number((nanos - finer) / MS_NANOS);
+  if (finer === 0n) return encodeDouble(type, ms, EXACT);
+  return encodeDouble(type, ms, '>') + encodeDouble(TYPE.number, Number(finer), EXACT);
 }
 
 /**
@@ -80,21 +100,30 @@ function encodeDouble(before: string, value: number, after: string): string {
   );
 }
 
-/** Returns the key that `encodeKey` has encoded. A bigint that a number holds exactly comes back as a number. */
+/** Returns the key that `encodeKey` has encoded. Of its equal forms, it is a number or a Date if that is exact. */
 export function decodeKey(text: string): unknown {
   let at = 0;
   const take = (length: number): string => text.slice(at, (at += length));
   const untilEnd = (): string => take(text.indexOf(END, at) + 1 - at).slice(0, -1);
-  const number = (): number | bigint => {
+  const number = (): number | bigint | Decimal => {
     const nearest = decodeDouble(take(DOUBLE_LENGTH));
-    return take(1) === EXACT ? nearest : BigInt(nearest) + BigInt(part() as number | bigint);
+    if (take(1) === EXACT) return nearest;
+    const rest = part() as number | bigint | Decimal;
+    const value = trimmed(decimalOfKey(nearest).plus(isDecimal(rest) ? rest : decimalOfKey(rest)));
+    return value.scale === 0 ? value.units : value;
+  };
+  const time = (kind: TimeKind): Time => {
+    const ms = decodeDouble(take(DOUBLE_LENGTH));
+    const finer = take(1) === EXACT ? 0 : (part() as number);
+    return kind === 'instant' && finer === 0 ? new Date(ms) : timeAt(kind, BigInt(ms) * MS_NANOS + BigInt(finer));
   };
   const part = (): unknown => {
     const type = take(1);
     if (type === TYPE.null) return null;
     if (type === TYPE.boolean) return take(1) === '1';
     if (type === TYPE.number) return number();
-    if (type === TYPE.Date) return new Date(Number(number()));
+    const kind = (Object.keys(TIME_TYPE) as TimeKind[]).find((each) => TIME_TYPE[each] === type);
+    if (kind !== undefined) return time(kind);
     if (type === TYPE.text)
       return untilEnd().replace(/\x01[\x01\x02]/g, (pair) => (pair === '\x01\x01' ? END : '\x01'));
     if (type === TYPE.bytes) return new Uint8Array(Buffer.from(untilEnd(), 'hex'));
@@ -114,19 +143,8 @@ function decodeDouble(text: string): number {
   return flip === 0 ? -double.getFloat64(0) : double.getFloat64(0);
 }
 
-/** Compares texts by their code points, as the shuffle does. JavaScript's `<` puts U+10000 before U+FFFF. */
-export function compareTexts(a: string, b: string): number {
-  const length = Math.min(a.length, b.length);
-  let at = 0;
-  while (at < length && a.charCodeAt(at) === b.charCodeAt(at)) at++;
-  return at === length ? a.length - b.length : a.codePointAt(at)! - b.codePointAt(at)!;
-}
-
 export function compareKeys(a: unknown, b: unknown): number {
-  if (typeof a === 'number' && typeof b === 'number') return a === b ? 0 : a - b;
-  if (typeof a === 'string' && typeof b === 'string') return compareTexts(a, b);
-  if (a instanceof Date && b instanceof Date) return a.getTime() - b.getTime();
-  return compareTexts(encodeKey(a), encodeKey(b));
+  return compareAlike(a, b) ?? compareTexts(encodeKey(a), encodeKey(b));
 }
 
 /** Returns the type of a valid key for a message; undefined if the key or one of its parts is null. */
@@ -135,5 +153,5 @@ export function keyType(key: unknown): string | undefined {
   if (typeof key !== 'object') return typeof key === 'boolean' ? 'boolean' : 'number';
   if (key === null) return undefined;
   if (Array.isArray(key)) return key.includes(null) ? undefined : `[${key.map(keyType).join(', ')}]`;
-  return types.isDate(key) ? 'Date' : 'bytes';
+  return isDecimal(key) ? 'number' : (timeKindOf(key) ?? 'bytes');
 }

@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 import { stringifyValue } from '@synod/records';
-import { FORMATS } from '@synod/runtime';
+import { Decimal } from '../../values/decimal';
 import { decodeRow, encodeRow } from './row-json';
 
 it('a row comes back as a record does, and stays unchanged', async () => {
@@ -26,6 +26,22 @@ it('scratch data of format 1 is read', () => {
     { at: new Date('2026-01-31T12:00Z'), id: 7n, raw: new Uint8Array([1, 2]), $date: 'a\nb', zero: -0 },
     null,
   ];
-  expect([FORMATS.pipelineStages, decodeRow(line), encodeRow(row)]).toEqual([1, row, line]);
+  expect([decodeRow(line), encodeRow(row)]).toEqual([row, line]);
   expect(decodeRow('{"at":{"$date":5}}')).toEqual({ at: new Date(5) });
+});
+
+it('scratch data of format 2 is read', () => {
+  const line =
+    '[{"$bigint":[110,2]},{"$bigint":["-12345678901234567890",1]},{"$date":["day",-1]},{"$date":["instant","1"]},{"$date":["local time","-1"]},{"$date":["time of day","60000000000"]}]';
+  const row = [
+    Decimal.from('1.10'),
+    Decimal.from('-1234567890123456789.0'),
+    Temporal.PlainDate.from('1969-12-31'),
+    Temporal.Instant.from('1970-01-01T00:00:00.000000001Z'),
+    Temporal.PlainDateTime.from('1969-12-31T23:59:59.999999999'),
+    Temporal.PlainTime.from('00:01'),
+  ];
+  expect([decodeRow(line), encodeRow(row)]).toEqual([row, line]);
+  const withOddFields = { row, $bigint: [110, 2], id: 1n };
+  expect(decodeRow(encodeRow(withOddFields))).toEqual(withOddFields);
 });

@@ -1,7 +1,13 @@
 // Rows between tasks and between stages have the JSON of a collection's records, in which Dates, bigints and bytes keep their types.
 // A Date may also have its milliseconds in the place of its text, which is much quicker to write and to read.
+// The other values of a row use the same tags with an array, which no record has: {"$bigint":[110,2]} is the decimal 1.10, and
+// {"$date":["day",20484]} a day. So no further name of a field needs an escape.
 import { types } from 'node:util';
-import { FieldError, isPlain, parseStored, stringifyValue } from '@synod/records';
+import { FieldError, isPlain, parseWithTags, stringifyWithTags, untag } from '@synod/records';
+import { decimalOfKey } from '../../values/compare';
+import { Decimal, exactNumber, isDecimal, trimmed } from '../../values/decimal';
+import { narrowed } from '../../values/exact-json';
+import { dayAt, daysOf, exactDate, nanosOf, type Time, timeAt, type TimeKind, timeKindOf } from '../../values/times';
 
 /** Depth up to which `quickJson` looks. A deeper or cyclic row takes the slow way. */
 const QUICK_DEPTH_MAX = 8;
@@ -17,33 +23,68 @@ export function encodeRow(row: unknown): string {
   if (row === undefined)
     throw new TypeError('a row is undefined; a function has returned nothing, or a field is missing');
   try {
-    return stringifyValue(row);
+    return stringifyWithTags(row, textOfOther);
   } catch (error) {
     if (!(error instanceof FieldError)) throw error;
-    throw new TypeError(error.message.replace(/^the record/, 'a row').replace('a record holds', 'a row holds'));
+    throw new TypeError(
+      error.message
+        .replace(/^the record/, 'a row')
+        .replace('a record holds JSON values,', 'a row holds JSON values, Decimals, days and times of Temporal,'),
+    );
   }
 }
 
 export function decodeRow(text: string): unknown {
-  return parseStored(text);
+  return parseWithTags(text, valueOfTag);
 }
 
-/** Returns the same text for equal rows, whatever the order of their fields. */
+/** Returns the same text for equal rows, whatever the order of their fields and the forms of their numbers and instants. */
 export function canonicalRow(row: unknown): string {
-  return stringifyValue(canonical(row));
+  return stringifyWithTags(canonical(row), textOfOther);
 }
 
 function canonical(value: unknown): unknown {
   if (Array.isArray(value)) return value.map(canonical);
   if (Buffer.isBuffer(value)) return new Uint8Array(value);
-  if (typeof value === 'bigint') return Number.isSafeInteger(Number(value)) ? Number(value) : value;
-  if (!isPlain(value)) return value === 0 ? 0 : value;
+  if (typeof value === 'number' && Number.isInteger(value)) return decimalOfKey(value).units;
+  if (typeof value === 'bigint') return narrowed(value);
+  if (isDecimal(value)) return shortest(trimmed(value));
+  if (value instanceof Temporal.Instant) return exactDate(value) ?? value;
+  if (!isPlain(value)) return value;
   const names = Object.keys(value).sort();
   return Object.fromEntries(names.map((name) => [name, canonical(value[name])]));
 }
 
+function shortest(value: Decimal): unknown {
+  return value.scale === 0 ? value.units : (exactNumber(value) ?? value);
+}
+
+/** Returns the tagged form of a decimal or a time of `Temporal`; undefined for any other value. */
+function taggedOther(value: unknown): object | undefined {
+  if (isDecimal(value))
+    return { $bigint: [typeof value.units === 'bigint' ? String(value.units) : value.units, value.scale] };
+  const kind = types.isDate(value) ? undefined : timeKindOf(value);
+  if (kind === undefined) return undefined;
+  return { $date: [kind, kind === 'day' ? daysOf(value as Temporal.PlainDate) : String(nanosOf(value as Time))] };
+}
+
+function textOfOther(value: unknown): string | undefined {
+  return JSON.stringify(taggedOther(value));
+}
+
+function valueOfTag(tag: string, tagged: Record<string, unknown>): unknown {
+  const parts = tagged[tag];
+  if (!Array.isArray(parts)) return untag(tag, tagged);
+  if (tag === '$bigint') {
+    const [units, scale] = parts as [number | string, number];
+    return Decimal.ofUnits(typeof units === 'string' ? BigInt(units) : units, scale);
+  }
+  const [kind, count] = parts as [TimeKind, number | string];
+  return kind === 'day' ? dayAt(count as number) : timeAt(kind, BigInt(count));
+}
+
 /**
- * Returns data for `JSON.stringify`, which is several times faster than `stringifyValue`. Copies only the objects that hold a Date.
+ * Returns data for `JSON.stringify`, which is several times faster than `stringifyWithTags`. Copies only the objects that need a tag.
  * Returns undefined if the value needs anything else.
  */
 function quickJson(value: unknown, depth: number): unknown {
@@ -60,7 +101,7 @@ function quickJson(value: unknown, depth: number): unknown {
     return items;
   }
   if (!isPlain(value))
-    return types.isDate(value) && !Number.isNaN(value.getTime()) ? { $date: value.getTime() } : undefined;
+    return types.isDate(value) && !Number.isNaN(value.getTime()) ? { $date: value.getTime() } : taggedOther(value);
   let fields = value;
   for (const name in value) {
     const field = value[name];

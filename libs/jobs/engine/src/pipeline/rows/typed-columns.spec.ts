@@ -14,7 +14,7 @@ it.each<[InputColumnType, unknown, unknown]>([
   ['bigint', '9007199254740993', 9007199254740993n],
   ['number', '1.5e3', 1500],
   ['boolean', 'FALSE', false],
-  ['date', '2024-02-29', new Date('2024-02-29')],
+  ['date', '2024-02-29', Temporal.PlainDate.from('2024-02-29')],
   ['timestamp', '2026-01-31T13:00:00+01:00', NOON],
   ['timestamp', '2026-01-31 14:00:00+02', NOON],
   ['timestamp', '2026-01-31T12:00:00.000000Z', NOON],
@@ -26,7 +26,7 @@ it.each<[InputColumnType, unknown, unknown]>([
 });
 
 it.each<[InputColumnType, unknown]>([
-  ['string', 1.5],
+  ['string', [1]],
   ['string', null],
   ['integer', '9007199254740993'],
   ['integer', '1.5'],
@@ -35,7 +35,7 @@ it.each<[InputColumnType, unknown]>([
   ['integer?', '0x10'],
   ['number', '1,5'],
   ['number', ' '],
-  ['boolean', 'yes'],
+  ['boolean', 'maybe'],
   ['date', '2026-02-29'],
   ['date', NOON],
   ['timestamp', '2026-01-31 12:00:00'],

@@ -1,7 +1,11 @@
 // Running results of `aggregate`. A map task adds values and sends its state; the reduce task merges the states of a key.
 // No result depends on how the rows were divided among tasks.
-import { exactTotal } from '@synod/kernel';
+import { types } from 'node:util';
+import { ExactSum } from '@synod/records';
+import { decimalOfKey } from '../../values/compare';
+import { Decimal, isDecimal, trimmed, withScale } from '../../values/decimal';
 import { shown } from '../../values/encoding';
+import { timeKindOf } from '../../values/times';
 import type { AggregateField } from '../plan/steps';
 import { compareKeys, encodeKey } from '../rows/keys';
 import { decodeRow, encodeRow } from '../rows/row-json';
@@ -12,7 +16,7 @@ const NUMBER_MAX = 1e290;
 export interface Accumulator<State = unknown> {
   /** Adds a value that `problemWith` has accepted, and that is not null. */
   add(value: unknown): void;
-  /** Returns data for `merge`, which may have bigints and Dates. */
+  /** Returns data for `merge`, which may have any value of a row. */
   state(): State;
   merge(state: State): void;
   result(): unknown;
@@ -24,9 +28,10 @@ export function accumulatorOf(kind: AggregateField['kind']): Accumulator {
   return kind === 'avg' ? new Average() : new Extreme(kind === 'min' ? -1 : 1);
 }
 
-/** Reports whether every kind of field takes a value. Most values are such numbers. */
+/** Reports whether every kind of field takes a value. Most values are such numbers or decimals. */
 export function isOrdinary(value: unknown): boolean {
-  return typeof value === 'number' && Math.abs(value) <= NUMBER_MAX;
+  if (typeof value === 'number') return Math.abs(value) <= NUMBER_MAX;
+  return isDecimal(value) && typeof value.units === 'number' && value.scale < 100;
 }
 
 /** Returns the reason why a field cannot take a value that is not ordinary; undefined if it can. */
@@ -38,8 +43,9 @@ export function problemWith(kind: AggregateField['kind'], value: unknown): strin
       : undefined;
   if (value === null || typeof value === 'bigint') return undefined;
   if (kind === 'sum' || kind === 'avg') {
+    if (isDecimal(value)) return undefined;
     const remedy =
-      typeof value === 'string' ? "; give the column a type in read, such as columns: { cents: 'number' }" : '';
+      typeof value === 'string' ? "; give the column a type in read, such as columns: { price: 'decimal(12,2)' }" : '';
     return `needs a number within ±${NUMBER_MAX}, not ${shown(value)}${remedy}`;
   }
   try {
@@ -47,7 +53,7 @@ export function problemWith(kind: AggregateField['kind'], value: unknown): strin
     if (typeof value === 'number' || Array.isArray(value)) encodeRow(value);
     return undefined;
   } catch {
-    return `needs text, a finite number, a Date or an array of those, not ${shown(value)}`;
+    return `needs text, a finite number, a Decimal, a time or an array of those, not ${shown(value)}`;
   }
 }
 
@@ -71,73 +77,62 @@ class Count implements Accumulator<number> {
   }
 }
 
-/** Whether all numbers were safe integers (1 or 0), the sum of the bigints or null, and numbers whose exact sum is that of the numbers. */
-type SumState = [whole: number, bigints: bigint | null, ...terms: number[]];
+/**
+ * Whether all numbers were safe integers (1 or 0), the sum of the bigints or null, and terms that add up to the rest. A term is the text of
+ * an `ExactSum`, a number, or a zero with the largest scale of the decimals.
+ */
+type SumState = [whole: number, bigints: bigint | null, ...terms: (string | number | Decimal)[]];
 
-/** Exact sum. Source: Shewchuk, "Adaptive Precision Floating-Point Arithmetic", 1997, §2.4. */
+/** Exact sum, as in the reports of a collection. Its result has the form of its values. */
 class Sum implements Accumulator<SumState> {
-  private high = 0;
-  /** Sum of the rounding errors of `high`. */
-  private low = 0;
-  /** Rounding errors of `low`, which few sums have. Their bits do not overlap, so the list stays short. */
-  private rest: number[] | undefined = undefined;
-  private bigints: bigint | null = null;
+  readonly exact = new ExactSum();
   private isWhole = true;
+  private hasBigints = false;
+  /** Largest scale of the decimals; -1 without any. */
+  private scale = -1;
 
   add(value: unknown): void {
-    if (typeof value !== 'number') this.bigints = (this.bigints ?? 0n) + (value as bigint);
-    else {
-      if (this.isWhole && !Number.isSafeInteger(value)) this.isWhole = false;
-      this.addTerm(value);
+    if (typeof value === 'number') {
+      if (!Number.isSafeInteger(value)) this.isWhole = false;
+      this.exact.add(value);
+    } else if (typeof value === 'bigint') {
+      this.hasBigints = true;
+      this.exact.addUnits(value, 0);
+    } else {
+      const { units, scale } = value as Decimal;
+      if (scale > this.scale) this.scale = scale;
+      this.exact.addUnits(units, scale);
     }
   }
 
   state(): SumState {
-    return [Number(this.isWhole), this.bigints, ...this.terms()];
+    const zeros = this.scale < 0 ? [] : [Decimal.ofUnits(0, this.scale)];
+    return [Number(this.isWhole), this.hasBigints ? 0n : null, this.exact.text(), ...zeros];
   }
 
   merge([whole, bigints, ...terms]: SumState): void {
     if (whole === 0) this.isWhole = false;
     if (bigints !== null) this.add(bigints);
-    for (const term of terms) this.addTerm(term);
-  }
-
-  /** Returns a bigint for integers if one of them was a bigint, or if a number would round their sum. */
-  result(): number | bigint {
-    const terms = [0, ...this.terms()];
-    if (this.isWhole) {
-      const total = exactTotal(terms, Infinity);
-      return this.bigints === null ? total : this.bigints + BigInt(total);
+    for (const term of terms) {
+      if (typeof term === 'string') this.exact.addText(term);
+      else if (typeof term === 'number') this.exact.addText(textOfSum(decimalOfKey(term)));
+      else this.add(term);
     }
-    for (let rest = this.bigints ?? 0n; rest !== 0n; rest -= BigInt(terms.at(-1)!)) terms.push(Number(rest));
-    return exactTotal(terms, 0);
   }
 
-  private terms(): number[] {
-    return [this.high, this.low, ...(this.rest ?? [])].filter((term) => term !== 0);
-  }
-
-  private addTerm(term: number): void {
-    const error = roundingError(this.high, term);
-    this.high += term;
-    if (error === 0) return;
-    let carry = roundingError(this.low, error);
-    this.low += error;
-    if (carry === 0) return;
-    const rest: number[] = [];
-    for (const other of this.rest ?? []) {
-      const lost = roundingError(carry, other);
-      if (lost !== 0) rest.push(lost);
-      carry += other;
-    }
-    this.rest = [...rest, carry];
+  /** Returns a Decimal if a value was one. Returns a bigint for integers if one of them was a bigint, or if a number would round their sum. */
+  result(): number | bigint | Decimal {
+    const text = this.exact.text();
+    if (this.scale < 0 && !this.isWhole) return Number(text);
+    const [units = '', exponent = ''] = text.split('e');
+    const total = Decimal.ofUnits(BigInt(units), Math.abs(Number(exponent)));
+    if (this.scale >= 0) return withScale(total, this.scale) ?? trimmed(total);
+    return this.hasBigints ? BigInt(trimmed(total).units) : trimmed(total).units;
   }
 }
 
-/** Source: Knuth, TAOCP vol. 2, §4.2.2, theorem B ("two-sum"). */
-function roundingError(a: number, b: number): number {
-  const absorbed = a + b - a;
-  return a - (a + b - absorbed) + (b - absorbed);
+function textOfSum({ units, scale }: Decimal): string {
+  return `${units}e${-scale}`;
 }
 
 class Average implements Accumulator<[number, SumState]> {
@@ -159,7 +154,7 @@ class Average implements Accumulator<[number, SumState]> {
   }
 
   result(): number | null {
-    return this.count === 0 ? null : Number(this.sum.result()) / this.count;
+    return this.count === 0 ? null : this.sum.exact.dividedBy(this.count);
   }
 }
 
@@ -170,10 +165,11 @@ class Extreme implements Accumulator {
   constructor(private readonly sign: number) {}
 
   add(value: unknown): void {
-    if (this.best !== null && this.sign * compareKeys(value, this.best) <= 0) return;
+    const order = this.best === null ? 1 : this.sign * compareKeys(value, this.best);
+    if (order < 0 || (order === 0 && fineness(value) <= fineness(this.best))) return;
     // The user's function may change its object for the next row.
-    if (typeof value !== 'object') this.best = value;
-    else this.best = value instanceof Date ? new Date(value.getTime()) : decodeRow(encodeRow(value));
+    if (types.isDate(value)) this.best = new Date(value.getTime());
+    else this.best = isImmutable(value) ? value : decodeRow(encodeRow(value));
   }
 
   state(): unknown {
@@ -187,4 +183,15 @@ class Extreme implements Accumulator {
   result(): unknown {
     return this.best;
   }
+}
+
+/** Ranks the forms of equal values, so that the result does not depend on which row comes first. */
+function fineness(value: unknown): number {
+  if (isDecimal(value)) return 2 + value.scale;
+  return Number(typeof value === 'bigint' || value instanceof Temporal.Instant);
+}
+
+/** @param value any key but a Date */
+function isImmutable(value: unknown): boolean {
+  return typeof value !== 'object' || isDecimal(value) || timeKindOf(value) !== undefined;
 }

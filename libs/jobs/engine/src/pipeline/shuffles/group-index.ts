@@ -1,4 +1,6 @@
 import { types } from 'node:util';
+import { isDecimal } from '../../values/decimal';
+import { daysOf, nanosOf, type Time, timeKindOf } from '../../values/times';
 
 /** Node of a trie, with one level for each part of a key. */
 interface Node<Group> {
@@ -7,11 +9,15 @@ interface Node<Group> {
 }
 
 /** Marks in the path of a key. They keep a tuple apart from its only part, and a Date from its number. */
-const [TUPLE, DATE, BYTES] = [Symbol('tuple'), Symbol('Date'), Symbol('bytes')];
+const TUPLE = Symbol('tuple');
+const DATE = Symbol('Date');
+const TEMPORAL = Symbol('Temporal');
+const DECIMAL = Symbol('Decimal');
+const BYTES = Symbol('bytes');
 
 /**
  * Groups of a map task by their keys. To find a group needs no encoded key, which would cost more than the rest of a row's way.
- * The keys 1 and 1n get two groups here, and meet in the reduce task.
+ * Equal keys of two forms, such as 1 and 1n, get two groups here, and meet in the reduce task.
  */
 export class GroupIndex<Group> {
   /** Groups in the order of their first rows. */
@@ -41,6 +47,12 @@ export class GroupIndex<Group> {
 function below<Group>(node: Node<Group>, part: unknown): Node<Group> {
   if (typeof part !== 'object' || part === null) return child(node, part);
   if (types.isDate(part)) return child(child(node, DATE), part.getTime());
+  if (isDecimal(part)) return child(child(child(node, DECIMAL), part.scale), part.units);
+  const kind = timeKindOf(part);
+  if (kind !== undefined) {
+    const count = kind === 'day' ? daysOf(part as Temporal.PlainDate) : nanosOf(part as Time);
+    return child(child(child(node, TEMPORAL), kind), count);
+  }
   return types.isUint8Array(part) ? child(child(node, BYTES), Buffer.from(part).toString('latin1')) : child(node, part);
 }
 

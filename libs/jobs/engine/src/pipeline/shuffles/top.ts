@@ -1,6 +1,6 @@
 // `top` sends only the best rows of each group of a map task. The shuffle sorts them, and the reduce task takes the first ones.
+import { compareTexts } from '../../values/compare';
 import type { TopStep } from '../plan/steps';
-import { compareTexts } from '../rows/keys';
 import { decodeRow } from '../rows/row-json';
 import { GroupIndex } from './group-index';
 import {

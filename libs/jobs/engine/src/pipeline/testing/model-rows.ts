@@ -1,16 +1,26 @@
 // Slow and obvious twin of a pipeline: every step works on an array.
 import { isDeepStrictEqual } from 'node:util';
+import Big from 'big.js';
+import { type Decimal, isDecimal } from '../../values/decimal';
+import { timeKindOf } from '../../values/times';
 import { encodeRow } from '../rows/row-json';
 
 type RowFunction = (row: never) => unknown;
 type Aggregator = (value?: RowFunction) => (rows: unknown[]) => unknown;
 
-const RANKS = ['null', 'boolean', 'number', 'Date', 'string', 'bytes', 'tuple'];
+const RANKS = ['null', 'boolean', 'number', 'day', 'local time', 'instant', 'time of day', 'string', 'bytes', 'tuple'];
 
 function rankOf(key: unknown): number {
   if (key === null) return 0;
-  if (typeof key !== 'object') return RANKS.indexOf(typeof key === 'bigint' ? 'number' : typeof key);
-  return RANKS.indexOf(Array.isArray(key) ? 'tuple' : key instanceof Date ? 'Date' : 'bytes');
+  if (typeof key === 'bigint' || isDecimal(key)) return RANKS.indexOf('number');
+  if (typeof key !== 'object') return RANKS.indexOf(typeof key);
+  return RANKS.indexOf(Array.isArray(key) ? 'tuple' : (timeKindOf(key) ?? 'bytes'));
+}
+
+function compareNumbers(a: number | bigint | Decimal, b: number | bigint | Decimal): number {
+  const bigOf = (value: typeof a): Big =>
+    new Big(String(Number.isInteger(value) ? BigInt(value as number) : value).replace('Infinity', '1e999'));
+  return bigOf(a).cmp(bigOf(b));
 }
 
 /** Compares two keys by the rules of the manual. */
@@ -21,6 +31,12 @@ export function compareModelKeys(a: unknown, b: unknown): number {
     return orders.find((order) => order !== 0) ?? a.length - b.length;
   }
   if (typeof a === 'string' || ArrayBuffer.isView(a)) return Buffer.from(a as string).compare(Buffer.from(b as string));
+  if (isDecimal(a) || isDecimal(b)) return compareNumbers(a as Decimal, b as Decimal);
+  if (a instanceof Temporal.PlainDate) return Temporal.PlainDate.compare(a, b as typeof a);
+  if (a instanceof Temporal.PlainDateTime) return Temporal.PlainDateTime.compare(a, b as typeof a);
+  if (a instanceof Temporal.PlainTime) return Temporal.PlainTime.compare(a, b as typeof a);
+  if (a instanceof Temporal.Instant || b instanceof Temporal.Instant)
+    return Temporal.Instant.compare((a as Date).toJSON(), (b as Date).toJSON());
   return Number((a as number) > (b as number)) - Number((a as number) < (b as number));
 }
 

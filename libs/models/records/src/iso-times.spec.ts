@@ -1,5 +1,5 @@
 import * as fc from 'fast-check';
-import { parseDay, parseTime } from './iso-times';
+import { parseTime } from './iso-times';
 
 const two = (max: number) => fc.nat(max).map((it) => String(it).padStart(2, '0'));
 
@@ -14,21 +14,21 @@ it('a day is parsed as Date parses it, unless the calendar lacks it', async () =
     (year, month, day) => {
       const text = `${year}-${month}-${day}`;
       const isReal = (new Date(text).toJSON() as string | null)?.startsWith(text) === true;
-      expect(parseDay(text)).toBe(isReal ? Date.parse(text) : NaN);
+      expect(parseTime(text)?.date.getTime()).toBe(isReal ? Date.parse(text) : undefined);
     },
   );
   await fc.assert(property, { numRuns: 3_000 });
 });
 
 it('a time is parsed as Date parses it', async () => {
-  const aDate = fc.date({ min: new Date('0000-01-01'), max: new Date('9999-12-31'), noInvalidDate: true });
+  const aDate = fc.date({ min: new Date(-8e15), max: new Date(8e15), noInvalidDate: true });
   const aZone = fc.oneof(
     fc.constant('Z'),
     fc.tuple(fc.constantFrom('+', '-'), two(23), fc.constant(':'), two(59)).map((it) => it.join('')),
   );
-  const property = fc.property(aDate, fc.constantFrom(16, 19, 21, 23), aZone, (date, length, zone) => {
-    const text = date.toISOString().slice(0, length) + zone;
-    expect(parseTime(text, 'invalid')).toBe(Date.parse(text));
+  const property = fc.property(aDate, fc.constantFrom(8, 5, 3, 1), aZone, (date, dropped, zone) => {
+    const text = date.toISOString().slice(0, -dropped) + zone;
+    expect(parseTime(text)?.date.getTime()).toBe(Date.parse(text));
   });
   await fc.assert(property, { numRuns: 2_000 });
 });
