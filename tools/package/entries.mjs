@@ -61,7 +61,7 @@ export const ENTRIES = {
   jobs: {
     file: 'jobs.cjs',
     source: 'libs/sdk/src/jobs-module.ts',
-    names: ['defineJob', 'definePipeline', 'runLocal', ...OPERATORS],
+    names: ['compare', 'Decimal', 'defineJob', 'definePipeline', 'runLocal', ...OPERATORS],
     types: [
       'libs/jobs/engine/src/api',
       'libs/jobs/engine/src/local/run-local.ts',

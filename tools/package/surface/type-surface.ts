@@ -10,7 +10,7 @@ const MODULES: Readonly<Record<string, readonly string[] | undefined>> = {
   'synod/express-rate-limit': undefined,
   'synod/express-session': undefined,
   'synod/keyv': undefined,
-  '@synod/engine': ['defineJob', 'definePipeline', 'runLocal'],
+  '@synod/engine': ['compare', 'Decimal', 'defineJob', 'definePipeline', 'runLocal'],
 };
 
 /** Files whose names `synod/jobs` has in the package. In a clone, the module also passes on the internal types of the engine. */

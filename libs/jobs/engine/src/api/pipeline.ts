@@ -155,7 +155,7 @@ export type PipelineOutput<T = unknown> = Replacing &
         readonly folder: string;
         readonly format?: 'jsonl';
         readonly gzip?: boolean;
-        readonly partitionBy?: readonly FieldOf<T>[];
+        readonly partitionBy?: readonly string[];
       }
     | (T extends string ? { readonly folder: string; readonly format: 'text'; readonly gzip?: boolean } : never)
     | WithColumns<TableOutput, FieldOf<T>>
