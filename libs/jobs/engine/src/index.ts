@@ -20,6 +20,7 @@ export { jobOutput, resolveOutput } from './files/job-output';
 export type { FileOutput } from './files/output';
 export { stagingFolderOf } from './files/output-folder';
 export { escapeFormula } from './manifest/formulas';
+export { csvHeader, csvLine } from './output/table/table-rows';
 export { resultFiles } from './files/result-files';
 export { needsScan, parquetSizes, splitStarts, startOfIndivisible } from './files/file-cuts';
 // Types of columns, and the one converter of cells.

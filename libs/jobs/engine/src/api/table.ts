@@ -1,21 +1,6 @@
-/**
- * Type of a column. `integer` has 64 bits, and `number` is a double. `date` is a day, and `timestamp` an instant in milliseconds; both take
- * a `Date` or ISO 8601 text. `json` takes any JSON data. A column also takes the text of a value, and the empty text then means no value.
- * `binary` takes bytes, whose text is base64. The types that end in `micros` and `nanos` keep finer times; a `local` time has no zone.
- */
-export type ColumnType =
-  | 'string'
-  | 'integer'
-  | 'number'
-  | 'boolean'
-  | 'date'
-  | 'timestamp'
-  | 'json'
-  | 'binary'
-  | 'timestamp-micros'
-  | 'timestamp-nanos'
-  | 'local-timestamp-micros'
-  | 'local-timestamp-nanos';
+import type { ColumnType } from '../cells/column-types';
+
+export type { ColumnType };
 
 /** Columns of a table, in order: their names, or their types by name. */
 export type Columns = readonly string[] | Readonly<Record<string, ColumnType>>;
@@ -24,7 +9,11 @@ export type Columns = readonly string[] | Readonly<Record<string, ColumnType>>;
  * Output as a table. Each emitted value is an object, and becomes a row; the key only orders the rows. With a named reducer, the table has
  * two columns: the key and the result.
  */
-export type TableOutput = { readonly folder: string } & (
+export type TableOutput = {
+  readonly folder: string;
+  /** Columns whose values choose the folder of each row, as in `year=2026/shop=a/`. The files keep these columns. */
+  readonly partitionBy?: readonly string[];
+} & (
   | {
       readonly format: 'csv';
       readonly columns: Columns;

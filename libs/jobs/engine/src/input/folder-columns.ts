@@ -4,7 +4,7 @@ import type { FolderCondition, ReadingOptions } from '../api/job';
 export type FolderColumn = readonly [name: string, value: string | null];
 export type FolderFilter = NonNullable<ReadingOptions['where']>;
 
-const NULL_VALUE = '__HIVE_DEFAULT_PARTITION__';
+export const NULL_VALUE = '__HIVE_DEFAULT_PARTITION__';
 
 /** Returns the columns that the folders of a path give. The name after the last slash is no folder. */
 export function folderColumns(path: string): FolderColumn[] {

@@ -8,7 +8,7 @@ import type { JobDefinition, NamedInputsDefinition, PlainJob, Value } from '../a
 import type { Pipeline } from '../api/pipeline';
 import { isPipeline } from '../pipeline/plan/definition';
 import { readSideFiles } from '../user/packed-files';
-import { lineFormat } from '../output/line-formats';
+import { pairRefusal } from '../output/line-formats';
 import type { ResultSink } from '../attempt/result-sink';
 import { describeJob, type JobDescription } from '../settings/definition';
 import { paramTexts } from '../settings/params';
@@ -168,15 +168,17 @@ function localInputs(records: LocalInput, { input = { files: '' }, inputs, setti
  */
 function listSink(pairs: [Buffer, Buffer][], settings: JobSettings | undefined): ResultSink {
   const done = (): Promise<void> => Promise.resolve();
-  const lines = settings && lineFormat(settings);
+  const refusal = settings && pairRefusal(settings);
+  // The folders of a partition come before the row.
+  const rowAt = (value: Buffer): number => (settings?.outputTable?.partitionBy ? value.indexOf('\n') + 1 : 0);
   // JSON lines check a row as Parquet does, and a test can read them.
   const format = settings?.outputFormat === 'parquet' ? 'jsonl' : (settings?.outputFormat ?? 'store');
   return {
     resumed: undefined,
     due: false,
     format,
-    refusal: (key, value) => lines?.refusal(key, value),
-    add: (key, value) => void pairs.push([Buffer.from(key), Buffer.from(value)]),
+    refusal: (key, value) => refusal?.(key, value),
+    add: (key, value) => void pairs.push([Buffer.from(key), Buffer.from(value.subarray(rowAt(value)))]),
     save: done,
     finish: done,
     close: done,

@@ -8,6 +8,7 @@ import { PRIVATE_FOLDER } from '@synod/runtime';
 import type { Params, ParamValues } from '../api/context';
 import type { Finished, SplitOrder } from '../attempt/orders';
 import type { StorePort } from '../attempt/store-port';
+import { resultFiles } from '../files/result-files';
 import { ALL_ROWS, type Documents, lookupsIn, pagesOf, writeFiles } from '../input/local-input';
 import { aTime, checkedPipeline, sharedSettings, stepsOf } from '../pipeline/plan/definition';
 import { planStages, type StageDescription } from '../pipeline/plan/planner';
@@ -17,7 +18,7 @@ import { decodeRow, encodeRow } from '../pipeline/rows/row-json';
 import { stageProgram } from '../pipeline/stage/stage-program';
 import { paramTexts } from '../settings/params';
 import { byName, fields } from '../settings/rules';
-import type { JobSettings } from '../settings/settings';
+import { DEFAULT_SETTINGS, type JobSettings } from '../settings/settings';
 import { settingsFor } from '../settings/sources';
 import { LocalKeys, someKeys } from './local-keys';
 import { documentsOf, type LocalInput, someRecords } from './local-records';
@@ -100,12 +101,12 @@ class LocalRun {
       return intoNamedFolder(this.fileSystem, ownFolder, settings, (outputOf) =>
         this.run(description, 'own', outputOf),
       );
-    const parts: string[] = [];
+    const folder = path.join(this.folder, `${name}.rows`);
+    await intoNamedFolder(this.fileSystem, { folder }, DEFAULT_SETTINGS, (outputOf) =>
+      this.run(description, 'scratch', outputOf),
+    );
+    const parts = (await resultFiles(this.fileSystem, folder)).map((file) => path.join(folder, file.name));
     this.scratch.set(name, parts);
-    await this.run(description, 'scratch', (index) => ({
-      kind: 'file',
-      path: (parts[index] = path.join(this.folder, name, `part-${index}`)),
-    }));
     if (writeId === undefined) return;
     const { outputs } = this.result;
     const { name: place } = this.steps[writeId] as WriteStep;

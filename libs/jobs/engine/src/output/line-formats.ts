@@ -1,17 +1,18 @@
 import { isUtf8 } from 'node:buffer';
 import type { Format } from '../api/job';
 import type { JobSettings } from '../settings/settings';
-import { tableHeader } from './table-rows';
+import { tableHeader } from './table/table-rows';
 
 /** Layout of a pair in an output file. */
 export interface LineFormat {
   /** First line of every file. */
   readonly header: string;
-  /** Returns the reason why a line cannot hold a pair, or undefined. */
-  refusal(key: Buffer, value: Buffer): string | undefined;
   /** Returns the pieces of a pair's line. */
   line(key: Buffer, value: Buffer): readonly Buffer[];
 }
+
+/** Function that returns the reason why a line cannot hold a pair, or undefined. */
+type Refusal = (key: Buffer, value: Buffer) => string | undefined;
 
 const TAB = Buffer.from('\t');
 const NEWLINE = Buffer.from('\n');
@@ -19,7 +20,7 @@ const COMMA = Buffer.from(',');
 const OBJECT_END = Buffer.from('}\n');
 const REMEDY = "which a line of text cannot hold; escape it, or choose the output format 'jsonl' or 'csv'";
 
-const PAIR_FORMATS: Readonly<Record<Format, LineFormat>> = {
+const PAIR_FORMATS: Readonly<Record<Format, LineFormat & { readonly refusal: Refusal }>> = {
   text: {
     header: '',
     refusal(key, value) {
@@ -46,9 +47,13 @@ export function lineFormat({ outputFormat, outputTable }: JobSettings): LineForm
   if (outputTable === undefined && outputFormat !== 'parquet') return PAIR_FORMATS[outputFormat];
   return {
     header: tableHeader(outputFormat, outputTable ?? {}),
-    refusal: () => undefined,
     line: (_key, row) => [row, NEWLINE],
   };
+}
+
+/** Returns the check for the pairs of a job's output files. The encoder of a table has checked its rows already. */
+export function pairRefusal({ outputFormat, outputTable }: JobSettings): Refusal {
+  return outputTable === undefined && outputFormat !== 'parquet' ? PAIR_FORMATS[outputFormat].refusal : () => undefined;
 }
 
 function csvField(bytes: Buffer): Buffer {

@@ -1,13 +1,12 @@
-import type { FileSystem, Sink } from '@synod/files';
+import type { FileSystem } from '@synod/files';
 import type { JobSettings, OutputFormat } from '../settings/settings';
-import type { TableSettings } from '../settings/table';
+import { type Column, type TableSettings, tableWith } from '../settings/table';
 import type { Attempt } from '../attempt/attempt';
 import { badInput } from '../attempt/failure';
 import type { Order, OutputOrder } from '../attempt/orders';
 import type { StorePort } from '../attempt/store-port';
 import { DividingSink } from './dividing-sink';
-import { ParquetFile } from './parquet-file';
-import { createPart, PartFile } from './part-file';
+import { FolderSink } from './folder-sink';
 import { CALL_RESULTS_MAX, type ResultSink, type StoreSink } from '../attempt/result-sink';
 
 /**
@@ -34,7 +33,13 @@ export class Results {
 
   /** Layout of the output file; undefined if the output takes pairs. */
   get table(): TableSettings | undefined {
-    return this.format === 'store' ? undefined : this.attempt.settings.outputTable;
+    const { outputTable } = this.attempt.settings;
+    return this.format === 'store' || outputTable === undefined ? undefined : tableWith(outputTable, this.announced);
+  }
+
+  /** Columns that a query has announced for the rows of a folder. */
+  get announced(): readonly Column[] | undefined {
+    return this.sink instanceof FolderSink ? this.sink.announced : undefined;
   }
 
   /** Collection that takes the results; undefined for any other output. */
@@ -44,7 +49,7 @@ export class Results {
 
   /** True if the output is a text file, and therefore accepts `addLines`. */
   get takesLines(): boolean {
-    return this.sink instanceof PartFile && this.format === 'text';
+    return this.sink instanceof FolderSink && this.format === 'text';
   }
 
   /** Cursor of the last checkpoint that an earlier attempt of the task saved. */
@@ -55,6 +60,11 @@ export class Results {
   /** True if the caller must call `save` before the next record or key. */
   get due(): boolean {
     return this.sink.due;
+  }
+
+  /** Names the columns of a folder's rows, before the first row. They reach the manifest. */
+  announce(columns: readonly Column[]): void {
+    if (this.sink instanceof FolderSink) this.sink.announced = columns;
   }
 
   /** Reports whether the results of one call would have to be written in several transactions. */
@@ -75,7 +85,7 @@ export class Results {
 
   /** Adds finished lines of text. The output must be a text file. */
   addLines(bytes: Uint8Array, lines: number): void {
-    if (!(this.sink instanceof PartFile) || this.format !== 'text')
+    if (!(this.sink instanceof FolderSink) || this.format !== 'text')
       throw badInput('this program writes only text files');
     this.count(lines, bytes.length);
     this.sink.append(bytes);
@@ -102,13 +112,6 @@ export class Results {
   }
 }
 
-async function fileSink(create: () => Sink, settings: JobSettings): Promise<ResultSink> {
-  if (settings.outputFormat !== 'parquet') return new PartFile(create(), settings);
-  // The library loads on first use, because every executor and every user of the SDK would pay for it at the start.
-  const library = await import('hyparquet-writer');
-  return new ParquetFile(library, create(), settings.outputTable?.columns ?? []);
-}
-
 function dividing(sink: ResultSink | StoreSink, attempt: Attempt): ResultSink {
   return 'isFull' in sink ? new DividingSink(sink, attempt) : sink;
 }
@@ -126,7 +129,7 @@ export async function writeResults(
 ): Promise<void> {
   const sink: ResultSink =
     output.kind === 'file'
-      ? await fileSink(() => createPart(fileSystem, output.path, order.scratchPrefix), order.settings)
+      ? await FolderSink.open(fileSystem, output.path, attempt)
       : dividing(await attempt.progress.during(store.openSink(order, output)), attempt);
   try {
     if (sink.resumed !== undefined) attempt.resume(sink.resumed);

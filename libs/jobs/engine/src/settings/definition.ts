@@ -14,7 +14,7 @@ import type {
 } from '../api/job';
 import { type Declarations, paramDeclarations } from './params';
 import { INPUT_FORMATS, READING_RULES } from './reading';
-import { CSV_RULES, someColumns, tableOf } from './table';
+import { someColumns, TABLE_RULES, tableOf } from './table';
 import { aBoolean, aFunction, anObject, aString, byName, fields, oneOf, rule, type Rule } from './rules';
 import { type JobSettings, parseSettings, SETTING_RULES } from './settings';
 
@@ -74,7 +74,7 @@ export const anOutput: Rule = (output, path) => {
   fields(choices)({ merge, replace }, path);
   if (merge === true && replace === true) refuse(`${path} has both merge and replace; keep one`);
   if (isCollection(place)) return outputCollection(place, path);
-  const table = { columns: someColumns, ...CSV_RULES };
+  const table = { columns: someColumns, ...TABLE_RULES };
   fields({ folder: aPath, store: aString, ...choices, format: outputFormat, gzip: aBoolean, ...table })(output, path);
   if (exactlyOne(output, path, 'folder', 'store') === 'store') fields({ store: aString, ...choices })(output, path);
   else if (merge !== undefined)

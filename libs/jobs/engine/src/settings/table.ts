@@ -1,5 +1,6 @@
 import { SynodError } from '@synod/runtime';
-import type { Columns, ColumnType } from '../api/table';
+import type { Columns } from '../api/table';
+import { COLUMN_TYPES_TEXT, type ColumnType, isColumnType } from '../cells/column-types';
 import { aBoolean, fields, oneOf, rule, type Rule } from './rules';
 
 export interface Column {
@@ -10,8 +11,10 @@ export interface Column {
 
 /** Layout of a job's output as a table. */
 export interface TableSettings {
-  /** Absent if each object is written as it is. */
+  /** Absent if each object is written as it is, and with `fromQuery`. */
   readonly columns?: readonly Column[];
+  /** True if the table gets its columns from a query, at run time. */
+  readonly fromQuery?: true;
   readonly delimiter?: string;
   readonly byteOrderMark?: boolean;
   readonly escapeFormulas?: boolean;
@@ -19,24 +22,11 @@ export interface TableSettings {
   readonly partitionBy?: readonly string[];
 }
 
-const aType = oneOf(
-  'string',
-  'integer',
-  'number',
-  'boolean',
-  'date',
-  'timestamp',
-  'json',
-  'binary',
-  'timestamp-micros',
-  'timestamp-nanos',
-  'local-timestamp-micros',
-  'local-timestamp-nanos',
-);
+const aType = rule(`one of ${COLUMN_TYPES_TEXT}`, isColumnType);
 const aName = rule('a name', (name) => typeof name === 'string' && name !== '' && name !== '__proto__');
 
 /** Rules for the options that only a CSV table has. */
-export const CSV_RULES = {
+const CSV_RULES = {
   delimiter: oneOf(',', ';', '\t', '|'),
   byteOrderMark: aBoolean,
   escapeFormulas: aBoolean,
@@ -54,7 +44,19 @@ export const aColumnList: Rule = (columns, path) => {
   }
 };
 
-export const aTable: Rule = fields({ columns: aColumnList, ...CSV_RULES });
+const somePartitions = rule(
+  'a list of different column names',
+  (names) =>
+    Array.isArray(names) &&
+    names.length > 0 &&
+    new Set(names).size === names.length &&
+    names.every((name) => typeof name === 'string' && name !== '' && name.isWellFormed()),
+);
+
+/** Rules for the options of a table. */
+export const TABLE_RULES = { ...CSV_RULES, partitionBy: somePartitions };
+
+export const aTable: Rule = fields({ columns: aColumnList, fromQuery: aBoolean, ...TABLE_RULES });
 
 /** Rule for `job.output.columns`. */
 export const someColumns: Rule = (columns, path) => {
@@ -65,10 +67,8 @@ export const someColumns: Rule = (columns, path) => {
 
 /** Returns the table that the output of a job's definition describes; undefined if the output has pairs. */
 export function tableOf(output: object): TableSettings | undefined {
-  const { columns, delimiter, byteOrderMark, escapeFormulas } = output as Omit<TableSettings, 'columns'> & {
-    readonly columns?: Columns | '*';
-  };
-  const options = Object.entries({ delimiter, byteOrderMark, escapeFormulas }).filter(([, it]) => it !== undefined);
+  const { columns, ...others } = output as { readonly columns?: Columns | '*' };
+  const options = Object.entries(others).filter(([name, it]) => Object.hasOwn(TABLE_RULES, name) && it !== undefined);
   if (columns === undefined) return options[0] && refuse(`job.output.${options[0][0]} needs columns`);
   return { ...(columns !== '*' && { columns: columnList(columns) }), ...Object.fromEntries(options) };
 }
@@ -76,15 +76,33 @@ export function tableOf(output: object): TableSettings | undefined {
 /** Checks that a table suits the format of the output. */
 export function checkTable(table: TableSettings | undefined, format: string, compression: 'gzip' | 'none'): void {
   if (format === 'parquet') {
-    if (table?.columns?.every(({ type }) => type !== undefined) !== true)
+    if (table?.fromQuery !== true && table?.columns?.every(({ type }) => type !== undefined) !== true)
       refuse("Parquet output needs the type of each column, as in columns: { id: 'integer', name: 'string' }");
     if (compression === 'gzip') refuse('Parquet files are compressed inside; remove gzip from the output');
   }
   if (table === undefined) return;
   if (format === 'text') refuse("an output with columns needs the format 'csv', 'jsonl' or 'parquet'");
-  if (format === 'csv' && table.columns === undefined) refuse('CSV output needs the names of its columns');
+  if (format === 'csv' && table.columns === undefined && table.fromQuery !== true)
+    refuse('CSV output needs the names of its columns');
   const option = Object.keys(CSV_RULES).find((name) => name in table);
   if (format !== 'csv' && option !== undefined) refuse(`the output option ${option} is only for the format 'csv'`);
+  if (table.columns !== undefined) checkPartitions(table, table.columns);
+}
+
+/** Checks that the names of `partitionBy` are columns whose values can name a folder. */
+export function checkPartitions({ partitionBy = [] }: TableSettings, columns: readonly Column[]): void {
+  for (const name of partitionBy) {
+    const column = columns.find((it) => it.name === name);
+    const names = columns.map((it) => it.name).join(', ');
+    if (column === undefined) refuse(`partitionBy names ${JSON.stringify(name)}, but the columns are ${names}`);
+    if (column.type === 'json' || column.type === 'binary')
+      refuse(`partitionBy names ${JSON.stringify(name)}, whose type ${column.type} cannot name a folder`);
+  }
+}
+
+/** Returns a table with the columns that a query has announced, if the table waits for them. */
+export function tableWith(table: TableSettings, announced: readonly Column[] | undefined): TableSettings {
+  return table.fromQuery === true && announced !== undefined ? { ...table, columns: announced } : table;
 }
 
 function columnList(columns: Columns): Column[] {

@@ -3,9 +3,10 @@ import { localFiles, S3Error } from '@synod/files';
 import { type ErrorKind, SynodError } from '@synod/runtime';
 import { ALL_ROWS, pagesOf } from '../input/local-input';
 import { inTemporaryFolder } from '../local/local-tasks';
-import { createPart } from '../output/part-file';
+import { FolderSink } from '../output/folder-sink';
 import { DEFAULT_SETTINGS } from '../settings/settings';
 import { Executor, failureOf } from './executor';
+import type { Attempt } from '../attempt/attempt';
 import type { ExecutorReport } from '../attempt/orders';
 
 interface Scenario {
@@ -60,11 +61,10 @@ it.each<[string, string, string, Scenario]>([
 
 it('a missing staging folder is a failure of the path', () =>
   inTemporaryFolder(async (folder) => {
-    expect(() => createPart(localFiles, `${folder}/gone/m0/part`, folder)).toThrow(
-      expect.objectContaining({
-        failure: { kind: 'path', message: expect.stringContaining('ENOENT') as string },
-      }) as Error,
-    );
+    const attempt = { settings: DEFAULT_SETTINGS, scratchPrefix: folder } as Attempt;
+    await expect(FolderSink.open(localFiles, `${folder}/gone/m0/part`, attempt)).rejects.toMatchObject({
+      failure: { kind: 'path', message: expect.stringContaining('ENOENT') as string },
+    });
   }));
 
 it('a used-up quota fails the job, and a full disk only the attempt', () => {

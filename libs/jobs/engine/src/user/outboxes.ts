@@ -4,7 +4,7 @@ import { utf8MarkSize } from '@synod/runtime';
 import type { Vector } from '../api/job';
 import { PAIR_OVERHEAD_BYTES } from '../output/pair-spool';
 import type { Results } from '../output/results';
-import { rowEncoder } from '../output/table-rows';
+import { rowEncoder } from '../output/table/table-rows';
 import type { Collector } from '../shuffle/collector';
 import type { JobSettings } from '../settings/settings';
 import { addFolded, type KeyOf } from './column-pairs';

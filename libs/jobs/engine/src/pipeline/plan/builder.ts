@@ -119,7 +119,7 @@ class StepRows implements Methods<Rows<unknown>> {
   }
 
   write(output: unknown): void {
-    this.graph.add(writeStep(output, new Date(this.graph.timeMs)), [this]);
+    this.graph.add(writeStep(output, this.step, new Date(this.graph.timeMs)), [this]);
   }
 
   private joined(kind: 'join' | 'leftJoin', right: unknown, [leftKey, rightKey]: unknown[]): StepRows {

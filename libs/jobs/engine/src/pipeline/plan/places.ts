@@ -7,8 +7,9 @@ import type { InputColumnType } from '../../api/pipeline';
 import { anInput, anOutput, placeOf, readingSettings } from '../../settings/definition';
 import { aBoolean, anObject, aString, fields, oneOf, rule } from '../../settings/rules';
 import { type JobSettings, parseSettings } from '../../settings/settings';
-import { tableOf } from '../../settings/table';
+import { tableOf, type TableSettings } from '../../settings/table';
 import { COLUMN_TYPE_NAMES } from '../rows/typed-columns';
+import { declaredColumns, hasQueryColumns } from './known-columns';
 import type { ReadStep, Step, WriteStep } from './steps';
 
 type Parts<S extends Step> = Omit<S, 'id' | 'from' | 'origin' | 'unusedGroups'>;
@@ -46,7 +47,7 @@ function checkedTypes(columns: Record<string, unknown>): Record<string, InputCol
 }
 
 /** @throws {SynodError} `invalid-argument` */
-export function writeStep(argument: unknown, time: Date): Parts<WriteStep> {
+export function writeStep(argument: unknown, rows: Step, time: Date): Parts<WriteStep> {
   anObject(argument, 'the output');
   const output = withOutputTypes(argument as object);
   anOutput(output, 'output');
@@ -66,8 +67,7 @@ export function writeStep(argument: unknown, time: Date): Parts<WriteStep> {
   }
   if (store === '') refuse('output.store is empty, so the pipeline could overwrite any key; name a prefix');
   if (store !== undefined) return { kind: 'write', name: store, place: { store: timed(store), ...mode }, writing: {} };
-  // Rows are no pairs, so every format but text is a table.
-  const outputTable = tableOf({ ...(format !== 'text' && { columns: '*' }), ...given });
+  const outputTable = tableFor(given, format, rows);
   const writing = { outputFormat: format, outputGzip: gzip, ...(outputTable && { outputTable }) };
   parseSettings(JSON.stringify(writing));
   return {
@@ -78,11 +78,23 @@ export function writeStep(argument: unknown, time: Date): Parts<WriteStep> {
   };
 }
 
-/** Replaces the column types that only `read` has, so that one list of columns can serve both. Every column of an output may hold null. */
+/** Returns the table into which the rows of a step go. Rows are no pairs, so every format but text is a table. */
+function tableFor(output: object, format: string, rows: Step): TableSettings | undefined {
+  if (format === 'text' || (output as { columns?: unknown }).columns !== undefined) return tableOf(output);
+  const options = tableOf({ ...output, columns: '*' });
+  const columns = declaredColumns(rows);
+  if (columns !== undefined) return { columns, ...options };
+  if (format === 'jsonl') return options;
+  if (hasQueryColumns(rows)) return { fromQuery: true, ...options };
+  return refuse(
+    `the format '${format}' needs the columns of these rows, as in columns: { id: 'integer', name: 'string' }. They are known only after sql with its filters, and after a read with typed columns as long as no step makes new rows`,
+  );
+}
+
+/** Drops the question marks of `read`, so that one list of columns can serve both. Every column of an output may hold null. */
 function withOutputTypes(output: { readonly columns?: unknown }): object {
   if (!isPlain(output.columns)) return output;
-  const outputType = (type: unknown): unknown =>
-    typeof type === 'string' ? type.replace(/^utc-|\?$/g, '').replace('bigint', 'integer') : type;
+  const outputType = (type: unknown): unknown => (typeof type === 'string' ? type.replace(/\?$/, '') : type);
   return {
     ...output,
     columns: Object.fromEntries(Object.entries(output.columns).map(([name, type]) => [name, outputType(type)])),

@@ -134,7 +134,10 @@ it.each<[string, Build]>([
         .union(...Array.from({ length: 32 }, () => read({ files: 'b' })))
         .write({ folder: 'out' }),
   ],
-  ['CSV output needs the names', ({ read }) => read({ files: 'a' }).write({ folder: 'out', format: 'csv' } as never)],
+  [
+    'needs the columns of these rows',
+    ({ read }) => read({ files: 'a' }).write({ folder: 'out', format: 'csv' } as never),
+  ],
   ['input.columns.id must be', ({ read }) => void read({ files: 'a', columns: { id: 'int' } as never })],
   ['map cannot be async', ({ read }) => void read({ files: 'a' }).map(async () => 1)],
   [

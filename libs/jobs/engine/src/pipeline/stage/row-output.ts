@@ -1,8 +1,10 @@
 // The end of a stage: rows become scratch data, the lines or the table of a folder, records, or keys of the store.
 import { isPlain, naming, stringifyRecord } from '@synod/records';
 import type { Emit, Value } from '../../api/job';
+import { forRecord } from '../../cells/record-values';
 import type { Results } from '../../output/results';
-import { rowEncoder } from '../../output/table-rows';
+import { rowEncoder } from '../../output/table/table-rows';
+import { tableWith } from '../../settings/table';
 import { type Outbox, resultOutbox } from '../../user/outboxes';
 import { asStored, type Encoded, type Encoder, shown, toBuffer } from '../../values/encoding';
 import { stepError, type WriteStep } from '../plan/steps';
@@ -32,24 +34,28 @@ export function finalOutput(step: WriteStep, results: Results): RowOutput {
 
 /** Returns an output for `runLocal`, which checks the rows of a `write` and keeps them as scratch data. */
 export function checkedOutput(step: WriteStep, results: Results): RowOutput {
-  const check = checkOf(step);
+  const check = checkOf(step, results);
   const encode = (row: unknown): string => {
-    check(row);
-    return encodeRow(row);
+    const written = 'collection' in step.place ? forRecord(row) : row;
+    check(written);
+    return encodeRow(written);
   };
   return blaming(step, new LineOutput(results, encode));
 }
 
 function pairOutput({ place }: WriteStep, results: Results): RowOutput {
-  const send: RowOutput['send'] =
-    'store' in place ? (row, emit) => emit(...entryOf(row)) : (row, emit) => emit('', row as Value);
+  const send: RowOutput['send'] = (row, emit) => {
+    if ('store' in place) emit(...entryOf(row));
+    else emit('', ('collection' in place ? forRecord(row) : row) as Value);
+  };
   return { outbox: resultOutbox(results), send, finish: () => undefined };
 }
 
-function checkOf({ place, writing: { outputFormat, outputTable } }: WriteStep): (row: unknown) => unknown {
+function checkOf({ place, writing }: WriteStep, { announced }: Results): (row: unknown) => unknown {
   if ('collection' in place) return (row) => naming(place.collection, () => stringifyRecord(row));
   if ('store' in place) return (row) => asStored(entryOf(row)[1]);
-  return outputTable === undefined ? asLine : rowEncoder(outputFormat!, outputTable);
+  const { outputFormat, outputTable } = writing;
+  return outputTable === undefined ? asLine : rowEncoder(outputFormat!, tableWith(outputTable, announced));
 }
 
 /** Gives the errors of an output the place of its `write`, because no function of the user is on their stack. */

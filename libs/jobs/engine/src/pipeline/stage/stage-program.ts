@@ -31,6 +31,7 @@ import { NO_SUBJECT, type Reduction, type Shuffle } from '../shuffles/shuffle';
 import { sortedShuffle } from '../shuffles/sorted';
 import { topShuffle } from '../shuffles/top';
 import { mapRows, type RowFlow } from './map-rows';
+import { announceTo, carriesColumns, inheritedColumns } from './query-columns';
 import { checkedOutput, finalOutput, type RowOutput, scratchOutput } from './row-output';
 import { rowParser } from './row-parser';
 
@@ -76,9 +77,11 @@ export function stageProgram(steps: readonly Step[], stage: StageSettings, stand
     const flow: Omit<RowFlow, 'senderTo'> = { rowOf: readerOf(read, isScratch, attempt), steps: rowSteps(ids) };
     return { flow, side, plainRead: isScratch || ids.length > 0 ? undefined : read };
   };
+  const write = stage.write === undefined ? undefined : (steps[stage.write] as WriteStep);
+  const announces = carriesColumns(steps, stage);
   const outputTo = (results: Results): RowOutput => {
-    if (stage.write === undefined) return scratchOutput(results);
-    return (standIns.output === 'own' ? finalOutput : checkedOutput)(steps[stage.write] as WriteStep, results);
+    if (write === undefined) return scratchOutput(results);
+    return (standIns.output === 'own' ? finalOutput : checkedOutput)(write, results);
   };
 
   if (stage.shuffle === undefined) {
@@ -86,6 +89,7 @@ export function stageProgram(steps: readonly Step[], stage: StageSettings, stand
       kind: 'map-only',
       separators: LINE_SEPARATORS,
       async map(input, results, attempt) {
+        if (announces) announceTo(results, write, await inheritedColumns(attempt));
         const output = outputTo(results);
         // The outbox can take a row back, so a row is sent when it is prepared.
         const senderTo: RowFlow['senderTo'] = (emit) => ({ prepare: (row) => output.send(row, emit), add() {} });
@@ -112,12 +116,21 @@ export function stageProgram(steps: readonly Step[], stage: StageSettings, stand
       else calls.settle(calls.call(NO_SUBJECT, (_, { emit }) => pairs.forEach(([key, value]) => emit(key, value))));
     },
     async reduce(sorter, results, attempt) {
-      const output = outputTo(results);
+      let output = outputTo(results);
+      let produce = producer(rowSteps(stage.steps), output, attempt);
+      const announce: Reduction['announce'] = (columns) => {
+        if (!announces) return;
+        announceTo(results, write, columns);
+        // No row has come yet, so an output that knows the columns can take over.
+        output = outputTo(results);
+        produce = producer(rowSteps(stage.steps), output, attempt);
+      };
       const groups = sorter.groups();
       await shuffleOf(step, steps).reduce({
         groups,
         attempt,
-        produce: producer(rowSteps(stage.steps), output, attempt),
+        produce: (subject, work) => produce(subject, work),
+        announce,
       });
       output.finish();
       attempt.counters['reduce-groups'] = groups.keys;

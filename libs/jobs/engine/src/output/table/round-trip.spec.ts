@@ -1,8 +1,8 @@
 import * as fc from 'fast-check';
-import { defineJob } from '../api/define-job';
-import type { ColumnType, TableOutput } from '../api/table';
-import { runJob } from '../testing/local-engine';
-import { readRecords, sample } from '../testing/read-records';
+import { defineJob } from '../../api/define-job';
+import type { ColumnType, TableOutput } from '../../api/table';
+import { runJob } from '../../testing/local-engine';
+import { readRecords, sample } from '../../testing/read-records';
 
 beforeAll(() => void jest.spyOn(process.stderr, 'write').mockReturnValue(true));
 afterAll(() => jest.restoreAllMocks());

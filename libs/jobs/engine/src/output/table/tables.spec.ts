@@ -1,8 +1,9 @@
 import { parquetMetadata, parquetReadObjects } from 'hyparquet';
-import { defineJob } from '../api/define-job';
-import type { Value } from '../api/job';
-import { runLocal } from '../local/run-local';
-import { runJob } from '../testing/local-engine';
+import { defineJob } from '../../api/define-job';
+import type { Value } from '../../api/job';
+import { runLocal } from '../../local/run-local';
+import { runJob } from '../../testing/local-engine';
+import { Decimal } from '../../values/decimal';
 
 const TYPED = {
   id: 'integer',
@@ -45,6 +46,9 @@ describe('a CSV table', () => {
     [' =1+1', "' =1+1"],
     ['\t1', `"'\t1"`],
     ['a;=1+1', '"a;=1+1"'],
+    ["'=1", "''=1"],
+    ["'a", "'a"],
+    [Decimal.from('-0.10'), '-0.10'],
     ['-2.5', '-2.5'],
     [-2.5, '-2.5'],
   ])('writes the cell %j as %s', async (a, field) => {
@@ -61,8 +65,9 @@ describe('a CSV table', () => {
     expect(await textOf({ ...csv, delimiter: ';', byteOrderMark: true }, [{ a: 1, b: 2 }])).toBe('\uFEFFa;b\n1;2\n');
   });
 
-  it('keeps a row whose only cell is empty', async () => {
-    expect(await textOf({ format: 'csv', columns: ['constructor'] }, [{}])).toBe('constructor\n""\n');
+  it('has nothing for null, and quotes for empty text', async () => {
+    expect(await textOf({ format: 'csv', columns: ['constructor'] }, [{}])).toBe('constructor\n\n');
+    expect(await textOf(csv, [{}, { a: '' }, { b: '' }])).toBe('a,b\n,\n"",\n,""\n');
   });
 
   it('has the key and the result of a named reducer as its columns', async () => {
@@ -80,6 +85,13 @@ describe('a table of JSON lines', () => {
     const rows = [{ id: 2n ** 60n + 1n, nested: { a: [1] } }, {}];
     expect(await textOf({ format: 'jsonl', columns: '*' }, rows)).toBe(
       '{"id":1152921504606846977,"nested":{"a":[1]}}\n{}\n',
+    );
+  });
+
+  it('has all digits of a decimal, and the same text for a time as CSV', async () => {
+    const row = { d: Decimal.from('-12345678901234567890.10'), at: [Temporal.Instant.from('2026-01-31T12:00Z')] };
+    expect(await textOf({ format: 'jsonl', columns: '*' }, [row])).toBe(
+      '{"d":-12345678901234567890.10,"at":["2026-01-31T12:00:00.000Z"]}\n',
     );
   });
 
@@ -122,14 +134,14 @@ describe('a Parquet table', () => {
     [{ nmae: 'x' }, "no column 'nmae'"],
     [{ id: 1.5 }, "'id' needs a whole number"],
     [{ id: 2 ** 60 }, "'id' needs a whole number"],
-    [{ id: 2n ** 63n }, "'id' needs a whole number"],
-    [{ price: '9007199254740993' }, "'price' needs a finite number"],
-    [{ price: NaN }, "'price' needs a finite number"],
-    [{ paid: 'yes' }, "'paid' needs true or false"],
+    [{ id: 2n ** 63n }, "'id' needs a value that fits into the 64 bits"],
+    [{ price: '9007199254740993' }, "'price' needs a number that a double"],
+    [{ price: NaN }, "'price' needs a number that a double"],
+    [{ paid: 'maybe' }, "'paid' needs true or false"],
     [{ day: '2026-02-30' }, "'day' needs a day"],
     [{ day: new Date(1) }, "'day' needs a day"],
-    [{ at: '2026-01-31T12:00:00' }, "'at' needs a Date, or a time with a zone"],
-    [{ at: '2026-01-31T12:00:00.1234Z' }, "'at' needs a Date"],
+    [{ at: '2026-01-31T12:00:00' }, "'at' needs a time.*without a zone"],
+    [{ at: '2026-01-31T12:00:00.1234Z' }, "'at' needs a time.*finer digits"],
     [{ name: '\ud800' }, 'lone surrogate'],
     [{ name: {} }, "'name' needs text"],
   ])('blames the record that emits %p', async (row, message) => {
@@ -140,13 +152,19 @@ describe('a Parquet table', () => {
 it.each<[object, string]>([
   [{ format: 'parquet' }, 'needs the type of each column'],
   [{ format: 'parquet', columns: ['a'] }, 'needs the type of each column'],
-  [{ format: 'parquet', columns: { a: 'int' } }, "job.output.columns.a must be 'string' or"],
+  [{ format: 'parquet', columns: { a: 'int' } }, 'job.output.columns.a must be one of string,'],
   [{ format: 'parquet', columns: { a: 'string' }, gzip: true }, 'remove gzip'],
   [{ columns: ['a'] }, 'needs the format'],
   [{ format: 'csv', columns: '*' }, 'needs the names'],
   [{ format: 'csv', columns: [] }, 'one or more columns'],
   [{ format: 'csv', columns: ['a', 'a'] }, 'twice'],
   [{ format: 'csv', escapeFormulas: true }, 'needs columns'],
+  [{ format: 'csv', columns: ['a'], partitionBy: ['b'] }, 'but the columns are a'],
+  [{ format: 'csv', columns: { a: 'json' }, partitionBy: ['a'] }, 'cannot name a folder'],
+  [{ format: 'csv', columns: ['a'], partitionBy: ['a', 'a'] }, 'different column names'],
+  [{ format: 'csv', partitionBy: ['a'] }, 'needs columns'],
+  [{ replace: 'yes' }, 'must be true or false'],
+  [{ folder: undefined, store: 'a/', merge: true, replace: true }, 'both merge and replace'],
   [{ format: 'jsonl', columns: ['a'], delimiter: ';' }, "only for the format 'csv'"],
 ])('the output %j is refused', async (output, message) => {
   await expect(fileOf(output, [])).rejects.toThrow(message);
