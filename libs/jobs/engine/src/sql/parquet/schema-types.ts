@@ -34,12 +34,12 @@ export interface FileColumn {
   readonly type: SqlType | undefined;
 }
 
-/** Returns the types of the columns that a job reads from a Parquet file. Leaves out a column that has no type in SQL. */
-export async function sqlTypesOf({ source, name, reading }: OpenedFile): Promise<[name: string, type: string][]> {
-  const columns = fileColumns(await loadLibrary(), await metadataOf(source, name), reading);
-  const present = columns.map((column) => column.name);
-  const named = new Set(projectionOf(name, present, reading).named);
-  return columns.flatMap((it) => (named.has(it.name) && it.type !== undefined ? [[it.name, typeText(it.type)]] : []));
+/** Returns the columns that a job reads from a Parquet file, each with its type if SQL has one for it. */
+export async function sqlTypesOf(file: OpenedFile): Promise<[name: string, type: string | undefined][]> {
+  const columns = fileColumns(await loadLibrary(), await metadataOf(file.source, file.name), file.reading);
+  const present = columns.map(({ name }) => name);
+  const named = new Set(projectionOf(file.name, present, file.reading).named);
+  return columns.filter(({ name }) => named.has(name)).map(({ name, type }) => [name, type && typeText(type)]);
 }
 
 export function fileColumns(library: Library, metadata: FileMetaData, reading: FileReading): FileColumn[] {
