@@ -14,12 +14,14 @@ export function declarations(sources, names, { keepsPackageImports = false } = {
     const { outputText, diagnostics } = ts.transpileDeclaration(readFileSync(file, 'utf8'), {
       fileName: file,
       reportDiagnostics: true,
-      compilerOptions: { target: ts.ScriptTarget.ES2022, module: ts.ModuleKind.ESNext },
+      compilerOptions: { target: ts.ScriptTarget.ES2022, module: ts.ModuleKind.ESNext, stripInternal: true },
     });
     for (const { messageText } of diagnostics ?? []) {
       throw new Error(`${file}: ${ts.flattenDiagnosticMessageText(messageText, ' ')}`);
     }
-    return outputText.replaceAll(imports, '').replaceAll(/^export \{\};\n/gm, '');
+    return withoutOtherValues(outputText, names)
+      .replaceAll(imports, '')
+      .replaceAll(/^export (type )?\{[\w, ]*\};\n/gm, '');
   });
   const text = parts.join('\n');
   for (const name of names) {
@@ -29,6 +31,24 @@ export function declarations(sources, names, { keepsPackageImports = false } = {
   }
   // `AsyncDisposable` is part of this library. A program with an older `lib` setting needs the reference.
   return `/// <reference lib="esnext.disposable" />\n${text}`;
+}
+
+/**
+ * Removes the exported functions and constants that the package does not export.
+ * @param {string} text declarations
+ * @param {readonly string[]} names
+ */
+function withoutOtherValues(text, names) {
+  const source = ts.createSourceFile('part.d.ts', text, ts.ScriptTarget.ES2022, true);
+  /** @param {ts.Statement} node */
+  const isKept = (node) => {
+    const name = /^export declare (?:function|const) (\w+)/.exec(node.getText())?.[1];
+    return name === undefined || names.includes(name);
+  };
+  return `${source.statements
+    .filter(isKept)
+    .map((node) => node.getFullText())
+    .join('')}\n`;
 }
 
 /**

@@ -65,10 +65,17 @@ export const ENTRIES = {
     types: [
       'libs/jobs/engine/src/api',
       'libs/jobs/engine/src/local/run-local.ts',
+      'libs/jobs/engine/src/values/compare.ts',
+      'libs/jobs/engine/src/values/decimal.ts',
       'libs/sdk/src/api/conditions.ts',
       'libs/sdk/src/collections/operators.ts',
     ],
-    onlyTypes: ['libs/jobs/engine/src/local/local-records.ts', 'libs/jobs/engine/src/local/run-pipeline.ts'],
+    onlyTypes: [
+      'libs/jobs/engine/src/cells/column-types.ts',
+      'libs/jobs/engine/src/values/times.ts',
+      'libs/jobs/engine/src/local/local-records.ts',
+      'libs/jobs/engine/src/local/run-pipeline.ts',
+    ],
   },
   testing: {
     // This module starts `main.js` in its own folder.

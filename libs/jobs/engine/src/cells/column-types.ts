@@ -1,4 +1,5 @@
 import type { Decimal } from '../values/decimal';
+import type { TemporalValue } from '../values/times';
 
 /** Value that each type of column gives to a row. */
 export interface ColumnValues {
@@ -7,15 +8,15 @@ export interface ColumnValues {
   bigint: bigint;
   number: number;
   boolean: boolean;
-  date: Temporal.PlainDate;
+  date: TemporalValue<'PlainDate'>;
   timestamp: Date;
   'utc-timestamp': Date;
-  'timestamp-micros': Temporal.Instant;
-  'timestamp-nanos': Temporal.Instant;
-  'local-timestamp-micros': Temporal.PlainDateTime;
-  'local-timestamp-nanos': Temporal.PlainDateTime;
-  'time-micros': Temporal.PlainTime;
-  'time-nanos': Temporal.PlainTime;
+  'timestamp-micros': TemporalValue<'Instant'>;
+  'timestamp-nanos': TemporalValue<'Instant'>;
+  'local-timestamp-micros': TemporalValue<'PlainDateTime'>;
+  'local-timestamp-nanos': TemporalValue<'PlainDateTime'>;
+  'time-micros': TemporalValue<'PlainTime'>;
+  'time-nanos': TemporalValue<'PlainTime'>;
   binary: Uint8Array;
   json: unknown;
 }

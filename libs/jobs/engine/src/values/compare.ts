@@ -1,12 +1,12 @@
 import { Decimal, isDecimal } from './decimal';
 import { shown } from './shown';
-import { daysOf, nanosOf, type Time, timeKindOf } from './times';
+import { daysOf, nanosOf, type TemporalValue, type Time, timeKindOf } from './times';
 
 /** Type of the values with which a value can be compared. */
 export type Comparable<Value> = Value extends number | bigint | Decimal
   ? number | bigint | Decimal
-  : Value extends Date | Temporal.Instant
-    ? Date | Temporal.Instant
+  : Value extends Date | TemporalValue<'Instant'>
+    ? Date | TemporalValue<'Instant'>
     : Value extends string
       ? string
       : Value;
@@ -17,7 +17,7 @@ export type Comparable<Value> = Value extends number | bigint | Decimal
  * @throws {TypeError} for any other pair, such as a day and a text
  * @example
  * ```ts
- * const isLate = compare(Temporal.PlainDate.from('2026-02-01'), Temporal.PlainDate.from('2026-01-31')) > 0;
+ * const isLarge = compare(Decimal.from('100.50'), 100) > 0;
  * ```
  */
 export function compare<Value extends string | number | bigint | Decimal | Time>(

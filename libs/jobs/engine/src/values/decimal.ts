@@ -58,8 +58,8 @@ export class Decimal {
     throw new RangeError(`a Decimal needs whole units and a scale of 0 or more, not ${units} and ${scale}`);
   }
 
-  static [Symbol.hasInstance](value: unknown): boolean {
-    return isDecimal(value);
+  static {
+    Object.defineProperty(this, Symbol.hasInstance, { value: isDecimal });
   }
 
   /** Returns the exact sum, which has the larger of the two scales. */

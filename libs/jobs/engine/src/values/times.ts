@@ -3,7 +3,20 @@
 import { types } from 'node:util';
 
 export type TimeKind = 'instant' | 'day' | 'local time' | 'time of day';
-export type Time = Date | Temporal.Instant | Temporal.PlainDate | Temporal.PlainDateTime | Temporal.PlainTime;
+
+/** Value of a class of `Temporal`. TypeScript 6 knows its members if `lib` has `esnext`; otherwise only `toString` has a type. */
+export type TemporalValue<Name extends string> = typeof globalThis extends {
+  Temporal: Record<Name, { readonly prototype: infer Value }>;
+}
+  ? Value
+  : { readonly [Symbol.toStringTag]: `Temporal.${Name}`; toString(): string };
+
+export type Time =
+  | Date
+  | TemporalValue<'Instant'>
+  | TemporalValue<'PlainDate'>
+  | TemporalValue<'PlainDateTime'>
+  | TemporalValue<'PlainTime'>;
 
 export const DAY_MS = 86_400_000;
 export const MS_NANOS = 1_000_000n;
