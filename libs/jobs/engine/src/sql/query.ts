@@ -1,6 +1,6 @@
 // The task that runs a query passes five steps:
 //   1. parse    refuses anything but one SELECT
-//   2. receive  collects rows in files, and the paths of Parquet files
+//   2. receive  collects rows in files, the notes about their sources, and the paths of Parquet files
 //   3. load     makes a view of each table
 //   4. lock     takes away all other files, and the network
 //   5. run      streams the result
@@ -8,27 +8,30 @@
 import { AttemptError } from '../attempt/failure';
 import { Database, type DatabaseOptions } from './database';
 import { type Query, resultRows } from './results/result-rows';
-import { folded, identifier } from './sql-text';
+import { type Note, Sources } from './sources/source-notes';
+import { identifier } from './sql-text';
 import { Statement } from './statement';
 import { checkUnchanged } from './tables/passed-file';
 import { Table, type TableSpec } from './tables/table';
 
 /**
  * Runs a query, and yields the rows of its result in order, some at a time.
- * @param messages messages of the map tasks, each with the index of its table
+ * @param messages messages of the map tasks, each with the index of its table, and the notes about the sources
  * @throws {AttemptError} if the query is wrong, or an input has changed
  */
 export async function* runQuery(
   query: Query & { readonly tables: readonly TableSpec[] },
-  messages: Iterable<readonly [table: number, message: Buffer]>,
+  messages: Iterable<readonly [table: number, message: Buffer] | Note>,
   context: DatabaseOptions,
 ): AsyncGenerator<object[]> {
   const database = await Database.open(context);
   try {
     const statement = await Statement.parse(database, query.text);
-    const tables = query.tables.map((spec, index) => new Table(database, index, spec));
-    for (const [index, message] of messages) {
-      tables[index]!.receive(message);
+    const sources = new Sources();
+    const tables = query.tables.map((spec, index) => new Table(database, index, spec, sources));
+    for (const message of messages) {
+      if ('step' in message) sources.add(message);
+      else tables[message[0]]!.receive(message[1]);
       context.progress.report();
     }
     await checkFiles(tables, context);
@@ -60,19 +63,14 @@ async function checkFiles(tables: readonly Table[], { progress, fileSystem }: Da
 
 /** Returns facts about the tables that may explain a failure of the query. */
 async function createViews(database: Database, statement: Statement, tables: readonly Table[]): Promise<string[]> {
-  const views = [];
-  for (const table of tables) views.push(await table.load());
-  const known = [...tables.map(({ spec }) => spec.name), ...views.flatMap((view) => view?.columns ?? [])];
-  const taken = new Set(known.map(folded));
   const hints: string[] = [];
-  for (const [at, table] of tables.entries()) {
+  for (const table of tables) {
     const { name } = table.spec;
-    // A day without orders must not fail a nightly report, so such a table gets the columns that the query expects.
-    const view = views[at] ?? table.emptyView(statement.columnsExpectedIn(name, taken));
-    if (views[at] === undefined) {
-      for (const column of view.columns) taken.add(folded(column));
-      hints.push(`the table ${name} has no rows, so its columns are unknown; write ${name}.COLUMN, and cast it`);
-    }
+    const view = await table.load();
+    if (table.lacksColumns)
+      hints.push(
+        `the table ${name} has no rows, so its columns are unknown; declare those that the query uses, with the option types of read or with the step typed, as in { cents: 'integer' }`,
+      );
     for (const [column, problem] of view.problems) if (statement.mentions(column)) hints.push(problem);
     await database.run(`CREATE VIEW ${identifier(name)} AS ${view.select}`);
   }

@@ -76,28 +76,6 @@ export class Statement {
   mentions(name: string): boolean {
     return this.nodes.some((node) => namesIn(node).some((each) => folded(each) === folded(name)));
   }
-
-  /**
-   * Returns the columns that the query expects in a table whose columns are unknown.
-   * @param taken folded names of the tables, and of the columns that other tables have
-   */
-  columnsExpectedIn(table: string, taken: ReadonlySet<string>): string[] {
-    const { nodes } = this;
-    const isTable = ({ type, table_name: name = '' }: Node): boolean =>
-      type === 'BASE_TABLE' && folded(name) === folded(table);
-    const own = new Set(nodes.filter(isTable).map(({ alias }) => folded(alias || table)));
-    if (own.size === 0) return [];
-    // A column would hide an alias of the query. In `sum(cents) AS cents`, though, the name is a column too.
-    const defines = (node: Node, name: string): boolean =>
-      !nodesOf(node).some(({ column_names: [first, ...rest] = [] }) => rest.length === 0 && first === name);
-    const aliases = nodes.flatMap((node) => (node.alias && defines(node, node.alias) ? [folded(node.alias)] : []));
-    const expected = nodes.flatMap(({ column_names: [first, second] = [], using_columns: shared = [] }) => {
-      if (first === undefined) return shared;
-      if (second !== undefined && own.has(folded(first))) return [second];
-      return taken.has(folded(first)) || aliases.includes(folded(first)) ? [] : [first];
-    });
-    return [...new Map(expected.map((name) => [folded(name), name])).values()];
-  }
 }
 
 function checkKind(node: Node): void {

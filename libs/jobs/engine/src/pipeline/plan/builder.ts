@@ -1,12 +1,21 @@
 // Implements the objects that a pipeline's `build` calls. They check their arguments and add steps; they touch no row.
 import { types } from 'node:util';
+import { isPlain } from '@synod/records';
 import { SynodError } from '@synod/runtime';
 import type { Params } from '../../api/context';
 import type { Aggregators, Groups, KeyPart, PipelineContext, Rows } from '../../api/pipeline';
 import { aFunction, anObject, rule, wholeNumber } from '../../settings/rules';
 import { isKeyPart } from '../rows/keys';
-import { readStep, writeStep } from './places';
-import type { AggregateField, AggregateStep, RowFunction, SortedStep, Step } from './steps';
+import { typedRows } from '../rows/typed-columns';
+import { checkedTypes, readStep, writeStep } from './places';
+import {
+  type AggregateField,
+  type AggregateStep,
+  type RowFunction,
+  type SortedStep,
+  type Step,
+  stepError,
+} from './steps';
 
 /** Maximum number of steps. It ends an endless loop in `build`, and keeps the settings of a stage small. */
 export const STEPS_MAX = 2_000;
@@ -36,7 +45,7 @@ export class Graph {
     params: Params,
     readonly timeMs: number,
   ) {
-    const read = (input: unknown): StepRows => this.add(readStep(input), []);
+    const read = (input: unknown): StepRows => this.read(input);
     const sql = (tables: unknown, query: unknown, values: unknown = {}): StepRows => this.sql(tables, query, values);
     this.context = { read, sql, params, time: new Date(timeMs) } as PipelineContext;
   }
@@ -52,6 +61,18 @@ export class Graph {
 
   close(): void {
     this.isOpen = false;
+  }
+
+  private read(input: unknown): StepRows {
+    if (!isPlain(input) || input['types'] === undefined) return this.add(readStep(input), []);
+    const { types: given, ...others } = input;
+    const someTypes = checkedTypes(given, 'input.types');
+    const step = readStep(others);
+    if (step.types !== undefined || step.row === 'line')
+      refuse(
+        "input.types is for rows with further columns; drop it, or the types in input.columns, or the format 'text'",
+      );
+    return this.add({ ...step, someTypes }, []).typed(someTypes);
   }
 
   private sql(tables: unknown, query: unknown, values: unknown): StepRows {
@@ -87,6 +108,20 @@ class StepRows implements Methods<Rows<unknown>> {
 
   flatMap(expand: unknown): StepRows {
     return this.graph.add({ kind: 'flatMap', run: producerIn(expand, 'flatMap') }, [this]);
+  }
+
+  typed(given: unknown): StepRows {
+    const columns = checkedTypes(given, 'the argument of typed');
+    const convert = typedRows(columns);
+    const run: RowFunction = (row) => {
+      try {
+        return { ...(row as object), ...convert(row) };
+      } catch (error) {
+        throw stepError({ kind: 'typed', origin: rows.step.origin }, (error as Error).message);
+      }
+    };
+    const rows: StepRows = this.graph.add({ kind: 'map', run, types: columns }, [this]);
+    return rows;
   }
 
   groupBy(key: unknown): StepGroups {
@@ -174,7 +209,7 @@ export function setOrigin(result: unknown, stack: string): void {
 /** Names of the methods of rows and of groups. */
 export const METHOD_NAMES: readonly string[] = [
   ...['map', 'filter', 'flatMap', 'groupBy', 'aggregate', 'top', 'join', 'leftJoin', 'union', 'distinct', 'write'],
-  'sorted',
+  ...['sorted', 'typed'],
 ];
 
 class Field implements AggregateField {

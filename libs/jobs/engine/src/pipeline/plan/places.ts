@@ -26,7 +26,7 @@ export function readStep(input: unknown): Parts<ReadStep> {
     const row = others['format'] === 'text' ? 'text entry' : 'entry';
     return { kind: 'read', name: store, place: { store }, reading: readingSettings({ store }), row, types: undefined };
   }
-  const types = isPlain(columns) && others['files'] !== undefined ? checkedTypes(columns) : undefined;
+  const types = isPlain(columns) && others['files'] !== undefined ? checkedTypes(columns, 'input.columns') : undefined;
   const plain = (types === undefined ? input : others) as JobInput & { readonly files?: string | string[] };
   anInput(plain, 'input');
   if (types !== undefined && plain.format === 'text') refuse("input.columns is for rows, not for the format 'text'");
@@ -40,9 +40,11 @@ export function readStep(input: unknown): Parts<ReadStep> {
   };
 }
 
-function checkedTypes(columns: Record<string, unknown>): Record<string, InputColumnType> {
-  rule('one or more columns', (it) => Object.keys(it as object).length > 0)(columns, 'input.columns');
-  for (const [name, type] of Object.entries(columns)) aColumnType(type, `input.columns.${name}`);
+/** @throws {SynodError} `invalid-argument` */
+export function checkedTypes(columns: unknown, place: string): Record<string, InputColumnType> {
+  anObject(columns, place);
+  rule('one or more columns', (it) => Object.keys(it as object).length > 0)(columns, place);
+  for (const [name, type] of Object.entries(columns as object)) aColumnType(type, `${place}.${name}`);
   return columns as Record<string, InputColumnType>;
 }
 

@@ -28,11 +28,15 @@ export interface ReadStep extends StepOf<'read'> {
   /** Form of a row: the parsed record, its text, or a key of the store with its parsed or plain value. */
   readonly row: 'data' | 'line' | 'entry' | 'text entry';
   readonly types: Readonly<Record<string, InputColumnType>> | undefined;
+  /** Types of some columns, which the next step converts. The rows keep their other columns. */
+  readonly someTypes?: ReadStep['types'];
 }
 
 /** Step that takes one row at a time, and so runs inside the task that has the row. */
 export interface RowStep extends StepOf<'map' | 'filter' | 'flatMap'> {
   readonly run: RowFunction;
+  /** Types of the columns that `typed` converts. That step is a map which changes nothing else. */
+  readonly types?: ReadStep['types'];
 }
 
 export interface AggregateField {
@@ -117,6 +121,6 @@ export function graphHash(steps: readonly Step[]): string {
 }
 
 /** Returns the error for a wrong result of a step's function. The function has returned, so the error takes the step's place in the source. */
-export function stepError({ kind, origin }: Step, problem: string): TypeError {
+export function stepError({ kind, origin }: Pick<StepOf<string>, 'kind' | 'origin'>, problem: string): TypeError {
   return Object.assign(new TypeError(`in ${kind}, ${problem}`), { stack: origin.stack });
 }

@@ -43,7 +43,8 @@ whereDuckDbIs('sql in a pipeline', () => {
         .groupBy((order) => order.customer)
         .aggregate(({ sum, max }) => ({ cents: sum((order) => order.cents), last: max((order) => order.paid) }));
       const customers = read({ collection: 'customers' });
-      const text = 'SELECT name, cents, last FROM totals JOIN customers ON key = id WHERE last < $time ORDER BY 1 DESC';
+      const text =
+        'SELECT name, cents::BIGNUM cents, last FROM totals JOIN customers ON key = id WHERE last < $time ORDER BY 1 DESC';
       sql<{ name: string }>({ totals, customers }, text, { time })
         .map((row) => ({ ...row, name: row.name.toUpperCase() }))
         .write({ collection: 'report' });
@@ -71,7 +72,10 @@ whereDuckDbIs('sql in a pipeline', () => {
 
   it('a query runs although no table has a row', async () => {
     const pipeline = definePipeline(({ read, sql }) =>
-      sql({ t: read({ collection: 't' }) }, 'SELECT count(*) n, sum(cents) s FROM t').write({ collection: 'out' }),
+      sql(
+        { t: read({ collection: 't', types: { cents: 'integer' } }) },
+        'SELECT count(*) n, sum(cents) s FROM t',
+      ).write({ collection: 'out' }),
     );
     expect((await runLocal(pipeline, { t: [] })).outputs).toEqual({ out: [{ n: 0, s: null }] });
   });
@@ -94,11 +98,11 @@ whereDuckDbIs('sql in a pipeline', () => {
   });
 
   it.each<object>([
-    {},
-    { folderColumns: false },
+    { optionalColumns: ['coupon'] },
+    { folderColumns: false, optionalColumns: ['coupon', 'shop'] },
     { columns: ['n', 'shop'] },
     { columns: ['n'], optionalColumns: ['coupon'] },
-    { where: { year: 2026 } },
+    { where: { year: 2026 }, optionalColumns: ['coupon'] },
     { columns: { year: 'integer', n: 'number', shop: 'string?', coupon: 'string?' }, optionalColumns: ['coupon'] },
   ])("with %j, DuckDB's rows equal those of Synod's reader", async (input) => {
     await parquet("year=2025/shop=it's%20a%00/a.parquet", 'SELECT 1 n');
@@ -114,12 +118,11 @@ whereDuckDbIs('sql in a pipeline', () => {
 
   it('files that disagree on a type fail the queries that use the column', async () => {
     await parquet('a.parquet', 'SELECT 1 id, 1 price');
-    await parquet('b.parquet', 'SELECT 2 id, 2.5::DOUBLE price');
+    await parquet('b.parquet', "SELECT 2 id, '2.5' price");
     expect((await over('SELECT sum(id) s FROM t')).rows).toEqual([{ s: 3 }]);
-    await expect(over('FROM t')).rejects.toThrow('price is INTEGER in a.parquet, but DOUBLE in b.parquet');
+    await expect(over('FROM t')).rejects.toThrow('price is INTEGER in a.parquet, but VARCHAR in b.parquet');
     expect(await over('SELECT sum(price) s FROM t', { columns: { price: 'number' } })).toMatchObject({
       rows: [{ s: 3.5 }],
-      read: 0,
     });
   });
 
@@ -151,38 +154,18 @@ whereDuckDbIs('sql in a pipeline', () => {
     expect([rows, skipped.length]).toEqual([[{ s: 1 }], 2]);
   });
 
-  const detecting = async (text: string) =>
-    (await run(({ read, sql }) => sql({ t: read({ files: folder() }) }, text, { 'synod.csvNumbers': true }))).rows;
-
-  it.each(['parquet', 'jsonl', 'csv'])('on request, the folders of a lake of %s give numbers', async (format) => {
+  it.each(['parquet', 'jsonl', 'csv'])('the folders of a lake of %s give numbers', async (format) => {
     for (const month of [9, 12]) {
       const name = `month=${month}/zip=0${month}/a.${format}`;
       if (format === 'parquet') await parquet(name, "SELECT 'x' AS code");
       else writeFileSync(pathOf(name), format === 'csv' ? 'code\nx\n' : '{"code":"x"}\n');
     }
-    expect(await detecting('SELECT max(month) AS month, max(zip) AS zip FROM t')).toEqual([{ month: 12, zip: '09' }]);
-  });
-
-  it('on request, the decimals of CSV are exact, a code stays text, and a blank column fits any function', async () => {
-    writeFileSync(pathOf('a.csv'), 'amount,code,blank\n90071992547409.93,1E5,\n.285,2,\n+1.005,3,\n');
-    const text = 'SELECT sum(amount::DECIMAL(20, 2))::TEXT AS total, min(code) AS code, sum(blank) AS blank FROM t';
-    expect(await detecting(text)).toEqual([{ total: '90071992547411.23', code: '1E5', blank: null }]);
-  });
-
-  it('a CSV file with only a header has its columns, and no others', async () => {
-    writeFileSync(pathOf('a.csv'), 'id,amount\n');
-    expect(await detecting('SELECT sum(amount) AS total FROM t')).toEqual([{ total: null }]);
-    await expect(detecting('SELECT sum(amuont) FROM t')).rejects.toThrow('amuont');
+    expect((await over('SELECT max(month) AS month, max(zip) AS zip FROM t')).rows).toEqual([{ month: 12, zip: '09' }]);
   });
 
   it('a field that is null in every row has null in its own fields', async () => {
     writeFileSync(pathOf('a.jsonl'), '{"address":null}\n');
     expect((await over('SELECT count(address.country) AS known FROM t')).rows).toEqual([{ known: 0 }]);
-  });
-
-  it('the cells of CSV are text', async () => {
-    writeFileSync(pathOf('a.csv'), 'id,n\na,1\n');
-    expect((await over('FROM t')).rows).toEqual([{ id: 'a', n: '1' }]);
   });
 
   it('a skipped record leaves no trace in the types', async () => {
@@ -244,7 +227,11 @@ whereDuckDbIs('sql in a pipeline', () => {
         limits: {},
         progress: new Progress(() => undefined),
       };
-      const rows = runQuery({ text: 'FROM t', values: {}, tables: [{ name: 't' }] }, [[0, message]], options);
+      const rows = runQuery(
+        { text: 'FROM t', values: {}, tables: [{ name: 't', origins: [{ step: 0, declared: {} }] }] },
+        [[0, message]],
+        options,
+      );
       expect((await rows.next()).value).toEqual([{ n: 1 }]);
       await expect(rows.next()).rejects.toMatchObject({ kind: 'permission-denied' });
     });
@@ -258,7 +245,11 @@ whereDuckDbIs('sql in a pipeline', () => {
         limits: {},
         progress: new Progress(() => undefined),
       };
-      const rows = runQuery({ text: 'FROM t', values: {}, tables: [{ name: 't' }] }, [[0, message]], options);
+      const rows = runQuery(
+        { text: 'FROM t', values: {}, tables: [{ name: 't', origins: [{ step: 0, declared: {} }] }] },
+        [[0, message]],
+        options,
+      );
       if (moment === 'during') expect((await rows.next()).value).toEqual([{ n: 1 }]);
       await parquet('a.parquet', 'SELECT 1 n FROM range(2)');
       await expect(rows.next()).rejects.toThrow('a.parquet changed while the job ran');

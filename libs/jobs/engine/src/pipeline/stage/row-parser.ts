@@ -1,8 +1,8 @@
 // Parses the records of a `read`. Unlike the `data` of a plain job, a row has null for an empty cell, exact numbers, and the types that the
 // manifest of an output records.
 import { absentColumnsCounter } from '@synod/mapreduce';
-import type { InputColumnType } from '../../api/pipeline';
 import type { Attempt } from '../../attempt/attempt';
+import { badInput } from '../../attempt/failure';
 import type { ColumnType } from '../../cells/column-types';
 import { converterOf } from '../../cells/converter';
 import type { Document } from '../../input/block';
@@ -10,6 +10,7 @@ import { recordedTypes } from '../../input/file-reading';
 import { parseJsonCell, rowJsonParser } from '../../input/json-numbers';
 import type { LazyRecord } from '../../user/record';
 import { shown } from '../../values/encoding';
+import type { ReadStep } from '../plan/steps';
 
 type Parse = (record: LazyRecord) => unknown;
 type Fields = Record<string, unknown>;
@@ -19,9 +20,11 @@ type CellReader = readonly [name: string, read: (cell: unknown) => unknown];
 
 /**
  * Returns the function that parses the records of one map attempt.
- * @param declared types of `input.columns`; the caller converts these cells
+ * @param read step that declares types, in `input.columns` or in `input.types`; the caller converts these cells
  */
-export function rowParser(declared: Readonly<Record<string, InputColumnType>> | undefined, attempt: Attempt): Parse {
+export function rowParser(read: ReadStep | undefined, attempt: Attempt): Parse {
+  const declared = read?.types ?? read?.someTypes;
+  const dropsOthers = read?.types !== undefined;
   const types =
     declared &&
     (Object.fromEntries(Object.entries(declared).map(([name, type]) => [name, type.replace('?', '')])) as Types);
@@ -32,20 +35,23 @@ export function rowParser(declared: Readonly<Record<string, InputColumnType>> | 
   const parserOf = ({ format, table, own }: Document): Parse => {
     if (format === 'value') return parseValue;
     if (format === 'parquet') return (record) => record.data;
-    const recorded = types === undefined ? recordedTypes(own) : {};
+    const others = Object.entries(dropsOthers ? {} : recordedTypes(own));
+    const recorded = Object.fromEntries(others.filter(([name]) => !Object.hasOwn(types ?? {}, name)));
+    const known = { ...recorded, ...types };
     const converters = Object.entries(recorded).map(([name, type]) => recordedReader(name, type));
     if (table !== undefined) {
       const parsers = { table: table.withNulls((name) => declared?.[name] !== 'string') };
-      const jsonColumns = Object.entries(types ?? recorded).filter(([, type]) => type === 'json');
+      const jsonColumns = Object.entries(known).filter(([, type]) => type === 'json');
       return withCells(
         (record) => record.parse(parsers),
         [...jsonColumns.map(([name]) => jsonReader(name)), ...converters],
       );
     }
-    const parsers = { json: rowJsonParser({ types: types ?? recorded, others: types ? 'dropped' : 'of files' }) };
-    if (absent === undefined) return withCells((record) => record.parse(parsers), converters);
+    const parsers = { json: rowJsonParser({ types: known, others: dropsOthers ? 'dropped' : 'of files' }) };
+    const parseJson = withCells((record) => record.parse(parsers), converters);
+    if (absent === undefined) return parseJson;
     return (record) => {
-      const row = record.parse(parsers);
+      const row = parseJson(record);
       absent.see(row);
       return row;
     };
@@ -57,8 +63,22 @@ export function rowParser(declared: Readonly<Record<string, InputColumnType>> | 
     if (record.origin !== document) {
       document = record.origin;
       parse = parserOf(document);
+      const isTable = document.format === 'csv' || document.format === 'parquet';
+      if (isTable && read?.someTypes !== undefined) parse = demanding(Object.keys(read.someTypes), parse);
     }
     return parse(record);
+  };
+}
+
+/** Returns a parser that fails the attempt if the rows of a table lack one of some columns. */
+function demanding(names: readonly string[], parse: Parse): Parse {
+  return (record) => {
+    const row = parse(record) as Fields;
+    const missing = names.find((name) => !Object.hasOwn(row, name));
+    if (missing === undefined) return row;
+    throw badInput(
+      `${record.key} has no column ${JSON.stringify(missing)} of input.types; if only some files have it, name it in input.optionalColumns`,
+    );
   };
 }
 

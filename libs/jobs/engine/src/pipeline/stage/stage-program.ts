@@ -2,6 +2,7 @@ import { LINE_SEPARATORS } from '@synod/mapreduce';
 import type { JobRecord } from '../../api/job';
 import type { Attempt } from '../../attempt/attempt';
 import { badInput } from '../../attempt/failure';
+import type { Input } from '../../input/block';
 import type { Results } from '../../output/results';
 import type { Program } from '../../programs/program';
 import type { JobSettings } from '../../settings/settings';
@@ -10,6 +11,8 @@ import { findDuckDb } from '../../sql/duckdb';
 import { ShuffleOutbox } from '../../user/outboxes';
 import { Stage } from '../../user/stage';
 import { describeThrown } from '../../values/errors';
+import { NOTES_KEY, passingNotes } from '../notes/note-transport';
+import { StageNotes } from '../notes/stage-notes';
 import { checkedPipeline, stepsOf } from '../plan/definition';
 import {
   graphHash,
@@ -26,7 +29,7 @@ import { typedRows } from '../rows/typed-columns';
 import { aggregateShuffle } from '../shuffles/aggregate';
 import { distinctShuffle } from '../shuffles/distinct';
 import { joinShuffle } from '../shuffles/join';
-import { queryShuffle } from '../shuffles/query';
+import { type QueryNotes, queryShuffle } from '../shuffles/query';
 import { NO_SUBJECT, type Reduction, type Shuffle } from '../shuffles/shuffle';
 import { sortedShuffle } from '../shuffles/sorted';
 import { topShuffle } from '../shuffles/top';
@@ -70,12 +73,15 @@ export function stageProgram(steps: readonly Step[], stage: StageSettings, stand
   // Without DuckDB, the pipeline fails in its first task, and not after the stages before its query.
   if (steps.some(({ kind }) => kind === 'sql')) findDuckDb();
   const rowSteps = (ids: readonly StepId[]): RowStep[] => ids.map((id) => steps[id] as RowStep);
-  const feedOf = (attempt: Attempt) => {
+  const stageNotes = new StageNotes(steps, stage);
+  const feedOf = (given: Input, attempt: Attempt) => {
     const { read: id, steps: ids, side } = stage.feeds[attempt.source]!;
     const read = id === undefined ? undefined : (steps[id] as ReadStep);
     const isScratch = id === undefined || standIns.reads.has(id);
-    const flow: Omit<RowFlow, 'senderTo'> = { rowOf: readerOf(read, isScratch, attempt), steps: rowSteps(ids) };
-    return { flow, side, plainRead: isScratch || ids.length > 0 ? undefined : read };
+    const rowOf = readerOf(read, isScratch, attempt);
+    const noted = stageNotes.inputOf({ input: given, rowOf }, isScratch ? 'scratch' : 'read', attempt);
+    const flow: Omit<RowFlow, 'senderTo'> = { rowOf: noted.rowOf, steps: rowSteps(ids) };
+    return { flow, noted, side, plainRead: isScratch || ids.length > 0 ? undefined : read };
   };
   const write = stage.write === undefined ? undefined : (steps[stage.write] as WriteStep);
   const announces = carriesColumns(steps, stage);
@@ -93,11 +99,10 @@ export function stageProgram(steps: readonly Step[], stage: StageSettings, stand
         const output = outputTo(results);
         // The outbox can take a row back, so a row is sent when it is prepared.
         const senderTo: RowFlow['senderTo'] = (emit) => ({ prepare: (row) => output.send(row, emit), add() {} });
-        await mapRows(
-          { ...feedOf(attempt).flow, senderTo },
-          { input, results, stage: new Stage(attempt, output.outbox) },
-        );
+        const { flow, noted } = feedOf(input, attempt);
+        await mapRows({ ...flow, senderTo }, { input: noted.input, results, stage: new Stage(attempt, output.outbox) });
         output.finish();
+        for (const note of await noted.notes()) stageNotes.writerTo(results)(note);
       },
     };
   }
@@ -107,13 +112,16 @@ export function stageProgram(steps: readonly Step[], stage: StageSettings, stand
     separators: LINE_SEPARATORS,
     fold: 'list',
     async map(input, collector, attempt) {
-      const shuffle = shuffleOf(step, steps);
-      const { flow, side, plainRead } = feedOf(attempt);
+      const { flow, noted, side, plainRead } = feedOf(input, attempt);
+      const shuffle = shuffleOf(step, steps, noted);
       const calls = new Stage(attempt, new ShuffleOutbox(collector, 'list'));
-      const pairs = plainRead && (await shuffle.splitPairs?.(side, plainRead, attempt));
-      if (pairs === undefined)
-        await mapRows({ ...flow, senderTo: (emit) => shuffle.sender(side, emit) }, { input, stage: calls });
-      else calls.settle(calls.call(NO_SUBJECT, (_, { emit }) => pairs.forEach(([key, value]) => emit(key, value))));
+      let pairs = plainRead && (await shuffle.splitPairs?.(side, plainRead, attempt));
+      if (pairs === undefined) {
+        const senderTo: RowFlow['senderTo'] = (emit) => shuffle.sender(side, emit);
+        await mapRows({ ...flow, senderTo }, { input: noted.input, stage: calls });
+        pairs = (await noted.notes()).map((note) => [NOTES_KEY, note]);
+      }
+      calls.settle(calls.call(NO_SUBJECT, (_, { emit }) => pairs.forEach(([key, value]) => emit(key, value))));
     },
     async reduce(sorter, results, attempt) {
       let output = outputTo(results);
@@ -126,12 +134,16 @@ export function stageProgram(steps: readonly Step[], stage: StageSettings, stand
         produce = producer(rowSteps(stage.steps), output, attempt);
       };
       const groups = sorter.groups();
-      await shuffleOf(step, steps).reduce({
+      const reduction: Reduction = {
         groups,
         attempt,
         produce: (subject, work) => produce(subject, work),
         announce,
-      });
+      };
+      const writeNote = stageNotes.writerTo(results);
+      await shuffleOf(step, steps, { writeNote }).reduce(
+        step.kind === 'sql' ? reduction : passingNotes(reduction, writeNote),
+      );
       output.finish();
       attempt.counters['reduce-groups'] = groups.keys;
       attempt.counters['reduce-input-pairs'] = groups.pairs;
@@ -139,7 +151,7 @@ export function stageProgram(steps: readonly Step[], stage: StageSettings, stand
   };
 }
 
-function shuffleOf(step: ShuffleStep, steps: readonly Step[]): Shuffle {
+function shuffleOf(step: ShuffleStep, steps: readonly Step[], notes: QueryNotes): Shuffle {
   switch (step.kind) {
     case 'aggregate':
       return aggregateShuffle(step);
@@ -153,13 +165,13 @@ function shuffleOf(step: ShuffleStep, steps: readonly Step[]): Shuffle {
     case 'leftJoin':
       return joinShuffle(step);
     case 'sql':
-      return queryShuffle(step, steps);
+      return queryShuffle(step, steps, notes);
   }
 }
 
 /** Returns the function that makes a row of a record. */
 function readerOf(read: ReadStep | undefined, isScratch: boolean, attempt: Attempt): RowFlow['rowOf'] {
-  const parse = rowParser(read?.types, attempt);
+  const parse = rowParser(read, attempt);
   const readers: Record<ReadStep['row'], RowFlow['rowOf']> = {
     data: parse,
     line: ({ value }) => value,

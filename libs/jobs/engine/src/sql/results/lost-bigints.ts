@@ -2,7 +2,8 @@
 import { badInput } from '../../attempt/failure';
 import { type DuckDb, kindOf, type Result, type ValueType } from '../duckdb';
 import { folded } from '../sql-text';
-import { KIND, type Shape } from '../tables/shape';
+import { KIND } from '../tables/kinds';
+import type { Shape } from '../tables/shape';
 
 /**
  * Refuses a result in which a column of the same name would turn the bigints of a table into numbers.

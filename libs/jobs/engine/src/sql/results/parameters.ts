@@ -4,7 +4,7 @@ import { badInput } from '../../attempt/failure';
 import { type Decimal, isDecimal } from '../../values/decimal';
 import { daysOf, nanosOf, type Time, timeKindOf } from '../../values/times';
 import type { DuckDb, Prepared } from '../duckdb';
-import { DIGITS_MAX } from '../tables/column-types';
+import { SQL_DIGITS_MAX } from '../types/sql-type';
 
 export type Values = Readonly<Record<string, KeyPart>>;
 
@@ -34,7 +34,7 @@ function bindOther(prepared: Prepared, at: number, value: unknown): void {
   else if (typeof value === 'boolean') prepared.bindBoolean(at, value);
   else if (typeof value === 'string' && value.isWellFormed()) prepared.bindVarchar(at, value);
   else if (types.isUint8Array(value)) prepared.bindBlob(at, value);
-  else if (isDecimal(value) && widthOf(value) <= DIGITS_MAX)
+  else if (isDecimal(value) && widthOf(value) <= SQL_DIGITS_MAX)
     prepared.bindDecimal(at, { value: BigInt(value.units), width: widthOf(value), scale: value.scale });
   else throw badInput(`$${prepared.parameterName(at)} must be ${BINDABLE}`);
 }

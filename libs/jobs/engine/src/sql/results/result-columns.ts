@@ -15,10 +15,8 @@ export interface ResultColumn {
 const KINDS: Readonly<Partial<Record<ColumnType, string>>> = {
   string: 'VARCHAR ENUM UUID SQLNULL',
   boolean: 'BOOLEAN',
-  integer: 'TINYINT SMALLINT INTEGER BIGINT UTINYINT USMALLINT UINTEGER',
-  'decimal(20,0)': 'UBIGINT',
-  // Few programs read a wider decimal. A writer refuses an integer that has more digits.
-  'decimal(38,0)': 'HUGEINT UHUGEINT BIGNUM',
+  // A sum of integers is a HUGEINT, and must come back from a file as a number. Parquet refuses an integer beyond 64 bits.
+  integer: 'TINYINT SMALLINT INTEGER BIGINT HUGEINT UTINYINT USMALLINT UINTEGER UBIGINT UHUGEINT BIGNUM',
   number: 'FLOAT DOUBLE',
   date: 'DATE',
   'timestamp-micros': 'TIMESTAMP_TZ',

@@ -124,7 +124,7 @@ whereDuckDbIs('the result of a query', () => {
     const columns = [
       ['z', 'string', 'VARCHAR'],
       ['2024', 'integer', 'INTEGER'],
-      ['total', 'decimal(38,0)', 'HUGEINT'],
+      ['total', 'integer', 'HUGEINT'],
       ['price', 'decimal(3,2)', 'DECIMAL(3,2)'],
       ['seen', 'timestamp-micros', 'TIMESTAMPTZ'],
       ['days', 'json', 'STRUCT("a b" DATE)[]'],

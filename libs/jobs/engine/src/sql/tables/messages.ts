@@ -1,7 +1,7 @@
 // Messages from the map tasks of a table to the query's task. Each is text, and its first character gives its kind.
 import type { PassedFile } from './passed-file';
 import { jsonOf, withColumns } from './row-lines';
-import { type PackedShape, Shape } from './shape';
+import { Shape, type Texts } from './shape';
 
 /** Kinds of message: lines of JSON, the `PackedShape` of such lines, and a `PassedFile`. */
 export const TAG = { lines: 'L', shape: 'S', file: 'F' } as const;
@@ -17,12 +17,6 @@ export function fileMessage(file: PassedFile): string {
   return TAG.file + JSON.stringify(file);
 }
 
-/** Returns a message that names columns, so that a table has them even without rows. */
-export function headerMessage(names: readonly string[]): string {
-  const empty = new Shape().pack();
-  return TAG.shape + JSON.stringify([0, names.map((name) => [name, empty]), null] satisfies PackedShape);
-}
-
 /** @throws {TypeError} if SQL cannot hold a value of the row */
 export function prepareRow(given: unknown): PreparedRow {
   const row = withColumns(given);
@@ -34,15 +28,15 @@ export class RowSender {
   private readonly shape = new Shape();
   private lines = '';
 
-  /** @param isCell tells the columns that get a numeric type if all their texts are numbers */
+  /** @param isNoted reports whether a note about the source already has all values of the current row */
   constructor(
     private readonly send: (message: string) => void,
-    private readonly isCell?: (name: string) => boolean,
+    private readonly texts: Texts,
+    private readonly isNoted?: () => boolean,
   ) {}
 
   add({ row, line }: PreparedRow): void {
-    if (this.isCell !== undefined) this.shape.noteCells(row, this.isCell);
-    else this.shape.note(row);
+    if (this.isNoted?.() !== true) this.shape.note(row, this.texts);
     this.lines += `${line}\n`;
     if (this.lines.length >= BATCH_CHARACTERS) this.sendLines();
   }

@@ -1,16 +1,22 @@
 import type { Database } from '../database';
 import { testedValue } from '../parquet/declared-columns';
+import type { DeclaredTypes } from '../sources/table-types';
 import { exactGlob, identifier, listOf, literal } from '../sql-text';
 import { converted } from '../types/conversion';
 import { parseType } from '../types/sql-type';
 import { type Branch, type Column, NULL_TYPE } from './branch';
-import { declaredType, numberCellsType } from './column-types';
+import { declaredType, type Typing } from './column-types';
 import type { PassedColumn, PassedFile } from './passed-file';
-import type { DeclaredTypes } from './row-branch';
-import { cellKind } from './shape';
 
 /** Name of the column in which DuckDB gives the path of each row's file. */
 const PATH_COLUMN = 'synod.path';
+
+/** Types that do not come from the files. */
+export interface GivenTypes {
+  readonly declared: DeclaredTypes;
+  /** Returns the type of a column of folders, which follows from its values in the whole table. */
+  readonly folderType: (name: string) => Typing;
+}
 
 /**
  * Returns a branch for each schema among the files of a table. Left to itself, DuckDB would cast all files to the types of the first.
@@ -21,21 +27,14 @@ export async function parquetBranches(
   database: Database,
   id: string,
   files: readonly PassedFile[],
-  {
-    declared = {},
-    detectsNumbers,
-  }: { readonly declared?: DeclaredTypes | undefined; readonly detectsNumbers?: boolean },
+  given: GivenTypes,
 ): Promise<Branch[]> {
-  /** Kinds of the values of each folder column, over all files. */
-  const kinds = new Map<string, number>();
-  for (const [name, value] of detectsNumbers === true ? files.flatMap(({ constants }) => constants) : [])
-    if (value !== null) kinds.set(name, (kinds.get(name) ?? 0) | cellKind(value));
   const groups = Map.groupBy(files, ({ schema, columns, constants, isBySpark, isEmpty }) =>
     JSON.stringify([schema, columns, constants.map(([name]) => name), isBySpark, isEmpty]),
   );
   const branches: Branch[] = [];
   for (const group of groups.values())
-    branches.push(await branchOf(database, `${id}-${branches.length}`, group, declared, kinds));
+    branches.push(await branchOf(database, `${id}-${branches.length}`, group, given));
   return branches;
 }
 
@@ -43,8 +42,7 @@ async function branchOf(
   database: Database,
   id: string,
   files: readonly PassedFile[],
-  declared: DeclaredTypes,
-  folderKinds: ReadonlyMap<string, number>,
+  { declared, folderType }: GivenTypes,
 ): Promise<Branch> {
   const globs = files.map((file, at) => {
     const link = database.pathOf(`${id}.${at + 1}.parquet`);
@@ -62,7 +60,7 @@ async function branchOf(
   const described = await database.run(`DESCRIBE FROM read_parquet(${literal(globs[0]!)}, ${options})`);
   const types = new Map(described.map(([name, type]) => [name as string, type as string]));
   const typed = (name: string, value: string, type: string): Column => {
-    const wanted = Object.hasOwn(declared, name) ? declaredType(declared[name]!) : type;
+    const wanted = (Object.hasOwn(declared, name) && declaredType(declared[name]!)) || type;
     return { name, value: converted(value, parseType(type), parseType(wanted), name), type: wanted };
   };
   const stored = ({ name, hidesStatistics, needsTest, type = types.get(name)! }: PassedColumn): Column => {
@@ -75,14 +73,14 @@ async function branchOf(
   const fileNumber = `string_split(${identifier(PATH_COLUMN)}, '.')[-2]::INTEGER`;
   const all = [
     ...first.columns.map(stored),
-    ...first.constants.map(([name], at) => {
+    ...first.constants.map(([name], at): Column => {
       const values = files.map(({ constants }) => constants[at]![1]);
       if (values.every((value) => value === null)) return typed(name, 'NULL', NULL_TYPE);
       const text = `(${listOf(values)}[${fileNumber}])`;
-      const numbers = numberCellsType(folderKinds.get(name) ?? 0);
-      return numbers === undefined
-        ? typed(name, text, 'VARCHAR')
-        : typed(name, `nullif(${text}, '')::${numbers}`, numbers);
+      const typing = Object.hasOwn(declared, name) ? { type: 'VARCHAR' } : folderType(name);
+      if ('problem' in typing) return { name, ...typing };
+      const { type } = typing;
+      return typed(name, type === 'VARCHAR' ? text : `nullif(${text}, '')::${type}`, type);
     }),
   ];
   // `read` makes rows with exactly the declared columns, in their order.

@@ -17,7 +17,7 @@ import { fileColumns, isWrittenBySpark } from '../parquet/schema-types';
 import { chunksOf, hasTrueStatistics, isMisread } from '../parquet/trust';
 import { folded } from '../sql-text';
 import { typeText } from '../types/sql-type';
-import type { DeclaredTypes } from './row-branch';
+import type { DeclaredTypes } from '../sources/table-types';
 
 /** Parquet file that DuckDB reads itself. */
 export interface PassedFile {

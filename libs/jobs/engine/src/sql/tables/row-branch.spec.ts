@@ -1,5 +1,7 @@
 import * as fc from 'fast-check';
-import { failureOf, query, type TestTable, whereDuckDbIs } from '../testing/query-bench';
+import { Decimal } from '../../values/decimal';
+import { dayAt, instantAt, localTimeAt, timeOfDayAt } from '../../values/times';
+import { failureOf, inFull, query, type TestTable, whereDuckDbIs } from '../testing/query-bench';
 import { prepareRow } from './messages';
 
 async function typesOf(t: TestTable): Promise<Record<string, unknown>> {
@@ -15,7 +17,13 @@ whereDuckDbIs('a table of rows', () => {
   it('each value comes back as it went in', async () => {
     const maybe = <T>(value: fc.Arbitrary<T>): fc.Arbitrary<T | null> => fc.option(value, { nil: null });
     const text = fc.string({ unit: 'binary' });
-    const date = fc.date({ noInvalidDate: true });
+    const within = (bound: bigint): fc.Arbitrary<bigint> => fc.bigInt({ min: -bound, max: bound });
+    const micros = within(8_640_000_000_000_000_000n - 1n).map((value) => value * 1_000n);
+    const nanos = within(9_223_000_000_000_000_000n);
+    const date = micros.map(instantAt);
+    const day = fc.integer({ min: -1e8, max: 1e8 }).map(dayAt);
+    const decimal = (digits: bigint, scale: number): fc.Arbitrary<Decimal> =>
+      within(10n ** digits - 1n).map((units) => Decimal.ofUnits(units, scale));
     const row = fc.record(
       {
         text: maybe(text),
@@ -23,10 +31,22 @@ whereDuckDbIs('a table of rows', () => {
         integer: maybe(fc.oneof(fc.maxSafeInteger(), fc.bigInt({ min: 2n ** 53n, max: 2n ** 127n - 1n }))),
         float: maybe(fc.double({ noNaN: true, noDefaultInfinity: true }).map((value) => value + 0)),
         date: maybe(date),
+        day: maybe(day),
+        price: maybe(decimal(15n, 2)),
+        wide: maybe(decimal(38n, 20)),
+        fine: maybe(nanos.map(instantAt)),
+        local: maybe(micros.map(localTimeAt)),
+        fineLocal: maybe(nanos.map(localTimeAt)),
+        clock: maybe(fc.bigInt({ min: 0n, max: 86_399_999_999_999n }).map(timeOfDayAt)),
         bytes: maybe(fc.uint8Array()),
         nested: maybe(
           fc.array(
-            maybe(fc.record({ date, "it's": fc.array(text), bytes: fc.uint8Array() }, { noNullPrototype: true })),
+            maybe(
+              fc.record(
+                { date, day, tiny: decimal(38n, 38), "it's BLOB": fc.array(text), bytes: fc.uint8Array() },
+                { noNullPrototype: true },
+              ),
+            ),
           ),
         ),
       },
@@ -34,7 +54,7 @@ whereDuckDbIs('a table of rows', () => {
     );
     await fc.assert(
       fc.property(fc.array(row, { minLength: 1, maxLength: 40, size: 'max' }), async (t) => {
-        expect(await query('FROM t', { t })).toEqual(t);
+        expect(inFull(await query('FROM t', { t }))).toBe(inFull(t));
       }),
       { numRuns: 30 },
     );
@@ -59,7 +79,11 @@ whereDuckDbIs('a table of rows', () => {
   it.each<[string, unknown, unknown]>([
     ['v mixes numbers and text', 1, '1'],
     ['v mixes numbers and bigints', 0.5, 2n ** 53n + 1n],
-    ['v mixes text and dates', new Date(0), '1970-01-01'],
+    ['v mixes text and instants', new Date(0), '1970-01-01'],
+    ['v mixes instants and local times', new Date(0), localTimeAt(0n)],
+    ['v mixes numbers and decimals', 0.5, Decimal.from('0.5')],
+    ['v has decimals that need 39 digits', Decimal.from('1e30'), Decimal.from('1e-8')],
+    ['v has nanoseconds, which SQL holds only from 1678', instantAt(1n), new Date('2300-01-01')],
     ['v.a[] mixes booleans and numbers', { a: [1] }, { a: [true] }],
     ['v mixes arrays and objects', [], {}],
     ['v.A is also spelled in another case', { a: 1 }, { A: 1 }],
@@ -105,7 +129,7 @@ whereDuckDbIs('a table of rows', () => {
 
   it('declared types hold with and without rows', async () => {
     const declared = { price: 'number', day: 'date?', note: 'string?' } as const;
-    for (const rows of [[], [{ price: 1, day: new Date(0), note: null }]])
+    for (const rows of [[], [{ price: 1, day: dayAt(0), note: null }]])
       expect(await typesOf({ declared, tasks: [rows] })).toEqual({
         price: 'DOUBLE',
         day: 'DATE',
@@ -113,37 +137,25 @@ whereDuckDbIs('a table of rows', () => {
       });
   });
 
-  it('cells are numbers only if the whole column is, and no digit is lost', async () => {
-    const rows = [
-      { n: '1', x: '2', zip: '10115', id: '9007199254740993', long: '9007199254740993', word: '1', none: '' },
-      { n: '', x: '-2.5e3', zip: '01067', id: '1', long: '0.5', word: 'n/a', none: '' },
+  it('a column of decimals has their largest scale, and leaves room for products and for other scales', async () => {
+    const t = [
+      { price: Decimal.from('1000000.5'), rate: Decimal.from('1.123456789'), count: 1 },
+      { price: Decimal.from('0.25'), rate: 2, count: 1 },
     ];
-    const t = { tasks: rows.map((row) => [row]), form: 'cells' as const };
-    expect(await query('FROM t', { t })).toEqual([
-      { ...rows[0], n: 1, x: 2, id: 9007199254740993n, long: '9007199254740993.0', none: null },
-      { ...rows[1], n: null, x: -2_500, id: 1, long: 0.5, none: null },
+    const text = `SELECT max(price * rate * rate)::VARCHAR AS product,
+      max(CASE WHEN rate < 2 THEN price * count * 1.05 ELSE price * count END)::VARCHAR AS either FROM t`;
+    expect(await query(text, { t })).toEqual([
+      { product: '1262155.78782776889609526050', either: '1050000.5250' },
     ]);
   });
 
-  it.each<[string, object[]]>([
-    ['SELECT count(*) n, sum(cents) AS cents FROM orders WHERE day > now()', [{ n: 0, cents: null }]],
-    ['FROM orders', []],
-    ['SELECT id, sum(cents) total FROM orders JOIN customers USING (id) GROUP BY 1 ORDER BY total', []],
-    [
-      'SELECT id + 1 AS a, a * 2 AS b, o.cents FROM customers LEFT JOIN orders o ON o.customer = id',
-      [{ a: 2, b: 4, cents: null }],
-    ],
-    ['SELECT id FROM customers WHERE id NOT IN (SELECT customer FROM orders)', [{ id: 1 }]],
-  ])('a table without rows or known columns serves "%s"', async (text, rows) => {
-    expect(await query(text, { orders: [], customers: [{ id: 1 }] })).toEqual(rows);
-  });
-
-  it('a query that needs the types of a table without rows says so', async () => {
-    expect(await failureOf(query('SELECT year(day) FROM orders', { orders: [] }))).toContain(
-      'the table orders has no rows',
-    );
-    expect(await query('SELECT year(orders.day::DATE) FROM orders', { orders: [] })).toEqual([]);
-  });
+  it.each(['SELECT sum(cents) FROM orders', 'SELECT year(orders.day::DATE) FROM orders'])(
+    'over a table without rows or known columns, "%s" asks for their types',
+    async (text) => {
+      expect(await failureOf(query(text, { orders: [] }))).toMatch(/the table orders has no rows.*the option types/);
+      expect(await query('SELECT count(*) n FROM orders', { orders: [] })).toEqual([{ n: 0 }]);
+    },
+  );
 
   it('a table may be larger than the memory of DuckDB', async () => {
     const t = Array.from({ length: 100_000 }, (_, n) => ({ text: String(n).padEnd(1_000, '.') }));

@@ -1,21 +1,16 @@
 import { appendFileSync, rmSync } from 'node:fs';
 import { PRIVATE_FILE } from '@synod/runtime';
-import type { InputColumnType } from '../../api/pipeline';
-import { badInput } from '../../attempt/failure';
+import type { RowColumn } from '../sources/table-types';
 import type { Database } from '../database';
 import { exactGlob, folded, identifier, literal } from '../sql-text';
-import { type Branch, type Column, NULL_TYPE } from './branch';
-import { columnType, declaredType, numberCellsType } from './column-types';
-import { FIELDS_MAX, KIND, Shape } from './shape';
-
-export type DeclaredTypes = Readonly<Record<string, InputColumnType>>;
+import type { Branch, Column } from './branch';
 
 /** Size of DuckDB's buffer for JSON, unless a row needs more. */
 const BUFFER_BYTES = 2 ** 20;
+const ORIGIN = 'rows that Synod has read';
 
 /** Rows of one table on their way into DuckDB. They wait in a file until their types are known. */
 export class RowBranch {
-  readonly shape = new Shape();
   private readonly file: string;
   private longestBytes = 0;
 
@@ -27,32 +22,32 @@ export class RowBranch {
     this.file = database.pathOf(`${id}.jsonl`);
   }
 
+  get isEmpty(): boolean {
+    return this.longestBytes === 0;
+  }
+
   /** @param lines whole lines of JSON */
   append(lines: Uint8Array): void {
     appendFileSync(this.file, lines, PRIVATE_FILE);
     this.longestBytes = Math.max(this.longestBytes, lines.length);
   }
 
-  /** Moves the rows into a table of DuckDB. Returns undefined if there are none. */
-  async load(table: string, declared: DeclaredTypes = {}): Promise<Branch | undefined> {
-    const { database, shape, file } = this;
-    if (this.longestBytes === 0) return undefined;
-    if (shape.kinds & KIND.wide) throw badInput(`the table ${table} has more than ${FIELDS_MAX} columns`);
+  /** Moves the rows into a table of DuckDB. */
+  async load(typed: readonly RowColumn[]): Promise<Branch> {
+    const { database, file } = this;
     /** Type in which each column is read, by its folded name. */
     const read = new Map<string, string>();
-    const columns = Array.from(shape.fields, ([name, field]): Column => {
-      const isGiven = Object.hasOwn(declared, name) && fitsDeclaredType(field);
-      const given = isGiven ? { sql: declaredType(declared[name]!) } : undefined;
-      const stored = given ?? columnType(field, name, 'stored');
-      if ('problem' in stored) return { name, ...stored };
+    const columns = typed.map((column): Column => {
+      const { name } = column;
+      if ('problem' in column) return { name, problem: column.problem };
       if (read.has(folded(name))) return { name, problem: `${name} is also spelled in another case` };
-      read.set(folded(name), `${literal(name)}: ${literal(stored.sql)}`);
-      if (field.kinds === KIND.emptyCell) return { name, value: 'NULL', type: NULL_TYPE };
-      const numbers = numberCellsType(field.kinds);
-      if (numbers !== undefined) return { name, value: `nullif(${identifier(name)}, '')::${numbers}`, type: numbers };
-      const { sql: type } = given ?? (columnType(field, name, 'shown') as typeof stored);
-      return { name, value: `${identifier(name)}::${type}`, type };
+      const { type } = column;
+      const dropsEmpty = column.hasEmptyCells && type !== 'VARCHAR';
+      read.set(folded(name), `${literal(name)}: ${literal(dropsEmpty ? 'VARCHAR' : storedType(type))}`);
+      const stored = this.isEmpty ? 'NULL' : dropsEmpty ? `nullif(${identifier(name)}, '')` : identifier(name);
+      return { name, value: `${stored}::${type}`, type };
     });
+    if (this.isEmpty) return { from: 'range(0)', origin: ORIGIN, columns, isEmpty: true };
     const from = `loaded.${identifier(this.id)}`;
     const options = [
       "format = 'newline_delimited', records = true, hive_partitioning = false, compression = 'uncompressed'",
@@ -62,11 +57,11 @@ export class RowBranch {
     await database.run('CREATE SCHEMA IF NOT EXISTS loaded');
     await database.run(`CREATE TABLE ${from} AS FROM read_json(${literal(exactGlob(file))}, ${options.join(', ')})`);
     rmSync(file);
-    return { from, origin: 'rows that Synod has read', columns };
+    return { from, origin: ORIGIN, columns };
   }
 }
 
-/** A declared bigint may need 128 bits, and a declared text may be broken. */
-function fitsDeclaredType({ kinds }: Shape): boolean {
-  return (kinds & (KIND.int128 | KIND.hugeInteger | KIND.brokenText)) === 0;
+/** Returns the type in which DuckDB reads a column from JSON. Only a cast decodes bytes, and integers of any size. */
+function storedType(type: string): string {
+  return type.replaceAll(/"[^"]*"|\b(?:BLOB|BIGNUM)\b/g, (word) => (word.startsWith('"') ? word : 'VARCHAR'));
 }

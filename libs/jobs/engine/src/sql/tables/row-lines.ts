@@ -1,9 +1,13 @@
-// Rows reach DuckDB as lines of JSON. The types come from their `Shape`, so a line needs no marks for dates or bytes.
+// Rows reach DuckDB as lines of JSON. The types come from their `Shape`, so a line needs no marks for decimals, times or bytes.
 import { types } from 'node:util';
 import { isPlain } from '@synod/records';
+import { isDecimal } from '../../values/decimal';
+import { type Time, timeKindOf, timeText } from '../../values/times';
 
 /** Name for the column without one, with which a CSV file often begins. */
-const UNNAMED = 'column1';
+export const UNNAMED = 'column1';
+/** Text of each day. The rows share their days, and to print one takes longer than to find it. */
+const dayTexts = new WeakMap<object, string>();
 
 /** Returns a row as an object with named columns. A row that is no object becomes the column `value`. */
 export function withColumns(row: unknown): object {
@@ -19,8 +23,9 @@ export function withColumns(row: unknown): object {
  * @throws {TypeError} if SQL has no such value
  */
 export function jsonOf(value: unknown): string {
-  if (isPlain(value) && Object.values(value).every(isScalar)) {
-    const json = JSON.stringify(value);
+  const flat = isPlain(value) ? flatFields(value) : undefined;
+  if (flat !== undefined) {
+    const json = JSON.stringify(flat);
     // Only a lone surrogate is written as such an escape.
     if (!json.includes('\\ud')) return json;
   }
@@ -40,18 +45,39 @@ export function jsonOf(value: unknown): string {
   }
 }
 
-function isScalar(value: unknown): boolean {
-  return typeof value === 'string' || Number.isFinite(value) || typeof value === 'boolean' || value === null;
+/** Returns an object for `JSON.stringify`, with text for its decimals and times; undefined if it has nested or unusual values. */
+function flatFields(given: Record<string, unknown>): object | undefined {
+  let fields = given;
+  for (const name in given) {
+    const value = given[name];
+    if (typeof value === 'string' || Number.isFinite(value) || typeof value === 'boolean' || value === null) continue;
+    const text = textOf(value);
+    if (text === undefined) return undefined;
+    if (fields === given) fields = { ...given };
+    fields[name] = text;
+  }
+  return fields;
+}
+
+/** Returns the text of a decimal or a time. */
+function textOf(value: unknown): string | undefined {
+  if (isDecimal(value)) return value.toString();
+  const known = dayTexts.get(value as object);
+  if (known !== undefined) return known;
+  const kind = timeKindOf(value);
+  if (kind === undefined) return undefined;
+  // DuckDB reads no plus sign before a year.
+  const text = timeText(value as Time).replace('+', '');
+  if (kind === 'day') dayTexts.set(value as object, text);
+  return text;
 }
 
 function objectJson(value: object): string {
   if (Array.isArray(value)) return `[${Array.from(value, jsonOf).join()}]`;
   if (types.isUint8Array(value)) return `"${Buffer.from(value).toString('hex').replaceAll(/../g, '\\\\x$&')}"`;
-  if (types.isDate(value)) {
-    if (Number.isNaN(value.getTime())) throw new TypeError('SQL cannot hold an invalid Date');
-    // DuckDB reads no plus sign before a year.
-    return `"${value.toISOString().replace('+', '')}"`;
-  }
+  const text = textOf(value);
+  if (text !== undefined) return `"${text}"`;
+  if (types.isDate(value)) throw new TypeError('SQL cannot hold an invalid Date');
   if (!isPlain(value)) throw new TypeError(`SQL cannot hold an object of the class ${value.constructor.name}`);
   let json = '';
   for (const name in value) {

@@ -1,70 +1,75 @@
+import { badInput } from '../../attempt/failure';
 import type { Database } from '../database';
-import { type Branch, NULL_TYPE, type View, viewOf } from './branch';
-import { declaredType } from './column-types';
+import type { Sources } from '../sources/source-notes';
+import { isDescribed, type Origin, rowColumns } from '../sources/table-types';
+import { type View, viewOf } from './branch';
+import { OF_CELLS, typeOf } from './column-types';
+import { KIND } from './kinds';
 import { TAG } from './messages';
 import { parquetBranches } from './parquet-branches';
 import type { PassedFile } from './passed-file';
-import { type DeclaredTypes, RowBranch } from './row-branch';
-import { type PackedShape, Shape } from './shape';
+import { RowBranch } from './row-branch';
+import { FIELDS_MAX, type PackedShape, Shape } from './shape';
 
 /** Table of a query, as the pipeline declares it. */
 export interface TableSpec {
   readonly name: string;
-  /** Names of the columns, if `read` gives them and no step can have changed them. */
-  readonly columns?: readonly string[] | undefined;
-  readonly declared?: DeclaredTypes | undefined;
-  /** Whether a column of folders is numeric if all its values are numbers. */
-  readonly detectsNumbers?: boolean;
+  readonly origins: readonly Origin[];
 }
 
 /** Table in the query's task. It collects the messages of the map tasks, and then becomes a view. */
 export class Table {
   readonly files: PassedFile[] = [];
   private readonly rows: RowBranch;
+  private readonly values = new Shape();
 
   constructor(
     private readonly database: Database,
     private readonly index: number,
     readonly spec: TableSpec,
+    private readonly sources: Sources,
   ) {
     this.rows = new RowBranch(database, `rows${index}`);
   }
 
-  /** Returns the kinds of the values in the rows that have arrived, and of the bigints that `read` declares for files. */
+  /** True if the table may have columns that nothing names, because it has no rows. */
+  get lacksColumns(): boolean {
+    const { rows, files, spec, sources } = this;
+    return rows.isEmpty && files.length === 0 && !spec.origins.every((it) => isDescribed(it, sources.of(it.step)));
+  }
+
+  /** Returns the kinds of the values in the rows that have arrived, and of the bigints that the pipeline declares. */
   shape(): Shape {
-    const shape = new Shape();
-    shape.merge(this.rows.shape.pack());
-    for (const [name, type] of Object.entries(this.spec.declared ?? {}))
-      if (type.startsWith('bigint')) shape.note({ [name]: 0n });
+    const shape = new Shape().merge(this.values.pack());
+    for (const [name, type] of this.spec.origins.flatMap(({ declared }) => Object.entries(declared)))
+      if (type.startsWith('bigint')) shape.note({ [name]: 0n }, 'plain');
     return shape;
   }
 
   receive(message: Buffer): void {
     const tag = message.toString('latin1', 0, 1);
     if (tag === TAG.lines) this.rows.append(message.subarray(1));
-    else if (tag === TAG.shape) this.rows.shape.merge(JSON.parse(message.toString('utf8', 1)) as PackedShape);
+    else if (tag === TAG.shape) this.values.merge(JSON.parse(message.toString('utf8', 1)) as PackedShape);
     else this.files.push(JSON.parse(message.toString('utf8', 1)) as PassedFile);
   }
 
-  /** Loads the rows. Returns undefined if the table has none, and nothing names its columns. */
-  async load(): Promise<View | undefined> {
-    const { name, declared, columns = declared && Object.keys(declared) } = this.spec;
+  async load(): Promise<View> {
+    const { rows, sources, values } = this;
+    const { name, origins } = this.spec;
+    // DuckDB reads files only for a table that comes straight from one `read`.
+    const [{ step, declared }] = origins as [Origin];
+    const { cells } = sources.of(step);
     const files = this.files.sort((a, b) => (a.path < b.path ? -1 : 1));
-    const branches = await parquetBranches(this.database, `files${this.index}`, files, this.spec);
-    const rows = await this.rows.load(name, declared);
-    if (rows !== undefined) branches.push(rows);
-    if (branches.length > 0) return viewOf(name, branches);
-    const header = [...this.rows.shape.fields.keys()];
-    return columns !== undefined || header.length > 0 ? this.emptyView(columns ?? header) : undefined;
-  }
-
-  emptyView(names: readonly string[]): View {
-    const { name: table, declared = {} } = this.spec;
-    const columns = names.map((name) => {
-      const type = Object.hasOwn(declared, name) ? declaredType(declared[name]!) : NULL_TYPE;
-      return { name, value: `NULL::${type}`, type };
-    });
-    const branch: Branch = { from: 'range(0)', origin: table, columns };
-    return viewOf(table, [branch]);
+    for (const [column, value] of files.flatMap(({ constants }) => constants))
+      if (value !== null) cells.field(column).noteCell(value);
+    const folderType = (column: string) => typeOf(cells.field(column), column, OF_CELLS);
+    const branches = await parquetBranches(this.database, `files${this.index}`, files, { declared, folderType });
+    if (!rows.isEmpty || files.length === 0) {
+      const columns = rowColumns(origins, sources, rows.isEmpty ? undefined : values);
+      if (values.kinds & KIND.wide || columns.length > FIELDS_MAX)
+        throw badInput(`the table ${name} has more than ${FIELDS_MAX} columns`);
+      branches.push(await rows.load(columns));
+    }
+    return viewOf(name, branches, origins[0]!.optional);
   }
 }

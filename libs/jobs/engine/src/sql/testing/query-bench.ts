@@ -14,12 +14,12 @@ import type { Values } from '../results/parameters';
 import type { ResultColumn } from '../results/result-columns';
 import { literal } from '../sql-text';
 import { prepareRow, RowSender } from '../tables/messages';
+import type { DeclaredTypes } from '../sources/table-types';
 import type { TableSpec } from '../tables/table';
 
 /** Table of a test: its rows, or the rows of each map task. */
 export type TestTable =
-  | readonly unknown[]
-  | (Omit<TableSpec, 'name'> & { readonly tasks: readonly (readonly unknown[])[]; readonly form?: 'cells' });
+  readonly unknown[] | { readonly declared?: DeclaredTypes; readonly tasks: readonly (readonly unknown[])[] };
 
 export interface BenchOptions {
   readonly values?: Values;
@@ -66,16 +66,13 @@ export async function query(
   const messages: [number, Buffer][] = [];
   const specs: TableSpec[] = [];
   for (const [name, table] of Object.entries(tables)) {
-    const { tasks, form, ...spec } = 'tasks' in table ? table : { tasks: [table], form: undefined };
+    const { tasks, declared = {} } = 'tasks' in table ? table : { tasks: [table] };
     for (const task of tasks) {
-      const sender = new RowSender(
-        (message) => messages.push([specs.length, Buffer.from(message)]),
-        form && (() => true),
-      );
+      const sender = new RowSender((message) => messages.push([specs.length, Buffer.from(message)]), 'plain');
       for (const row of task) sender.add(prepareRow(row));
       sender.flush();
     }
-    specs.push({ name, ...spec });
+    specs.push({ name, origins: [{ step: specs.length, declared }] });
   }
   // A worker's folder may have any name.
   const scratch = mkdtempSync(path.join(tmpdir(), "synod-sql-[1]*'a=b-"));
