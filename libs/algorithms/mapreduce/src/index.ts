@@ -20,6 +20,7 @@ export type {
   SchedulerEvent,
   WorkerEffect,
 } from './scheduler/events';
+export { SkipTally } from './scheduler/policies/skip-tally';
 export type { JournalEntry, JournalWrite } from './scheduler/journal';
 export {
   SKIPPED_LISTED_MAX,

@@ -7,7 +7,7 @@ export interface Payloads {
   readonly spec: unknown;
   /** Input splits and other data that only the job's tasks need. Discarded when the job finishes. */
   readonly input: unknown;
-  /** Description of an input record or a reduce key on which user code failed. */
+  /** Description of an input record or a reduce key on which user code failed. Those with `stage: 'map'` and one `id` count once. */
   readonly record: unknown;
 }
 

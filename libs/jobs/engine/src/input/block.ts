@@ -12,8 +12,8 @@ export const RECORD_BYTES_MAX = 128 * 1024 * 1024;
 
 /** Input file, or row of the store. */
 export class Document {
-  /** Name of the input to which the document belongs; empty unless the job has named inputs. */
-  source = '';
+  /** Folder of the document, or `store:`; empty unless the job has named inputs. With the name, it identifies the document in all inputs. */
+  scope = '';
   /** Whether the document is a record of a collection, whose JSON has tags for dates, bigints and bytes. */
   isTagged = false;
   private decodedName: string | undefined;

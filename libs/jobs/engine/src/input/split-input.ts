@@ -38,13 +38,15 @@ interface Read {
 /** Reads the input of a map attempt, without byte order marks and CSV headers. */
 export async function* readSplit(split: SplitOrder, context: InputContext): Input {
   const { attempt, resumeAt } = context;
+  const place = split.kind === 'files' ? split.folder.toString() : 'store:';
+  const scope = attempt.source === '' ? '' : place;
   let position = 0;
   for await (const { group, shareRead } of split.kind === 'files'
     ? fileBlocks(split, context)
     : storeBlocks(split, context)) {
     const blocks: InputBlock[] = [];
     for (const block of group) {
-      block.document.source = attempt.source;
+      block.document.scope = scope;
       const size = sizeOf(block);
       if (size === 0 && block.document.format !== 'value') continue;
       const start = position;

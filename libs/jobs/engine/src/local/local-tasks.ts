@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { partitionCount } from '@synod/kernel';
-import { absentColumnReason, addCounters, shownCounters } from '@synod/mapreduce';
+import { absentColumnReason, addCounters, shownCounters, SkipTally } from '@synod/mapreduce';
 import { allSkippedReason } from '../attempt/all-skipped';
 import { badInput } from '../attempt/failure';
 import type { Program } from '../programs/program';
@@ -61,24 +61,34 @@ export async function runTasks(
   }
   const absence = absentColumnReason(reports.flatMap(({ counters }) => Object.entries(counters)));
   if (absence !== undefined) throw badInput(absence);
-  if (program.kind === 'map-only') return checked(reports);
+  if (program.kind === 'map-only') return checked(reports, settings);
   const sources = [{ address: 'local', attempts: [...runs.keys()] }];
   for (let start = 0; start < partitionCount(partitions); start++) {
     const task = { kind: 'reduce', partitions: { start, end: start + 1 }, sources, output: outputOf(start) } as const;
     reports.push(await runAttempt({ ...common(`local-r${start}`), ...task }, program, allPorts));
   }
-  return checked(reports);
+  return checked(reports, settings);
 }
 
-function checked(reports: Finished[]): Finished[] {
+/** Applies the rules that the master applies to all tasks together. */
+function checked(all: readonly Finished[], { skippedMax }: JobSettings): Finished[] {
+  const reports = withoutRepeats(all, new SkipTally());
   const counters = {};
   for (const report of reports) addCounters(counters, report.counters);
-  const reason = allSkippedReason(
-    counters,
-    reports.flatMap(({ skipped }) => skipped.map(({ place, message }) => ({ ...place, message }))),
-  );
+  const listed = reports.flatMap(({ skipped }) => skipped.map(({ place, message }) => ({ ...place, message })));
+  if (listed.length > skippedMax)
+    throw badInput(`user code failed on ${listed.length} records, but the job may skip at most ${skippedMax}`);
+  const reason = allSkippedReason(counters, listed);
   if (reason !== undefined) throw badInput(reason);
   return reports.map((report) => ({ ...report, counters: shownCounters(Object.entries(report.counters)) }));
+}
+
+/** Adds the skipped records of reports to a tally, and returns the reports without those that the tally had already. */
+export function withoutRepeats(reports: readonly Finished[], tally: SkipTally): Finished[] {
+  return reports.map((report) => {
+    const first = new Set(tally.firstOf(report.skipped.map(({ place }) => place)));
+    return { ...report, skipped: report.skipped.filter(({ place }) => first.has(place)) };
+  });
 }
 
 /** @param runs offsets of the partitions in each map output */

@@ -1,9 +1,10 @@
 // Runs the stages of a pipeline one after another in this process, with the programs that the workers run.
+import { createHash } from 'node:crypto';
 import { mkdirSync, readFileSync, statSync } from 'node:fs';
 import path from 'node:path';
 import { types } from 'node:util';
 import { type AllFiles, filesOf, LASTING } from '@synod/files';
-import { addCounters } from '@synod/mapreduce';
+import { addCounters, SkipTally } from '@synod/mapreduce';
 import { PRIVATE_FOLDER } from '@synod/runtime';
 import type { Params, ParamValues } from '../api/context';
 import type { Finished, SplitOrder } from '../attempt/orders';
@@ -22,7 +23,7 @@ import { DEFAULT_SETTINGS, type JobSettings } from '../settings/settings';
 import { settingsFor } from '../settings/sources';
 import { LocalKeys, someKeys } from './local-keys';
 import { documentsOf, type LocalInput, someRecords } from './local-records';
-import { inTemporaryFolder, type LocalPlan, runTasks } from './local-tasks';
+import { inTemporaryFolder, type LocalPlan, runTasks, withoutRepeats } from './local-tasks';
 import { intoNamedFolder, namedSplits } from './named-files';
 
 /** Outcome of `runLocal` for a pipeline. */
@@ -85,6 +86,7 @@ class LocalRun {
   private readonly fileSystem: AllFiles = filesOf(process.env, LASTING);
   /** Paths of the files that each finished stage has written. */
   private readonly scratch = new Map<string, string[]>();
+  private readonly skips = new SkipTally();
 
   constructor(
     private readonly steps: readonly Step[],
@@ -127,8 +129,7 @@ class LocalRun {
     const folder = path.join(this.folder, description.name);
     mkdirSync(folder, PRIVATE_FOLDER.mode);
     const feeds = new Map<string, LocalFeed>();
-    for (const source of Object.keys(stage.feeds))
-      feeds.set(source, await this.feedOf(description, source, path.join(folder, source)));
+    for (const source of Object.keys(stage.feeds)) feeds.set(source, await this.feedOf(description, source));
     const all = [...feeds];
     const reads = new Set(all.flatMap(([source, { standsIn }]) => (standsIn ? [stage.feeds[source]!.read!] : [])));
     const inputs = Object.fromEntries(
@@ -152,7 +153,7 @@ class LocalRun {
     this.count(await runTasks(plan, { store, fileSystem: this.fileSystem, report: () => undefined }));
   }
 
-  private async feedOf({ inputs, settings }: StageDescription, source: string, folder: string): Promise<LocalFeed> {
+  private async feedOf({ inputs, settings }: StageDescription, source: string): Promise<LocalFeed> {
     const input = inputs[source]!;
     if ('stage' in input) return { splits: this.scratch.get(input.stage)!.map(wholeFile) };
     const { name, place, row } = this.steps[settings.stage!.feeds[source]!.read!] as ReadStep;
@@ -170,18 +171,25 @@ class LocalRun {
       !given.some((it) => typeof it === 'string' || types.isUint8Array(it))
     ) {
       const lines = Buffer.from(given.map((record) => `${encodeRow(record)}\n`).join(''));
-      return { splits: [writeFiles(folder, [['records', lines]])], reading: { format: 'text' }, standsIn: true };
+      return { splits: [this.filesOf(name, [['records', lines]])], reading: { format: 'text' }, standsIn: true };
     }
     const { documents, reading } = documentsOf(given!, place, settingsFor(settings, source));
     const { format } = reading;
     if ('files' in place)
-      return { splits: [writeFiles(folder, documents)], reading: { ...settings.inputs![source], format } };
+      return { splits: [this.filesOf(name, documents)], reading: { ...settings.inputs![source], format } };
     const isRead = ([key]: Documents[number]): boolean => key.startsWith(place.store);
     return { splits: [ALL_ROWS], documents: documents.filter(isRead) };
   }
 
+  /** Writes the given records of an input. Equal records get the same path in every stage, so that a bad one counts once. */
+  private filesOf(input: string, documents: Documents): SplitOrder {
+    const hash = createHash('sha256').update(JSON.stringify(input));
+    for (const [name, bytes] of documents) hash.update(JSON.stringify([name, bytes.length])).update(bytes);
+    return writeFiles(path.join(this.folder, hash.digest('hex')), documents);
+  }
+
   private count(reports: readonly Finished[]): void {
-    for (const { counters, skipped } of reports) {
+    for (const { counters, skipped } of withoutRepeats(reports, this.skips)) {
       addCounters(this.result.counters, counters);
       this.result.skipped.push(...skipped.map(({ message }) => message));
     }

@@ -45,12 +45,11 @@ export class RecordSpan implements Subject {
   }
 
   get id(): string {
-    const { rawName, name, format, source } = this.block.document;
+    const { rawName, name, format, scope } = this.block.document;
     // Decoding would make different binary names equal.
     const unique = isUtf8(rawName) && !name.startsWith('hex:') ? name : `hex:${rawName.toString('hex')}`;
-    const id = format === 'value' ? unique : `${unique}:${this.offset}`;
-    // Two inputs may have files of the same name.
-    return source === '' ? id : `${source}:${id}`;
+    // Two inputs may have different files of the same name, or the same file.
+    return format === 'value' ? scope + unique : `${scope}${unique}:${this.offset}`;
   }
 
   place(): Place {

@@ -3,6 +3,7 @@ import type { JobId, TaskKind } from '../../ids';
 import type { Blame, Completion, JobEntry } from '../journal';
 import type { JobOutcome, JobPlan, Payloads } from '../model';
 import { sizeAt } from '../policies/partition-sizes';
+import { SkipTally } from '../policies/skip-tally';
 import { type Task, TaskTable } from './task-table';
 
 /** Typical size of a counter in JSON, without its name. */
@@ -34,9 +35,12 @@ export class JobState<P extends Payloads> {
   readonly counters = new Map<string, number>();
   /** Approximate size of the counters in the job's journal entries. */
   counterBytes = 0;
-  skippedCount = 0;
-  /** Number of skipped records that are listed individually in the results of finished tasks. */
-  skippedListed = 0;
+  /** Skipped records that the tasks have listed. */
+  readonly skips = new SkipTally();
+  /** Number of skips of all tasks. A record that two tasks have skipped is counted twice here. */
+  private skipCount = 0;
+  /** Number of skips that are listed individually in the results of finished tasks. */
+  private listedSkipCount = 0;
 
   constructor(readonly submitted: JobEntry<P> & { kind: 'submitted' }) {
     this.id = submitted.job;
@@ -45,6 +49,16 @@ export class JobState<P extends Payloads> {
   /** Whether the job has a reduce phase. Without one, the map tasks write the final output directly, so losing a worker loses no output. */
   get shuffles(): boolean {
     return (this.plan?.partitions ?? 0) > 0;
+  }
+
+  /** Number of different records that the job has skipped. */
+  get skippedCount(): number {
+    return this.skipCount - this.skips.repeatCount;
+  }
+
+  /** Number of different records that are listed in the results of finished tasks. */
+  get skippedListed(): number {
+    return this.listedSkipCount - this.skips.repeatCount;
   }
 
   table(kind: TaskKind): TaskTable<P> {
@@ -82,7 +96,9 @@ export class JobState<P extends Payloads> {
   }
 
   private blame(task: Task<P>, blame: Blame<P>): void {
-    this.skippedCount += blame.skip.length - (task.blame?.skip.length ?? 0);
+    const added = blame.skip.slice(task.blame?.skip.length ?? 0);
+    this.skipCount += added.length;
+    for (const record of added) this.skips.add(record);
     task.blame = blame;
   }
 
@@ -100,7 +116,11 @@ export class JobState<P extends Payloads> {
     for (let partition = 0; partition < sizes.length; partition++) {
       this.partitionBytes[partition] = (this.partitionBytes[partition] ?? 0) + sign * sizeAt(sizes, partition);
     }
-    this.skippedCount += sign * skippedCount;
-    this.skippedListed += sign * skipped.length;
+    this.skipCount += sign * skippedCount;
+    this.listedSkipCount += sign * skipped.length;
+    for (const record of skipped) {
+      if (sign === 1) this.skips.add(record);
+      else this.skips.remove(record);
+    }
   }
 }

@@ -1,5 +1,6 @@
 import { parseAttemptId } from '../attempt-id';
 import type { Payloads } from '../model';
+import { SkipTally } from '../policies/skip-tally';
 import {
   type JobPhase,
   type JobView,
@@ -58,9 +59,9 @@ export function taskViews<P extends Payloads>(state: JobState<P>): TaskView[] {
 }
 
 export function skippedRecords<P extends Payloads>({ maps, reduces }: JobState<P>): P['record'][] {
-  return [...maps.tasks, ...reduces.tasks]
-    .flatMap(({ blame, completion }) => [...(blame?.skip ?? []), ...(completion?.skipped ?? [])])
-    .slice(0, SKIPPED_LISTED_MAX);
+  const tasks = [...maps.tasks, ...reduces.tasks];
+  const reported = tasks.flatMap(({ blame, completion }) => [...(blame?.skip ?? []), ...(completion?.skipped ?? [])]);
+  return new SkipTally().firstOf(reported).slice(0, SKIPPED_LISTED_MAX);
 }
 
 function phaseOf<P extends Payloads>({ stage, maps }: JobState<P>): JobPhase {

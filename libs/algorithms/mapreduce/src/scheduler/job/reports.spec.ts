@@ -44,6 +44,35 @@ describe('an error of user code', () => {
       .finishAll({ skippedCount: 2 });
     expect(master.view()?.outcome).toMatchObject({ cause: 'too-many-skips' });
   });
+
+  const recordsOf = (count: number) => Array.from({ length: count }, (_, at) => ({ stage: 'map', id: `/a:${at}` }));
+
+  it.each([2, 1_000])('counts once if two tasks skip the same %d records', (count) => {
+    const skipped = recordsOf(count);
+    const master = new TestMaster()
+      .register('a')
+      .submit(2, { skipsMax: count, partitions: 0 })
+      .finishAll({ skippedCount: count, skipped });
+    expect(master.view()).toMatchObject({ outcome: { kind: 'succeeded' }, skippedCount: count });
+    expect(master.successor().scheduler.skipped('j')).toEqual(skipped);
+  });
+
+  it('counts once if its tasks run again after the loss of their worker', () => {
+    const result = { skippedCount: 1, skipped: recordsOf(1) };
+    const master = new TestMaster().register('a').submit(2, { skipsMax: 1 }).finish(result).finish(result);
+    master.lose('a');
+    master.register('b').finish(result).finish(result).finishAll();
+    expect(master.view()).toMatchObject({ outcome: { kind: 'succeeded' }, skippedCount: 1 });
+    expect(master.scheduler.skipped('j')).toEqual(result.skipped);
+  });
+
+  it('counts once if it crashes one task, and throws in another', () => {
+    const [record] = recordsOf(1);
+    const master = new TestMaster().register('a').submit(2, { skipsMax: 1, partitions: 0 });
+    master.finish({ skippedCount: 1, skipped: [record] });
+    master.report({ ...EXIT, record }).report({ ...EXIT, record });
+    expect(master.finishAll().view()).toMatchObject({ outcome: { kind: 'succeeded' }, skippedCount: 1 });
+  });
 });
 
 it('bad input fails the job without a repeat', () => {

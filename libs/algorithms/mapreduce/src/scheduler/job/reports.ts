@@ -85,7 +85,7 @@ function finish<P extends Payloads>(
   { worker, node }: WorkerName,
   { attempt, result }: { readonly attempt: AttemptId; readonly result: AttemptResult<P> },
 ): void {
-  const { plan, shuffles, skippedListed } = job.state;
+  const { plan, shuffles } = job.state;
   const earlier = task.completion;
   if (earlier?.attempt === attempt) return;
   job.penalties.succeeded(worker);
@@ -111,10 +111,22 @@ function finish<P extends Payloads>(
     digest: result.digest === '' ? (earlier?.digest ?? '') : result.digest,
     sizes: feedsReduces ? packSizes(result.outputBytes) : '',
     skippedCount: result.skippedCount,
-    skipped: result.skipped.slice(0, SKIPPED_LISTED_MAX - skippedListed + (earlier?.skipped.length ?? 0)),
+    skipped: listable(job, task, result.skipped),
     attempts: Math.max(1, task.attempts),
     outputsLost: task.outputsLost,
   });
+}
+
+/** Returns the skipped records for which the job's list has room. A record that is listed already needs none. */
+function listable<P extends Payloads>(
+  { state }: Job<P>,
+  task: Task<P>,
+  skipped: readonly P['record'][],
+): P['record'][] {
+  const replaced = task.completion?.skipped.filter((record) => !state.skips.has(record)) ?? [];
+  const room = SKIPPED_LISTED_MAX - state.skippedListed + replaced.length;
+  const known = skipped.filter((record) => state.skips.has(record));
+  return [...known, ...skipped.filter((record) => !state.skips.has(record)).slice(0, Math.max(0, room))];
 }
 
 function blameUser<P extends Payloads>(
