@@ -1,5 +1,6 @@
 import type { JobId } from '../ids';
 import type { JobOutcome } from '../scheduler/model';
+import { SkipTally } from '../scheduler/policies/skip-tally';
 import { type JobView, SKIPPED_LISTED_MAX } from '../scheduler/views';
 import type {
   JobsOf,
@@ -92,8 +93,8 @@ export class Pipeline<P extends PipelinePayloads> {
     const view = this.results.has(index) ? undefined : jobs.view(job);
     if (view?.outcome !== undefined) {
       const room = SKIPPED_LISTED_MAX - [...this.results.values()].flatMap(({ skipped }) => skipped).length;
-      const skipped = jobs.skipped(job).slice(0, room);
-      this.record({ kind: 'stage', pipeline, index, view: withoutSpec(view), skipped });
+      const own = this.withoutRepeats(view, this.recordedSkips());
+      this.record({ kind: 'stage', pipeline, index, view: own.view, skipped: own.skipped.slice(0, room) });
     }
     const outcome = this.results.get(index)?.view.outcome;
     if (outcome?.kind === 'failed') this.decide({ ...outcome, reason: `stage ${name}: ${outcome.reason}` });
@@ -116,9 +117,10 @@ export class Pipeline<P extends PipelinePayloads> {
 
   view(): PipelineView<P> {
     const { graph, submittedMs, context } = this;
+    const tally = this.recordedSkips();
     const jobs = graph.stages.map(({ job }, index) => {
       const live = this.results.has(index) ? undefined : context.jobs.view(job);
-      return live === undefined ? (this.results.get(index)?.view ?? null) : withoutSpec(live);
+      return live === undefined ? (this.results.get(index)?.view ?? null) : this.withoutRepeats(live, tally).view;
     });
     const phase = this.releasing ? 'releasing' : this.check === 'passed' ? 'running' : 'checking';
     return { ...graph, phase, submittedMs, elapsedMs: Math.max(0, Math.round(context.nowMs - submittedMs)), jobs };
@@ -131,9 +133,25 @@ export class Pipeline<P extends PipelinePayloads> {
   }
 
   skipped(): P['record'][] {
-    return this.graph.stages
-      .flatMap(({ job }, index) => this.results.get(index)?.skipped ?? this.context.jobs.skipped(job))
-      .slice(0, SKIPPED_LISTED_MAX);
+    const reported = this.graph.stages.flatMap(
+      ({ job }, index) => this.results.get(index)?.skipped ?? this.context.jobs.skipped(job),
+    );
+    return new SkipTally().firstOf(reported).slice(0, SKIPPED_LISTED_MAX);
+  }
+
+  /** Returns a tally of the records that the ended stages have skipped. */
+  private recordedSkips(): SkipTally {
+    const tally = new SkipTally();
+    for (const { skipped } of this.results.values()) tally.firstOf(skipped);
+    return tally;
+  }
+
+  /** Returns the view and the skipped records of a stage, without the records that another stage has counted. Adds them to the tally. */
+  private withoutRepeats(view: JobView<JobsOf<P>>, tally: SkipTally): { view: StageView<P>; skipped: P['record'][] } {
+    const listed = this.context.jobs.skipped(view.job);
+    const skipped = tally.firstOf(listed);
+    const skippedCount = view.skippedCount - (listed.length - skipped.length);
+    return { view: { ...withoutSpec(view), skippedCount }, skipped };
   }
 
   private startReadyStages(room: number): void {

@@ -12,7 +12,7 @@ const JOIN = [[], [], [0, 1]];
 /** Host whose journal is durable at once. The test decides when each job ends. */
 class Host {
   readonly journal = new Map<string, PipelineEntry>();
-  readonly jobs = new Map<string, { outcome?: JobOutcome; skipped?: number[] }>();
+  readonly jobs = new Map<string, { outcome?: JobOutcome; skipped?: unknown[] }>();
   machine = this.replay();
 
   /** Returns the effects other than writes, each as its kind and its job. */
@@ -43,7 +43,7 @@ class Host {
     return this.step({ kind: 'checked', pipeline: 'p' });
   }
 
-  end(job: string, outcome: JobOutcome, skipped: number[] = []): string[] {
+  end(job: string, outcome: JobOutcome, skipped: unknown[] = []): string[] {
     this.jobs.set(job, { outcome, skipped });
     return this.step({ kind: 'job-ended', job });
   }
@@ -60,8 +60,9 @@ class Host {
 
   private replay(): Pipelines {
     const { jobs } = this;
-    const view = (job: string) => jobs.get(job) && ({ job, outcome: jobs.get(job)?.outcome } as JobView);
     const skipped = (job: string) => jobs.get(job)?.skipped ?? [];
+    const view = (job: string) =>
+      jobs.get(job) && ({ job, outcome: jobs.get(job)?.outcome, skippedCount: skipped(job).length } as JobView);
     return new Pipelines({ journal: this.journal.values(), jobs: { spec: view, view, skipped }, nowMs: 0 });
   }
 }
@@ -125,6 +126,26 @@ it('scratch data counts as abandoned after any end of its pipeline, and not befo
   expect(host.outcomeAfterRelease()).toEqual(CANCELLED);
   host.takeOver();
   expect(host.machine.abandonedScratch()).toEqual(['/p']);
+});
+
+it('a record that several stages skip counts once, and a key counts in each stage', () => {
+  const [record, key] = [
+    { stage: 'map', id: '/a:0' },
+    { stage: 'reduce', id: 'k' },
+  ];
+  const counted = () => [host.machine.view('p')!.jobs.map((job) => job?.skippedCount), host.machine.skipped('p')];
+  host.start(JOIN);
+  for (const job of ['p0', 'p1']) host.jobs.set(job, { skipped: [record, key] });
+  expect(counted()).toEqual([
+    [2, 1, undefined],
+    [record, key, key],
+  ]);
+  for (const job of ['p1', 'p0']) host.end(job, SUCCEEDED, [record, key]);
+  host.takeOver();
+  expect(counted()).toEqual([
+    [1, 2, 0],
+    [key, record, key],
+  ]);
 });
 
 it('the journal holds a bounded number of skipped records for all stages together', () => {
