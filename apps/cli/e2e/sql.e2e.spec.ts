@@ -90,6 +90,103 @@ where(hasDuckDb, '@duckdb/node-api in NODE_PATH', 'SQL on a cluster', () => {
     expect(await printed('FROM range(3000) t(n) ORDER BY n DESC', ...SHOP, '--csv')).toBe(`n\n${numbers.join('\n')}\n`);
   });
 
+  it('decimals, days and times are printed with all their digits', async () => {
+    const query = `SELECT 1.10 AS price, 12345678901234567890.10 AS wide, DATE '2026-01-31' AS day,
+      TIMESTAMP '2026-01-31 12:00' AS local, TIMESTAMP_NS '2026-01-31 12:00:00.123456789' AS fine,
+      TIMESTAMPTZ '2026-01-31 12:00:00.000001+01' AS instant, TIME '12:30' AS clock, [0.50] AS list, 'a'::BLOB AS bytes`;
+    const cells =
+      '1.10,12345678901234567890.10,2026-01-31,2026-01-31T12:00:00.000,2026-01-31T12:00:00.123456789,2026-01-31T11:00:00.000001Z,12:30:00,[0.50],YQ==';
+    expect((await printed(query, ...SHOP, '--csv')).split('\n')[1]).toBe(cells);
+    expect(await printed(query, ...SHOP, '--json', '--via', '.')).toContain(
+      '{"price":1.10,"wide":12345678901234567890.10,"day":"2026-01-31","local":"2026-01-31T12:00:00.000",',
+    );
+  });
+
+  it('columns keep their order and their header, even without rows', async () => {
+    const query = 'SELECT city, 1 AS "2026", 2 AS "2025" FROM c WHERE id = $id';
+    expect(await printed(query, ...SHOP, '--param', 'id=1')).toBe('city  2026  2025\nOslo  1     2\n');
+    expect(await printed(query, ...SHOP, '--param', 'id=0')).toBe('city  2026  2025\n');
+    expect(await printed(query, ...SHOP, '--param', 'id=0', '--csv', '--via', '.')).toBe('city,"2026","2025"\n');
+  });
+
+  it('a parameter with a fraction is exact', async () => {
+    const query = 'SELECT 3 * $rate AS product, 0.10000000000000000001 > $rate AS above, $wide + 0.01 AS wide';
+    const values = ['--param', 'rate=0.1', '--param', 'wide=1234567890123456.78'];
+    expect(await printed(query, ...SHOP, ...values, '--csv')).toBe(
+      'product,above,wide\n0.3,true,1234567890123456.79\n',
+    );
+  });
+
+  it('--read takes the options of a pipeline, for each table', async () => {
+    for (const [year, text] of [
+      [2025, 'Export\n1|Bern|9\n'],
+      [2026, 'Export\n7| Köln |19.9\n'],
+    ] as const) {
+      mkdirSync(pathOf(`lake/year=${year}`), { recursive: true });
+      writeFileSync(pathOf(`lake/year=${year}/rows.txt`), Buffer.from(text, 'latin1'));
+    }
+    const reading = {
+      ...{ format: 'csv', delimiter: '|', encoding: 'windows-1252', skipLines: 1, header: ['id', 'city', 'price'] },
+      ...{ quotes: 'none', trim: true, where: { year: 2026 }, optionalColumns: ['tip'] },
+      columns: { city: 'string', price: 'decimal(9,2)', tip: 'integer?' },
+    };
+    const query = 'SELECT t.*, typeof(c.id) AS type FROM t, c LIMIT 1';
+    const flags = [
+      '--table',
+      't=lake',
+      '--read',
+      `t=${JSON.stringify(reading)}`,
+      '--read',
+      'c={"types":{"id":"string"}}',
+    ];
+    expect(await printed(query, ...SHOP, ...flags, '--csv')).toBe('city,price,tip,type\nKöln,19.90,,VARCHAR\n');
+    expect(await sql('FROM c', ...SHOP, '--read', 'c={"delimeter":";"}')).toMatchObject({
+      code: 1,
+      err: expect.stringContaining('delimeter') as unknown,
+    });
+  });
+
+  it.each(['csv', 'parquet', 'jsonl'])(
+    'a result goes into partitions of %s, and a second one replaces it',
+    async (format) => {
+      const query =
+        "SELECT id, city, id * 1.10 AS price, DATE '2026-01-31' AS day, '+47' AS code FROM c WHERE id <= $last";
+      const flags = [...SHOP, '--output', format, '--format', format, '--partition-by', 'id'];
+      const partitions = (): string[] => readdirSync(pathOf(format)).filter((name) => name.startsWith('id='));
+      await printed(query, ...flags, '--param', 'last=2');
+      expect(partitions()).toEqual(['id=1', 'id=2']);
+      expect((await sql(query, ...flags, '--param', 'last=1')).err).toContain('--replace');
+      await printed(query, ...flags, '--param', 'last=1', '--replace');
+      expect(partitions()).toEqual(['id=1']);
+      expect(readdirSync(pathOf(`${format}/id=1`))).toEqual([expect.stringMatching(`\\.${format}$`)]);
+      expect(
+        await printed(
+          'SELECT id, city, price, day, year(day) AS year, code FROM t',
+          '--table',
+          `t=${format}`,
+          '--json',
+        ),
+      ).toBe('{"id":1,"city":"Oslo","price":1.10,"day":"2026-01-31","year":2026,"code":"+47"}\n');
+    },
+  );
+
+  it('a folder of CSV has its header without rows, and escapes formulas unless it should not', async () => {
+    const written = async (folder: string, query: string, ...flags: string[]): Promise<string> => {
+      await printed(query, ...SHOP, '--output', folder, '--format', 'csv', ...flags);
+      return readFileSync(pathOf(`${folder}/part-00000.csv`), 'utf8');
+    };
+    expect(await written('none', 'SELECT city, zip FROM c WHERE false')).toBe('city,zip\n');
+    expect(await written('escaped', "SELECT '=1' AS f")).toBe("f\n'=1\n");
+    expect(await written('plain', "SELECT '=1' AS f", '--no-escape-formulas')).toBe('f\n=1\n');
+  });
+
+  it('--replace leaves no old record in a collection', async () => {
+    const latest = await synod.collection('latest', { key: ['id'] });
+    await latest.insert({ id: 9 });
+    await printed('SELECT id FROM c WHERE id = 1', ...SHOP, '--output', 'collection:latest', '--replace');
+    expect(await latest.find({}).toArray()).toEqual([{ id: 1 }]);
+  });
+
   it('a result becomes records with their types, or a folder', async () => {
     const copies = await synod.collection('copies', { key: ['id'] });
     await printed('FROM orders WHERE id = 1', ...SHOP, '--output', 'collection:copies');
@@ -116,6 +213,33 @@ where(hasDuckDb, '@duckdb/node-api in NODE_PATH', 'SQL on a cluster', () => {
     expect((await sql(keys, ...flags)).err).toContain('would erase its field "count"');
     await printed(keys, ...flags, '--drop-fields');
     expect(await stock.find({}).toArray()).toEqual([{ id: 5n }]);
+  });
+
+  it("--raw writes rows that do not fit a collection's shape, or lack its derived fields", async () => {
+    const shape = { type: 'object', properties: { city: { type: 'integer' } } };
+    const shaped = await synod.collection('shaped', { key: ['id'], shape });
+    const derived = await synod.collection('derived', { key: ['id'], derive: () => ({}) });
+    for (const [collection, name, refusal] of [
+      [shaped, 'shaped', '"city" is a text'],
+      [derived, 'derived', 'derived fields'],
+    ] as const) {
+      const args = ['SELECT id, city FROM c WHERE id = 1', ...SHOP, '--output', `collection:${name}`];
+      expect((await sql(...args)).err).toContain(refusal);
+      await printed(...args, '--raw');
+      expect(await collection.find({}).toArray()).toEqual([{ id: 1, city: 'Oslo' }]);
+    }
+  });
+
+  it('a bad record counts once, although two tables and a second stage read it', async () => {
+    writeFileSync(pathOf('ids.csv'), 'id,name\n1,a\nx,b\n3,c\n');
+    const body = `const ids = read({ files: 'ids.csv', columns: { id: 'integer' } });
+      sql({ a: ids, b: ids }, 'SELECT count(*) AS n FROM a JOIN b USING (id)').write({ folder: 'joined' });
+      read({ files: 'id?.csv', columns: { id: 'number' } }).write({ folder: 'ids' });`;
+    const { out } = await run("onError: 'skip', maxSkipped: 1", body, '--json');
+    const { jobId, skipped } = JSON.parse(out.toString()) as { jobId: string; skipped: number };
+    expect(skipped).toBe(1);
+    expect((await place.synod(['mr', 'skipped', jobId])).out.toString()).toMatch(/^.*ids\.csv.*\n$/);
+    expect(readFileSync(pathOf('joined/part-00000.jsonl'), 'utf8')).toBe('{"n":2}\n');
   });
 
   it('a query in a full namespace says that its rows need another way', async () => {

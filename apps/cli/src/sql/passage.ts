@@ -20,7 +20,7 @@ export function newPassage(via: string = VIA): QueryOutput {
   const stored = placeOf(via);
   if (stored && 'store' in stored) return { store: `${stored.store}${randomUUID()}/` };
   if (stored || via === '' || via.includes('://')) throw new UsageError('--via takes store:PREFIX or a local folder');
-  return { folder: path.resolve(via, `synod-sql-${randomUUID()}`), format: 'jsonl' };
+  return { folder: path.resolve(via, `synod-sql-${randomUUID()}`), format: 'text' };
 }
 
 /** Copies the rows of a finished query into a file without a name, and returns its lines of JSON. */

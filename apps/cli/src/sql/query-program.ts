@@ -1,6 +1,7 @@
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
+import { isDecimal } from '@synod/engine';
 import { PRIVATE_FILE, SynodError } from '@synod/runtime';
 import { type JobRequest, loadProgram } from '@synod/sdk';
 import type { TableInput, Value } from './sql-arguments';
@@ -9,7 +10,14 @@ import type { TableInput, Value } from './sql-arguments';
 export type QueryOutput =
   | { readonly collection: string; readonly dropFields?: true; readonly raw?: true }
   | { readonly store: string }
-  | { readonly folder: string; readonly format: 'jsonl' };
+  | FolderOutput;
+
+interface FolderOutput {
+  readonly folder: string;
+  readonly format: 'jsonl' | 'csv' | 'parquet' | 'text';
+  readonly partitionBy?: readonly string[];
+  readonly escapeFormulas?: false;
+}
 
 export interface QueryRequest {
   readonly text: string;
@@ -17,22 +25,14 @@ export interface QueryRequest {
   readonly values: ReadonlyMap<string, Value>;
   readonly output: QueryOutput;
   readonly memoryMb?: number | undefined;
-  readonly detectNumbers: boolean;
+  /** Whether the output gets lines of JSON: the names of the columns, and then the rows. */
+  readonly isPrinted: boolean;
 }
 
-/** Value by which a query asks the engine to find the numbers in CSV files. */
-const CSV_NUMBERS = 'synod.csvNumbers';
-/** Step that gives each row a key in the query's order. It runs in the query's own task. */
-const NUMBERING = ".map((value) => ({ key: String(count++).padStart(16, '0'), value: printed(value) }))";
-/** Function that gives Dates, bytes and small bigints the form that they have in a file. A key of the store refuses them. */
-const PRINTED = `function printed(value) {
-  if (typeof value === 'bigint') return Number.isSafeInteger(Number(value)) ? Number(value) : value;
-  if (typeof value !== 'object' || value === null) return value;
-  if (Array.isArray(value)) return value.map(printed);
-  if (ArrayBuffer.isView(value)) return Buffer.from(value).toString('base64');
-  if (typeof value.toJSON === 'function') return value.toJSON();
-  return Object.fromEntries(Object.entries(value).map(([name, field]) => [name, printed(field)]));
-}`;
+/** Value by which a query asks the engine for lines to print. */
+const PRINTED_VALUE = 'synod.printed';
+/** Step that gives each line a key in the query's order. It runs in the query's own task. */
+const NUMBERING = ".map((value) => ({ key: String(count++).padStart(16, '0'), value }))";
 
 /** Returns a pipeline that runs one query. */
 export async function queryProgram(request: QueryRequest): Promise<JobRequest['program']> {
@@ -51,14 +51,13 @@ export async function queryProgram(request: QueryRequest): Promise<JobRequest['p
   }
 }
 
-function sourceOf({ text, tables, values, output, memoryMb, detectNumbers }: QueryRequest): string {
+function sourceOf({ text, tables, values, output, memoryMb, isPrinted }: QueryRequest): string {
   const reads = Array.from(tables, ([name, input]) => `[${code(name)}]: read(${code(input)})`);
   const given = Array.from(
-    [...values, [CSV_NUMBERS, detectNumbers]],
+    [...values, [PRINTED_VALUE, isPrinted]],
     ([name, value]) => `[${code(name)}]: ${code(value)}`,
   );
-  return `import { definePipeline } from 'synod/jobs';
-${PRINTED}
+  return `import { Decimal, definePipeline } from 'synod/jobs';
 export default definePipeline(${code({ limits: { memoryMb } })}, ({ read, sql }) => {
   let count = 0;
   sql({ ${reads.join()} }, ${code(text)}, { ${given.join()} })${'store' in output ? NUMBERING : ''}.write(${code(output)});
@@ -68,5 +67,6 @@ export default definePipeline(${code({ limits: { memoryMb } })}, ({ read, sql })
 
 /** Returns a value as JavaScript. The user's text enters the program only in this form. */
 function code(value: unknown): string {
+  if (isDecimal(value)) return `Decimal.from(${code(value.toString())})`;
   return typeof value === 'bigint' ? `${value}n` : JSON.stringify(value);
 }

@@ -1,14 +1,16 @@
-import { lossIn } from '@synod/records';
+import { Decimal } from '@synod/engine';
+import { isPlain, lossIn } from '@synod/records';
 import { UsageError } from '@synod/service-kit';
 
-/** Argument of a pipeline's `read`. */
+/** Argument of a pipeline's `read`. It may have further options, which the engine checks. */
 export type TableInput = { readonly collection: string } | { readonly store: string } | { readonly files: string[] };
-export type Value = string | number | bigint | boolean | null;
+export type Value = string | number | bigint | Decimal | boolean | null;
 
 const NUMBER = /^-?(0|[1-9]\d*)(\.\d+)?([eE][+-]?\d+)?$/;
+const PLACES = ['files', 'collection', 'store'];
 
-/** Parses the values of `--table`. A table that is named again gets further files. */
-export function tablesOf(texts: readonly string[]): Map<string, TableInput> {
+/** Parses the values of `--table` and of `--read`. A table that is named again gets further files. */
+export function tablesOf(texts: readonly string[], readings: readonly string[] = []): Map<string, TableInput> {
   if (texts.length === 0) throw new UsageError('the query has no table; add --table COLLECTION or --table NAME=FILES');
   const tables = new Map<string, TableInput>();
   for (const text of texts) {
@@ -21,7 +23,34 @@ export function tablesOf(texts: readonly string[]): Map<string, TableInput> {
     else if ('files' in earlier && 'files' in input) earlier.files.push(place);
     else throw new UsageError(`--table names ${name} twice`);
   }
+  for (const text of readings) addReading(tables, text);
   return tables;
+}
+
+/** Adds the options of one `--read` to its table. */
+function addReading(tables: Map<string, TableInput>, text: string): void {
+  const [, name = '', json = ''] = /^([^=]*)=(.*)$/s.exec(text) ?? [];
+  const options = objectIn(json);
+  if (options === undefined)
+    throw new UsageError(`--read ${text} needs a table and a JSON object, as in --read orders='{"delimiter":";"}'`);
+  const loss = lossIn(json);
+  if (loss !== undefined) throw new UsageError(`in --read ${name}, ${loss}`);
+  const table = tables.get(name);
+  if (table === undefined) throw new UsageError(`--read names ${name}, but no --table does`);
+  for (const option of Object.keys(options)) {
+    if (PLACES.includes(option)) throw new UsageError(`--read ${name} cannot set ${option}; --table names the place`);
+    if (Object.hasOwn(table, option)) throw new UsageError(`--read sets ${option} of ${name} twice`);
+  }
+  tables.set(name, { ...table, ...options });
+}
+
+function objectIn(json: string): object | undefined {
+  try {
+    const value: unknown = JSON.parse(json);
+    return isPlain(value) ? value : undefined;
+  } catch {
+    return undefined;
+  }
 }
 
 /** Returns the collection or the prefix that a text names; undefined for a path. */
@@ -31,7 +60,10 @@ export function placeOf(text: string): { collection: string } | { store: string 
   return kind === 'store' ? { store: name } : { collection: name };
 }
 
-/** Parses the values of `--param`. A number, `true`, `false`, `null` and text in double quotes are read as JSON. All else is text. */
+/**
+ * Parses the values of `--param`. A number, `true`, `false`, `null` and text in double quotes are read as JSON. All else is text.
+ * As in SQL, a number is exact unless it has an exponent.
+ */
 export function valuesOf(texts: readonly string[]): Map<string, Value> {
   const values = new Map<string, Value>();
   for (const text of texts) {
@@ -46,6 +78,7 @@ export function valuesOf(texts: readonly string[]): Map<string, Value> {
 function valueOf(name: string, text: string): Value {
   const isNumber = NUMBER.test(text);
   if (isNumber && /^-?\d+$/.test(text)) return BigInt(text);
+  if (isNumber && !/e/i.test(text)) return Decimal.from(text);
   if (isNumber && Number.isFinite(Number(text)) && lossIn(text) !== undefined)
     throw new UsageError(
       `--param ${name}=${text} has too many digits; write ${name}='"${text}"', and cast it in the query`,

@@ -9,17 +9,20 @@ import { print, withProgress } from '../terminal';
 import { parseSize } from '../units';
 import { fetchRows, newPassage, removeRows, VIA } from './passage';
 import { type QueryOutput, queryProgram } from './query-program';
-import { type RowFormat, rowText } from './row-text';
+import { rowText } from './row-text';
 import { placeOf, tablesOf, valuesOf } from './sql-arguments';
 
 interface Options extends EndpointOptions {
   readonly table?: readonly string[];
+  readonly read?: readonly string[];
   readonly param?: readonly string[];
   readonly json?: boolean;
   readonly csv?: boolean;
   readonly escapeFormulas: boolean;
-  readonly detectNumbers: boolean;
   readonly output?: string;
+  readonly format?: (typeof FORMATS)[number];
+  readonly partitionBy?: readonly string[];
+  readonly replace?: boolean;
   readonly merge?: boolean;
   readonly dropFields?: true;
   readonly raw?: true;
@@ -27,6 +30,7 @@ interface Options extends EndpointOptions {
   readonly memory?: number;
 }
 
+const FORMATS = ['jsonl', 'csv', 'parquet'] as const;
 const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'];
 
 export function sqlCommand(): Command {
@@ -39,15 +43,22 @@ export function sqlCommand(): Command {
       repeated,
     )
     .option(
+      '--read <name=json>',
+      `options for reading a table, as in a pipeline's read: NAME='{"delimiter":";"}'; may be repeated`,
+      repeated,
+    )
+    .option(
       '--param <name=value>',
       'value of $name: a number, true, false, null, "text", or else text as it is; may be repeated',
       repeated,
     )
     .addOption(new Option('--json', 'one JSON object for each row').conflicts(['csv', 'output']))
     .addOption(new Option('--csv', 'CSV with a header').conflicts('output'))
-    .option('--no-escape-formulas', 'with --csv, put no apostrophe before text that a spreadsheet would run')
-    .option('--no-detect-numbers', 'read all cells of CSV and all values of folders as text')
-    .option('--output <place>', 'a new folder of JSON Lines or collection:NAME, instead of printing the rows')
+    .option('--no-escape-formulas', 'in CSV, put no apostrophe before text that a spreadsheet would run')
+    .option('--output <place>', 'a folder or collection:NAME, instead of printing the rows')
+    .addOption(new Option('--format <format>', 'format of the files of --output (default: jsonl)').choices(FORMATS))
+    .option('--partition-by <column>', 'a subfolder of --output for each value of a column; may be repeated', repeated)
+    .addOption(new Option('--replace', 'replace an earlier output, and leave none of its rows').conflicts('merge'))
     .option('--merge', 'write into a collection that has records; rows replace the records with their keys')
     .option('--drop-fields', 'let rows erase fields of the records that they replace, in a table of the query')
     .option('--raw', "write rows that do not fit the collection's shape, or without its derive")
@@ -62,24 +73,20 @@ export function sqlCommand(): Command {
 }
 
 async function run(text: string, options: Options): Promise<void> {
-  const { table = [], param = [], memory, detectNumbers, merge, dropFields, raw } = options;
-  const output = options.output === undefined ? newPassage(options.via) : outputOf(options.output);
-  if (merge === true && !('collection' in output)) throw new UsageError('--merge is only for --output collection:NAME');
-  if (dropFields === true && !('collection' in output))
-    throw new UsageError('--drop-fields is only for --output collection:NAME');
-  if (raw === true && !('collection' in output)) throw new UsageError('--raw is only for --output collection:NAME');
+  const { table = [], read, param = [], memory, merge, replace } = options;
+  const output = outputOf(options);
   const memoryMb = memory === undefined ? undefined : Math.ceil(memory / 2 ** 20);
   const program = await queryProgram({
     text,
-    tables: tablesOf(table),
+    tables: tablesOf(table, read),
     values: valuesOf(param),
-    output: { ...output, ...(dropFields && { dropFields }), ...(raw && { raw }) },
+    output,
     memoryMb,
-    detectNumbers,
+    isPrinted: options.output === undefined,
   });
   if (options.output !== undefined) {
     const job = await withClient(options, (client) =>
-      untilSignal(async (signal) => endOf(client, await client.masters.submit({ program, merge }), signal)),
+      untilSignal(async (signal) => endOf(client, await client.masters.submit({ program, merge, replace }), signal)),
     );
     process.stdout.write(resultText(job));
     return;
@@ -97,7 +104,8 @@ async function run(text: string, options: Options): Promise<void> {
     }),
   );
   const csv = options.escapeFormulas ? 'csv' : 'raw-csv';
-  await printRows(rows, options.json === true ? 'json' : options.csv === true ? csv : 'table');
+  const format = options.json === true ? 'json' : options.csv === true ? csv : 'table';
+  for await (const page of rowText(rows, format)) await print(page);
   if (leftover !== undefined) throw leftover;
 }
 
@@ -124,10 +132,30 @@ function adviseVia(cause: unknown): never {
   throw new SynodError(cause.kind, `${cause.message}; ${advice}`, { ...cause.details, cause });
 }
 
-function outputOf(place: string): QueryOutput {
-  const stored = placeOf(place);
+/** Returns the place to which the query writes. Refuses an option that would have no effect there. */
+function outputOf(options: Options): QueryOutput {
+  const { output: place, format, partitionBy, replace, merge, dropFields, raw, escapeFormulas } = options;
+  const stored = place === undefined ? undefined : placeOf(place);
   if (place === '' || (stored && 'store' in stored)) throw new UsageError('--output takes a folder or collection:NAME');
-  return stored ?? { folder: place, format: 'jsonl' };
+  if (stored === undefined) refuseFlags({ merge, 'drop-fields': dropFields, raw }, '--output collection:NAME');
+  if (place === undefined || stored !== undefined)
+    refuseFlags({ format, 'partition-by': partitionBy }, '--output FOLDER');
+  if (place === undefined) {
+    refuseFlags({ replace }, '--output');
+    return newPassage(options.via);
+  }
+  if (stored !== undefined) return { ...stored, ...(dropFields && { dropFields }), ...(raw && { raw }) };
+  return {
+    folder: place,
+    format: format ?? 'jsonl',
+    ...(partitionBy && { partitionBy }),
+    ...(format === 'csv' && !escapeFormulas && { escapeFormulas }),
+  };
+}
+
+function refuseFlags(flags: Readonly<Record<string, unknown>>, needed: string): void {
+  for (const [flag, value] of Object.entries(flags))
+    if (value !== undefined) throw new UsageError(`--${flag} is only for ${needed}`);
 }
 
 /** Waits until a job has succeeded. A signal cancels the job, and the wait goes on until it has ended. */
@@ -142,13 +170,4 @@ function endOf({ masters }: Client, jobId: string, signal: AbortSignal): Promise
   return withProgress('starting', (update) =>
     lastOf(masters.watch(jobId, { ...UNLIMITED, signal: lost.signal }), (job) => update(job.progress, statusText(job))),
   ).finally(() => signal.removeEventListener('abort', cancel));
-}
-
-async function printRows(lines: AsyncIterable<string>, format: RowFormat): Promise<void> {
-  let isEmpty = true;
-  for await (const text of rowText(lines, format)) {
-    await print(text);
-    isEmpty = false;
-  }
-  if (isEmpty && format === 'table') process.stderr.write('There are no rows.\n');
 }

@@ -5,6 +5,7 @@ import { SynodError } from '@synod/runtime';
 import type { Params } from '../../api/context';
 import type { Aggregators, Groups, KeyPart, PipelineContext, Rows } from '../../api/pipeline';
 import { aFunction, anObject, rule, wholeNumber } from '../../settings/rules';
+import { asJson } from '../../values/encoding';
 import { isKeyPart } from '../rows/keys';
 import { typedRows } from '../rows/typed-columns';
 import { checkedTypes, readStep, writeStep } from './places';
@@ -21,10 +22,11 @@ import {
 export const STEPS_MAX = 2_000;
 
 /**
- * Value by which `synod sql` asks for the column names. Rows cannot show them: there may be no row, and an object lists the names that are
- * numbers first. The name has a dot, so it is no parameter.
+ * Value by which `synod sql` asks for lines to print: the column names as a JSON array, and then each row as in a file of JSON lines. Rows
+ * alone cannot show the columns: there may be no row, and an object lists the names that are numbers first. The name has a dot, so it is no
+ * parameter.
  */
-export const HEADER_VALUE = 'synod.header';
+const PRINTED_VALUE = 'synod.printed';
 
 /** Step without the fields that `Graph.add` fills in. */
 type NewStep = { [S in Step as S['kind']]: Omit<S, 'id' | 'from' | 'origin' | 'unusedGroups'> }[Step['kind']];
@@ -84,11 +86,13 @@ export class Graph {
     const from = Object.entries(tables as object).map(([name, rows]) => rowsIn(rows, `the table ${name} of sql`));
     if (from.length === 0) refuse('sql needs at least one table');
     const names = Object.keys(tables as object);
-    const { [HEADER_VALUE]: header, ...parameters } = values as Record<string, KeyPart>;
-    return this.add(
-      { kind: 'sql', tables: names, query: query as string, values: parameters, startsWithHeader: header === true },
+    const { [PRINTED_VALUE]: printed, ...parameters } = values as Record<string, KeyPart>;
+    const isPrinted = printed === true;
+    const rows = this.add(
+      { kind: 'sql', tables: names, query: query as string, values: parameters, startsWithHeader: isPrinted },
       from,
     );
+    return isPrinted ? rows.map(asJson) : rows;
   }
 }
 
