@@ -3,7 +3,7 @@ import path from 'node:path';
 import { definePipeline, type PipelineContext, type PipelineOptions, type Rows } from '../../api/pipeline';
 import { converterOf } from '../../cells/converter';
 import { runLocal } from '../../local/run-local';
-import { folderForEachTest, inFull, whereDuckDbIs, writeParquet } from '../../sql/testing/query-bench';
+import { folderForEachTest, whereDuckDbIs, writeParquet } from '../../sql/testing/query-bench';
 
 type Row = Record<string, unknown>;
 type Table = (context: PipelineContext) => Rows<unknown>;
@@ -41,7 +41,10 @@ whereDuckDbIs('the types of a table', () => {
     const pipeline = definePipeline(options, (context) =>
       context
         .sql<Row>({ t: table(context) }, text)
-        .flatMap((row) => (rows.push(row), []))
+        .flatMap((row) => {
+ rows.push(row);
+ return [];
+})
         .write({ collection: 'out' }),
     );
     await runLocal(pipeline, records);
@@ -70,10 +73,10 @@ whereDuckDbIs('the types of a table', () => {
 
   it('the rows of a Parquet file and of a query keep their values', async () => {
     await writeParquet(file('a.parquet'), TYPED);
-    const direct = inFull(await over(files(), 'FROM t ORDER BY id'));
+    const direct = await over(files(), 'FROM t ORDER BY id');
     const distinct = files((rows) => rows.distinct());
-    expect(inFull(await over(distinct, 'FROM t ORDER BY id'))).toBe(direct);
-    expect(inFull(await over((it) => it.sql({ t: files()(it) }, 'FROM t'), 'FROM t ORDER BY id'))).toBe(direct);
+    expect(await over(distinct, 'FROM t ORDER BY id')).toEqual(direct);
+    expect(await over((it) => it.sql({ t: files()(it) }, 'FROM t'), 'FROM t ORDER BY id')).toEqual(direct);
   });
 
   it.each(KEEPING)('after %s, the types of CSV follow from all cells', async (_, pass) => {
@@ -132,7 +135,7 @@ whereDuckDbIs('the types of a table', () => {
       const converted = (cell: string | undefined, at: number): unknown =>
         converterOf(COLUMNS[at]![0] as 'string').convert(cell) ?? null;
       const rows = await over(table, 'FROM t');
-      expect(inFull(rows.map(Object.values))).toBe(inFull(cells.map((row) => row.map(converted))));
+      expect(rows.map(Object.values)).toEqual(cells.map((row) => row.map(converted)));
     });
 
     it('make an empty cell null, and "" too unless the column is text', async () => {

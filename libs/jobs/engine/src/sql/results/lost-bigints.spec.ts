@@ -21,13 +21,13 @@ whereDuckDbIs('a result that becomes records', () => {
     expect(await failureOf(query('FROM declared', { declared }, AS_RECORDS))).toContain('id has bigints');
   });
 
-  it.each(['n', '[n]', 'sum(n) OVER ()'])('%s is refused if it has an integer that no number holds', async (value) => {
+  it.each(['n', '[n]', 'n::HUGEINT'])('%s is refused if it mixes numbers and bigints', async (value) => {
     const text = `SELECT ${value} AS v FROM unnest([1, 9007199254740993]) t(n)`;
-    expect(await failureOf(query(text, {}, AS_RECORDS))).toMatch(/"v" .* has the integer .* to BIGNUM/);
+    expect(await failureOf(query(text, {}, AS_RECORDS))).toMatch(/"v" .* has the integers .* to BIGNUM/);
   });
 
   it('a cast chooses the type, and other integers need none', async () => {
-    const text = `SELECT * REPLACE (id::BIGNUM AS id, large::BIGNUM AS large, lines::STRUCT(count BIGINT, cents BIGNUM)[] AS lines) FROM t`;
+    const text = `SELECT * REPLACE (id::BIGNUM AS id, lines::STRUCT(count BIGINT, cents BIGNUM)[] AS lines) FROM t`;
     expect(await query(text, { t }, AS_RECORDS)).toEqual(t);
     expect(await query('SELECT min(id)::DOUBLE AS id FROM t', { t }, AS_RECORDS)).toEqual([{ id: 5 }]);
   });

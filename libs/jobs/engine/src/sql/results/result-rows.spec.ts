@@ -1,6 +1,6 @@
 import type { ExecutorReport } from '../../attempt/orders';
 import { Decimal } from '../../values/decimal';
-import { failureOf, inFull, query, whereDuckDbIs } from '../testing/query-bench';
+import { failureOf, query, whereDuckDbIs } from '../testing/query-bench';
 
 const { Instant, PlainDate, PlainDateTime, PlainTime } = Temporal;
 
@@ -41,7 +41,7 @@ whereDuckDbIs('the result of a query', () => {
     ['NULL', null],
     ['isinf(1e999)', true],
   ])('%s arrives exactly', async (expression, value) => {
-    expect(inFull(await query(`SELECT ${expression} AS v`))).toBe(inFull([{ v: value }]));
+    expect(await query(`SELECT ${expression} AS v`)).toEqual([{ v: value }]);
   });
 
   it.each([
@@ -109,7 +109,7 @@ whereDuckDbIs('the result of a query', () => {
       bytes: Uint8Array.of(0, 200),
     };
     const list = Object.keys(values).map((name) => `$${name} AS "${name}"`);
-    expect(inFull(await query(`SELECT ${list.join()}`, {}, { values }))).toBe(inFull([values]));
+    expect(await query(`SELECT ${list.join()}`, {}, { values })).toEqual([values]);
   });
 
   it('a Date among the values is an instant', async () => {

@@ -103,7 +103,7 @@ function presentConverterOf(type: ValueType, place: Place): Convert {
     case 'UBIGINT':
     case 'HUGEINT':
     case 'UHUGEINT':
-      return use === 'rows' ? narrowed : (value: bigint) => recordNumber(value, refuse);
+      return use === 'rows' ? narrowed : recordIntegers(refuse);
     case 'FLOAT':
     case 'DOUBLE':
       return (value: number) =>
@@ -150,12 +150,16 @@ function keyText(key: unknown, refuse: Refuse): string {
 }
 
 /** In a collection, numbers and bigints never compare equal, and do not sort together. So a column may not have both. */
-function recordNumber(value: bigint, refuse: Refuse): number {
-  const number = narrowed(value);
-  if (typeof number === 'number') return number;
-  return refuse(
-    `has the integer ${value}, which a collection cannot hold as a number; cast the column to BIGNUM for bigints in all records, or to VARCHAR`,
-  );
+function recordIntegers(refuse: Refuse): Convert {
+  let first: number | bigint | undefined;
+  return (value: bigint) => {
+    const integer = narrowed(value);
+    first ??= integer;
+    if (typeof integer === typeof first) return integer;
+    return refuse(
+      `has the integers ${first} and ${integer}, and a collection would hold one as a number and one as a bigint; cast it to BIGNUM for bigints, or to VARCHAR`,
+    );
+  };
 }
 
 function timeConverter(convert: Convert, refuse: Refuse): Convert {

@@ -1,7 +1,7 @@
 import * as fc from 'fast-check';
 import { Decimal } from '../../values/decimal';
 import { dayAt, instantAt, localTimeAt, timeOfDayAt } from '../../values/times';
-import { failureOf, inFull, query, type TestTable, whereDuckDbIs } from '../testing/query-bench';
+import { failureOf, query, type TestTable, whereDuckDbIs } from '../testing/query-bench';
 import { prepareRow } from './messages';
 
 async function typesOf(t: TestTable): Promise<Record<string, unknown>> {
@@ -54,7 +54,7 @@ whereDuckDbIs('a table of rows', () => {
     );
     await fc.assert(
       fc.property(fc.array(row, { minLength: 1, maxLength: 40, size: 'max' }), async (t) => {
-        expect(inFull(await query('FROM t', { t }))).toBe(inFull(t));
+        expect(await query('FROM t', { t })).toEqual(t);
       }),
       { numRuns: 30 },
     );

@@ -3,11 +3,9 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { localFiles } from '@synod/files';
 import { where } from '@synod/harness';
-import { isPlain } from '@synod/records';
 import type { JobLimits } from '../../api/job';
 import type { ExecutorReport } from '../../attempt/orders';
 import { Progress } from '../../attempt/progress';
-import { cellText } from '../../cells/converter';
 import { findDuckDb, loadDuckDb } from '../duckdb';
 import { runQuery } from '../query';
 import type { Values } from '../results/parameters';
@@ -99,18 +97,6 @@ export async function writeParquet(file: string, select: string, options = ''): 
   await connection.runAndReadAll(`COPY (${select}) TO ${literal(file)} (FORMAT parquet${options})`);
   connection.closeSync();
   instance.closeSync();
-}
-
-/** Returns a text that shows the class and all digits of each value. Jest takes any two times of `Temporal` for equal. */
-export function inFull(value: unknown): string {
-  if (Array.isArray(value)) return `[${value.map(inFull).join(', ')}]`;
-  if (isPlain(value))
-    return `{${Object.entries(value)
-      .map(([name, field]) => `${name}: ${inFull(field)}`)
-      .join(', ')}}`;
-  return value === null
-    ? 'null'
-    : `${(value as object).constructor.name} ${cellText(value) ?? String(value as string)}`;
 }
 
 /** Returns the failure of an attempt as `kind: message`. */
