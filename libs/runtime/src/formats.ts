@@ -101,8 +101,8 @@ export const FORMATS = {
   repeatedRuns: 1,
   /** Rows in which the tasks of a job list the keys of their results. The names of the rows carry the number. */
   resultKeys: 1,
-  /** Settings of the stages of a pipeline, and the rows that pass from one stage to the next. */
-  pipelineStages: 1,
+  /** Settings of the stages of a pipeline, and the rows that pass from one stage to the next. 2: rows may have decimals and times. */
+  pipelineStages: 2,
   /** Values between `map` and `reduce`. 2: a value may end with a mark of its type. */
   shuffledValues: 2,
   /** Entries of a pipeline in the journal of the masters. */
@@ -120,6 +120,7 @@ export const OLDEST_FORMATS = {
   collectionExport: 1,
   jobOutput: 1,
   listCursor: 1,
+  pipelineStages: 1,
   queryCursor: 1,
   table: 1,
 } as const;

@@ -4,7 +4,7 @@ import { FORMATS, SynodError } from '@synod/runtime';
 import type { CollectionOutput, Format, JobLimits } from '../api/job';
 import type { ParamTexts } from './params';
 import { type Reading, READING_RULES } from './reading';
-import { aStage, type StageSettings } from './stages';
+import { aStage, aStageFormat, type StageSettings } from './stages';
 import { aTable, checkTable, type TableSettings } from './table';
 import { aBoolean, aPattern, aString, byName, fields, oneOf, positive, rule, type Rule, wholeNumber } from './rules';
 
@@ -136,10 +136,7 @@ export const SETTING_RULES: Readonly<Record<keyof JobSettings, Rule>> = {
     checkName(Namespace.split((output as CollectionOutput).collection).name, 'a collection');
   },
   rewrite: fields({ snapshotTs: aString, prefixes: rule('a list', Array.isArray) }),
-  pipeline: rule(
-    `the format ${FORMATS.pipelineStages}; a later one needs newer masters`,
-    (it) => it === FORMATS.pipelineStages,
-  ),
+  pipeline: aStageFormat,
   valueFormat: rule(`the format ${FORMATS.shuffledValues}`, (it) => it === FORMATS.shuffledValues),
   timeZone: aString,
   stage: aStage,

@@ -1,3 +1,4 @@
+import { FORMATS, OLDEST_FORMATS } from '@synod/runtime';
 import { anObject, aString, byName, fields, rule, type Rule, wholeNumber } from './rules';
 
 /** Position of a step among the calls that the pipeline's `build` makes, from 0. */
@@ -15,6 +16,8 @@ export interface Feed {
 
 /** Steps that one stage runs. The submitter chooses them, and each executor finds their functions by running `build` again. */
 export interface StageSettings {
+  /** Format of the rows, by which an older worker refuses the stage. Absent for format 1. */
+  readonly format?: number;
   /** Hash of the pipeline's steps, by which an executor notices that `build` has described other steps. */
   readonly graph: string;
   /** Time of the pipeline, in milliseconds since 1970. */
@@ -31,9 +34,22 @@ export interface StageSettings {
 const anId = wholeNumber(0, 2 ** 31);
 const someIds = rule('a list of whole numbers', (ids) => Array.isArray(ids) && ids.every(Number.isSafeInteger));
 
+export const aStageFormat = rule(
+  `the format ${OLDEST_FORMATS.pipelineStages} or ${FORMATS.pipelineStages}; a later one needs newer masters and workers`,
+  (it) => it === OLDEST_FORMATS.pipelineStages || it === FORMATS.pipelineStages,
+);
+
 export const aStage: Rule = (stage, path) => {
   const aFeed = fields({ read: anId, steps: someIds, side: anId });
   const timeMs = rule('a time', Number.isSafeInteger);
-  fields({ graph: aString, timeMs, feeds: byName(aFeed), shuffle: anId, steps: someIds, write: anId })(stage, path);
+  fields({
+    format: aStageFormat,
+    graph: aString,
+    timeMs,
+    feeds: byName(aFeed),
+    shuffle: anId,
+    steps: someIds,
+    write: anId,
+  })(stage, path);
   anObject((stage as StageSettings).feeds, `${path}.feeds`);
 };

@@ -1,6 +1,6 @@
 // A `write` needs no columns if an earlier step has named them, and no step between can have changed them.
-import type { ColumnType } from '../../cells/column-types';
 import type { Column } from '../../settings/table';
+import { baseOf } from '../rows/typed-columns';
 import type { Step } from './steps';
 
 /** Steps whose rows all come unchanged from their inputs. */
@@ -9,10 +9,7 @@ const KEEP_ROWS: readonly Step['kind'][] = ['filter', 'top', 'distinct', 'union'
 /** Returns the columns of a step's rows, if all of them come from reads that declare the same columns. */
 export function declaredColumns(step: Step): readonly Column[] | undefined {
   if (step.kind === 'read')
-    return (
-      step.types &&
-      Object.entries(step.types).map(([name, type]) => ({ name, type: type.replace('?', '') as ColumnType }))
-    );
+    return step.types && Object.entries(step.types).map(([name, type]) => ({ name, type: baseOf(type) }));
   if (!KEEP_ROWS.includes(step.kind)) return undefined;
   const [first, ...others] = step.from.map(declaredColumns);
   return others.every((other) => JSON.stringify(other) === JSON.stringify(first)) ? first : undefined;

@@ -4,17 +4,20 @@ import { isPlain } from '@synod/records';
 import { SynodError } from '@synod/runtime';
 import type { CollectionOutput, JobInput, Merging, Replacing } from '../../api/job';
 import type { InputColumnType } from '../../api/pipeline';
+import { COLUMN_TYPES_TEXT, isColumnType } from '../../cells/column-types';
 import { anInput, anOutput, placeOf, readingSettings } from '../../settings/definition';
 import { aBoolean, anObject, aString, fields, oneOf, rule } from '../../settings/rules';
 import { type JobSettings, parseSettings } from '../../settings/settings';
 import { tableOf, type TableSettings } from '../../settings/table';
-import { COLUMN_TYPE_NAMES } from '../rows/typed-columns';
+import { baseOf } from '../rows/typed-columns';
 import { declaredColumns, hasQueryColumns } from './known-columns';
 import type { ReadStep, Step, WriteStep } from './steps';
 
 type Parts<S extends Step> = Omit<S, 'id' | 'from' | 'origin' | 'unusedGroups'>;
 
-const aColumnType = oneOf(...COLUMN_TYPE_NAMES.flatMap((name) => [name, `${name}?`]));
+const aColumnType = rule(`one of ${COLUMN_TYPES_TEXT}; a question mark after it allows null`, (type) =>
+  isColumnType(withoutMark(type)),
+);
 
 /** @throws {SynodError} `invalid-argument` */
 export function readStep(input: unknown): Parts<ReadStep> {
@@ -96,11 +99,14 @@ function tableFor(output: object, format: string, rows: Step): TableSettings | u
 /** Drops the question marks of `read`, so that one list of columns can serve both. Every column of an output may hold null. */
 function withOutputTypes(output: { readonly columns?: unknown }): object {
   if (!isPlain(output.columns)) return output;
-  const outputType = (type: unknown): unknown => (typeof type === 'string' ? type.replace(/\?$/, '') : type);
   return {
     ...output,
-    columns: Object.fromEntries(Object.entries(output.columns).map(([name, type]) => [name, outputType(type)])),
+    columns: Object.fromEntries(Object.entries(output.columns).map(([name, type]) => [name, withoutMark(type)])),
   };
+}
+
+function withoutMark(type: unknown): unknown {
+  return typeof type === 'string' ? baseOf(type as InputColumnType) : type;
 }
 
 /**

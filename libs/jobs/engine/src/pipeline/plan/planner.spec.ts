@@ -81,11 +81,14 @@ it('only files that go straight into a query, without types, may be passed on un
   ]);
 });
 
-it('the settings of a stage have format 1', () => {
+it('the settings of a stage have format 2', () => {
   const [first] = plan(joinAndRank);
   const sample =
     '{"graph":"vQH-Oo8CMKfgotqf","timeMs":0,"feeds":{"input1":{"steps":[1],"side":0,"read":0},"input2":{"steps":[],"side":1,"read":2}},"steps":[4],"shuffle":3}';
-  expect(parseSettings(JSON.stringify(first!.settings)).stage).toEqual(JSON.parse(sample));
+  expect(parseSettings(JSON.stringify(first!.settings)).stage).toEqual({
+    format: 2,
+    ...(JSON.parse(sample) as object),
+  });
 });
 
 const rounds =

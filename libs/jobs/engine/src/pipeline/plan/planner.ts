@@ -5,7 +5,7 @@
 //   read ──────────┘                                 stage 2: reads the scratch data of stage 1, and writes the output
 //
 // Each shuffle is one stage. Rows that several steps take are written once, and read by each.
-import { SynodError } from '@synod/runtime';
+import { FORMATS, SynodError } from '@synod/runtime';
 import type { JobDescription } from '../../settings/definition';
 import type { JobSettings } from '../../settings/settings';
 import type { Feed, StepId } from '../../settings/stages';
@@ -153,7 +153,7 @@ class Planner {
           typeof source === 'string' ? { format: 'text' } : readingOf(source, shuffle, side),
         ),
         mapOnly: shuffle === undefined,
-        stage: { graph: this.graph, timeMs: this.timeMs, feeds, steps, ...ends },
+        stage: { format: FORMATS.pipelineStages, graph: this.graph, timeMs: this.timeMs, feeds, steps, ...ends },
       },
     });
     return name;

@@ -8,17 +8,6 @@ import { shown } from '../../values/encoding';
 type Convert = (cell: unknown) => unknown;
 type Types = Readonly<Record<string, InputColumnType>>;
 
-export const COLUMN_TYPE_NAMES: readonly string[] = [
-  'string',
-  'integer',
-  'bigint',
-  'number',
-  'boolean',
-  'date',
-  'timestamp',
-  'utc-timestamp',
-];
-
 /** Returns a function that makes a row with exactly the given columns from a parsed record. */
 export function typedRows(columns: Types): (record: unknown) => object {
   const entries = Object.entries(columns);
