@@ -3,14 +3,16 @@ import type { Column } from '../../settings/table';
 import { baseOf } from '../rows/typed-columns';
 import type { Step } from './steps';
 
-/** Steps whose rows all come unchanged from their inputs. */
-const KEEP_ROWS: readonly Step['kind'][] = ['filter', 'top', 'distinct', 'union'];
+/** Reports whether each row of a step comes unchanged from one of its inputs. */
+export function keepsRows({ kind }: Step): boolean {
+  return kind === 'filter' || kind === 'top' || kind === 'distinct' || kind === 'union';
+}
 
 /** Returns the columns of a step's rows, if all of them come from reads that declare the same columns. */
 export function declaredColumns(step: Step): readonly Column[] | undefined {
   if (step.kind === 'read')
     return step.types && Object.entries(step.types).map(([name, type]) => ({ name, type: baseOf(type) }));
-  if (!KEEP_ROWS.includes(step.kind)) return undefined;
+  if (!keepsRows(step)) return undefined;
   const [first, ...others] = step.from.map(declaredColumns);
   return others.every((other) => JSON.stringify(other) === JSON.stringify(first)) ? first : undefined;
 }
