@@ -54,7 +54,10 @@ function contentOf(tree: SchemaTree, place: Place): Shape {
 }
 
 /** Reports whether the repeated field of a list is itself the element, as in the older form with two levels. */
-function isElement({ element: { name }, children }: SchemaTree, list: string): boolean {
+export function isElement(
+  { element: { name }, children }: Pick<SchemaTree, 'element' | 'children'>,
+  list: string,
+): boolean {
   return children.length !== 1 || isRepeated(children[0]!) || name === 'array' || name === `${list}_tuple`;
 }
 

@@ -1,7 +1,10 @@
 // The parts of a Parquet file that DuckDB 2 gets wrong. `direct-reading.fuzz.spec.ts` compares it with Synod's reader.
-import type { ColumnMetaData, FileMetaData } from 'hyparquet' with { 'resolution-mode': 'import' };
+import type { ColumnMetaData, FileMetaData, SchemaElement, SchemaTree } from 'hyparquet' with {
+  'resolution-mode': 'import',
+};
 import { OWN_WRITER } from '../../input/parquet/footer';
 import { meaningOf } from '../../input/parquet/meaning';
+import { isElement } from '../../input/parquet/schema';
 import type { FileColumn } from './schema-types';
 
 /**
@@ -13,6 +16,9 @@ const WRITERS: readonly (readonly [pattern: RegExp, major: number, minor: number
   [/^parquet-cpp-arrow version (\d+)\.(\d+)/, 7, 0],
   [/^parquet-mr version (\d+)\.(\d+)/, 1, 10],
 ];
+
+/** Annotations that DuckDB ignores, unless the field has their older form too. */
+const NEED_OLDER_FORM: readonly string[] = ['STRING', 'ENUM', 'JSON', 'DECIMAL', 'DATE', 'INTEGER', 'LIST', 'MAP'];
 
 /** Returns the chunks of all row groups that have rows, by the name of their outermost column. */
 export function chunksOf({ row_groups: groups }: FileMetaData): Map<string, ColumnMetaData[]> {
@@ -36,10 +42,24 @@ export function hasTrueStatistics(
   return isKnown && chunks.every(({ statistics: it }) => it?.min === undefined || it.min_value !== undefined);
 }
 
-/** Reports whether DuckDB would give wrong values or an error for a column that Synod can read. */
-export function isMisread({ shape, type }: FileColumn, chunks: readonly ColumnMetaData[]): boolean {
+/** Reports whether DuckDB would give other values than Synod's reader for a column. */
+export function isMisread({ shape, type, tree }: FileColumn): boolean {
   if (shape === undefined) return false;
   // DuckDB makes doubles of decimals above 38 digits, and renames the fields of a struct that differ only in case.
   if (type === undefined) return shape.leaves.every(({ element }) => meaningOf(element).kind !== 'geometry');
-  return chunks.some(({ codec }) => codec === 'LZ4');
+  return hasMisreadField(tree);
+}
+
+function hasMisreadField({ element, children }: SchemaTree, parent?: SchemaElement): boolean {
+  const { converted_type: older, logical_type: newer, repetition_type: repetition } = element;
+  if (older === undefined && NEED_OLDER_FORM.includes(newer?.type ?? '')) return true;
+  // Such a time becomes a TIMETZ, which has microseconds.
+  if (newer?.type === 'TIME' && newer.unit === 'NANOS' && newer.isAdjustedToUTC) return true;
+  if (older === 'MAP_KEY_VALUE' && repetition !== 'REPEATED') return true;
+  if (repetition === 'REPEATED' && children.length === 1) {
+    // DuckDB takes every such group for the middle level of a list. In older lists, it is a struct.
+    const isMiddleLevel = parent?.converted_type === 'LIST' && !isElement({ element, children }, parent.name);
+    if (!isMiddleLevel) return true;
+  }
+  return children.some((child) => hasMisreadField(child, element));
 }

@@ -3,7 +3,7 @@ import { testedValue } from '../parquet/declared-columns';
 import type { DeclaredTypes } from '../sources/table-types';
 import { exactGlob, identifier, listOf, literal } from '../sql-text';
 import { converted } from '../types/conversion';
-import { parseType } from '../types/sql-type';
+import { parseType, typeText } from '../types/sql-type';
 import { type Branch, type Column, NULL_TYPE } from './branch';
 import { declaredType, type Typing } from './column-types';
 import type { PassedColumn, PassedFile } from './passed-file';
@@ -65,6 +65,8 @@ async function branchOf(
   };
   const stored = ({ name, hidesStatistics, needsTest, type = types.get(name)! }: PassedColumn): Column => {
     const place = `${name} of ${first.name}${files.length > 1 ? ' or a file like it' : ''}`;
+    if (withoutZones(type) !== withoutZones(types.get(name)!))
+      return { name, problem: `DuckDB would read ${place} as ${types.get(name)!}, but its schema says ${type}` };
     // DuckDB knows no bounds for the result of `try`, so it skips no rows by the statistics, the page index or the Bloom filter.
     const read = hidesStatistics ? `try(${identifier(name)})` : identifier(name);
     const value = converted(read, parseType(types.get(name)!), parseType(type), place);
@@ -87,4 +89,9 @@ async function branchOf(
   const names = Object.keys(declared);
   const columns = names.length === 0 ? all : names.map((name) => all.find((column) => column.name === name)!);
   return { from: `read_parquet(${listOf(globs)}, ${options})`, origin: first.name, columns, isEmpty: first.isEmpty };
+}
+
+/** DuckDB takes some instants for local times, and gives some times of day a zone. In UTC, their digits are right. */
+function withoutZones(type: string): string {
+  return typeText(parseType(type)).replaceAll(/\b(TIME|TIMESTAMP)TZ/g, '$1');
 }

@@ -123,7 +123,7 @@ async function contentOf(
   for (const name of projection.named) {
     const column = all[present.indexOf(name)]!;
     const chunks = chunksByName.get(name) ?? [];
-    if (isMisread(column, chunks)) return undefined;
+    if (isMisread(column)) return undefined;
     const isTrusted = hasTrueStatistics(metadata, chunks);
     const fit = Object.hasOwn(declared, name) ? fitOf(declared[name]!, column, isTrusted ? chunks : undefined) : 'sure';
     // A test in the query can fail the job, but cannot skip a record.
