@@ -11,7 +11,7 @@ import { type Query, resultRows } from './results/result-rows';
 import { type Note, Sources } from './sources/source-notes';
 import { identifier } from './sql-text';
 import { Statement } from './statement';
-import { checkUnchanged } from './tables/passed-file';
+import { checkUnchanged } from './parquet/passed-file';
 import { Table, type TableSpec } from './tables/table';
 
 /**

@@ -3,7 +3,6 @@ import type { Groups } from '@synod/kernel';
 import type { Attempt } from '../../attempt/attempt';
 import { badInput } from '../../attempt/failure';
 import type { FileRange } from '../../attempt/orders';
-import { namedFormat } from '../../settings/reading';
 import { NOTES_KEY } from '../notes/note-transport';
 import { keepsRows, originsOf, textsOf } from '../notes/origins';
 import { type SqlStep, type Step, stepError } from '../plan/steps';
@@ -12,7 +11,7 @@ import { runQuery } from '../../sql/query';
 import type { ResultColumn } from '../../sql/results/result-columns';
 import { folded, identifier } from '../../sql/sql-text';
 import { fileMessage, type PreparedRow, prepareRow, RowSender } from '../../sql/tables/messages';
-import { inspectFile } from '../../sql/tables/passed-file';
+import { inspectFile } from '../../sql/parquet/passed-file';
 import type { Note } from '../../sql/sources/source-notes';
 
 /** Link between a query and the notes about its sources. */
@@ -57,12 +56,9 @@ class QueryShuffle implements Shuffle {
     if (split?.kind !== 'files' || read.kind !== 'read' || read !== this.step.from[side]) return undefined;
     const rest: FileRange[] = [];
     for (const range of split.ranges) {
-      const isCsv = ['csv', 'tsv'].includes(namedFormat(Buffer.from(range.document).toString(), reading));
-      const file = isCsv
-        ? 'rows'
-        : await inspectFile(attempt.fileSystem, split.folder, range, { reading, declared: read.types });
-      if (typeof file === 'object' && 'path' in file) this.passed.push(fileMessage(file));
-      if (file === 'rows' || (file !== 'passed' && 'header' in file)) rest.push(range);
+      const file = await inspectFile(attempt.fileSystem, split.folder, range, { reading, declared: read.types });
+      if (typeof file === 'object') this.passed.push(fileMessage(file));
+      if (file === 'rows') rest.push(range);
       else attempt.counters['map-input-batches']++;
       attempt.progress.report();
     }

@@ -3,7 +3,7 @@ import path from 'node:path';
 import { localFiles } from '@synod/files';
 import { DEFAULT_SETTINGS } from '../../settings/settings';
 import { sample } from '../../testing/read-records';
-import { inspectFile, type PassedFile } from '../tables/passed-file';
+import { inspectFile, type PassedFile } from './passed-file';
 import { folderForEachTest, whereDuckDbIs, writeParquet } from '../testing/query-bench';
 import {
   ARROW,

@@ -3,8 +3,6 @@ import { converted } from '../types/conversion';
 import { NULL_TYPE, parseType, type SqlType, typeText } from '../types/sql-type';
 import { unitedType } from '../types/united-type';
 
-export { NULL_TYPE };
-
 /** Column of a branch: an expression with its type, or the reason why it has no type. */
 export type Column = { readonly name: string } & (
   { readonly value: string; readonly type: string } | { readonly problem: string }

@@ -1,5 +1,5 @@
 // Messages from the map tasks of a table to the query's task. Each is text, and its first character gives its kind.
-import type { PassedFile } from './passed-file';
+import type { PassedFile } from '../parquet/passed-file';
 import { jsonOf, withColumns } from './row-lines';
 import { Shape, type Texts } from './shape';
 

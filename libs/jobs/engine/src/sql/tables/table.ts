@@ -6,8 +6,8 @@ import { type View, viewOf } from './branch';
 import { OF_CELLS, typeOf } from './column-types';
 import { KIND } from './kinds';
 import { TAG } from './messages';
-import { parquetBranches } from './parquet-branches';
-import type { PassedFile } from './passed-file';
+import { parquetBranches } from '../parquet/parquet-branches';
+import type { PassedFile } from '../parquet/passed-file';
 import { RowBranch } from './row-branch';
 import { FIELDS_MAX, type PackedShape, Shape } from './shape';
 

@@ -54,6 +54,7 @@ export function parquetFile(columns: readonly TestColumn[], options: FileOptions
       // Few writers count NaN, and none gives bounds for INT96.
       delete chunk!.statistics?.nan_count;
       if (chunk!.type === 'INT96') delete chunk!.statistics;
+      if (leaves[at]!.converted_type === 'DECIMAL') unscaleBounds(chunk!);
       change?.(chunk!, leaves[at]!);
     }
   }
@@ -76,6 +77,15 @@ export function int96(nanos: bigint): Uint8Array {
 export function bigEndian(units: bigint, size: number): Uint8Array {
   const digits = BigInt.asUintN(8 * size, units).toString(16);
   return Uint8Array.fromHex(digits.padStart(2 * size, '0'));
+}
+
+/** Gives the bounds of a decimal the only form that the library writes unchanged. */
+function unscaleBounds({ statistics = {} }: Chunk): void {
+  for (const name of ['min_value', 'max_value'] as const) {
+    const bound = statistics[name];
+    if (typeof bound === 'number') statistics[name] = BigInt(bound);
+    if (bound instanceof Uint8Array) statistics[name] = BigInt.asIntN(8 * bound.length, BigInt(`0x${bound.toHex()}`));
+  }
 }
 
 /** Removes the first element and its fields from a schema, and returns the paths of its leaves. */

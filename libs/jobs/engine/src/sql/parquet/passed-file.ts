@@ -9,15 +9,18 @@ import { OpenedFile } from '../../input/opened-file';
 import { metadataOf } from '../../input/parquet/footer';
 import { loadLibrary } from '../../input/parquet/library';
 import { projectionOf } from '../../input/projection';
-import { namedFormat, type Reading } from '../../settings/reading';
+import { signatureOf } from '../../input/signatures';
+import type { Reading } from '../../settings/reading';
 import { stringifyJson } from '../../values/exact-json';
-import { verifyChecksums } from '../parquet/checksums';
-import { declaredConstant, fitOf } from '../parquet/declared-columns';
-import { fileColumns, isWrittenBySpark } from '../parquet/schema-types';
-import { chunksOf, hasTrueStatistics, isMisread } from '../parquet/trust';
+import { verifyChecksums } from './checksums';
+import { declaredConstant, fitOf } from './declared-columns';
+import { fileColumns, isWrittenBySpark } from './schema-types';
+import { chunksOf, hasTrueStatistics, isMisread } from './trust';
 import { folded } from '../sql-text';
 import { typeText } from '../types/sql-type';
 import type { DeclaredTypes } from '../sources/table-types';
+
+const SIGNATURE_BYTES = 16;
 
 /** Parquet file that DuckDB reads itself. */
 export interface PassedFile {
@@ -54,7 +57,7 @@ export interface FileChoice {
 /**
  * Decides who reads a file. All ranges of a file get the same answer. Synod reads a Parquet file that DuckDB would misread, and one whose
  * declared columns need a conversion, or may have a bad record.
- * @returns `passed` for a later range of a file that DuckDB reads, the header for CSV, and `rows` for any other file that Synod must read
+ * @returns `passed` for a later range of a file that DuckDB reads, and `rows` for any file that Synod must read
  * @throws {AttemptError} if a page in the range is damaged
  */
 export async function inspectFile(
@@ -62,19 +65,16 @@ export async function inspectFile(
   folder: Uint8Array,
   range: FileRange,
   choice: FileChoice,
-): Promise<PassedFile | 'passed' | { readonly header: readonly string[] } | 'rows'> {
+): Promise<PassedFile | 'passed' | 'rows'> {
   const { document, stamp } = range;
   const { reading } = choice;
   const path = Buffer.concat([folder, document]);
   const place = { path: path.toString('latin1'), name: Buffer.from(document).toString(), stamp };
-  if (isS3(path)) return ['csv', 'tsv'].includes(namedFormat(place.name, reading)) ? { header: [] } : 'rows';
+  if (isS3(path) || reading.invalidUtf8 === 'replace') return 'rows';
   const source = await openUnchanged(fileSystem, place);
   const file = new OpenedFile(source, Buffer.from(document), withFolders(reading, path));
   try {
-    const layout = await file.inspect();
-    if (layout !== 'parquet')
-      return layout.document.table === undefined ? 'rows' : { header: layout.document.table.names };
-    if (reading.invalidUtf8 === 'replace') return 'rows';
+    if (!(await isParquet(file))) return 'rows';
     const metadata = await metadataOf(source, file.name);
     const content = await contentOf(file, metadata, choice);
     if (content === undefined) return 'rows';
@@ -91,6 +91,12 @@ export async function inspectFile(
 /** @throws {AttemptError} if a file is gone, or differs from its stamp */
 export async function checkUnchanged(fileSystem: FileSystem, file: PassedFile): Promise<void> {
   (await openUnchanged(fileSystem, file)).close();
+}
+
+/** Looks only at the first bytes, because the layout of a text file may need the manifest of its folder. */
+async function isParquet({ source, reading: { format } }: OpenedFile): Promise<boolean> {
+  const head = await source.slice(0, Math.min(source.size, SIGNATURE_BYTES));
+  return (format === 'auto' || format === 'parquet') && signatureOf(head) === 'Parquet';
 }
 
 async function openUnchanged(

@@ -1,11 +1,11 @@
 import type { Database } from '../database';
-import { testedValue } from '../parquet/declared-columns';
+import { testedValue } from './declared-columns';
 import type { DeclaredTypes } from '../sources/table-types';
 import { exactGlob, identifier, listOf, literal } from '../sql-text';
 import { converted } from '../types/conversion';
-import { parseType, typeText } from '../types/sql-type';
-import { type Branch, type Column, NULL_TYPE } from './branch';
-import { declaredType, type Typing } from './column-types';
+import { NULL_TYPE, parseType, typeText } from '../types/sql-type';
+import type { Branch, Column } from '../tables/branch';
+import { declaredType, type Typing } from '../tables/column-types';
 import type { PassedColumn, PassedFile } from './passed-file';
 
 /** Name of the column in which DuckDB gives the path of each row's file. */
