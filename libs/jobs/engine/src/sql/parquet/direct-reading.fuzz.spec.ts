@@ -10,6 +10,9 @@ import { JSON_TYPE, listOf, mapOf, randomColumn, type RandomType, SCALARS, struc
 import { answerOf, type Way } from './testing/ways';
 import * as trust from './trust';
 
+// A copy of the module lets a test plant a fault.
+jest.mock('./trust', () => ({ __esModule: true, ...jest.requireActual<object>('./trust') }));
+
 const ROWS = 12;
 /** Number of columns in a file. Few, because Synod reads the whole file if one of them needs it. */
 const WIDTH = 3;
@@ -96,9 +99,9 @@ whereDuckDbIs('random Parquet files', () => {
     expect(await outcomeOf('direct', query)).toEqual(await outcomeOf(way, query));
   }
 
-  function check(types: readonly fc.Arbitrary<RandomType>[], way: Way, seed: number): Promise<void> {
+  function check(types: readonly fc.Arbitrary<RandomType>[], way: Way, seed: number, runs = 1): Promise<void> {
     const property = fc.asyncProperty(samplesOf(types), (sample) => expectSameAnswers(sample, way));
-    return Promise.resolve(fc.assert(property, { seed, numRuns: IN_CAMPAIGN ? 20 : 1, endOnFailure: true }));
+    return Promise.resolve(fc.assert(property, { seed, numRuns: IN_CAMPAIGN ? 20 : runs, endOnFailure: true }));
   }
 
   const groups = Array.from({ length: Math.ceil(SCALARS.length / WIDTH) }, (_, at) => at);
@@ -117,19 +120,13 @@ whereDuckDbIs('random Parquet files', () => {
     afterEach(() => void jest.restoreAllMocks());
 
     it.each([
-      ['trust in all statistics', 'hasTrueStatistics', true, { type: 'INT32' }, [...Array(ROWS).keys()]],
-      [
-        'a wide decimal that DuckDB reads',
-        'isMisread',
-        false,
-        { type: 'INT64', converted_type: 'DECIMAL', precision: 40, scale: 2 },
-        Array(ROWS).fill(150n),
-      ],
-    ] as const)('%s', async (_, name, answer, element, data) => {
-      const sample: Sample = { columns: [column('c0', element, data)], writer: 'careless', hasIndexes: false };
-      await expectSameAnswers(sample, 'map');
+      ['trust in all statistics', 'hasTrueStatistics', true, (it: Element) => it.converted_type === 'UINT_32'],
+      ['a decimal of 40 digits that DuckDB reads', 'isMisread', false, (it: Element) => it.precision === 40],
+    ] as const)('%s', async (_, name, answer, isChosen) => {
+      const types = [fc.constant(SCALARS.find(({ elements }) => elements('c').some(isChosen))!)];
+      await check(types, 'map', 1, 3);
       jest.spyOn(trust, name).mockReturnValue(answer);
-      await expect(expectSameAnswers(sample, 'map')).rejects.toThrow();
+      await expect(check(types, 'map', 1, 3)).rejects.toThrow('Property failed');
     });
   });
 });

@@ -146,7 +146,10 @@ export function mapOf({ elements, value }: RandomType): RandomType {
       { name: 'key', repetition_type: 'REQUIRED', type: 'INT32' },
       ...elements('value'),
     ],
-    value: fc.uniqueArray(entry, { maxLength: 3, selector: ({ key }) => key }),
+    // An object lists such keys in ascending order, and SQL compares maps in the order of their entries.
+    value: fc
+      .uniqueArray(entry, { maxLength: 3, selector: ({ key }) => key })
+      .map((all) => all.toSorted((a, b) => a.key - b.key)),
   };
 }
 
