@@ -4,11 +4,10 @@ import { type ColumnType, decimalOf, PRECISION_MAX } from '../cells/column-types
 import { parseDecimal } from '../values/decimal';
 import { shown } from '../values/encoding';
 
-/**
- * Part of a number that a double may change: 16 digits, or an exponent of three. With each digit written out, V8 skips through a record of
- * 130 bytes in 130 ns; with `{16}`, it takes 880 ns.
- */
-const SUSPECT = new RegExp(`${'[\\d.]'.repeat(16)}|\\d[eE][+-]?\\d\\d\\d`, 'g');
+/** Run of 16 digits. With each one written out, V8 skips through a record of 130 bytes in 90 ns; with `{16}`, it takes 630 ns. */
+const MANY_DIGITS = new RegExp('[\\d.]'.repeat(16), 'g');
+/** End of a number that may lie beyond the range of a double. As an alternative in `MANY_DIGITS`, it would cost twice as much. */
+const LARGE_EXPONENT = /[eE][+-]?\d\d\d+\s*(?:[,}\]]|$)/;
 const INTEGER = /^(-?\d+)(?:\.0+)?$/;
 /** Whole number that is written in another way than JavaScript prints it, such as `1.0`, `1e3` or `-0`. */
 const ODD_INTEGER = /:\s*(?:-?\d+\.0+[\s,}]|-?[\d.]+[eE]|-0[\s,}])/;
@@ -34,7 +33,6 @@ export function rowJsonParser({ types, others }: JsonColumns): (text: string) =>
   const names = Object.keys(types);
   const texts = names.filter((name) => types[name] === 'string');
   const decimals = names.filter((name) => decimalOf(types[name]!) !== undefined);
-  const keepsDigits = texts.length + decimals.length > 0;
   const needsDigits = (record: Record<string, unknown>, text: string): boolean =>
     texts.some(
       (name) => typeof record[name] === 'number' && (!Number.isSafeInteger(record[name]) || ODD_INTEGER.test(text)),
@@ -42,9 +40,9 @@ export function rowJsonParser({ types, others }: JsonColumns): (text: string) =>
   const untyped = (value: unknown, field?: string): unknown =>
     withNumbers(value, (text) => numberOf(text) ?? refuse(text, field, value instanceof Digits, others));
   return (text) => {
-    if (!mayChange(text, keepsDigits)) {
+    if (!mayChange(text, decimals.length > 0)) {
       const quick: unknown = JSON.parse(text);
-      if (!keepsDigits || typeof quick !== 'object' || quick === null) return quick;
+      if (typeof quick !== 'object' || quick === null) return quick;
       if (!needsDigits(quick as Record<string, unknown>, text)) return quick;
     }
     const record = parseDigits(text);
@@ -67,14 +65,15 @@ export function parseJsonCell(text: string): unknown {
  * @param keepsDigits whether the 17 digits that C prints for a double must stay
  */
 function mayChange(json: string, keepsDigits: boolean): boolean {
-  SUSPECT.lastIndex = 0;
-  while (SUSPECT.test(json)) {
-    let start = SUSPECT.lastIndex;
+  if (LARGE_EXPONENT.test(json)) return true;
+  MANY_DIGITS.lastIndex = 0;
+  while (MANY_DIGITS.test(json)) {
+    let start = MANY_DIGITS.lastIndex;
     let end = start;
     while (start > 0 && isInNumber(json.charCodeAt(start - 1))) start--;
     while (end < json.length && isInNumber(json.charCodeAt(end))) end++;
-    SUSPECT.lastIndex = end;
-    // After any other character, the digits belong to a string, such as a UUID.
+    MANY_DIGITS.lastIndex = end;
+    // After any other character, the digits belong to a string, such as an id.
     if (start > 0 && !':,[ \t\r\n'.includes(json[start - 1]!)) continue;
     const token = json.slice(start, end);
     const number = Number(token);
