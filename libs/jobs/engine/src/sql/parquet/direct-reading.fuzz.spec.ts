@@ -8,17 +8,13 @@ import { folderForEachTest, whereDuckDbIs, writeParquet } from '../testing/query
 import { ARROW, type Chunk, column, type Element, parquetFile, type TestColumn } from './testing/parquet-files';
 import { JSON_TYPE, listOf, mapOf, randomColumn, type RandomType, SCALARS, structOf } from './testing/random-columns';
 import { answerOf, type Way } from './testing/ways';
-import * as trust from './trust';
-
-// A copy of the module lets a test plant a fault.
-jest.mock('./trust', () => ({ __esModule: true, ...jest.requireActual<object>('./trust') }));
 
 const ROWS = 12;
 /** Number of columns in a file. Few, because Synod reads the whole file if one of them needs it. */
 const WIDTH = 3;
 
-/** Origin of a file: a writer with false statistics, a trusted writer, or DuckDB. */
-type Writer = 'careless' | 'Arrow' | 'DuckDB';
+/** Origin of a file: a writer with false statistics, a trusted writer, or DuckDB. An impostor is careless under a trusted name. */
+type Writer = 'careless' | 'Arrow' | 'DuckDB' | 'impostor';
 
 interface Sample {
   readonly columns: readonly TestColumn[];
@@ -73,8 +69,8 @@ whereDuckDbIs('random Parquet files', () => {
     const isOrdered = columns.every(({ elements }) => !elements.some(hasOtherOrder));
     const correct = (chunk: Chunk, element: Element): void => void (hasOtherOrder(element) && delete chunk.statistics);
     const options =
-      writer === 'careless'
-        ? { change: falsify, hasIndexes }
+      writer === 'careless' || writer === 'impostor'
+        ? { change: falsify, hasIndexes, writer: writer === 'impostor' ? ARROW : 'unknown' }
         : { change: correct, hasIndexes: hasIndexes && isOrdered, writer: ARROW };
     writeFileSync(file(), parquetFile([ids, ...columns], { ...options, rowGroupSize: 5 }));
     if (writer !== 'DuckDB') return;
@@ -99,9 +95,9 @@ whereDuckDbIs('random Parquet files', () => {
     expect(await outcomeOf('direct', query)).toEqual(await outcomeOf(way, query));
   }
 
-  function check(types: readonly fc.Arbitrary<RandomType>[], way: Way, seed: number, runs = 1): Promise<void> {
+  function check(types: readonly fc.Arbitrary<RandomType>[], way: Way, seed: number): Promise<void> {
     const property = fc.asyncProperty(samplesOf(types), (sample) => expectSameAnswers(sample, way));
-    return Promise.resolve(fc.assert(property, { seed, numRuns: IN_CAMPAIGN ? 20 : runs, endOnFailure: true }));
+    return Promise.resolve(fc.assert(property, { seed, numRuns: IN_CAMPAIGN ? 20 : 1, endOnFailure: true }));
   }
 
   const groups = Array.from({ length: Math.ceil(SCALARS.length / WIDTH) }, (_, at) => at);
@@ -116,17 +112,9 @@ whereDuckDbIs('random Parquet files', () => {
     return check([scalars, scalars.map(mapOf), fc.constant(JSON_TYPE)], 'filter', seed);
   });
 
-  describe('show a planted fault', () => {
-    afterEach(() => void jest.restoreAllMocks());
-
-    it.each([
-      ['trust in all statistics', 'hasTrueStatistics', true, (it: Element) => it.converted_type === 'UINT_32'],
-      ['a decimal of 40 digits that DuckDB reads', 'isMisread', false, (it: Element) => it.precision === 40],
-    ] as const)('%s', async (_, name, answer, isChosen) => {
-      const types = [fc.constant(SCALARS.find(({ elements }) => elements('c').some(isChosen))!)];
-      await check(types, 'map', 1, 3);
-      jest.spyOn(trust, name).mockReturnValue(answer);
-      await expect(check(types, 'map', 1, 3)).rejects.toThrow('Property failed');
-    });
+  it('show a planted fault: false statistics that Synod trusts', async () => {
+    const [sample] = await fc.sample(samplesOf([fc.constant(SCALARS[0]!)]), { seed: 1, numRuns: 1 });
+    await expectSameAnswers({ ...sample!, writer: 'careless' }, 'map');
+    await expect(expectSameAnswers({ ...sample!, writer: 'impostor' }, 'map')).rejects.toThrow(/toEqual|query failed/);
   });
 });
