@@ -12,7 +12,7 @@ export const RECORD_BYTES_MAX = 128 * 1024 * 1024;
 
 /** Input file, or row of the store. */
 export class Document {
-  /** Folder of the document, or `store:`; empty unless the job has named inputs. With the name, it identifies the document in all inputs. */
+  /** Start of the ids of the document's records. It tells apart documents of the same name in different inputs. */
   scope = '';
   /** Whether the document is a record of a collection, whose JSON has tags for dates, bigints and bytes. */
   isTagged = false;

@@ -38,8 +38,7 @@ interface Read {
 /** Reads the input of a map attempt, without byte order marks and CSV headers. */
 export async function* readSplit(split: SplitOrder, context: InputContext): Input {
   const { attempt, resumeAt } = context;
-  const place = split.kind === 'files' ? split.folder.toString() : 'store:';
-  const scope = attempt.source === '' ? '' : place;
+  const scope = scopeOf(split, attempt);
   let position = 0;
   for await (const { group, shareRead } of split.kind === 'files'
     ? fileBlocks(split, context)
@@ -59,6 +58,15 @@ export async function* readSplit(split: SplitOrder, context: InputContext): Inpu
     yield blocks;
     attempt.progress.report();
   }
+}
+
+/**
+ * Returns the start of the ids of a split's records. In a job, users see these ids, and two inputs give different ones. In a pipeline, a
+ * record has one id in all inputs and stages, so that a bad one counts once.
+ */
+function scopeOf(split: SplitOrder, { source, settings }: Attempt): string {
+  if (settings.stage === undefined) return source === '' ? '' : `${source}:`;
+  return split.kind === 'files' ? split.folder.toString() : 'store:';
 }
 
 async function* fileBlocks(

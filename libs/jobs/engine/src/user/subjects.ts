@@ -48,7 +48,6 @@ export class RecordSpan implements Subject {
     const { rawName, name, format, scope } = this.block.document;
     // Decoding would make different binary names equal.
     const unique = isUtf8(rawName) && !name.startsWith('hex:') ? name : `hex:${rawName.toString('hex')}`;
-    // Two inputs may have different files of the same name, or the same file.
     return format === 'value' ? scope + unique : `${scope}${unique}:${this.offset}`;
   }
 

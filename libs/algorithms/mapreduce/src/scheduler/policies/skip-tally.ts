@@ -1,4 +1,4 @@
-// Several tasks may skip the same record: both sides of a join read one file, or several stages do. The record then counts once.
+// Several tasks of a pipeline may skip the same record: both sides of a join read one file, or several stages do. The record then counts once.
 
 /** Returns the id of a skipped input record. Returns undefined for anything else, such as a key, which belongs to one reduce task. */
 function inputIdOf(record: unknown): string | undefined {
