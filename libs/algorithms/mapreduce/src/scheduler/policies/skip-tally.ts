@@ -32,7 +32,10 @@ export class SkipTally {
     const id = inputIdOf(record);
     if (id === undefined) return;
     const others = this.reportCounts.get(id)! - 1;
-    if (others === 0) return void this.reportCounts.delete(id);
+    if (others === 0) {
+      this.reportCounts.delete(id);
+      return;
+    }
     this.reportCounts.set(id, others);
     this.repeatCount--;
   }
