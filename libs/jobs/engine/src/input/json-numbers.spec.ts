@@ -60,10 +60,10 @@ describe('a number without a type', () => {
     expect(untyped(json)).toEqual(JSON.parse(json));
   });
 
-  it('is exact or refused, whatever its form and its neighbours', () => {
+  it('is exact or refused, whatever its form and its neighbours', async () => {
     const number = fc.stringMatching(/^-?(0|[1-9]\d{0,19})(\.\d{1,20})?(e-?\d{1,3})?$/);
     const neighbour = fc.constantFrom('"4e123"', '"1234567890123456789"', '0.30000000000000004', 'true');
-    fc.assert(
+    await fc.assert(
       fc.property(number, neighbour, (text, other) => {
         const read = (): unknown => (untyped(`{"a":${other},"x":[${other},${text}]}`) as { x: unknown[] }).x[1];
         const whole = /^(-?\d+)(\.0+)?$/.exec(text)?.[1];

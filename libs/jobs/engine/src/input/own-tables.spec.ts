@@ -36,15 +36,6 @@ async function rowsOf(files: string, options: object = {}): Promise<unknown[]> {
   return rows;
 }
 
-/** Describes each value with its class, because the objects of `Temporal` have no fields to compare. */
-function described(rows: readonly unknown[]): unknown[] {
-  const describe = (value: unknown): unknown =>
-    value?.constructor.name.match(/^(Plain|Instant|Decimal)/)
-      ? [value.constructor.name, String(value as string)]
-      : value;
-  return rows.map((row) => Object.entries(row as object).map(([name, value]) => [name, describe(value)]));
-}
-
 const TYPED = {
   string: '+4755123456',
   integer: 7,
@@ -67,7 +58,7 @@ it.each(['csv', 'jsonl'])('the columns of %s come back with their types', async 
   const rows = [TYPED, nulls, { ...TYPED, string: '007', json: '12', binary: new Uint8Array() }];
   const folder = await written(rows, { format, columns: Object.fromEntries(names.map((name) => [name, name])) });
   for (const files of [folder, `${folder}/*.${format}`, `${folder}/part-00000.${format}`])
-    expect(described(await rowsOf(files))).toEqual(described(rows));
+    expect(await rowsOf(files)).toEqual(rows);
   expect(await rowsOf(folder, { columns: { integer: 'string?' } })).toEqual([
     { integer: '7' },
     { integer: null },
