@@ -65,9 +65,9 @@ it('the index of an attempt opens in format 1', async () => {
   });
 });
 
-it('the escape of a formula can be undone for any text', () => {
+it('the escape of a formula can be undone for any text', async () => {
   const text = fc.string({ unit: fc.constantFrom("'", '=', '-', '1', ' ', '\t', 'a'), maxLength: 5 });
-  fc.assert(
+  await fc.assert(
     fc.property(text, (given) => unescapeFormula(escapeFormula(given)) === given),
     { numRuns: 5_000 },
   );

@@ -42,7 +42,7 @@ export class Manifests {
     const listed = new Map(entries.map((entry) => [entry.name.toString('latin1'), entry]));
     const names = [...listed.keys()];
     const isUnmarked = prefix === '' && !listed.has(MANIFEST) && !listed.has(COMMIT_MARKER);
-    if (isUnmarked) this.roots.getOrInsert(folder, Promise.resolve(undefined));
+    if (isUnmarked && !this.roots.has(folder)) this.roots.set(folder, Promise.resolve(undefined));
     // A limited listing does not show the manifest. A request for it is needed only where an output can have its files.
     const mayBeOutput = names.some((name) => isPartName(name) || isPartitionPath(`${name}/`));
     if (prefix !== '' && !mayBeOutput && !this.known.has(folder)) return entries;

@@ -105,7 +105,7 @@ describe.each(FORMATS)('a table of %s', (format) => {
       read({ files: at('in.csv'), columns: { price: 'decimal(5,2)?', day: 'date' } })
         .filter(({ price }) => price !== null)
         .distinct()
-        .write({ folder: at('out'), format } as never),
+        .write({ folder: at('out'), format }),
     );
     await runLocal(pipeline);
     expect(await readBack()).toEqual([{ price: Decimal.from('1.50'), day: Temporal.PlainDate.from('2026-01-31') }]);
