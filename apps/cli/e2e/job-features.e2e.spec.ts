@@ -25,7 +25,9 @@ function job(name: string, fields: string): string {
 }
 
 function linesOf(output: string): string[] {
-  const parts = readdirSync(pathOf(output)).sort();
+  const parts = readdirSync(pathOf(output))
+    .filter((name) => name.startsWith('part-'))
+    .sort();
   return parts.flatMap((part) =>
     readFileSync(pathOf(`${output}/${part}`), 'utf8')
       .split('\n')
@@ -266,7 +268,11 @@ where(duckDbPath() !== undefined, '@duckdb/node-api in NODE_PATH', 'DuckDB', () 
       output: { folder: 'parquet', format: 'parquet', columns: { id: 'integer', 'the.name': 'string', price: 'number', paid: 'boolean', day: 'date', at: 'timestamp', data: 'json' } }`,
     );
     expect(await cli(program, '--input', 'one.txt', '--reducers', '2')).toMatchObject({ code: 0 });
-    expect(readdirSync(pathOf('parquet')).sort()).toEqual(['part-00000.parquet', 'part-00001.parquet']);
+    expect(readdirSync(pathOf('parquet')).sort()).toEqual([
+      '_manifest.json',
+      'part-00000.parquet',
+      'part-00001.parquet',
+    ]);
     const table = `'${pathOf('parquet')}/*.parquet'`;
     expect(await query(`SELECT list(column_type) FROM (DESCRIBE FROM ${table})`)).toEqual([
       [['BIGINT', 'VARCHAR', 'DOUBLE', 'BOOLEAN', 'DATE', 'TIMESTAMP WITH TIME ZONE', 'JSON']],
