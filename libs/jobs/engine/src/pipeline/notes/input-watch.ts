@@ -4,6 +4,7 @@ import { Manifests } from '../../manifest/manifests';
 import type { Document, Input } from '../../input/block';
 import { fileReading, recordedTypes } from '../../input/file-reading';
 import type { FolderColumn } from '../../input/folder-columns';
+import { rowMaker } from '../../input/table';
 import { OpenedFile } from '../../input/opened-file';
 import { projectionOf } from '../../input/projection';
 import { sqlTypesOf } from '../../sql/parquet/schema-types';
@@ -21,8 +22,8 @@ export class InputWatch {
   private readonly source = new Source();
   /** Format of each file that has given rows. */
   private readonly formats = new Map<string, Document['format']>();
-  /** Columns of the current CSV file that have no type yet. Absent for other formats. */
-  private cells: (readonly [name: string, shape: Shape])[] | undefined;
+  /** Function that notes the cells of a row of the current CSV file. Absent for other formats. */
+  private noteCells: ((row: object) => void) | undefined;
   private hasSchema = false;
   private firstRowsLeft = FIRST_ROWS;
   private isCellsOnly = false;
@@ -50,9 +51,9 @@ export class InputWatch {
 
   /** Notes a row of the current file, or a record of the store. */
   see(row: unknown): void {
-    if (this.cells !== undefined) {
+    if (this.noteCells !== undefined) {
       const fields = row as Record<string, unknown>;
-      for (const [name, shape] of this.cells) if (typeof fields[name] === 'string') shape.noteCell(fields[name]);
+      this.noteCells(fields);
       if (fields['']) this.source.cells.field(UNNAMED).noteCell(fields[''] as string);
     } else if (!this.hasSchema && this.firstRowsLeft > 0) {
       this.firstRowsLeft--;
@@ -76,7 +77,7 @@ export class InputWatch {
 
   private enter(document: Document): void {
     this.formats.set(document.name, document.format);
-    this.cells = undefined;
+    this.noteCells = undefined;
     this.isCellsOnly = false;
     this.hasSchema = document.format === 'parquet';
     if (!this.hasSchema) this.describeText(document, document.name);
@@ -95,7 +96,7 @@ export class InputWatch {
     if (names !== undefined) source.addSchema(file, schema);
     if (table !== undefined) {
       const untyped = names!.filter((name) => !Object.hasOwn(recorded, name));
-      this.cells = untyped.map((name) => [name, source.cells.field(name)]);
+      this.noteCells = cellNoter(untyped, source.cells);
       this.isCellsOnly = untyped.length === names!.length;
       if (Object.values(recorded).includes('json')) source.hasJson = true;
       return;
@@ -137,4 +138,14 @@ export class InputWatch {
       await file.close();
     }
   }
+}
+
+/** Compiles a function that notes some cells of a row. A loop over the names would look each one up, which costs more than its test. */
+function cellNoter(names: readonly string[], cells: Shape): (row: object) => void {
+  const shapes = names.map((name) => cells.field(name));
+  const statements = names.map(
+    (name, at) => `cell = values[${JSON.stringify(name)}]; if (typeof cell === 'string') at[${at}].noteCell(cell);`,
+  );
+  const note = rowMaker<object, Shape[]>([], `let cell; ${statements.join('')}`);
+  return (row) => void note(row, shapes);
 }

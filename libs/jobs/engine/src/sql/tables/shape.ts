@@ -1,7 +1,7 @@
 // Map tasks write each row as a line of JSON, and note the kinds of all values in a shape. The query's task merges the shapes into
 // column types, so no type rests on a sample.
 import type { Decimal } from '../../values/decimal';
-import { INTEGERS, KIND, kindOf, spelledKind } from './kinds';
+import { INTEGERS, KIND, kindOf, plainWholeDigits, spelledKind } from './kinds';
 
 /** Maximum number of different fields at one place. Objects whose keys are data would otherwise give a column for each row. */
 export const FIELDS_MAX = 2_000;
@@ -47,10 +47,11 @@ export class Shape {
   noteCell(cell: string): void {
     this.kinds |= KIND.text;
     if (this.spelled & KIND.text) return;
-    const kind = spelledKind(cell);
+    const whole = plainWholeDigits(cell);
+    const kind = whole < 0 ? spelledKind(cell) : whole < cell.length ? KIND.decimal : KIND.integer;
     this.spelled |= kind;
     if ((kind & (INTEGERS | KIND.decimal)) === 0) return;
-    const point = kind & KIND.decimal ? cell.indexOf('.') : cell.length;
+    const point = whole >= 0 ? whole : kind & KIND.decimal ? cell.indexOf('.') : cell.length;
     // A sign and the zero of 0.5 need no digit.
     let start = cell[0] === '-' || cell[0] === '+' ? 1 : 0;
     if (cell[start] === '0') start++;
