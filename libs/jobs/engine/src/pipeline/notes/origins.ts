@@ -1,12 +1,8 @@
 // Follows the rows of a query's table back through the steps of a pipeline.
 import type { Origin } from '../../sql/sources/table-types';
 import type { Texts } from '../../sql/tables/shape';
+import { keepsRows } from '../plan/known-columns';
 import type { Step } from '../plan/steps';
-
-/** Reports whether each row of a step comes unchanged from one of its inputs. */
-export function keepsRows({ kind }: Step): boolean {
-  return kind === 'filter' || kind === 'top' || kind === 'distinct' || kind === 'union';
-}
 
 /** Returns the steps that have read or made the rows of a step. */
 export function originsOf(step: Step): Origin[] {

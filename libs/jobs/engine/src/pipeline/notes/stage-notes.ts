@@ -4,11 +4,12 @@ import type { Attempt } from '../../attempt/attempt';
 import type { Input } from '../../input/block';
 import type { Results } from '../../output/results';
 import type { Feed, StageSettings } from '../../settings/stages';
+import { keepsRows } from '../plan/known-columns';
 import type { ReadStep, Step } from '../plan/steps';
 import type { RowFlow } from '../stage/map-rows';
 import { InputWatch } from './input-watch';
 import { withoutNotes, writeNote } from './note-transport';
-import { keepsRows, QueryNeeds } from './origins';
+import { QueryNeeds } from './origins';
 
 /** Input of a map task, and the notes that come with it. */
 export interface NotedInput {

@@ -118,7 +118,7 @@ export function spelledKind(text: string): number {
 
 /**
  * Returns the number of digits before the point, if a text is a short number of only digits and a point; otherwise -1.
- * This test and `isPlainDay` are shortcuts for the most common cells, and cut the time of their detection from 220 to 80 ns.
+ * This test and `isPlainDay` are shortcuts for the most common cells, and halve the time of a CSV file that a filter drops.
  */
 export function plainWholeDigits(text: string): number {
   const { length } = text;
