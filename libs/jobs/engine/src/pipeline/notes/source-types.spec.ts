@@ -42,9 +42,9 @@ whereDuckDbIs('the types of a table', () => {
       context
         .sql<Row>({ t: table(context) }, text)
         .flatMap((row) => {
- rows.push(row);
- return [];
-})
+          rows.push(row);
+          return [];
+        })
         .write({ collection: 'out' }),
     );
     await runLocal(pipeline, records);
@@ -77,6 +77,20 @@ whereDuckDbIs('the types of a table', () => {
     const distinct = files((rows) => rows.distinct());
     expect(await over(distinct, 'FROM t ORDER BY id')).toEqual(direct);
     expect(await over((it) => it.sql({ t: files()(it) }, 'FROM t'), 'FROM t ORDER BY id')).toEqual(direct);
+  });
+
+  it('an average has the same last digit after a filter', async () => {
+    await writeParquet(
+      file('a.parquet'),
+      'SELECT n % 50 shop, (hash(n) % 9999 / 100)::DECIMAL(9, 2) price FROM range(999) r(n)',
+    );
+    const text = 'SELECT avg(price) mean FROM t GROUP BY shop ORDER BY shop';
+    expect(
+      await over(
+        files((rows) => rows.filter(() => true)),
+        text,
+      ),
+    ).toEqual(await over(files(), text));
   });
 
   it.each(KEEPING)('after %s, the types of CSV follow from all cells', async (_, pass) => {
@@ -198,9 +212,7 @@ whereDuckDbIs('the types of a table', () => {
     const own = path.join(folder(), 'in/own');
     const select = "SELECT '12' code, '2026-01-31' AS text, 1.50 price, 2::DOUBLE AS rate, [1] list FROM t";
     await runLocal(
-      definePipeline(({ read, sql }) =>
-        sql({ t: read({ files: source }) }, select).write({ folder: own, format, columns: '*' } as never),
-      ),
+      definePipeline(({ read, sql }) => sql({ t: read({ files: source }) }, select).write({ folder: own, format })),
     );
     expect(await typesOf(({ read }) => read({ files: own }))).toEqual([
       'code VARCHAR',

@@ -57,8 +57,16 @@ export class RowBranch {
     await database.run('CREATE SCHEMA IF NOT EXISTS loaded');
     await database.run(`CREATE TABLE ${from} AS FROM read_json(${literal(exactGlob(file))}, ${options.join(', ')})`);
     rmSync(file);
-    return { from, origin: ORIGIN, columns };
+    return { from: withoutRowCount(from), origin: ORIGIN, columns };
   }
+}
+
+/**
+ * Returns the rows of a table in a form whose number DuckDB cannot bound, as for a Parquet file. With a bound, it computes `avg` from a
+ * rounded sum, and the last digit would depend on the way that the rows have taken. The second part has no rows.
+ */
+function withoutRowCount(table: string): string {
+  return `(FROM ${table} UNION ALL SELECT own.* FROM unnest([]::INTEGER[]), ${table} own)`;
 }
 
 /** Returns the type in which DuckDB reads a column from JSON. Only a cast decodes bytes, and integers of any size. */
