@@ -75,7 +75,9 @@ export interface AcceptedJob extends JobSpec, Acceptance {
     readonly pipeline: JobId;
     /** Inputs of any stage that this stage's output in the store may overwrite. */
     readonly overwritten: readonly Base64[];
-    /** Output folders of all stages. They did not exist at the submission, so a glob of this stage must not find their files. */
+    /** Inputs in the store of all stages. Present if this stage replaces its output, which must not change them. */
+    readonly inputs?: readonly Base64[];
+    /** Output folders of all stages. A glob of this stage must not find their files. */
     readonly outputFolders: readonly string[];
     /** Scratch folder of the pipeline; empty if it has none. */
     readonly scratch?: string;

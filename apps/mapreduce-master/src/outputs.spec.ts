@@ -1,3 +1,4 @@
+import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { Namespace } from '@synod/messages';
 import { SynodError } from '@synod/runtime';
 import { hasNewOutput } from './outputs';
@@ -134,4 +135,71 @@ it.each([
   const reason =
     state === 'JOB_STATE_FAILED' ? (expect.stringMatching(/every record has failed.*a typo/) as string) : '';
   expect(await master.job(id)).toMatchObject({ state, reason });
+});
+
+describe('a job that replaces its output', () => {
+  const replace = { settings: '{"replace":true}' };
+  const refusalOf = (submission: Promise<string>): Promise<string> => submission.catch(String);
+
+  it('takes a prefix that has keys, and is its only writer', async () => {
+    jest.spyOn(bench.store, 'checkEmpty').mockRejectedValue(hasKeys);
+    const id = await submit('out/', replace);
+    for (const change of [replace, { merge: true }])
+      await expect(submit('out/below/', change)).rejects.toThrow(`job ${id} is writing`);
+  });
+
+  it('deletes the old rows only after its results have passed their check', async () => {
+    const worker = await bench.addWorker('w1');
+    const remove = jest.spyOn(bench.store, 'removeOldRows');
+    jest.spyOn(bench.store, 'checkResults').mockRejectedValueOnce(new SynodError('invalid-argument', 'two results'));
+    const ids: string[] = [];
+    for (const change of [replace, { merge: true }, replace]) {
+      ids.push(await submit('out/', change));
+      await master.runToEnd(ids.at(-1)!, () => worker.finish());
+    }
+    expect(remove.mock.calls.map(([id]) => id)).toEqual([ids[2]]);
+  });
+
+  it('is continued by the next master while it deletes the old rows', async () => {
+    const worker = await bench.addWorker('w1');
+    const remove = jest.spyOn(bench.store, 'removeOldRows').mockReturnValueOnce(new Promise(() => undefined));
+    const id = await submit('out/', replace);
+    await bench.until(() => {
+      worker.finish();
+      return remove.mock.calls.length === 1;
+    });
+    await master.kill();
+    master = await bench.addMaster('master2');
+    while (master.epoch === undefined) await bench.time.advance(SECOND_US);
+    await master.runToEnd(id);
+    expect([(await master.job(id))?.state, remove.mock.calls.length]).toEqual(['JOB_STATE_SUCCEEDED', 2]);
+  });
+
+  it('is refused if the output overlaps an input in the store', async () => {
+    for (const input of ['out/', 'ou', 'out/below/'])
+      expect(await refusalOf(submit('out/', { ...replace, store: { prefix: Buffer.from(input) } }))).toContain(
+        'overlaps',
+      );
+    const stages = [aStage('a', [keys]), aStage('b', ['a'], { outputPrefix: 'in/' }, { replace: true })];
+    expect(await refusalOf(submitPipeline(master, stages))).toContain('overlaps the input store:in/');
+  });
+
+  it('is refused if the folder holds an input, also behind a link', async () => {
+    mkdirSync(bench.at('out'));
+    writeFileSync(bench.at('out/part-00000'), 'old\n');
+    symlinkSync(bench.at('out'), bench.at('link'));
+    for (const glob of ['out', 'link', 'o*/part-*'].map((name) => bench.at(name))) {
+      expect(await refusalOf(master.submit({ ...replace, files: { glob } }))).toContain('replace would delete it');
+      const stage = aStage('a', [{ files: { glob } }], { output: bench.at('out') }, { replace: true });
+      expect(await refusalOf(submitPipeline(master, [stage]))).toContain('replace would delete it');
+    }
+  });
+
+  it('is refused together with merge, for two stages of one place, and before the upgrade is finalized', async () => {
+    await expect(submit('out/', { ...replace, merge: true })).rejects.toThrow('choose one');
+    const stages = ['a', 'b'].map((name) => aStage(name, [keys], { outputPrefix: 'out/' }, { replace: true }));
+    await expect(submitPipeline(master, stages)).rejects.toThrow('union');
+    jest.spyOn(bench.store, 'supports').mockResolvedValue(false);
+    await expect(submit('out/', replace)).rejects.toThrow('upgrade finalize');
+  });
 });

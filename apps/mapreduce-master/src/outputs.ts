@@ -1,28 +1,31 @@
 // Invariant `no-output-mixes-two-runs`: a job writes into a prefix or a collection that holds data only if that is its input, or if the
-// submitter has chosen to merge.
+// submitter has chosen to merge or to replace.
 import { isOrderedKey, Namespace } from '@synod/messages';
 import { SynodError } from '@synod/runtime';
-import { type Acceptance, type AcceptedJob, bytesOf, inputPrefixes, type JobSpec, rewriteOf } from './job';
-import { allInputPrefixes, isPipeline, type PipelineSpec } from './pipeline';
+import { type Acceptance, type AcceptedJob, bytesOf, type JobSpec, placeText, rewriteOf } from './job';
+import { inputPrefixesOf, isPipeline, type Part, partsOf, type PipelineSpec } from './pipeline';
 
 /** Prefix or collection that a job or a stage writes. */
 export interface StoreOutput {
   readonly prefix: Buffer;
-  /** True if the output must be empty at the start, and has no other writer. */
+  /** True if the output must be empty at the start. */
   readonly isNew: boolean;
+  /** True if the output is new or replaced, so that no other job may write it. */
+  readonly isExclusive: boolean;
   /** Name of the stage, if the output belongs to a pipeline. */
   readonly stage?: string;
 }
 
 /** Returns the outputs in the store of a job or a pipeline. */
 export function storeOutputsOf(spec: JobSpec | PipelineSpec, { guardsOutputs }: Guarded): StoreOutput[] {
-  const inputs = isPipeline(spec) ? allInputPrefixes(spec) : inputPrefixes(spec);
-  const writers = isPipeline(spec) ? spec.stages : [{ name: undefined, output: spec.output }];
-  return writers.flatMap(({ name, output }) => {
+  const inputs = inputPrefixesOf(spec);
+  const writers = isPipeline(spec) ? spec.stages : [{ ...spec, name: undefined }];
+  return writers.flatMap(({ name, output, settings: { replace = false } }) => {
     if (output?.kind !== 'store') return [];
     const prefix = bytesOf(output.prefix);
-    const isNew = guardsOutputs === true && output.merge !== true && !inputs.some((input) => input.equals(prefix));
-    return { prefix, isNew, ...(name !== undefined && { stage: name }) };
+    const mayHoldData = replace || output.merge === true || inputs.some((input) => input.equals(prefix));
+    const isNew = guardsOutputs === true && !mayHoldData;
+    return { prefix, isNew, isExclusive: isNew || replace, ...(name !== undefined && { stage: name }) };
   });
 }
 
@@ -38,8 +41,11 @@ export function hasNewOutput(job: AcceptedJob): boolean {
   return storeOutputsOf(job, job).some(({ isNew }) => isNew);
 }
 
-/** Reports whether two outputs may get the same key. A short prefix reaches neither other namespaces nor collections. */
-export function overlap({ prefix: a }: StoreOutput, { prefix: b }: StoreOutput): boolean {
+/** Reports whether two prefixes may hold the same key. A short prefix reaches neither other namespaces nor collections. */
+export function overlap(
+  { prefix: a }: Pick<StoreOutput, 'prefix'>,
+  { prefix: b }: Pick<StoreOutput, 'prefix'>,
+): boolean {
   if (!a.subarray(0, b.length).equals(b.subarray(0, a.length))) return false;
   return isOrderedKey(a) === isOrderedKey(b) && Namespace.ofKey(a).name === Namespace.ofKey(b).name;
 }
@@ -55,7 +61,28 @@ export function checkSharedOutputs(spec: JobSpec | PipelineSpec): void {
     if (rival === undefined) continue;
     throw new SynodError(
       'invalid-argument',
-      `stages ${rival.stage} and ${later.stage} write the same prefix or collection, which the pipeline reads or merges into; join their rows with union, and write them once`,
+      `stages ${rival.stage} and ${later.stage} write the same prefix or collection, which the pipeline reads, merges into or replaces; join their rows with union, and write them once`,
+    );
+  }
+}
+
+/** Returns the folders that the submitter has chosen to replace. A stage leaves the check of its inputs against them to its pipeline. */
+export function replacedFoldersOf(spec: (JobSpec | PipelineSpec) & Pick<AcceptedJob, 'parent'>): string[] {
+  const replacing = spec.parent === undefined ? partsOf(spec).filter(({ settings }) => settings.replace === true) : [];
+  return replacing.flatMap(({ output }) => (output?.kind === 'folder' ? [output.path] : []));
+}
+
+/**
+ * Refuses to replace a place in the store that overlaps an input (invariant `replace-deletes-no-input`).
+ * @throws {SynodError} `invalid-argument`
+ */
+export function checkReplacedOutputs(spec: JobSpec | PipelineSpec): void {
+  for (const output of storeOutputsOf(spec, GUARDED).filter(({ isNew, isExclusive }) => isExclusive && !isNew)) {
+    const input = inputPrefixesOf(spec).find((prefix) => overlap({ prefix }, output));
+    if (input === undefined) continue;
+    throw new SynodError(
+      'invalid-argument',
+      `the output ${placeText(output.prefix)} overlaps the input ${placeText(input)}, and replace would delete there; choose another output, or leave replace out to rewrite the input`,
     );
   }
 }
@@ -66,14 +93,38 @@ export function checkSharedOutputs(spec: JobSpec | PipelineSpec): void {
  */
 export function merging<Spec extends JobSpec | PipelineSpec>(spec: Spec): Spec {
   if (storeOutputsOf(spec, GUARDED).length === 0) throw mergeWithoutStore();
-  const merged = <Writer extends { readonly output?: JobSpec['output'] | undefined }>(writer: Writer): Writer =>
-    writer.output?.kind === 'store' ? { ...writer, output: { ...writer.output, merge: true } } : writer;
-  return isPipeline(spec) ? { ...spec, stages: spec.stages.map(merged) } : (merged<JobSpec>(spec) as Spec);
+  return withWriters(spec, ({ output, settings }) =>
+    output?.kind === 'store'
+      ? { output: { ...output, merge: true }, settings: { ...settings, replace: undefined } }
+      : {},
+  );
+}
+
+/** Returns a job or a pipeline that replaces all its outputs. */
+export function replacing<Spec extends JobSpec | PipelineSpec>(spec: Spec): Spec {
+  return withWriters(spec, ({ output, settings }) => ({
+    output: output?.kind === 'store' ? { kind: 'store', prefix: output.prefix } : output,
+    settings: output === undefined ? settings : { ...settings, replace: true },
+  }));
+}
+
+type Writer = Pick<Part, 'output' | 'settings'>;
+
+function withWriters<Spec extends JobSpec | PipelineSpec>(
+  spec: Spec,
+  change: (writer: Writer) => Partial<Writer>,
+): Spec {
+  if (!isPipeline(spec)) return { ...spec, ...change(spec) };
+  return { ...spec, stages: spec.stages.map((stage) => ({ ...stage, ...change(stage) })) };
 }
 
 export function mergeWithoutStore(): SynodError {
   return new SynodError(
     'invalid-argument',
-    'merge is for an output into a prefix or a collection; a folder must be new',
+    'merge is for an output into a prefix or a collection; a folder must be new, or be replaced',
   );
+}
+
+export function mergeAndReplace(): SynodError {
+  return new SynodError('invalid-argument', 'merge and replace are both set; choose one');
 }

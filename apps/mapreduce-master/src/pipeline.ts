@@ -5,6 +5,7 @@ import {
   type Acceptance,
   type AcceptedJob,
   inputPrefixes,
+  type Inputs,
   type JobPayloads,
   type JobSpec,
   overwrittenBy,
@@ -18,6 +19,19 @@ export interface StageSpec extends Pick<JobSpec, 'settings' | 'reducers' | 'spli
   readonly inputs: Readonly<Record<string, Place | { readonly kind: 'stage'; readonly name: string }>>;
   /** Absent if the stage writes scratch data. */
   readonly output?: JobSpec['output'] | undefined;
+  /** In a retry that replaces the rows of an earlier run on its own accord: timestamp after which no row may have been written. */
+  readonly ownUntilTs?: string;
+}
+
+/** Output that an earlier run of a pipeline has written, wholly or in part. */
+export interface EarlierOutput {
+  readonly stage: string;
+  /** Job of the stage in that run. */
+  readonly job: JobId;
+  /** Timestamp of that run's end. Absent if the run had no output in the store to itself. */
+  readonly endTs?: string | undefined;
+  /** Present if the stage has succeeded. `files` is a digest of all files that the output depends on, if they are known. */
+  readonly finished?: { readonly rows: number; readonly files?: string | undefined };
 }
 
 /** A client's validated description of a pipeline. */
@@ -26,12 +40,16 @@ export interface PipelineSpec {
   readonly settings: JobSettings;
   /** Stages, each after those that it reads. */
   readonly stages: readonly StageSpec[];
+  /** Present in a retry, whose `stages` are only those that run again. */
+  readonly retry?: { readonly allStages: readonly StageSpec[]; readonly earlier: readonly EarlierOutput[] } | undefined;
 }
 
 export type AcceptedPipeline = PipelineSpec & Acceptance;
 
 export interface PipelinePayloads extends JobPayloads {
   readonly pipeline: AcceptedPipeline;
+  /** Facts for a retry: the digests of the input files by the name of the input, and `EarlierOutput.endTs`. */
+  readonly remains: { readonly files: Readonly<Record<string, string>>; readonly endTs?: string | undefined };
 }
 
 export type Graph = PipelineGraph<PipelinePayloads>;
@@ -45,8 +63,28 @@ export function earlierStagesOf({ inputs }: StageSpec): string[] {
   return [...new Set(Object.values(inputs).flatMap((input) => (input.kind === 'stage' ? [input.name] : [])))];
 }
 
-export function outputFoldersOf({ stages }: PipelineSpec): string[] {
-  return stages.flatMap(({ output }) => (output?.kind === 'folder' ? [output.path] : []));
+/** Returns the stages as they were submitted, with those that a retry does not run. */
+export function allStagesOf({ stages, retry }: PipelineSpec): readonly StageSpec[] {
+  return retry?.allStages ?? stages;
+}
+
+/** Returns the stages whose output a retry keeps. */
+export function keptStagesOf({ stages, retry }: PipelineSpec) {
+  return (retry?.allStages ?? []).flatMap((stage) => {
+    const { job = '', finished } = retry?.earlier.find((each) => each.stage === stage.name) ?? {};
+    return finished === undefined || stages.some(({ name }) => name === stage.name) ? [] : { ...stage, job, finished };
+  });
+}
+
+/** Job, or stage of a pipeline without its scratch data. */
+export type Part = Inputs & Pick<StageSpec, 'output'>;
+
+export function partsOf(spec: JobSpec | PipelineSpec): Part[] {
+  return isPipeline(spec) ? allStagesOf(spec).map(withoutScratch) : [spec];
+}
+
+export function outputFoldersOf(spec: JobSpec | PipelineSpec): string[] {
+  return partsOf(spec).flatMap(({ output }) => (output?.kind === 'folder' ? [output.path] : []));
 }
 
 /** Returns a stage with only the inputs that the user has named, for the checks before any stage runs. */
@@ -55,9 +93,9 @@ export function withoutScratch({ inputs, ...stage }: StageSpec): Omit<StageSpec,
   return { ...stage, input: { kind: 'named', places: Object.fromEntries(places) as Record<string, Place> } };
 }
 
-/** Returns the prefixes in the store that any stage reads. */
-export function allInputPrefixes({ stages }: PipelineSpec): Buffer[] {
-  return stages.map(withoutScratch).flatMap(inputPrefixes);
+/** Returns the prefixes in the store that a job, or any stage of a pipeline, reads. */
+export function inputPrefixesOf(spec: JobSpec | PipelineSpec): Buffer[] {
+  return partsOf(spec).flatMap(inputPrefixes);
 }
 
 /** Returns the job of a stage, still without its token. Every master derives the same job. */
@@ -81,7 +119,8 @@ export function stageJobOf({ pipeline, spec, stages, scratch }: Graph, index: nu
     documents: 0,
     parent: {
       pipeline,
-      overwritten: output.kind === 'store' ? overwrittenBy(output, allInputPrefixes(spec)) : [],
+      overwritten: output.kind === 'store' ? overwrittenBy(output, inputPrefixesOf(spec)) : [],
+      ...(settings.replace === true && { inputs: inputPrefixesOf(spec).map((prefix) => prefix.toString('base64')) }),
       outputFolders: readsFiles ? outputFoldersOf(spec) : [],
       scratch: scratch ?? '',
     },

@@ -25,7 +25,7 @@ export function masterService(
     },
     async *GetBundle({ sha256 }) {
       const hash = sha256.toString('hex');
-      const bundle = leader().bundles.get(hash);
+      const bundle = leader().lifecycle.bundles.get(hash);
       if (bundle === undefined) throw new SynodError('not-found', `no running job has the bundle ${hash}`);
       for (let at = 0; at < bundle.length; at += PIECE_BYTES) {
         const data = bundle.subarray(at, at + PIECE_BYTES);

@@ -4,11 +4,20 @@ import { collectionPrefix, type mapreduceV1, Namespace } from '@synod/messages';
 import { type Call, prefixEnd, type Random, SynodError, type Turnstile } from '@synod/runtime';
 import type { Owner } from '@synod/service-kit';
 import type { JobFolders } from '../files/job-folders';
-import { bytesOf, inputPrefixes, type Inputs, type JobSpec, type RequestIdentity } from '../job';
+import { bytesOf, inputPrefixes, type JobSpec, type RequestIdentity } from '../job';
 import { deposed } from '../journal/fenced-writer';
+import type { Submission } from '../leader/admission';
 import type { Leader } from '../leader/leader';
 import { digestOf } from '../leader/request-ids';
-import { checkSharedOutputs, GUARDED, merging, storeOutputsOf } from '../outputs';
+import {
+  checkReplacedOutputs,
+  checkSharedOutputs,
+  GUARDED,
+  mergeAndReplace,
+  merging,
+  replacing,
+  storeOutputsOf,
+} from '../outputs';
 import {
   cancelRefused,
   checkRoot,
@@ -19,11 +28,11 @@ import {
   startRefused,
   withoutDetails,
 } from './private-jobs';
-import { isPipeline, type PipelineSpec, type StageSpec, withoutScratch } from '../pipeline';
+import { allStagesOf, isPipeline, keptStagesOf, type Part, partsOf, type PipelineSpec } from '../pipeline';
 import type { WorkerSessions } from '../workers/worker-sessions';
 import { idOf, JobDirectory, jobsOf, parentOf, submittedViews, type View } from './job-directory';
 import { bundleOf, jobSpecOf } from './job-spec';
-import { taskMessage } from './job-view';
+import { outputText, taskMessage } from './job-view';
 import { pipelineSpecOf } from './pipeline-spec';
 
 const REQUEST_ID_LENGTH_MAX = 128;
@@ -80,7 +89,11 @@ export class JobRequests {
     return { jobId };
   }
 
-  async retry({ requestId, jobId, merge }: mapreduceV1.RetryJobRequest__Output): Promise<mapreduceV1.RetryJobResponse> {
+  async retry(request: mapreduceV1.RetryJobRequest__Output): Promise<mapreduceV1.RetryJobResponse> {
+    const { requestId, merge, replacingJobId } = request;
+    const jobId = replacingJobId ?? request.jobId;
+    const replace = replacingJobId !== undefined;
+    if (merge && replace) throw mergeAndReplace();
     const view = await this.find(jobId);
     const { spec, outcome, owner } = view;
     // The new job acts as the caller, so the code of another user would gain the caller's rights.
@@ -96,16 +109,21 @@ export class JobRequests {
         `job ${jobId} ${state}; only a failed or cancelled job can be retried`,
       );
     }
-    const bundle = spec.program.kind === 'user' ? this.leader.bundles.get(spec.program.sha256) : undefined;
+    const bundle = spec.program.kind === 'user' ? this.leader.lifecycle.bundles.get(spec.program.sha256) : undefined;
     if (spec.program.kind === 'user' && bundle === undefined) {
       throw new SynodError('failed-precondition', `the code of job ${jobId} is no longer kept; submit the job again`);
     }
-    const outputs = partsOf(spec).map(({ output }) => output);
-    const writes = outputs.some((output) => output?.kind === 'store') ? ', and writes all results again' : '';
-    const what = isPipeline(spec) ? 'pipeline runs all stages with' : 'job runs';
-    const repeats = `The new ${what} the same code over the whole input as it is now${writes}.`;
-    const request = { requestId, digest: digestOf({ retry: jobId, ...(merge && { merge }) }) };
-    return { jobId: await this.start(() => this.accept(request, merge ? merging(spec) : spec, bundle)), repeats };
+    const identity = {
+      requestId,
+      digest: digestOf({ retry: jobId, ...(merge && { merge }), ...(replace && { replace }) }),
+    };
+    const whole = isPipeline(spec)
+      ? { program: spec.program, settings: spec.settings, stages: allStagesOf(spec) }
+      : spec;
+    const chosen = merge ? merging(whole) : replace ? replacing(whole) : whole;
+    const failed = 'pipeline' in view && !replace ? view : undefined;
+    const id = await this.start(() => this.accept({ ...identity, failed }, chosen, bundle));
+    return { jobId: id, repeats: repeatsOf(this.directory.view(id)?.spec ?? chosen) };
   }
 
   async get(request: mapreduceV1.GetJobRequest__Output): Promise<mapreduceV1.GetJobResponse> {
@@ -197,7 +215,7 @@ export class JobRequests {
   }
 
   private async accept(
-    request: RequestIdentity,
+    request: RequestIdentity & Pick<Submission, 'failed'>,
     spec: JobSpec | PipelineSpec,
     bundle: Buffer | undefined,
   ): Promise<JobId> {
@@ -209,10 +227,11 @@ export class JobRequests {
     if (this.call.strangerTo !== undefined && isPrivate(spec)) throw startRefused(this.call.strangerTo);
     if (hasCode(spec) && !parts.codeFromUsers) checkRoot(permit);
     checkSharedOutputs(spec);
+    checkReplacedOutputs(spec);
     for (const part of partsOf(spec)) this.checkKeys(part);
-    // The job reads a new output, to see that it replaces nothing.
-    for (const { prefix, isNew } of storeOutputsOf(spec, GUARDED))
-      if (isNew) permit.checkScan(prefix, prefixEnd(prefix) ?? Buffer.alloc(0));
+    // The job reads a new output, to see that it replaces nothing. It reads a replaced one to find the old rows.
+    for (const { prefix, isExclusive } of storeOutputsOf(spec, GUARDED))
+      if (isExclusive) permit.checkScan(prefix, prefixEnd(prefix) ?? Buffer.alloc(0));
     const owner = permit.user?.name ?? '';
     const checkPath = await parts.folders.checkFor(owner, permit.user && permit);
     return this.leader.submit(
@@ -270,11 +289,16 @@ export class JobRequests {
   }
 }
 
-/** Job, or stage of a pipeline without its scratch data. */
-type Part = Inputs & Pick<StageSpec, 'output'>;
-
-function partsOf(spec: JobSpec | PipelineSpec): Part[] {
-  return isPipeline(spec) ? spec.stages.map(withoutScratch) : [spec];
+/** Returns the sentence that says which work a retry repeats. */
+function repeatsOf(spec: JobSpec | PipelineSpec): string {
+  const kept = isPipeline(spec)
+    ? keptStagesOf(spec).map(({ output, settings }) => outputText({ output: output!, settings }))
+    : [];
+  if (kept.length > 0)
+    return `The new pipeline keeps ${kept.join(', ')} from an earlier run, and writes the other outputs from the input as it is now.`;
+  const writes = partsOf(spec).some(({ output }) => output?.kind === 'store') ? ', and writes all results again' : '';
+  const what = isPipeline(spec) ? 'pipeline runs all stages with' : 'job runs';
+  return `The new ${what} the same code over the whole input as it is now${writes}.`;
 }
 
 /** Reports whether a job runs in a namespace. A job from the journal of 0.5.0 may also reach it through the stored prefix of its output. */

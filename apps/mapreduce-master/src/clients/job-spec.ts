@@ -29,7 +29,7 @@ import {
   type Source,
   sourcesOf,
 } from '../job';
-import { mergeWithoutStore } from '../outputs';
+import { mergeAndReplace, mergeWithoutStore } from '../outputs';
 import { PARTITIONS_MAX } from '../planning/sizes';
 
 const NAME_LENGTH_MAX = 255;
@@ -211,6 +211,7 @@ function globOf({ glob, globs }: mapreduceV1.FileInput__Output): string | string
 export function outputOf(spec: mapreduceV1.JobSpec__Output, settings: JobSettings): JobSpec['output'] {
   const output = outputPlaceOf(spec, settings);
   if (!spec.merge) return output;
+  if (settings.replace === true) throw mergeAndReplace();
   if (output.kind !== 'store') throw mergeWithoutStore();
   return { ...output, merge: true };
 }

@@ -2,7 +2,7 @@ import type { mapreduceV1 } from '@synod/messages';
 import { SynodError } from '@synod/runtime';
 import { type Program, sourcesOf } from '../job';
 import { areNested } from '../leader/admission';
-import { mergeWithoutStore, merging } from '../outputs';
+import { mergeAndReplace, mergeWithoutStore, merging, replacing } from '../outputs';
 import { earlierStagesOf, type PipelineSpec, type StageSpec, withoutScratch } from '../pipeline';
 import { inStage } from '../leader/pipelines/pipeline-checks';
 import {
@@ -48,8 +48,13 @@ export function pipelineSpecOf(spec: WireSpec, bundle: Buffer | undefined): Pipe
   checkReads(stages);
   checkFolders(stages);
   const pipeline = { program, settings, stages: inOrder(stages) };
-  if (JSON.stringify(pipeline).length <= SPEC_BYTES_MAX) return spec.merge ? merging(pipeline) : pipeline;
-  throw invalid(`the stages take more than ${SPEC_BYTES_MAX / 2 ** 20} MiB; name folders or patterns instead of files`);
+  if (JSON.stringify(pipeline).length > SPEC_BYTES_MAX)
+    throw invalid(
+      `the stages take more than ${SPEC_BYTES_MAX / 2 ** 20} MiB; name folders or patterns instead of files`,
+    );
+  if (settings.replace !== true) return spec.merge ? merging(pipeline) : pipeline;
+  if (spec.merge) throw mergeAndReplace();
+  return replacing(pipeline);
 }
 
 function stageOf(spec: WireSpec, { user }: WireSpec, program: Program, namespace = ''): Omit<StageSpec, 'name'> {
@@ -67,6 +72,7 @@ function stageOf(spec: WireSpec, { user }: WireSpec, program: Program, namespace
   const settings = settingsOf({ ...spec, user: user ?? null }, given, program, Object.keys(inputs));
   const isFinal = hasOutput(spec) || settings.outputCollection !== undefined;
   if (spec.merge && !isFinal) throw mergeWithoutStore();
+  if (settings.replace === true && !isFinal) throw invalid('settings.replace is for a stage with an output');
   const stage = { inputs, settings, ...sizesOf(spec), output: isFinal ? outputOf(spec, settings) : undefined };
   for (const source of sourcesOf(withoutScratch({ name: '', ...stage }))) checkCondition(source);
   return stage;

@@ -1,7 +1,7 @@
 import type { PipelineView } from '@synod/mapreduce';
 import type { mapreduceV1 } from '@synod/messages';
 import { bytesOf, placeText } from '../job';
-import { earlierStagesOf, type PipelinePayloads, type StageSpec } from '../pipeline';
+import { earlierStagesOf, keptStagesOf, type PipelinePayloads, type StageSpec } from '../pipeline';
 import { FINAL_STATES, NO_COUNTS, outcomeFields, outputText } from './job-view';
 
 /** Counters that describe the output of a pipeline, and therefore leave out its scratch data. */
@@ -18,8 +18,13 @@ export function pipelineMessage(view: PipelineView<PipelinePayloads>, jobs: read
   const started = jobs.filter((job) => job !== undefined);
   const sum = (valueOf: (job: Job) => unknown, some = started): number => total(some.map(valueOf));
   const taskCounts = (kind: 'maps' | 'reduces') => sumFields(started.map((job) => job[kind] ?? {}));
-  const stages = spec.stages.map((stage, index) => stageStatus(stage, jobs[index]));
-  const readers = jobs.flatMap((job, index) => (job !== undefined && stages[index]!.inputs.length > 0 ? [job] : []));
+  const own = spec.stages.map((stage, index) => stageStatus(stage, jobs[index]));
+  const kept = keptStagesOf(spec).map(({ job: jobId, finished: { rows }, ...stage }) => ({
+    ...stageStatus(stage, { jobId, state: 'JOB_STATE_SUCCEEDED', progress: 1 }),
+    ...{ after: [], rows, kept: true },
+  }));
+  const stages = [...kept, ...own];
+  const readers = jobs.flatMap((job, index) => (job !== undefined && own[index]!.inputs.length > 0 ? [job] : []));
   return {
     ...{ owner, stages },
     ...outcomeFields(outcome),
@@ -38,7 +43,7 @@ export function pipelineMessage(view: PipelineView<PipelinePayloads>, jobs: read
     workers: workersOf(started),
     submittedAtMs: Math.round(view.submittedMs),
     elapsedMs: view.elapsedMs,
-    progress: sum((job) => job.progress) / stages.length,
+    progress: sum((job) => job.progress) / own.length,
     skipped: sum((job) => job.skipped),
     machineFaults: sum((job) => job.machineFaults),
     lastFault: started.findLast((job) => job.lastFault)?.lastFault ?? '',

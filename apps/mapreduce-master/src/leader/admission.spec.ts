@@ -25,7 +25,9 @@ it('a submission beyond 2,000 unfinished jobs is refused', async () => {
     requestId: '',
     checkPath: () => Promise.resolve(),
   };
-  await expect(withJobs(2_000).admit('late', submission, 1)).rejects.toMatchObject({ kind: 'overloaded' });
+  await expect(withJobs(2_000).admit('late', submission, () => Promise.resolve())).rejects.toMatchObject({
+    kind: 'overloaded',
+  });
 });
 
 it('a job gets no room in the journal until the job that fills it has ended', () => {

@@ -1,30 +1,35 @@
 import path from 'node:path';
-import { jobOutput, type PathCheck } from '@synod/engine';
-import { confinedFiles, S3Error } from '@synod/files';
-import type { JobId } from '@synod/mapreduce';
+import type { PathCheck } from '@synod/engine';
+import { S3Error } from '@synod/files';
+import type { JobId, PipelineView } from '@synod/mapreduce';
 import { createJobToken } from '@synod/metadata';
 import { SynodError, type Timers } from '@synod/runtime';
-import {
-  type Acceptance,
-  type AcceptedJob,
-  inputPrefixes,
-  type JobSpec,
-  placeText,
-  type RequestIdentity,
-} from '../job';
+import { type Acceptance, type JobSpec, placeText, type RequestIdentity } from '../job';
 import { GUARDED, overlap, type StoreOutput, storeOutputsOf } from '../outputs';
-import { isPipeline, outputFoldersOf, type PipelineSpec } from '../pipeline';
-import { fileCount, findInputs, isQuickToPlan, journalBytes, type Plan, planJob } from '../planning/job-plan';
+import {
+  inputPrefixesOf,
+  isPipeline,
+  outputFoldersOf,
+  partsOf,
+  type PipelinePayloads,
+  type PipelineSpec,
+} from '../pipeline';
+import { journalBytes, type Plan } from '../planning/job-plan';
 import type { Ports } from '../ports';
 import { either, pause } from '../waiting';
 import type { Bundles } from './bundles';
 import { jobError } from './job-error';
 import type { ResourcePorts } from './job-resources';
-import { checkParams, withValueFormat } from './value-format';
+import type { Accepted } from './run';
+import { checkUpgrade } from './value-format';
 
 /** Limits on all unfinished jobs together. They bound a master's memory use and the duration of a failover. */
 export const JOBS_MAX = 2_000;
-const JOURNAL_BYTES_MAX = 256 * 2 ** 20;
+export const PIPELINES_MAX = 200;
+/** A pipeline frees its room only after its stages have run. So pipelines have their own room, and never take that of their stages. */
+const JOURNAL_BYTES_MAX = { job: 256 * 2 ** 20, pipeline: 128 * 2 ** 20 } as const;
+/** Estimated size of a finished stage's journal entry. */
+const STAGE_BYTES = 4_096;
 /** Time for which a submission looks at its input, to refuse a mistake at once. A longer search belongs to the accepted job. */
 const SEARCH_US = 1_000_000;
 
@@ -35,17 +40,20 @@ export interface Submission<Spec = JobSpec | PipelineSpec> extends RequestIdenti
   readonly bundle: Buffer | undefined;
   readonly owner: string;
   readonly checkPath: PathCheck;
+  /** Failed or cancelled pipeline whose outputs this one may keep. */
+  readonly failed?: PipelineView<PipelinePayloads> | undefined;
 }
 
 /** Outputs and journal space of an unfinished job or pipeline. */
 interface Reservation {
+  readonly body: keyof typeof JOURNAL_BYTES_MAX;
   readonly owner: string;
   readonly folders: readonly string[];
   readonly prefixes: readonly StoreOutput[];
   bytes: number;
 }
 
-/** Validates submitted jobs before they start. For each job, reserves the output and some journal space. */
+/** Validates submitted jobs and pipelines before they start. Reserves their outputs and some journal space. */
 export class Admission {
   private readonly reserved = new Map<JobId, Reservation>();
 
@@ -56,20 +64,22 @@ export class Admission {
   ) {}
 
   /**
-   * Prepares a job for the scheduler. If planning is quick, also returns the job's plan, which saves a separate journal write later.
+   * Makes the checks and reservations that jobs and pipelines share, and then calls `prepare`. Frees the reservations after a refusal.
    * @throws {SynodError} `not-found` if there is no input; `already-exists` if the output is taken; `overloaded` if too many jobs are
    * running or waiting
    */
-  async admit(
-    id: JobId,
-    submission: Submission<JobSpec>,
-    slots: number,
-  ): Promise<{ job: AcceptedJob; plan: Plan | undefined }> {
+  async admit<T>(id: JobId, submission: Submission, prepare: (acceptance: Acceptance) => Promise<T>): Promise<T> {
+    const { spec, bundle } = submission;
+    const { store } = this.ports;
     await this.claim(id, submission);
     try {
-      this.reserve(id, submission.bundle?.length ?? 0);
+      this.reserve(id, isPipeline(spec) ? pipelineBytes(spec) : (bundle?.length ?? 0));
       await this.refuseUnfitOutputs(submission);
-      return await this.prepare(id, submission, slots);
+      const settings = [spec, ...(isPipeline(spec) ? spec.stages : [])].map((part) => part.settings);
+      await checkUpgrade(settings, store);
+      const readsStore = inputPrefixesOf(spec).length > 0 || settings.some(({ lookups }) => lookups === true);
+      const readTs = readsStore ? String(await store.openSnapshot()) : undefined;
+      return await prepare(acceptanceOf(this.ports, submission, readTs));
     } catch (cause) {
       this.release(id);
       throw refusalOf(this.ports, id, cause);
@@ -79,7 +89,7 @@ export class Admission {
   /** Admits the job of a stage, unless too many jobs run. The stage's pipeline has checked and reserved the output. */
   admitStage(id: JobId, owner: string): boolean {
     if (this.reserved.size >= JOBS_MAX) return false;
-    this.reserved.set(id, { owner, folders: [], prefixes: [], bytes: 0 });
+    this.reserved.set(id, { body: 'job', owner, folders: [], prefixes: [], bytes: 0 });
     return true;
   }
 
@@ -87,8 +97,8 @@ export class Admission {
    * Reserves outputs, and a place among the unfinished jobs.
    * @throws {SynodError} `permission-denied`, `already-exists` or `overloaded`
    */
-  async claim(id: JobId, { spec, owner, checkPath }: Submission): Promise<void> {
-    const folders = foldersOf(spec);
+  private async claim(id: JobId, { spec, owner, checkPath }: Submission): Promise<void> {
+    const folders = outputFoldersOf(spec);
     const prefixes = storeOutputsOf(spec, GUARDED);
     // The staging folder lies beside the output, so the parent folder must be allowed too.
     for (const folder of folders.flatMap((each) => [each, path.dirname(each)])) await checkPath(Buffer.from(folder));
@@ -96,7 +106,10 @@ export class Admission {
     for (const output of prefixes) this.refuseRivalInStore(output, owner);
     if (this.reserved.size >= JOBS_MAX)
       throw new SynodError('overloaded', `${JOBS_MAX} jobs are running or waiting; try again later`);
-    this.reserved.set(id, { owner, folders, prefixes, bytes: 0 });
+    const body = isPipeline(spec) ? 'pipeline' : 'job';
+    if (body === 'pipeline' && this.reservationsOf(body).length >= PIPELINES_MAX)
+      throw new SynodError('overloaded', `${PIPELINES_MAX} pipelines are running or waiting; try again later`);
+    this.reserved.set(id, { body, owner, folders, prefixes, bytes: 0 });
   }
 
   /**
@@ -105,10 +118,10 @@ export class Admission {
    * of an accepted job.
    * @throws {SynodError} `already-exists`; `failed-precondition` with the reason `needs-raw`
    */
-  async refuseUnfitOutputs({ spec, owner }: Submission): Promise<void> {
+  private async refuseUnfitOutputs({ spec, owner }: Submission): Promise<void> {
     const { store, timers } = this.ports;
     const outputs = storeOutputsOf(spec, GUARDED).filter(({ isNew }) => isNew);
-    const writers = ('stages' in spec ? spec.stages : [spec]).filter(({ settings }) => settings.outputCollection);
+    const writers = partsOf(spec).filter(({ settings }) => settings.outputCollection);
     if (owner !== '' || outputs.length + writers.length === 0) return;
     try {
       await briefly(timers, this.termEnded, async () => {
@@ -122,11 +135,13 @@ export class Admission {
   }
 
   /** Takes over a job or a pipeline from a previous leader: reserves its outputs and journal space again. */
-  inherit(id: JobId, job: (JobSpec | PipelineSpec) & Acceptance & Pick<AcceptedJob, 'parent'>, plan?: Plan): void {
-    // The pipeline of a stage holds the reservation, because only the pipeline knows all inputs.
+  inherit(id: JobId, job: Accepted, plan?: Plan): void {
+    // The pipeline of a stage holds the reservations, because only the pipeline knows all inputs.
+    const folders = job.parent === undefined ? outputFoldersOf(job) : [];
     const prefixes = job.parent === undefined ? storeOutputsOf(job, job) : [];
-    const bytes = plan === undefined ? 0 : journalBytes(plan);
-    this.reserved.set(id, { owner: job.owner, folders: foldersOf(job), prefixes, bytes });
+    const body = isPipeline(job) ? 'pipeline' : 'job';
+    const bytes = isPipeline(job) ? pipelineBytes(job) : plan === undefined ? 0 : journalBytes(plan);
+    this.reserved.set(id, { body, owner: job.owner, folders, prefixes, bytes });
   }
 
   /**
@@ -137,12 +152,13 @@ export class Admission {
     const own = this.reserved.get(id);
     if (own === undefined) return;
     own.bytes = 0;
-    const used = [...this.reserved.values()].reduce((sum, other) => sum + other.bytes, 0);
+    const bytesMax = JOURNAL_BYTES_MAX[own.body];
+    const used = this.reservationsOf(own.body).reduce((sum, other) => sum + other.bytes, 0);
     // A job that has the journal to itself must not wait: only a job that ends can free the room of a bundle.
-    if (used > 0 && used + this.bundles.bytes + bytes > JOURNAL_BYTES_MAX) {
+    if (used > 0 && used + this.bundles.bytes + bytes > bytesMax) {
       throw new SynodError(
         'overloaded',
-        `other jobs fill the journal of ${JOURNAL_BYTES_MAX / 2 ** 20} MiB; wait until some have ended`,
+        `other ${own.body}s fill the journal of ${bytesMax / 2 ** 20} MiB; wait until some have ended`,
       );
     }
     own.bytes = bytes;
@@ -152,24 +168,8 @@ export class Admission {
     this.reserved.delete(id);
   }
 
-  private async prepare(id: JobId, submission: Submission<JobSpec>, slots: number) {
-    const { spec, checkPath } = submission;
-    const { fileSystem, store, timers } = this.ports;
-    const allowed = this.ports.folders.allowedFor(submission.owner);
-    await checkParams([spec.settings], store);
-    const settings = await withValueFormat(spec, store);
-    const readsStore = inputPrefixes(spec).length > 0 || spec.settings.lookups === true;
-    const readTs = readsStore ? String(await store.openSnapshot()) : undefined;
-    const found = await briefly(timers, this.termEnded, async (signal) => {
-      const inputs = await findInputs(spec, await confinedFiles(fileSystem, allowed), checkPath, { signal });
-      const isQuick = isQuickToPlan(spec, inputs, slots);
-      const plan = isQuick ? await planJob(spec, inputs, { slots, store, signal }) : undefined;
-      return { documents: fileCount(inputs), plan };
-    });
-    const { plan, documents = 0 } = found ?? {};
-    if (plan !== undefined) this.reserve(id, journalBytes(plan));
-    if (spec.output.kind === 'folder') await jobOutput(fileSystem, spec.output.path, id, { allowed }).probe();
-    return { job: { ...spec, settings, ...acceptanceOf(this.ports, submission, readTs), documents }, plan };
+  private reservationsOf(body: Reservation['body']): Reservation[] {
+    return [...this.reserved.values()].filter((each) => each.body === body);
   }
 
   private refuseRival(folder: string, submitter: string): void {
@@ -188,7 +188,7 @@ export class Admission {
   /** Two jobs may write one place only if each merges into it or rewrites it. */
   private refuseRivalInStore(output: StoreOutput, submitter: string): void {
     for (const [id, { owner, prefixes }] of this.reserved) {
-      if (!prefixes.some((other) => (output.isNew || other.isNew) && overlap(output, other))) continue;
+      if (!prefixes.some((other) => (output.isExclusive || other.isExclusive) && overlap(output, other))) continue;
       const writer = owner === submitter ? `job ${id}` : 'another job';
       throw new SynodError(
         'already-exists',
@@ -204,12 +204,11 @@ export function areNested(a: string, b: string): boolean {
   return `${a}/`.startsWith(`${b}/`) || `${b}/`.startsWith(`${a}/`);
 }
 
-function foldersOf(spec: JobSpec | PipelineSpec): string[] {
-  if (isPipeline(spec)) return outputFoldersOf(spec);
-  return spec.output.kind === 'folder' ? [spec.output.path] : [];
+function pipelineBytes(spec: PipelineSpec): number {
+  return JSON.stringify(spec).length + spec.stages.length * STAGE_BYTES;
 }
 
-export function acceptanceOf(ports: Ports, submission: Submission, readTs: string | undefined): Acceptance {
+function acceptanceOf(ports: Ports, submission: Submission, readTs: string | undefined): Acceptance {
   const { owner, requestId, digest, fingerprint } = submission;
   const token = owner === '' ? undefined : createJobToken(ports.random);
   const traceparent = ports.tracer?.active()?.traceparent;

@@ -12,24 +12,23 @@ import {
   type SchedulerEvent,
   TICK_MS,
 } from '@synod/mapreduce';
-import { type Call, SynodError, Ticker } from '@synod/runtime';
-import { type AcceptedJob, inputPrefixes, type JobPayloads, type JobSpec, type Program } from '../job';
+import { type Call, type ErrorKind, SynodError, Ticker } from '@synod/runtime';
+import { type AcceptedJob, inputPrefixes, type JobPayloads, type JobSpec } from '../job';
 import { deposed } from '../journal/fenced-writer';
 import type { Term } from '../leadership/term';
-import { hasNewOutput } from '../outputs';
 import { isPipeline } from '../pipeline';
 import { type JobHost, PipelineHost } from './pipelines/pipeline-host';
 import { isPipelineMark } from './pipelines/pipeline-journal';
 import { describeSplit, journalBytes, type Plan } from '../planning/job-plan';
-import { Deferred, pause, sharedController } from '../waiting';
+import { pause, sharedController } from '../waiting';
 import { messageOf } from '../workers/task-messages';
 import type { WorkerSessions } from '../workers/worker-sessions';
-import { Admission, type Submission } from './admission';
-import { Bundles } from './bundles';
-import { JobResources, type ResourcePorts } from './job-resources';
+import type { Submission } from './admission';
+import { checksOutputLate, JobResources, prepareJob, type ResourcePorts } from './job-resources';
 import { JobSpan } from './job-span';
-import { JobTokens } from './job-tokens';
+import { Lifecycle } from './lifecycle';
 import { RequestIds } from './request-ids';
+import type { Run } from './run';
 import { StoreTurns } from './store-turns';
 import { Timelines } from './timelines';
 
@@ -48,18 +47,14 @@ export interface LeaderParts extends ResourcePorts {
 }
 
 interface RunningJob {
-  readonly job: AcceptedJob;
   readonly resources: JobResources;
-  readonly accepted: Deferred;
-  /** Controller that aborts at the end of the job or the term. */
-  readonly over: AbortController;
   /** Spans of the job during this master's leadership term; undefined if the job is not traced. */
   readonly trace: JobSpan | undefined;
 }
 
 /** Host of the scheduler for one term. Passes events to the scheduler and carries out its effects. */
 export class Leader {
-  readonly bundles: Bundles;
+  readonly lifecycle: Lifecycle;
   readonly pipelines: PipelineHost;
   readonly timelines = new Timelines(({ attempt, outcome }) =>
     this.running.get(parseAttemptId(attempt)?.job ?? '')?.trace?.attemptEnded(attempt, outcome),
@@ -67,13 +62,9 @@ export class Leader {
   /** Start time of this master's leadership term, in milliseconds since 1970. */
   readonly sinceMs: number;
   private readonly scheduler: Scheduler<JobPayloads>;
-  private readonly admission: Admission;
-  private readonly tokens: JobTokens;
   private readonly storeTurns: StoreTurns;
   private readonly requests: RequestIds;
   private readonly running = new Map<JobId, RunningJob>();
-  /** Programs of the failed and cancelled jobs in the history. */
-  private readonly retryable = new Map<JobId, Program>();
   /**
    * Wall-clock time at which the monotonic clock was zero. The value stays fixed during the leadership term, so that a jump of the wall
    * clock cannot trigger a timeout.
@@ -101,17 +92,16 @@ export class Leader {
       .filter(([key]) => key.startsWith(SCHEDULER) && !isPipelineMark(key))
       .map(([, json]) => JSON.parse(json) as JournalEntry<JobPayloads>);
     this.scheduler = new Scheduler({ epoch: term.epoch, journal, nowMs: this.nowMs, describeSplit });
-    this.bundles = new Bundles(term.journal, entries);
-    this.admission = new Admission(parts, this.bundles, term.ended);
-    this.tokens = new JobTokens(parts, term, (job, reason) => this.cancel(job, reason));
+    this.lifecycle = new Lifecycle(parts, term, entries, (job, reason) => this.cancel(job, reason));
     this.storeTurns = new StoreTurns(parts);
     this.ticker = new Ticker(parts, { busyUs: TICK_MS * 1_000, idleUs: IDLE_TICK_MS * 1_000 }, () => this.tick());
+    this.inheritJobs();
     this.pipelines = this.hostPipelines(entries);
     this.requests = new RequestIds({
       ids: () => [...this.scheduler.ids(), ...this.pipelines.state.ids()],
       acceptanceOf: (id) => this.scheduler.spec(id) ?? this.pipelines.state.graph(id)?.spec,
     });
-    this.inheritJobs();
+    this.lifecycle.removeOrphans().catch((error: unknown) => this.fail(error));
     term.ended.addEventListener('abort', () => this.stop());
     parts.sessions.open(term.epoch, (event) => this.step(event));
     this.tick();
@@ -139,21 +129,15 @@ export class Leader {
   async refuseMistake(id: JobId, { deadlineUs, timeoutUs }: Call): Promise<void> {
     // The job runs in any case, so its caller must learn the id. The second half of the time limit is left for the answer.
     const spareUs = timeoutUs === Infinity ? Infinity : deadlineUs - timeoutUs / 2 - this.parts.clock.monotonicUs();
+    const run = this.lifecycle.running.get(id);
     const job = this.scheduler.spec(id);
-    if (job === undefined) return this.pipelines.refuseMistake(id, Math.min(SURVEY_US, spareUs));
-    const checksOutput = job.token !== undefined && hasNewOutput(job);
-    if (inputPrefixes(job).length === 0 && !checksOutput) return;
-    const running = this.running.get(id);
-    if (running !== undefined && (checksOutput || this.scheduler.plan(id) === undefined) && spareUs > 0) {
-      const { opened, underway } = running.resources;
-      const { signal } = checksOutput ? opened : underway;
-      await pause(this.parts.timers, Math.min(SURVEY_US, spareUs), signal, running.over.signal);
-    }
-    const outcome = this.scheduler.view(id)?.outcome;
-    if (outcome?.kind !== 'failed') return;
-    if (outcome.cause === 'not-found') throw new SynodError('not-found', outcome.reason);
-    if (outcome.cause === 'already-exists' && checksOutput)
-      throw new SynodError('already-exists', outcome.reason, { reason: 'output-exists' });
+    if (job !== undefined && inputPrefixes(job).length === 0 && !checksOutputLate(job)) return;
+    if (run !== undefined && spareUs > 0 && this.isChecking(id, job))
+      await pause(this.parts.timers, Math.min(SURVEY_US, spareUs), run.checked.signal, run.over.signal);
+    const mistake = job === undefined ? this.pipelines.failedCheck(id) : this.failedCheck(id, job);
+    if (mistake === undefined) return;
+    const { cause, reason } = mistake;
+    throw new SynodError(cause as ErrorKind, reason, cause === 'already-exists' ? { reason: 'output-exists' } : {});
   }
 
   /** Cancels a job or a pipeline. */
@@ -164,7 +148,7 @@ export class Leader {
 
   /** Waits until a job ends, but at most `timeoutUs`. @throws {SynodError} `unavailable` if the term has ended */
   async awaitEnd(id: JobId, timeoutUs: number, signal: AbortSignal): Promise<void> {
-    const over = (this.running.get(id) ?? this.pipelines.running.get(id))?.over.signal;
+    const over = this.lifecycle.running.get(id)?.over.signal;
     if (over !== undefined) await pause(this.parts.timers, timeoutUs, over, signal);
     if (this.term.ended.aborted) throw deposed();
   }
@@ -183,8 +167,8 @@ export class Leader {
 
   /** Returns the error that currently blocks a job. */
   obstacleOf(id: JobId): string | undefined {
-    const running = this.running.get(id) ?? this.pipelines.running.get(id);
-    return running && (this.term.writer?.obstacle ?? running.resources.retries.obstacle);
+    const run = this.lifecycle.running.get(id);
+    return run && (this.term.writer?.obstacle ?? run.obstacle);
   }
 
   /** Returns the number of files that the search for a job's input has listed so far. */
@@ -200,24 +184,33 @@ export class Leader {
     return this.scheduler.workers().reduce((sum, { slots }) => sum + slots, 0);
   }
 
+  /** @param job undefined for a pipeline */
+  private isChecking(id: JobId, job: AcceptedJob | undefined): boolean {
+    if (job === undefined) return this.pipelines.state.view(id)?.phase !== 'running';
+    return checksOutputLate(job) || this.scheduler.plan(id) === undefined;
+  }
+
+  private failedCheck(id: JobId, job: AcceptedJob): { cause: string; reason: string } | undefined {
+    const outcome = this.scheduler.view(id)?.outcome;
+    if (outcome?.kind !== 'failed') return undefined;
+    const isTaken = outcome.cause === 'already-exists' && checksOutputLate(job);
+    return isTaken || outcome.cause === 'not-found' ? outcome : undefined;
+  }
+
   private inheritJobs(): void {
-    for (const { job: id, spec: job, outcome } of this.scheduler.views()) {
-      if (outcome === undefined) {
-        this.track(id, job);
-        this.admission.inherit(id, job, this.scheduler.plan(id));
-        this.tokens.watch(id, job);
-      } else if (outcome.kind !== 'succeeded' && job.parent === undefined) this.retryable.set(id, job.program);
+    for (const { job: id, spec, outcome } of this.scheduler.views()) {
+      const run = this.lifecycle.inherit(id, spec, outcome, this.scheduler.plan(id));
+      if (run !== undefined) this.track(run);
     }
-    this.collectBundles();
-    this.tokens.revokeOrphans().catch((error: unknown) => this.fail(error));
   }
 
   private async start(id: JobId, submission: Submission, callers: readonly AbortSignal[]): Promise<void> {
     const { spec, bundle, owner } = submission;
+    const { admission, bundles } = this.lifecycle;
     const admitting = isPipeline(spec)
       ? this.pipelines.admit(id, { ...submission, spec })
       : this.admit(id, { ...submission, spec });
-    const { start, drop } = await admitting.catch(async (refusal: unknown) => {
+    const start = await admitting.catch(async (refusal: unknown) => {
       await this.term.confirm(); // A later leader may have accepted the same request.
       throw refusal;
     });
@@ -225,63 +218,60 @@ export class Leader {
     const { namespace } = spec.settings;
     if (namespace !== undefined) {
       await this.parts.store.checkNamespace(namespace).catch((refusal: unknown) => {
-        drop();
+        admission.release(id);
         throw refusal;
       });
     }
     if (this.term.ended.aborted) throw deposed();
     if (callers.every(({ aborted }) => aborted)) {
-      drop();
+      admission.release(id);
       throw new SynodError('unavailable', 'the caller left before the job was accepted');
     }
-    if (spec.program.kind === 'user' && bundle !== undefined) this.bundles.add(spec.program.sha256, bundle);
+    if (spec.program.kind === 'user' && bundle !== undefined) bundles.add(spec.program.sha256, bundle);
     await start();
     this.parts.log.info('a job was submitted', { job: id, user: owner });
   }
 
-  private async admit(id: JobId, submission: Submission<JobSpec>) {
-    const { job, plan } = await this.admission.admit(id, submission, this.slots);
-    return { start: () => this.launch(id, job, plan), drop: () => this.admission.release(id) };
+  /** Returns the function that starts the job. */
+  private async admit(id: JobId, submission: Submission<JobSpec>): Promise<() => Promise<void>> {
+    const { admission } = this.lifecycle;
+    return admission.admit(id, submission, async (acceptance) => {
+      const { job, plan } = await prepareJob(this.parts, id, submission, this.slots, this.term.ended);
+      if (plan !== undefined) admission.reserve(id, journalBytes(plan));
+      return () => this.launch(id, { ...job, ...acceptance }, plan);
+    });
   }
 
   /** Passes an admitted job to the scheduler. The result settles once the job is durable. */
   private launch(id: JobId, job: AcceptedJob, plan?: Plan): Promise<void> {
-    this.tokens.grant(id, job);
-    const { accepted, trace } = this.track(id, job);
+    const run = this.lifecycle.begin(id, job);
+    const { trace } = this.track(run);
     if (plan !== undefined) trace?.planned(plan);
     this.step({ kind: 'submit', job: id, owner: job.owner, spec: job, plan });
-    return accepted.promise;
+    return run.accepted.promise;
   }
 
   private hostPipelines(entries: ReadonlyMap<string, string>): PipelineHost {
-    const { term, scheduler: jobs, admission, bundles, tokens } = this;
+    const { term, scheduler: jobs, lifecycle } = this;
     const host: JobHost = {
-      ...{ term, jobs, admission, bundles, tokens },
+      ...{ term, jobs, lifecycle },
       nowMs: () => this.nowMs,
       launch: (id, job) => void this.launch(id, job),
       cancel: (job, reason) => this.step({ kind: 'cancel', job, reason }),
-      changed: () => {
-        this.ticker.wake();
-        this.collectBundles();
-      },
+      wake: () => this.ticker.wake(),
       fail: (error) => this.fail(error),
     };
     return new PipelineHost(this.parts, host, entries);
   }
 
-  private track(id: JobId, job: AcceptedJob): RunningJob {
-    const resources = new JobResources(this.parts, id, job, this.term, this.storeTurns);
+  private track(run: Run<AcceptedJob>): RunningJob {
+    const { id, spec: job } = run;
+    const resources = new JobResources(this.parts, run, this.term, this.storeTurns);
     const attributes = { 'synod.job': id, 'synod.program': job.program.name, 'synod.epoch': this.term.epoch };
     const span = this.parts.tracer?.resume(job.traceparent, 'job', attributes);
     // After a failover, the story may lack the submit call, which names the user too.
     if (job.owner !== '') span?.identify(job.owner);
-    const running = {
-      job,
-      resources,
-      accepted: new Deferred(),
-      over: sharedController(),
-      trace: span && new JobSpan(span),
-    };
+    const running = { resources, trace: span && new JobSpan(span) };
     this.running.set(id, running);
     return running;
   }
@@ -299,7 +289,7 @@ export class Leader {
     this.pipelines.tick();
     this.timelines.sweep((attempt) => this.fateOf(attempt), this.nowMs);
     this.flush();
-    return this.running.size + this.pipelines.running.size > 0;
+    return this.lifecycle.running.size > 0;
   }
 
   private checkForWorkers(elapsedMs: number): void {
@@ -340,13 +330,12 @@ export class Leader {
     const id = effect.job;
     switch (effect.kind) {
       case 'accepted':
-        this.tokens.watch(id, this.job(id).job);
-        return this.job(id).accepted.resolve();
+        return this.lifecycle.accept(id);
       case 'plan':
-        return this.perform(effect, (resources, job) =>
+        return this.perform(effect, (resources) =>
           resources.plan(this.slots, {
-            checkInputs: (inputs) => this.pipelines.checkFiles(job, inputs),
-            reserve: (plan) => this.admission.reserve(id, journalBytes(plan)),
+            checkInputs: (inputs) => this.pipelines.checkFiles(resources.job, inputs),
+            reserve: (plan) => this.lifecycle.admission.reserve(id, journalBytes(plan)),
           }),
         );
       case 'open':
@@ -357,23 +346,22 @@ export class Leader {
           return failure === undefined ? resources.commit(effect.parts) : Promise.resolve(failure);
         });
       case 'release':
-        return this.perform(effect, (resources) => resources.release(this.tokens));
+        return this.perform(effect, (resources) => this.lifecycle.release(id, () => resources.release()));
       case 'ended':
         return this.end(id);
       case 'evicted':
         this.timelines.forget(id);
-        this.retryable.delete(id);
-        return;
+        return this.lifecycle.evict(id);
     }
   }
 
   /** Starts a slow operation on a job's input or output. If the job is traced, the operation gets its own trace span. */
   private perform(
     { kind, job }: { readonly kind: string; readonly job: JobId },
-    work: (resources: JobResources, job: AcceptedJob) => Promise<SchedulerEvent<JobPayloads>>,
+    work: (resources: JobResources) => Promise<SchedulerEvent<JobPayloads>>,
   ): void {
-    const { resources, trace, job: accepted } = this.job(job);
-    this.answer(trace?.during(kind, () => work(resources, accepted)) ?? work(resources, accepted));
+    const { resources, trace } = this.job(job);
+    this.answer(trace?.during(kind, () => work(resources)) ?? work(resources));
   }
 
   /** Returns the failure of a job that has skipped all its records, or all its keys. */
@@ -423,35 +411,19 @@ export class Leader {
   }
 
   private end(id: JobId): void {
-    const { job, over, trace } = this.job(id);
-    const outcome = this.scheduler.view(id)?.outcome?.kind;
-    this.parts.log.info('a job ended', { job: id, outcome, traceId: trace?.span.traceId });
-    trace?.end(outcome === 'succeeded' ? undefined : outcome);
+    const { trace } = this.job(id);
+    const outcome = this.scheduler.view(id)?.outcome;
+    trace?.end(outcome?.kind === 'succeeded' ? undefined : outcome?.kind);
     this.running.delete(id);
-    this.admission.release(id);
-    if (outcome !== 'succeeded' && job.parent === undefined) this.retryable.set(id, job.program);
+    this.lifecycle.end(id, outcome, trace?.span.traceId);
     this.pipelines.jobEnded(id);
-    this.collectBundles();
-    over.abort();
-  }
-
-  private collectBundles(): void {
-    const jobs = [...this.running.values()].map(({ job }) => job.program);
-    const pipelines = [...this.pipelines.running.values()].map(({ graph }) => graph.spec.program);
-    this.bundles.collect([...jobs, ...pipelines], [...this.retryable.values(), ...this.pipelines.retryable.values()]);
   }
 
   private stop(): void {
     this.ticker.stop();
     this.parts.sessions.close();
     const cause = this.term.writer?.obstacle ?? 'this master stopped leading';
-    const unknown = new SynodError('outcome-unknown', `${cause}; send the same request again`);
-    this.pipelines.stop(unknown);
-    for (const { resources, accepted, over, trace } of this.running.values()) {
-      trace?.end('not-leader');
-      resources.abandon();
-      accepted.reject(unknown);
-      over.abort();
-    }
+    for (const { trace } of this.running.values()) trace?.end('not-leader');
+    this.lifecycle.stop(new SynodError('outcome-unknown', `${cause}; send the same request again`));
   }
 }

@@ -10,11 +10,13 @@ export async function withValueFormat({ program, settings }: JobSpec, store: Job
   return { ...settings, valueFormat: isTyped ? FORMATS.shuffledValues : undefined };
 }
 
-/** @throws {SynodError} `failed-precondition` if a worker of the previous release could not read a parameter */
-export async function checkParams(all: readonly JobSettings[], store: JobStore): Promise<void> {
-  if (!all.some(({ params }) => hasTaggedParam(params)) || (await store.supports('typed-job-values'))) return;
-  throw new SynodError(
-    'failed-precondition',
-    'a Date, a bigint or bytes inside a parameter needs a finished upgrade; run "synod upgrade finalize"',
-  );
+/** @throws {SynodError} `failed-precondition` if a node of the previous release could not read a parameter, or would keep old rows */
+export async function checkUpgrade(all: readonly JobSettings[], store: JobStore): Promise<void> {
+  const refuse = (feature: string): never => {
+    throw new SynodError('failed-precondition', `${feature} needs a finished upgrade; run "synod upgrade finalize"`);
+  };
+  if (all.some(({ params }) => hasTaggedParam(params)) && !(await store.supports('typed-job-values')))
+    refuse('a Date, a bigint or bytes inside a parameter');
+  if (all.some(({ replace }) => replace === true) && !(await store.supports('replaced-outputs')))
+    refuse('replacing an output');
 }

@@ -1,4 +1,6 @@
+import { realpath } from 'node:fs/promises';
 import { findFiles, type InputFiles, needsScan, type PathCheck, type SearchOptions, totalBytes } from '@synod/engine';
+import { isS3 } from '@synod/files';
 import type { JobPlan } from '@synod/mapreduce';
 import { SynodError } from '@synod/runtime';
 import {
@@ -36,12 +38,15 @@ export interface Planning {
   readonly signal: AbortSignal;
 }
 
-/** Lists the files of every input. @throws {SynodError} `not-found` if a glob matches nothing */
+/**
+ * Lists the files of every input.
+ * @throws {SynodError} `not-found` if a glob matches nothing; `invalid-argument` if a file lies in one of the `replaced` folders
+ */
 export async function findInputs(
-  job: Inputs & Pick<AcceptedJob, 'parent'>,
+  job: Inputs & { readonly parent?: { readonly outputFolders: readonly string[] } | undefined },
   fileSystem: Parameters<typeof findFiles>[0],
   check: PathCheck,
-  options: Omit<SearchOptions, 'where'>,
+  { replaced = [], ...options }: Omit<SearchOptions, 'where'> & { readonly replaced?: readonly string[] },
 ): Promise<FoundInput[]> {
   const inputs: FoundInput[] = [];
   for (const { input, ...source } of sourcesOf(job)) {
@@ -52,9 +57,25 @@ export async function findInputs(
     const found = input.isScratch
       ? await findFiles(fileSystem, input.glob, () => Promise.resolve(), options)
       : await findFiles(fileSystem, input.glob, check, { ...options, where: source.settings.where });
-    inputs.push({ ...source, found: withoutFolders(found, job.parent?.outputFolders ?? []) });
+    const read = withoutFolders(found, job.parent?.outputFolders ?? []);
+    for (const folder of replaced) await refuseFilesIn(folder, read);
+    inputs.push({ ...source, found: read });
   }
   return inputs;
+}
+
+/** Invariant `replace-deletes-no-input`. A link may give a file a second path. */
+async function refuseFilesIn(replaced: string, { folder, files }: InputFiles): Promise<void> {
+  const resolve = (file: string): Promise<string> | string => (isS3(file) ? file : realpath(file).catch(() => file));
+  const inside = `${await resolve(replaced)}/`;
+  for (const { document } of files) {
+    const file = `${folder.toString()}${document.toString()}`;
+    if (!(await resolve(file)).startsWith(inside)) continue;
+    throw new SynodError(
+      'invalid-argument',
+      `the input ${file} lies in the output ${replaced}, and replace would delete it; narrow the input, or choose another output`,
+    );
+  }
 }
 
 function withoutFolders(found: InputFiles, folders: readonly string[]): InputFiles {

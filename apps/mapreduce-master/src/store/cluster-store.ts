@@ -5,6 +5,7 @@ import { bytesOf } from '../job';
 import { hasNewOutput } from '../outputs';
 import { InputSurvey, missingCollection } from './input-survey';
 import type { InputRows, JobStore } from './job-store';
+import { removeOldRows } from './old-rows';
 import { checkCollection, closeOutput, openOutput } from './output-gate';
 import { refuseRepeatedKeys } from './repeated-keys';
 import { refuseTakenOutput } from './taken-output';
@@ -35,8 +36,8 @@ export function clusterStore(client: StoreClient, connect: (token: string) => St
     async checkOutput({ token, settings: { outputCollection } }) {
       if (outputCollection !== undefined) await asJob(token, (job) => checkCollection(job, outputCollection));
     },
-    checkEmpty: (prefix, token) =>
-      asJob(token, async (job) => refuseTakenOutput(job, prefix, await client.timestamps.next())),
+    checkEmpty: (prefix, token, ownUntilTs) =>
+      asJob(token, async (job) => refuseTakenOutput(job, prefix, await client.timestamps.next(), ownUntilTs)),
     openSnapshot: () => client.timestamps.next(),
     supports: async (feature) => routing.store.supports(feature) || routing.store.readSupports(feature),
     hold: (ts) => client.holds.hold(ts),
@@ -55,6 +56,7 @@ export function clusterStore(client: StoreClient, connect: (token: string) => St
     },
     // Even a new output has lists, if a master of 0.5.0 has opened it.
     checkResults: (id, { token }) => asJob(token, (job) => refuseRepeatedKeys(job, id)),
+    removeOldRows: (id, accepted) => asJob(accepted.token, (job) => removeOldRows(job, id, accepted)),
     closeOutput: (id, { token }) => asJob(token, (job) => closeOutput(job, id)),
   };
 }

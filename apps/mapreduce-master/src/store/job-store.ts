@@ -38,8 +38,11 @@ export interface JobStore {
   checkInput(rows: InputRows): Promise<void>;
   /** Refuses an output in the store that cannot take results. */
   checkOutput(job: Pick<AcceptedJob, 'token' | 'settings'>): Promise<void>;
-  /** @throws {SynodError} `already-exists` if a prefix has keys, or the prefix of a collection has records */
-  checkEmpty(prefix: Buffer, token: string | undefined): Promise<void>;
+  /**
+   * @param ownUntilTs timestamp up to which rows do not count, because an earlier run of the job has written them
+   * @throws {SynodError} `already-exists` if a prefix has keys, or the prefix of a collection has records
+   */
+  checkEmpty(prefix: Buffer, token: string | undefined, ownUntilTs?: bigint): Promise<void>;
   /**
    * Allows the attempts of a job to write their results.
    * @param confirm throws if another master has taken over
@@ -48,6 +51,8 @@ export interface JobStore {
   openOutput(id: JobId, job: AcceptedJob, confirm: () => Promise<void>): Promise<void>;
   /** Checks a job whose tasks are done. @throws {SynodError} `invalid-argument` if two of its results have one key */
   checkResults(id: JobId, job: AcceptedJob): Promise<void>;
+  /** Deletes all rows of a job's output that the job has not written. Its tasks must be done. */
+  removeOldRows(id: JobId, job: AcceptedJob): Promise<void>;
   /** Reports whether all nodes know a feature, because the upgrade that brings it is finalized. */
   supports(feature: StoreFeature): Promise<boolean>;
   /** Closes a job's output in the store. All later writes by the job's task attempts fail. */
@@ -61,6 +66,7 @@ export const noStore: JobStore = {
   checkOutput: refuse,
   checkEmpty: refuse,
   checkResults: refuse,
+  removeOldRows: refuse,
   openSnapshot: refuse,
   hold: refuse,
   split: refuse,

@@ -3,7 +3,7 @@ import type { JobId } from '@synod/mapreduce';
 import { jobRowKey } from '@synod/messages';
 import { checkWriter, CollectionReader, Layout } from '@synod/records';
 import { SynodError } from '@synod/runtime';
-import type { StoreClient, Transaction } from '@synod/store-client';
+import type { BufferedTransaction, StoreClient } from '@synod/store-client';
 import { refuseTakenOutput } from './taken-output';
 
 // Invariant `no-write-after-the-end`: each transaction of an attempt reads the job's row, and writes only if the row exists.
@@ -69,7 +69,10 @@ function remove(client: StoreClient, rows: readonly { readonly key: Buffer }[]):
  * Runs a transaction. If the transaction expires, for example during a long pause of the master, throws `unavailable` instead of `expired`,
  * so that the master retries.
  */
-async function transact<T>(client: StoreClient, work: (transaction: Transaction) => Promise<T>): Promise<T> {
+export async function transact<T>(
+  client: StoreClient,
+  work: (transaction: BufferedTransaction) => Promise<T>,
+): Promise<T> {
   try {
     return (await client.transactions.run(work)).value;
   } catch (cause) {

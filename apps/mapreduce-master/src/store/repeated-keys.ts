@@ -88,7 +88,7 @@ function markOf(name: string): number {
 }
 
 /** The lists no longer change, so each page may have its own snapshot, and a long check outlives none. */
-async function* listsOf({ reader, timestamps }: StoreClient, prefix: Buffer): AsyncGenerator<Buffer> {
+export async function* listsOf({ reader, timestamps }: StoreClient, prefix: Buffer): AsyncGenerator<Buffer> {
   let after: Buffer | undefined;
   do {
     const range = rangeOf({ prefix, ...(after && { after }) });

@@ -59,6 +59,7 @@ export class MasterBench {
     checkOutput: () => Promise.resolve(),
     checkEmpty: () => Promise.resolve(),
     checkResults: () => Promise.resolve(),
+    removeOldRows: () => Promise.resolve(),
     openSnapshot: () => Promise.resolve(42n),
     hold: (ts) => {
       const hold = { ts, release: () => void this.holds.delete(hold) };

@@ -35,9 +35,16 @@ export function clusterStore(connect: () => Promise<StoreClient>): StorePort {
       const { hidden } = Namespace.ofKey(prefix).keys;
       return (await connected()).reader.scan(range, LOOKUP_PAGE_ROWS, readTs, { ...READ_LIMIT, hidden });
     },
-    openSink: async ({ attempt, recordKey, settings: { outputCollection, rewrite } }, { prefix }) =>
+    openSink: async ({ attempt, recordKey, settings: { outputCollection, rewrite, replace } }, { prefix }) =>
       outputCollection === undefined
         ? FencedSink.open(await connected(), systemClock, attempt, prefix, rewrite, recordKey)
-        : CollectionSink.open(await connected(), systemClock, attempt, outputCollection, rewrite, recordKey),
+        : CollectionSink.open(
+            await connected(),
+            systemClock,
+            attempt,
+            { ...outputCollection, replace },
+            rewrite,
+            recordKey,
+          ),
   };
 }

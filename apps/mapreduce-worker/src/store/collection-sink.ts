@@ -15,6 +15,7 @@ import type { Row } from '@synod/messages';
 import {
   checkSameKey,
   CollectionReader,
+  decodeEntry,
   type Definition,
   type Draft,
   isBrokenRule,
@@ -65,7 +66,7 @@ export class CollectionSink implements StoreSink {
     private readonly clock: Pick<Clock, 'monotonicUs'>,
     private readonly collection: OpenCollection & { readonly declared: Definition; readonly store: StoreClient },
     private readonly rewrite: Rewrite | undefined,
-    private readonly keepsFields: boolean,
+    private readonly choices: { readonly keepsFields: boolean; readonly replaces: boolean },
     readonly resumed: Checkpoint | undefined,
   ) {
     this.savedUs = clock.monotonicUs();
@@ -76,7 +77,12 @@ export class CollectionSink implements StoreSink {
     client: StoreClient,
     clock: Pick<Clock, 'monotonicUs'>,
     attempt: AttemptId,
-    { collection: name, dropFields = false, raw = false }: CollectionOutput,
+    {
+      collection: name,
+      dropFields = false,
+      raw = false,
+      replace = false,
+    }: CollectionOutput & Pick<JobSettings, 'replace'>,
     rewrite?: JobSettings['rewrite'],
     recordKey?: Order['recordKey'],
   ): Promise<CollectionSink> {
@@ -91,7 +97,7 @@ export class CollectionSink implements StoreSink {
       clock,
       { layout, reader, declared, store: client, writer: raw ? RAW : undefined },
       rewrite && new Rewrite(client.reader, rewrite),
-      rewrite !== undefined && !dropFields,
+      { keepsFields: rewrite !== undefined && !dropFields, replaces: replace },
       resumed,
     );
   }
@@ -222,8 +228,28 @@ export class CollectionSink implements StoreSink {
     const written = [...byPlace.values()];
     const ends = await Promise.allSettled(written.map((draft) => this.replace(rows, draft)));
     // A record may take the unique value that an earlier one gives up, so only a refusal in their order counts.
-    for (const [at, draft] of written.entries()) if (ends[at]?.status === 'rejected') await this.replace(rows, draft);
+    for (const draft of written.filter((_, at) => ends[at]?.status === 'rejected')) {
+      if (this.choices.replaces) await this.freeUniqueValues(rows, draft);
+      await this.replace(rows, draft);
+    }
     return changed?.map((place) => Buffer.from(this.nameOf(place)));
+  }
+
+  /**
+   * Deletes the old records that hold a unique value of a result. The job would write or delete them later in any case. A record that
+   * others may refer to stays, because its deletion could take along children that are to stay.
+   */
+  private async freeUniqueValues(rows: TransactionRows, { place, record }: Draft): Promise<void> {
+    const { layout } = this.collection;
+    const { indexes, referrers } = this.definition;
+    if (referrers !== undefined) return;
+    const wanted = indexes.filter(({ unique }) => unique).flatMap((index) => layout.entriesOf(index, place, record));
+    const taken = await rows.read(wanted.map((entry) => layout.keyAt(entry.place)));
+    // A write of this transaction has the version 0.
+    const decide = (row: Row | undefined): Replacement | undefined =>
+      row !== undefined && row.version > 0n && row.version < this.fence.openedTs ? { draft: undefined } : undefined;
+    for (const entry of taken)
+      if (entry !== undefined) await rows.edit({ place: decodeEntry(entry.value).record, decide });
   }
 
   /** The transaction keeps what it has read, so the later reads of these rows cost no round trip. */
@@ -237,7 +263,7 @@ export class CollectionSink implements StoreSink {
   private async replace(rows: TransactionRows, draft: Draft): Promise<void> {
     const { place } = draft;
     const decide = (row: Row | undefined): Replacement => {
-      if (this.keepsFields && row !== undefined) refuseErasedFields(recordOf(row), draft.record);
+      if (this.choices.keepsFields && row !== undefined) refuseErasedFields(recordOf(row), draft.record);
       return { draft, expiry: { deadline: this.rewrite && row?.deadline } };
     };
     try {

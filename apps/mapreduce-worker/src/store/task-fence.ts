@@ -64,6 +64,8 @@ export class TaskFence {
   private last: FenceRow<Saved> | undefined;
   /** True if the job's output was empty at the start, so that a result may replace nothing. Known once the task is claimed. */
   isOutputNew = false;
+  /** Timestamp at which the master has opened the job's output. No row up to it is a result of the job. Known once the task is claimed. */
+  openedTs = 0n;
 
   constructor(
     private readonly client: Pick<StoreClient, 'transactions'>,
@@ -156,8 +158,12 @@ export class TaskFence {
     for (let tries = 1; ; tries++) {
       try {
         const { value } = await this.client.transactions.run(async (transaction) => {
-          const [job, task] = await transaction.getMany([jobRowKey(this.attempt.job), this.key()]);
-          this.isOutputNew = job?.toString() === OUTPUT_MODES.new;
+          const [job, task] = await Promise.all([
+            transaction.getRow(jobRowKey(this.attempt.job)),
+            transaction.get(this.key()),
+          ]);
+          this.isOutputNew = job?.value.toString() === OUTPUT_MODES.new;
+          this.openedTs = job?.version ?? 0n;
           return work(transaction, {
             open: job !== undefined,
             row: task && (JSON.parse(task.toString()) as FenceRow<Saved>),

@@ -20,6 +20,7 @@ export { jobOutput, resolveOutput } from './files/job-output';
 export type { FileOutput } from './files/output';
 export { stagingFolderOf } from './files/output-folder';
 export { escapeFormula } from './manifest/formulas';
+export { readManifest } from './manifest/output-manifest';
 export { csvHeader, csvLine } from './output/table/table-rows';
 export { resultFiles } from './files/result-files';
 export { needsScan, parquetSizes, splitStarts, startOfIndivisible } from './files/file-cuts';
@@ -55,6 +56,7 @@ export {
   KEY_LIST_PARTS,
   keyListPrefix,
   keyName,
+  listedName,
   OUTPUT_MODES,
 } from './output/result-keys';
 // Bundling of a user's program, for the client.

@@ -4,7 +4,7 @@ import { recordsPrefix } from '@synod/records';
 import { SynodError } from '@synod/runtime';
 import { type BenchMaster, callerNamed, MasterBench } from '../../testing/master-bench';
 import { aStage, joinStages, submitPipeline } from '../../testing/pipeline-specs';
-import { PIPELINES_MAX } from './pipeline-admission';
+import { PIPELINES_MAX } from '../admission';
 
 let bench: MasterBench;
 let master: BenchMaster;

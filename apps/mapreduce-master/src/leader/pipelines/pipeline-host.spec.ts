@@ -2,7 +2,7 @@ import { existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import type { JobSettings } from '@synod/engine';
 import type { mapreduceV1 } from '@synod/messages';
-import { type Admission, JOBS_MAX } from '../admission';
+import { JOBS_MAX } from '../admission';
 import { type BenchMaster, callerNamed, MasterBench, SECOND_US } from '../../testing/master-bench';
 import { aStage, joinStages, submitPipeline } from '../../testing/pipeline-specs';
 import type { ScriptedWorker } from '../../testing/scripted-worker';
@@ -125,7 +125,7 @@ describe('a pipeline', () => {
     await bench.until(() => worker.orders.length === 4);
     const second = await takeOver(first, 'master2');
     await expect(second.submit()).rejects.toThrow(`job ${id} is writing`);
-    expect(second.master.leader?.bundles.bytes).toBeGreaterThan(0);
+    expect(second.master.leader?.lifecycle.bundles.bytes).toBeGreaterThan(0);
     await second.runToEnd(id, () => worker.finish());
     expect([await states(id, second), worker.orders.length, scratch()]).toEqual([Array(3).fill('SUCCEEDED'), 4, []]);
   });
@@ -153,7 +153,7 @@ describe('a pipeline', () => {
     const stages = [aStage('a', [orders]), aStage('b', ['a', customers], { outputPrefix: 'orders/' })];
     const id = await submitPipeline(first, stages);
     await running(1);
-    const { admission } = first.master.leader as unknown as { admission: Admission };
+    const { admission } = first.master.leader!.lifecycle;
     const other = first.master.leader!.state.views()[0]!.spec;
     for (let at = 0; at < JOBS_MAX; at++) admission.inherit(`other-${at}`, other);
     worker.finish();

@@ -1,19 +1,16 @@
 import { invariant, unreachable } from '@synod/invariant';
 import { type JobId, type PipelineEffect, type PipelineEvent, Pipelines, type StageJobs } from '@synod/mapreduce';
 import { createJobToken } from '@synod/metadata';
-import { type ErrorKind, SynodError } from '@synod/runtime';
-import type { AcceptedJob, Program } from '../../job';
-import type { Admission, Submission } from '../admission';
-import type { Bundles } from '../bundles';
+import type { AcceptedJob } from '../../job';
+import type { Submission } from '../admission';
 import type { ResourcePorts } from '../job-resources';
-import type { JobTokens } from '../job-tokens';
+import type { Lifecycle } from '../lifecycle';
 import type { Term } from '../../leadership/term';
-import { Deferred, pause, sharedController } from '../../waiting';
 import { type Graph, type PipelinePayloads, type PipelineSpec, stageJobOf } from '../../pipeline';
 import type { FoundInput } from '../../planning/job-plan';
-import { PipelineAdmission } from './pipeline-admission';
 import { markRunning, pipelineEntriesIn, writeTo } from './pipeline-journal';
-import { PipelineResources } from './pipeline-resources';
+import { PipelineResources, preparePipeline } from './pipeline-resources';
+import { withoutFinishedWork } from './pipeline-retry';
 import { Scratch } from './scratch';
 import { SharedFiles } from './shared-files';
 
@@ -28,24 +25,14 @@ type Event = PipelineEvent<PipelinePayloads>;
 export interface JobHost {
   readonly term: Term;
   readonly jobs: StageJobs<PipelinePayloads>;
-  readonly admission: Admission;
-  readonly bundles: Bundles;
-  readonly tokens: JobTokens;
+  readonly lifecycle: Lifecycle;
   nowMs(): number;
   /** Passes an admitted job to the scheduler. */
   launch(id: JobId, job: AcceptedJob): void;
   cancel(id: JobId, reason: string): void;
-  /** Called when a pipeline has begun or ended. */
-  changed(): void;
+  /** Makes the ticks frequent, because a pipeline has begun. */
+  wake(): void;
   fail(error: unknown): void;
-}
-
-interface RunningPipeline {
-  readonly graph: Graph;
-  readonly resources: PipelineResources;
-  readonly accepted: Deferred;
-  /** Controller that aborts at the end of the pipeline or the term. */
-  readonly over: AbortController;
 }
 
 /** Host of the machine of pipelines for one term. Passes events to the machine and carries out its effects. */
@@ -53,10 +40,7 @@ export class PipelineHost {
   private readonly machine: Pipelines<PipelinePayloads>;
   private readonly scratch: Scratch;
   private readonly sharedFiles: SharedFiles;
-  private readonly admission: PipelineAdmission;
-  readonly running = new Map<JobId, RunningPipeline>();
-  /** Programs of the failed and cancelled pipelines in the history. */
-  readonly retryable = new Map<JobId, Program>();
+  readonly running = new Map<JobId, PipelineResources>();
   /** Times of the next sweeps, in ascending order. */
   private sweepsMs: number[];
   private isSweeping = false;
@@ -70,11 +54,12 @@ export class PipelineHost {
     const nowMs = host.nowMs();
     this.machine = new Pipelines<PipelinePayloads>({ journal: pipelineEntriesIn(entries), jobs: host.jobs, nowMs });
     this.scratch = new Scratch(ports.fileSystem, ports.folders.scratch);
-    this.admission = new PipelineAdmission(ports, host.admission, host.bundles, this.scratch, host.term.ended);
     this.sweepsMs = [nowMs, nowMs + LATE_WRITES_MS];
     for (const { pipeline: id, outcome, spec } of this.machine.views()) {
-      if (outcome === undefined) this.inherit(this.machine.graph(id)!);
-      else if (outcome.kind !== 'succeeded') this.retryable.set(id, spec.program);
+      const run = host.lifecycle.inherit(id, spec, outcome);
+      if (run === undefined) continue;
+      this.running.set(id, new PipelineResources(ports, run, this.machine.graph(id)!, false));
+      markRunning(host.term.journal, id);
     }
     this.sharedFiles = new SharedFiles(host.term.journal, entries);
     this.sharedFiles.collect(this.running);
@@ -84,31 +69,26 @@ export class PipelineHost {
     return this.machine;
   }
 
-  /** Checks a pipeline and reserves its outputs. The caller then either starts the pipeline or drops it. */
-  async admit(id: JobId, submission: Submission<PipelineSpec>) {
-    const { graph, searched } = await this.admission.admit(id, submission);
-    const start = async (): Promise<void> => {
-      this.host.tokens.grant(id, graph.spec);
-      const { accepted } = this.track(graph, new PipelineResources(this.ports, graph, searched));
-      this.step({ kind: 'submit', graph });
-      this.host.changed();
-      await accepted.promise;
-    };
-    return { start, drop: () => this.admission.release(id) };
+  /** Checks a pipeline and reserves its outputs. Returns the function that starts it. */
+  async admit(id: JobId, given: Submission<PipelineSpec>): Promise<() => Promise<void>> {
+    const { ports, host, scratch } = this;
+    const submission = { ...given, spec: await withoutFinishedWork(ports, id, given, host.term.ended) };
+    return host.lifecycle.admission.admit(id, submission, async (acceptance) => {
+      const { graph, searched } = await preparePipeline(ports, id, submission, acceptance, scratch, host.term.ended);
+      return () => {
+        const run = host.lifecycle.begin(id, graph.spec);
+        this.running.set(id, new PipelineResources(ports, run, graph, searched));
+        this.step({ kind: 'submit', graph });
+        host.wake();
+        return run.accepted.promise;
+      };
+    });
   }
 
-  /** Waits for the check of a pipeline's inputs and outputs, but at most `timeoutUs`. @throws {SynodError} the mistake that it has found */
-  async refuseMistake(id: JobId, timeoutUs: number): Promise<void> {
-    const running = this.running.get(id);
-    if (running !== undefined && timeoutUs > 0 && this.machine.view(id)?.phase !== 'running')
-      await pause(this.ports.timers, timeoutUs, running.resources.underway.signal, running.over.signal);
+  /** Returns the failure of a pipeline that has failed before any stage ran. */
+  failedCheck(id: JobId): { cause: string; reason: string } | undefined {
     const { outcome, jobs = [] } = this.machine.view(id) ?? {};
-    if (outcome?.kind === 'failed' && jobs.every((job) => job === null))
-      throw new SynodError(
-        outcome.cause as ErrorKind,
-        outcome.reason,
-        outcome.cause === 'already-exists' ? { reason: 'output-exists' } : {},
-      );
+    return outcome?.kind === 'failed' && jobs.every((job) => job === null) ? outcome : undefined;
   }
 
   /** Refuses the files that a job has found, if it is a stage and another stage has found others for the same input. */
@@ -134,28 +114,6 @@ export class PipelineHost {
     void this.sweep();
   }
 
-  /** @param unknown error for the clients that wait for their submissions */
-  stop(unknown: SynodError): void {
-    for (const { resources, accepted, over } of this.running.values()) {
-      resources.abandon();
-      accepted.reject(unknown);
-      over.abort();
-    }
-  }
-
-  private inherit(graph: Graph): void {
-    this.track(graph, new PipelineResources(this.ports, graph, false));
-    this.admission.inherit(graph);
-    markRunning(this.host.term.journal, graph.pipeline);
-    this.host.tokens.watch(graph.pipeline, graph.spec);
-  }
-
-  private track(graph: Graph, resources: PipelineResources): RunningPipeline {
-    const running = { graph, resources, accepted: new Deferred(), over: sharedController() };
-    this.running.set(graph.pipeline, running);
-    return running;
-  }
-
   private step(event: Event): void {
     const { term } = this.host;
     if (term.ended.aborted) return;
@@ -166,50 +124,41 @@ export class PipelineHost {
   }
 
   private obey(effect: PipelineEffect<PipelinePayloads>): void {
-    const { term, tokens } = this.host;
+    const { term, lifecycle } = this.host;
     if (effect.kind === 'journal') return writeTo(term.journal, effect.write);
     const id = effect.pipeline;
-    if (effect.kind === 'evicted') {
-      this.retryable.delete(id);
-      return;
-    }
+    if (effect.kind === 'evicted') return lifecycle.evict(id);
     const running = this.running.get(id);
     invariant(running !== undefined, 'effects-name-running-jobs', () => id);
     switch (effect.kind) {
       case 'accepted':
-        tokens.watch(id, running.graph.spec);
-        return running.accepted.resolve();
+        return lifecycle.accept(id);
       case 'check':
-        return this.answer(running.resources.check());
+        return this.answer(running.check());
       case 'start-stage':
         return this.startStage(running.graph, effect.index, effect.job);
       case 'cancel-stage':
         return this.host.cancel(effect.job, effect.reason);
       case 'release':
-        return this.answer(running.resources.release(this.scratch, tokens, term.ended));
+        return this.answer(lifecycle.release(id, () => running.release(this.scratch, this.sharedFiles)));
       case 'ended':
-        return this.end(running);
+        return this.end(running.graph);
       default:
         return unreachable(effect);
     }
   }
 
   private startStage(graph: Graph, index: number, id: JobId): void {
-    if (!this.host.admission.admitStage(id, graph.owner)) return;
+    if (!this.host.lifecycle.admission.admitStage(id, graph.owner)) return;
     const token = graph.owner === '' ? undefined : createJobToken(this.ports.random);
     this.host.launch(id, { ...stageJobOf(graph, index), token });
   }
 
-  private end({ graph: { pipeline: id, spec, scratch }, over }: RunningPipeline): void {
-    const outcome = this.machine.view(id)?.outcome?.kind;
-    this.ports.log.info('a pipeline ended', { job: id, outcome });
+  private end({ pipeline: id, scratch }: Graph): void {
     this.running.delete(id);
     this.sharedFiles.collect(this.running);
-    this.admission.release(id);
-    if (outcome !== 'succeeded') this.retryable.set(id, spec.program);
     if (scratch !== undefined) this.sweepAfterLateWrites();
-    this.host.changed();
-    over.abort();
+    this.host.lifecycle.end(id, this.machine.view(id)?.outcome);
   }
 
   /** Plans a sweep. The time is rounded up, so that pipelines that end together share a sweep. */

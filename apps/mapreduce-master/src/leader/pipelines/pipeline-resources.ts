@@ -1,76 +1,83 @@
-import type { PipelineEvent } from '@synod/mapreduce';
-import { SynodError } from '@synod/runtime';
-import { jobError } from '../job-error';
+import type { JobId, PipelineEvent } from '@synod/mapreduce';
+import type { Acceptance } from '../../job';
+import { storeOutputsOf } from '../../outputs';
+import {
+  type AcceptedPipeline,
+  earlierStagesOf,
+  type Graph,
+  graphOf,
+  type PipelinePayloads,
+  type PipelineSpec,
+} from '../../pipeline';
+import { briefly, type Submission } from '../admission';
 import type { ResourcePorts } from '../job-resources';
-import type { JobTokens } from '../job-tokens';
-import { isPassingAtTheEnd, Retries } from '../retries';
-import { sharedController } from '../../waiting';
-import { earlierStagesOf, type Graph, type PipelinePayloads } from '../../pipeline';
+import type { Run } from '../run';
 import { PipelineChecks } from './pipeline-checks';
 import type { Scratch } from './scratch';
+import type { SharedFiles } from './shared-files';
 
 type Answer = Promise<PipelineEvent<PipelinePayloads>>;
 
-/** Snapshot, token and scratch data of a running pipeline. Carries out the machine's effects `check` and `release`. */
-export class PipelineResources {
-  /** Controller that is aborted when the check has passed or is delayed. The abort ends the submit call's wait for the check. */
-  readonly underway = sharedController();
-  readonly retries: Retries;
-  /** Invariant `one-snapshot`: the snapshot is also held while no stage runs. */
-  private readonly hold: { release(): void } | undefined;
-  private readonly checking = new AbortController();
+/**
+ * Checks the files of a submitted pipeline.
+ * @returns the graph, and whether the search for the input files has ended
+ * @throws {SynodError} the errors of a job; `failed-precondition` without a place for scratch data
+ */
+export async function preparePipeline(
+  ports: ResourcePorts,
+  id: JobId,
+  { spec, owner, checkPath }: Submission<PipelineSpec>,
+  acceptance: Acceptance,
+  scratch: Scratch,
+  termEnded: AbortSignal,
+): Promise<{ graph: Graph; searched: boolean }> {
+  const root = spec.stages.some(({ output }) => output === undefined) ? await scratch.probe(id) : undefined;
+  const checks = new PipelineChecks(ports, id, owner, spec);
+  const searched = await briefly(ports.timers, termEnded, (signal) =>
+    checks.inputFiles(spec.stages, checkPath, signal).then(() => true),
+  );
+  await checks.outputFolders();
+  const nonce = ports.random.bytes(6).toString('hex');
+  return { graph: graphOf(id, { ...spec, ...acceptance }, nonce, root), searched: searched === true };
+}
 
+/** Inputs, outputs and scratch data of a running pipeline. Carries out the machine's effects `check` and `release`. */
+export class PipelineResources {
   /** @param searched whether the admission has found the input files of all stages */
   constructor(
     private readonly ports: ResourcePorts,
-    private readonly graph: Graph,
+    private readonly run: Run<AcceptedPipeline>,
+    readonly graph: Graph,
     private readonly searched: boolean,
-  ) {
-    const { readTs } = graph.spec;
-    this.hold = readTs === undefined ? undefined : ports.store.hold(BigInt(readTs));
-    this.retries = new Retries(ports, graph.pipeline, () => this.underway.abort());
-  }
+  ) {}
 
   async check(): Answer {
-    const { ports, retries } = this;
+    const { ports, run } = this;
     const { pipeline, owner, spec } = this.graph;
-    const { signal } = this.checking;
-    const checks = new PipelineChecks(ports, pipeline, owner);
-    // The other stages start at once, and search for their own files.
-    const later = this.searched ? [] : spec.stages.filter((stage) => earlierStagesOf(stage).length > 0);
+    const signal = run.abandoned;
+    const checks = new PipelineChecks(ports, pipeline, owner, spec);
+    // The first stages start at once, and search for their own files. But they skip all output folders, also one that holds an input.
+    const replaces = spec.stages.some(({ settings }) => settings.replace === true);
+    const unsearched = this.searched ? [] : spec.stages.filter((it) => replaces || earlierStagesOf(it).length > 0);
     try {
-      await retries.persist(signal, () => checks.placesInStore(spec));
-      if (later.length > 0)
-        await retries.persist(signal, async () =>
-          checks.inputFiles(later, await ports.folders.checkFor(owner), signal),
+      await run.persist(signal, () => checks.placesInStore(spec));
+      if (unsearched.length > 0)
+        await run.persist(signal, async () =>
+          checks.inputFiles(unsearched, await ports.folders.checkFor(owner), signal),
         );
-      this.underway.abort();
+      run.checked.abort();
       return { kind: 'checked', pipeline };
     } catch (error) {
-      const { kind: cause, message: reason } = jobError(ports.log, pipeline, 'read the input', error);
-      return { kind: 'check-failed', pipeline, cause, reason };
+      return { kind: 'check-failed', pipeline, ...run.failure('read the input', error) };
     }
   }
 
-  async release(scratch: Scratch, tokens: JobTokens, termEnded: AbortSignal): Answer {
+  async release(scratch: Scratch, files: SharedFiles): Answer {
+    const { ports, run } = this;
     const { pipeline, spec, scratch: folder } = this.graph;
-    this.abandon();
-    try {
-      if (folder !== undefined) await this.retries.persist(termEnded, () => scratch.remove(folder), isPassingAtTheEnd);
-    } catch (error) {
-      const { message } = jobError(this.ports.log, pipeline, 'remove the scratch data', error);
-      this.ports.log.warn('the scratch data of a pipeline stays until a later sweep', {
-        job: pipeline,
-        error: message,
-      });
-    }
-    await tokens.revoke(pipeline, spec);
-    return { kind: 'released', pipeline };
-  }
-
-  /** Stops this master's work on the pipeline. Deletes nothing, so that the next leader can resume it. */
-  abandon(): void {
-    this.checking.abort(new SynodError('failed-precondition', 'the check was stopped'));
-    this.hold?.release();
+    if (folder !== undefined) await run.cleanUp('remove the scratch data', () => scratch.remove(folder));
+    const ownsOutput = storeOutputsOf(spec, spec).some(({ isExclusive }) => isExclusive);
+    const endTs = ownsOutput ? await run.cleanUp('note the time', () => ports.store.openSnapshot()) : undefined;
+    return { kind: 'released', pipeline, remains: { files: files.digestsOf(pipeline), endTs: endTs?.toString() } };
   }
 }

@@ -1,4 +1,5 @@
 import { createHash } from 'node:crypto';
+import type { InputFiles } from '@synod/engine';
 import type { JobId } from '@synod/mapreduce';
 import { FORMATS, SynodError } from '@synod/runtime';
 import { type AcceptedJob, type Source, sourcesOf } from '../../job';
@@ -12,7 +13,8 @@ const PREFIX = `shared-files${FORMATS.sharedFiles}/`;
 
 /**
  * Invariant `stages-see-the-same-files`. Files have no snapshot, and each stage lists its input when it starts. If several stages read
- * one input, the first leaves a digest of its list in the journal, and a later stage that finds other files fails.
+ * one input, the first leaves a digest of its list in the journal, and a later stage that finds other files fails. All other inputs get a
+ * digest too, by which a retry notices a change.
  */
 export class SharedFiles {
   private readonly digests: Map<string, string>;
@@ -35,17 +37,21 @@ export class SharedFiles {
     for (const [at, source] of sourcesOf(stage).entries()) {
       const [name, input] = [nameOf(source), inputs[at]!];
       if (source.input.kind !== 'files' || !('found' in input)) continue;
-      if (names.indexOf(name) === names.lastIndexOf(name)) continue;
-      const hash = createHash('sha256');
-      for (const { document, stamp } of input.found.files) hash.update(document).update(`\0${stamp}\0`);
-      const [key, digest] = [`${PREFIX}${pipeline}/${name}`, hash.digest('base64url')];
-      if (!this.digests.has(key)) this.add(key, digest);
+      const [key, digest] = [`${PREFIX}${pipeline}/${name}`, digestOfFiles(input.found)];
+      const isShared = names.indexOf(name) !== names.lastIndexOf(name);
+      if (!isShared || !this.digests.has(key)) this.add(key, digest);
       if (this.digests.get(key) === digest) continue;
       throw new SynodError(
         'failed-precondition',
         `the files of ${[source.input.glob].flat().join(', ')} have changed since another stage read them; run the pipeline again, over files that no longer change`,
       );
     }
+  }
+
+  /** Returns the digests of the files that a pipeline has read, by the name of the input. */
+  digestsOf(pipeline: JobId): Record<string, string> {
+    const own = [...this.digests].filter(([key]) => key.split('/')[1] === pipeline);
+    return Object.fromEntries(own.map(([key, digest]) => [key.split('/')[2]!, digest]));
   }
 
   /** Removes the digests of the pipelines that have ended. */
@@ -63,6 +69,13 @@ export class SharedFiles {
   }
 }
 
-function nameOf({ input, settings: { where } }: Source): string {
+export function digestOfFiles({ files }: InputFiles): string {
+  const hash = createHash('sha256');
+  for (const { document, stamp } of files) hash.update(document).update(`\0${stamp}\0`);
+  return hash.digest('base64url');
+}
+
+/** Returns a name that the inputs of two stages share if they select the same files. */
+export function nameOf({ input, settings: { where } }: Source): string {
   return digestOf({ input, where });
 }

@@ -6,6 +6,8 @@ import type { JobView } from '../scheduler/views';
 export interface PipelinePayloads extends Payloads {
   /** Description of a pipeline, from which the host makes the job of each stage. */
   readonly pipeline: unknown;
+  /** Facts that the host notes at the release, and that a retry needs. */
+  readonly remains?: unknown;
 }
 
 /** Those payloads that the scheduler knows. */
@@ -37,6 +39,8 @@ export interface PipelineView<P extends PipelinePayloads = PipelinePayloads> ext
   readonly phase: 'checking' | 'running' | 'releasing' | 'ended';
   /** Outcome of the pipeline. Present only in the phase `ended`. */
   readonly outcome?: JobOutcome<JobsOf<P>> | undefined;
+  /** Present only in a pipeline that has failed or was cancelled. Old data: absent in those of 0.5.0. */
+  readonly remains?: P['remains'] | undefined;
   readonly submittedMs: number;
   readonly elapsedMs: number;
   /** State of each stage's job, in the order of `stages`; null if the stage has not started. */
@@ -57,7 +61,8 @@ export type PipelineEvent<P extends PipelinePayloads = PipelinePayloads> =
   | { readonly kind: 'journaled'; readonly position: number }
   /** A client has submitted a pipeline. For a duplicate, the machine only emits `accepted` again. */
   | { readonly kind: 'submit'; readonly graph: PipelineGraph<P> }
-  | { readonly kind: 'checked' | 'released'; readonly pipeline: JobId }
+  | { readonly kind: 'checked'; readonly pipeline: JobId }
+  | { readonly kind: 'released'; readonly pipeline: JobId; readonly remains?: P['remains'] }
   | { readonly kind: 'check-failed'; readonly pipeline: JobId; readonly cause: string; readonly reason: string }
   | { readonly kind: 'cancel'; readonly pipeline: JobId; readonly reason: string }
   /** The scheduler has emitted `ended` for a job. The host sends this event before the scheduler's next step, which may evict the job. */

@@ -127,9 +127,9 @@ export class Pipeline<P extends PipelinePayloads> {
   }
 
   /** Returns the last view. A cancellation that came while the last stages committed has had no effect. */
-  endedView(): PipelineView<P> {
+  endedView(remains: P['remains'] | undefined): PipelineView<P> {
     const outcome = this.hasSucceeded() ? ({ kind: 'succeeded' } as const) : this.decision;
-    return { ...this.view(), phase: 'ended', outcome };
+    return { ...this.view(), phase: 'ended', outcome, ...(outcome?.kind !== 'succeeded' && { remains }) };
   }
 
   skipped(): P['record'][] {

@@ -116,7 +116,7 @@ export class Pipelines<P extends PipelinePayloads = PipelinePayloads> {
         return place && this.running.get(place.pipeline)?.noteEnd(place.index);
       }
       case 'released':
-        return this.end(event.pipeline);
+        return this.end(event.pipeline, event.remains);
       default:
         return unreachable(event);
     }
@@ -152,10 +152,15 @@ export class Pipelines<P extends PipelinePayloads = PipelinePayloads> {
     return pipeline;
   }
 
-  private end(id: JobId): void {
+  private end(id: JobId, remains: P['remains'] | undefined): void {
     const pipeline = this.running.get(id);
     if (pipeline?.isReleasing !== true) return;
-    const entry = { kind: 'ended', pipeline: id, view: pipeline.endedView(), skipped: pipeline.skipped() } as const;
+    const entry = {
+      kind: 'ended',
+      pipeline: id,
+      view: pipeline.endedView(remains),
+      skipped: pipeline.skipped(),
+    } as const;
     this.running.delete(id);
     this.remember(entry);
     this.put(entry);
