@@ -34,7 +34,7 @@ export function declarations(sources, names, { keepsPackageImports = false } = {
 }
 
 /**
- * Removes the exported functions and constants that the package does not export.
+ * Removes the exported functions and constants that the package does not export, unless a type needs them.
  * @param {string} text declarations
  * @param {readonly string[]} names
  */
@@ -43,7 +43,7 @@ function withoutOtherValues(text, names) {
   /** @param {ts.Statement} node */
   const isKept = (node) => {
     const name = /^export declare (?:function|const) (\w+)/.exec(node.getText())?.[1];
-    return name === undefined || names.includes(name);
+    return name === undefined || names.includes(name) || text.includes(`typeof ${name}`);
   };
   return `${source.statements
     .filter(isKept)

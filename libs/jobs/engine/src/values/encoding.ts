@@ -3,6 +3,7 @@ import { types } from 'node:util';
 import { isDecimal, trimmed } from './decimal';
 import { stringifyJson } from './exact-json';
 import { shown } from './shown';
+import { timeKindOf } from './times';
 import { firstPart, PART, partsIn } from './unfit-parts';
 
 export { shown };
@@ -75,9 +76,13 @@ export function asStored(value: unknown): string | Uint8Array {
 /** Throws for the first part of a value that has one of some kinds. */
 export function refusePart(value: unknown, kinds: number, needs: string): never {
   const { part, field } = firstPart(value, kinds);
-  const isList = typeof part === 'object' && part !== null && Symbol.iterator in part;
-  const remedy = isList ? '; copy it into an array' : partsIn(part) === PART.instance ? '; use a plain object' : '';
-  throw new TypeError(`emit needs ${needs} ${placeOf(field)}, not ${shown(part)}${remedy}`);
+  throw new TypeError(`emit needs ${needs} ${placeOf(field)}, not ${shown(part)}${remedyFor(part)}`);
+}
+
+function remedyFor(part: unknown): string {
+  if (typeof part === 'object' && part !== null && Symbol.iterator in part) return '; copy it into an array';
+  if (isDecimal(part) || timeKindOf(part) !== undefined) return '; convert it with toString(), or write a folder';
+  return partsIn(part) === PART.instance ? '; use a plain object' : '';
 }
 
 /** Returns a text such as `a Date in the field 'at'`, for the first Date, bigint or bytes of a value. */
