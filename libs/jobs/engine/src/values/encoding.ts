@@ -1,7 +1,7 @@
 import { isUtf8 } from 'node:buffer';
 import { types } from 'node:util';
 import { isDecimal, trimmed } from './decimal';
-import { stringifyJson } from './exact-json';
+import { stringifyJson, stringifyWithTimes } from './exact-json';
 import { shown } from './shown';
 import { timeKindOf } from './times';
 import { firstPart, PART, partsIn } from './unfit-parts';
@@ -57,6 +57,7 @@ export function asJson(value: unknown): string {
   const parts = partsIn(value);
   if (parts === 0) return JSON.stringify(value);
   if ((parts & PART.lost) !== 0) refusePart(value, PART.lost, 'text, bytes or JSON data');
+  if ((parts & PART.instance) !== 0) return stringifyWithTimes(value) ?? refusePart(value, parts, 'JSON data');
   return stringifyJson(types.isUint8Array(value) ? strictText(value) : value) ?? refusePart(value, parts, 'JSON data');
 }
 

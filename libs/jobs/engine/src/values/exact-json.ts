@@ -1,6 +1,7 @@
 // JSON whose integers stay exact.
 import { types } from 'node:util';
 import { fitsNumber, lossIn } from '@synod/records';
+import { type Time, timeKindOf, timeText } from './times';
 
 /** Start of a number that may be a large integer. The smallest unsafe integer has 16 digits. */
 const LONG_NUMBER = /(?:^|[\s:,[-])\d{16}/;
@@ -46,10 +47,21 @@ export function stringifyJson(value: unknown): string | undefined {
     }
   }
   expectsBigints = false;
-  return JSON.stringify(value, (_name, part: unknown) => {
-    if (typeof part === 'object' && types.isUint8Array(part)) return Buffer.from(part).toString('base64');
-    if (typeof part !== 'bigint') return part;
-    expectsBigints = true;
-    return JSON.rawJSON(String(part));
+  return JSON.stringify(value, (_name, part: unknown) => exactPart(part));
+}
+
+/** Returns JSON as `stringifyJson` does, and writes the times of `Temporal` with the digits that they have in a table. */
+export function stringifyWithTimes(value: unknown): string | undefined {
+  return JSON.stringify(value, function (this: Record<string, unknown>, name, part: unknown) {
+    // `part` is the result of `toJSON`.
+    const isTime = typeof part === 'string' && timeKindOf(this[name]) !== undefined;
+    return isTime ? timeText(this[name] as Time) : exactPart(part);
   });
+}
+
+function exactPart(part: unknown): unknown {
+  if (typeof part === 'object' && types.isUint8Array(part)) return Buffer.from(part).toString('base64');
+  if (typeof part !== 'bigint') return part;
+  expectsBigints = true;
+  return JSON.rawJSON(String(part));
 }

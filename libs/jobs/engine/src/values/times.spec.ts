@@ -1,6 +1,7 @@
 import * as fc from 'fast-check';
 import { compare } from './compare';
 import { Decimal } from './decimal';
+import { asJson } from './encoding';
 import { dayAt, daysOf, instantAt, localTimeAt, nanosOf, timeKindOf, timeOfDayAt, timeText } from './times';
 
 const NANOS_MAX = 8_600_000_000_000_000_000_000n;
@@ -48,4 +49,9 @@ it('compare orders all forms of a number or an instant, and refuses values of tw
   expect(compare(new Date(1), instantAt(1_000_001n))).toBeLessThan(0);
   expect(() => compare(dayAt(0), '1970-01-01' as never)).toThrow("not the day 1970-01-01 and '1970-01-01'");
   expect(() => compare(instantAt(0n), localTimeAt(0n) as never)).toThrow('two times of one kind');
+});
+
+it('JSON for a file has the same texts, at any depth', () => {
+  const row = { at: [instantAt(0n)], local: localTimeAt(0n), price: Decimal.from('1.10'), id: 1n };
+  expect(asJson(row)).toBe('{"at":["1970-01-01T00:00:00.000Z"],"local":"1970-01-01T00:00:00.000","price":1.10,"id":1}');
 });
