@@ -1,5 +1,5 @@
 // DuckDB writes random tables, and judges what a pipeline makes of them: it reads the output, and computes the same step in SQL.
-import { mkdtempSync } from 'node:fs';
+import { mkdtempSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import * as fc from 'fast-check';
 import { definePipeline, type KeyPart, type PipelineContext, type Rows } from '../api/pipeline';
@@ -119,8 +119,8 @@ const STEPS: Record<string, Step> = {
   'sql behind sql': { twin: GROUPS, run: (a, _, sql) => sql({ a: sql({ a }, 'FROM a') }, GROUPS) },
 };
 
-/** Number of random tables for each kind of step. */
-const RUNS = 20;
+/** Number of random tables for each kind of step. They are small, and shrinking one would take minutes. */
+const RUNS = { numRuns: 20, endOnFailure: true };
 
 const aFormat = fc.constantFrom<Format>('parquet', 'csv', 'jsonl');
 const aColumn = (types: readonly Type[]) =>
@@ -167,11 +167,13 @@ whereDuckDbIs('typed tables against DuckDB', () => {
     const [name, format] = ['ab'[side]!, inputs[side]];
     const files = path.join(folder, `${name}.${format}`);
     await ask(`CREATE OR REPLACE TABLE ${name} AS FROM (VALUES ${values.join()}) t(id, k, v)`);
-    // DuckDB would write a decimal into JSON as a double.
-    const exact = (column: string, sql: string) =>
-      sql.startsWith('DECIMAL') ? `${column}::VARCHAR::JSON AS ${column}` : column;
-    const list = format === 'jsonl' ? `id, ${exact('k', keySql)}, ${exact('v', v.sql)}` : '*';
-    await ask(`COPY (SELECT ${list} FROM ${name}) TO ${literal(files)} (FORMAT ${format.replace('jsonl', 'json')})`);
+    if (format === 'jsonl') {
+      // DuckDB's writer of JSON would turn each decimal into a double.
+      const json = (column: string, sql: string) =>
+        `coalesce(${sql.startsWith('DECIMAL') ? column : `to_json(${column})`}::VARCHAR, 'null')`;
+      const line = `concat('{"id":', id, ',"k":', ${json('k', keySql)}, ',"v":', ${json('v', v.sql)}, '}')`;
+      writeFileSync(files, (await ask(`SELECT ${line} FROM ${name}`)).join('\n'));
+    } else await ask(`COPY ${name} TO ${literal(files)} (FORMAT ${format})`);
     const columns = { id: 'integer', k: `${keyType}?`, v: `${v.own}?` };
     return format === 'parquet' && !declaresParquet ? { files } : { files, columns };
   }
@@ -207,7 +209,7 @@ whereDuckDbIs('typed tables against DuckDB', () => {
     async (_, step) => {
       await fc.assert(
         fc.asyncProperty(aCase(TYPES), (given) => check(step, given)),
-        { numRuns: RUNS },
+        RUNS,
       );
     },
     120_000,
@@ -225,7 +227,7 @@ whereDuckDbIs('typed tables against DuckDB', () => {
     const exact = aCase(TYPES.filter(({ own }) => /decimal|integer|bigint/.test(own)));
     await fc.assert(
       fc.asyncProperty(exact, (given) => check(step, given, ['decimal(38,18)', 'DECIMAL(38,18)'])),
-      { numRuns: RUNS },
+      RUNS,
     );
   }, 120_000);
 });
