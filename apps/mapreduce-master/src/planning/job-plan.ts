@@ -121,6 +121,9 @@ export async function planJob(
           splitBytes,
         ));
     for (const { split, bytes } of own) splits.push({ split: name === '' ? split : { ...split, source: name }, bytes });
+    // A query needs the columns of an empty output too. A task reads them from its manifest.
+    if (own.length === 0 && job.parent !== undefined && 'found' in input && settings.format !== 'text')
+      splits.push(emptySplit({ name, settings, ...input }));
   }
   const first = inputs[0] as FoundInput;
   // A job without data still runs its tasks: a total over no rows is a row, and a CSV file has its header.

@@ -1,12 +1,13 @@
 import type { Attempt } from '../../attempt/attempt';
 import type { FileRange } from '../../attempt/orders';
-import { Manifests } from '../../manifest/manifests';
 import type { Document, Input } from '../../input/block';
 import { fileReading, recordedTypes } from '../../input/file-reading';
 import type { FolderColumn } from '../../input/folder-columns';
 import { rowMaker } from '../../input/table';
 import { OpenedFile } from '../../input/opened-file';
 import { projectionOf } from '../../input/projection';
+import { Manifests } from '../../manifest/manifests';
+import { ownTableOf, readManifest } from '../../manifest/output-manifest';
 import { sqlTypesOf } from '../../sql/parquet/schema-types';
 import { type Note, type Schema, Source } from '../../sql/sources/source-notes';
 import { declaredType } from '../../sql/tables/column-types';
@@ -66,6 +67,7 @@ export class InputWatch {
     const { split, fileSystem, progress } = this.attempt;
     const manifests = new Manifests(fileSystem);
     if (split?.kind === 'files') {
+      if (split.ranges.length === 0) await progress.during(this.inspectEmpty(split.folder));
       for (const range of split.ranges) {
         const format = this.formats.get(Buffer.from(range.document).toString());
         if (range.start === 0 && (format === undefined || format === 'parquet'))
@@ -84,7 +86,7 @@ export class InputWatch {
   }
 
   /** @param file name of the file; empty if it has no rows */
-  private describeText({ table, own, constants }: Document, file: string): void {
+  private describeText({ table, own, constants }: Pick<Document, 'table' | 'own' | 'constants'>, file: string): void {
     const { source } = this;
     const recorded = recordedTypes(own);
     const typeOf = (name: string): string | null =>
@@ -110,6 +112,12 @@ export class InputWatch {
 
   private noteFolders(constants: readonly FolderColumn[]): void {
     for (const [name, value] of constants) if (value !== null) this.source.cells.field(name).noteCell(value);
+  }
+
+  /** Notes the columns of an output that has no bytes, and therefore no range in any split. */
+  private async inspectEmpty(folder: Uint8Array): Promise<void> {
+    const own = ownTableOf(await readManifest(this.attempt.fileSystem, Buffer.from(folder)));
+    if (own !== undefined) this.describeText({ table: undefined, own, constants: [] }, '');
   }
 
   private async inspect(manifests: Manifests, folder: Uint8Array, { document, stamp, end }: FileRange): Promise<void> {

@@ -223,6 +223,19 @@ whereDuckDbIs('the types of a table', () => {
     ]);
   });
 
+  it.each(['csv', 'jsonl', 'parquet'] as const)('an output of %s without rows has its columns', async (format) => {
+    const source = file('../source.csv', 'id\n1\n');
+    await runLocal(
+      definePipeline(({ read, sql }) =>
+        sql({ t: read({ files: source }) }, 'SELECT today() sold FROM t WHERE false').write({
+          folder: path.join(folder(), 'in'),
+          format,
+        }),
+      ),
+    );
+    for (const table of [files(), files(none)]) expect(await typesOf(table)).toEqual(['sold DATE']);
+  });
+
   describe('after a function has passed on cells of CSV', () => {
     const joined: Pass = (rows) => {
       const byCity = (row: Row): string => row['city'] as string;

@@ -63,7 +63,7 @@ class QueryShuffle implements Shuffle {
       else attempt.counters['map-input-batches']++;
       attempt.progress.report();
     }
-    if (rest.length === 0) return this.passed.map((message) => [String(side), message]);
+    if (rest.length === 0 && split.ranges.length > 0) return this.passed.map((message) => [String(side), message]);
     // The end of a Parquet file may share a split with other files. Its rows must not arrive a second time.
     Object.assign(split, { ranges: rest });
     return undefined;
