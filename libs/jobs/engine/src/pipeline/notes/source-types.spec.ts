@@ -84,7 +84,7 @@ whereDuckDbIs('the types of a table', () => {
       file('a.parquet'),
       'SELECT n % 50 shop, (hash(n) % 9999 / 100)::DECIMAL(9, 2) price FROM range(999) r(n)',
     );
-    const text = 'SELECT avg(price) mean FROM t GROUP BY shop ORDER BY shop';
+    const text = 'SELECT avg(price) mean, count(*) n FROM t GROUP BY shop ORDER BY shop';
     expect(
       await over(
         files((rows) => rows.filter(() => true)),
