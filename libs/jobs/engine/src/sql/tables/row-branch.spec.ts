@@ -144,9 +144,7 @@ whereDuckDbIs('a table of rows', () => {
     ];
     const text = `SELECT max(price * rate * rate)::VARCHAR AS product,
       max(CASE WHEN rate < 2 THEN price * count * 1.05 ELSE price * count END)::VARCHAR AS either FROM t`;
-    expect(await query(text, { t })).toEqual([
-      { product: '1262155.78782776889609526050', either: '1050000.5250' },
-    ]);
+    expect(await query(text, { t })).toEqual([{ product: '1262155.78782776889609526050', either: '1050000.5250' }]);
   });
 
   it.each(['SELECT sum(cents) FROM orders', 'SELECT year(orders.day::DATE) FROM orders'])(
