@@ -1,4 +1,5 @@
 import type { FolderColumn } from './folder-columns';
+import type { ColumnType } from '../cells/column-types';
 import type { Reading } from '../settings/reading';
 import type { StageSettings } from '../settings/stages';
 import { badInput } from '../attempt/failure';
@@ -7,6 +8,8 @@ import { badInput } from '../attempt/failure';
 export interface Demand {
   /** Maximum number of Parquet rows in a block. */
   readonly batchRows?: number | undefined;
+  /** Types that the function will give to columns. The reader of Parquet may then skip a costly value in between. */
+  readonly declared?: ReadonlyMap<string, ColumnType>;
 }
 
 /** Parquet type that a value no longer shows once it is text or a number. */

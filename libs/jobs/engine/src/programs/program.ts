@@ -23,7 +23,7 @@ export interface MapOnlyProgram {
   readonly kind: 'map-only';
   /** Bytes that separate records. A document can be split only at these bytes. */
   readonly separators: Separators;
-  readonly demand?: Demand;
+  demand?(attempt: Attempt): Demand;
   /** Runs the map function over a whole input split. Saves the input position as a checkpoint whenever `results` requests a save. */
   map(input: Input, results: Results, attempt: Attempt): Promise<void>;
 }
@@ -31,7 +31,7 @@ export interface MapOnlyProgram {
 export interface MapReduceProgram {
   readonly kind: 'map-reduce';
   readonly separators: Separators;
-  readonly demand?: Demand;
+  demand?(attempt: Attempt): Demand;
   readonly fold: Fold;
   combiner?(attempt: Attempt): Combiner | undefined;
   /** Runs the map function over a whole input split. */

@@ -11,7 +11,7 @@ import { type Query, resultRows } from './results/result-rows';
 import { type Note, Sources } from './sources/source-notes';
 import { identifier } from './sql-text';
 import { Statement } from './statement';
-import { checkUnchanged } from './parquet/passed-file';
+import { checkUnchanged, verifyChecksums } from './parquet/passed-file';
 import { Table, type TableSpec } from './tables/table';
 
 /**
@@ -35,6 +35,7 @@ export async function* runQuery(
       context.progress.report();
     }
     await checkFiles(tables, context);
+    for (const { files } of tables) await verifyChecksums(files, statement, context);
     const hints = await createViews(database, statement, tables);
     await database.lock();
     const shapes = tables.map((table) => table.shape());

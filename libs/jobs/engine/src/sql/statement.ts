@@ -27,7 +27,7 @@ const TABLE_FUNCTIONS = ['range', 'generate_series', 'unnest', 'repeat', 'json_e
 const PLANNER = 'json_serialize_plan';
 
 /** Node of DuckDB's syntax tree. Each field exists only in some kinds of node. */
-interface Node {
+export interface Node {
   /** Kind of an expression, whose `type` names its operator. */
   readonly class?: string;
   /** Kind of any other node. In a constant, an object that describes its data type. */
@@ -69,7 +69,7 @@ export class Statement {
 
   private constructor(
     readonly text: string,
-    private readonly nodes: readonly Node[],
+    readonly nodes: readonly Node[],
   ) {}
 
   /** Reports whether the query has a name, as a column or as a part of one. */

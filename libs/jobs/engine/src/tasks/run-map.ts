@@ -19,7 +19,8 @@ export async function runMap(order: MapOrder, context: TaskContext): Promise<Fin
   }
   await writeResults(order, output, context, async (results) => {
     const resumeAt = Number(results.resumeAfter ?? 0);
-    const { separators, demand, takesBlocks } = program;
+    const { separators, takesBlocks } = program;
+    const demand = program.demand?.(attempt);
     const input = readSplit(order.split, { attempt, store, fileSystem, separators, demand, takesBlocks, resumeAt });
     await program.map(input, results, attempt);
     await attempt.endUserCode();
@@ -33,7 +34,8 @@ async function collect(
   program: Program & MapReduceProgram,
   { attempt, store, fileSystem, memoryBytes }: TaskContext,
 ): Promise<Finished> {
-  const { fold, separators, demand, takesBlocks } = program;
+  const { fold, separators, takesBlocks } = program;
+  const demand = program.demand?.(attempt);
   const combine = program.combiner?.(attempt);
   const progress = (): void => attempt.progress.report();
   const collector = new Collector({ fold, partitions, combine, scratchPrefix, memoryBytes, progress });

@@ -27,7 +27,7 @@ export function userProgram(exported: unknown, sideFiles: readonly PackedFile[] 
   const job = checkedDefinition(exported);
   const { combine, reduce } = job;
   const context: NonNullable<Program['context']> = (order, ports) => jobContext(job, sideFiles, order, ports);
-  const demand: Demand = { batchRows: foldsColumns(job) ? COLUMN_BATCH_ROWS : undefined };
+  const demand = (): Demand => ({ batchRows: foldsColumns(job) ? COLUMN_BATCH_ROWS : undefined });
   if (reduce === undefined) {
     return {
       context,

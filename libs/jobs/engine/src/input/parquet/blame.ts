@@ -6,7 +6,7 @@ import type { Slice } from './chunks';
 /** Failure to fetch bytes. Another attempt may succeed, so the file is not to blame. */
 class ReadError extends Error {}
 
-export function sliceOf(source: Source): Slice {
+export function sliceOf(source: Pick<Source, 'slice'>): Slice {
   return async (start, end) => {
     if (!(start >= 0 && start <= end)) throw new Error('an offset lies outside the file');
     return source.slice(start, end).catch((cause: unknown) => Promise.reject(new ReadError('', { cause })));

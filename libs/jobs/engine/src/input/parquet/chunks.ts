@@ -53,7 +53,7 @@ export async function openChunks(library: Library, slice: Slice, metas: readonly
 }
 
 /** Reports whether the first data page of a chunk has a checksum. Reads little more than the page's header. */
-export async function hasChecksums(library: Library, slice: Slice, meta: ColumnMetaData): Promise<boolean> {
+export async function startsWithChecksum(library: Library, slice: Slice, meta: ColumnMetaData): Promise<boolean> {
   const start = Number(meta.data_page_offset);
   const chunk = new Chunk(
     { library, slice, pagesBytes: 0 },

@@ -14,7 +14,7 @@ import { type RowMaker, rowMaker } from '../table';
 import { blamed, sliceOf } from './blame';
 import { openChunks, type Slice } from './chunks';
 import { columnReader } from './columns';
-import { metadataOf, startOf } from './footer';
+import { metadataOf } from './footer';
 import { type Library, loadLibrary } from './library';
 import { type Leaf, Pages } from './pages';
 import { type Shape, shapeOf } from './schema';
@@ -75,11 +75,12 @@ export class ParquetFile {
     const repeated = named.find((column) => present.indexOf(column) !== present.lastIndexOf(column));
     if (repeated !== undefined)
       throw badInput(`in ${document.name}, the column ${JSON.stringify(repeated)} occurs twice`);
-    const tools = {
-      typeOf: (element: Hyparquet.SchemaElement) => leafType(library, element, reading),
-      refuse: ({ path }: Hyparquet.SchemaTree, problem: string) => this.refuse(path, problem),
-    };
-    this.shapes = named.map((name) => shapeOf(children[present.indexOf(name)]!, tools));
+    const refuse = ({ path }: Hyparquet.SchemaTree, problem: string): never => this.refuse(path, problem);
+    this.shapes = named.map((name) => {
+      const tree = children[present.indexOf(name)]!;
+      const declared = tree.children.length === 0 ? reading.declared?.get(name) : undefined;
+      return shapeOf(tree, { typeOf: (element) => leafType(library, element, reading, declared), refuse });
+    });
     this.leaves = this.shapes.flatMap(({ leaves }) => leaves);
     this.names = [...named, ...constants.map(([name]) => name)];
     this.make = rowMaker(this.names.map((name, at) => [name, cellCode(`values[${at}]`)]));
@@ -87,8 +88,7 @@ export class ParquetFile {
     const paths = children.flatMap(leafPaths);
     const places = this.leaves.map(({ path }) => paths.indexOf(path));
     let firstRow = 0;
-    for (const group of metadata.row_groups) {
-      const { columns, num_rows } = group;
+    for (const { columns, num_rows } of metadata.row_groups) {
       const rows = Number(num_rows);
       if (!(rows >= 0)) throw new Error('a row group has no number of rows');
       if (rows === 0) continue;
@@ -98,7 +98,7 @@ export class ParquetFile {
       if (columns.length !== paths.length) throw new Error('a row group has other columns than the schema');
       if (!all.some(({ num_values }) => num_values >= rows))
         throw new Error('a row group has more rows than its columns have values');
-      const start = startOf(group);
+      const start = Number(all[0]?.data_page_offset ?? 0);
       this.groups.push({ start, end: start + sizeOf(all), chunks, wantedBytes: sizeOf(chunks), firstRow, rows });
       firstRow += rows;
     }

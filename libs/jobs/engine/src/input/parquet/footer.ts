@@ -25,11 +25,6 @@ export async function metadataOf(source: Source, file: string): Promise<FileMeta
   }
 }
 
-/** Returns the offset of a row group. The group belongs to the range of the file that holds this offset. */
-export function startOf({ columns }: FileMetaData['row_groups'][number]): number {
-  return Number(columns.find(({ meta_data }) => meta_data !== undefined)?.meta_data?.data_page_offset ?? 0);
-}
-
 /**
  * Returns the end of a file from its footer on. If the trailer is wrong, returns bytes in which hyparquet finds and names that fault.
  * @throws {Error} if a size in the footer is impossible

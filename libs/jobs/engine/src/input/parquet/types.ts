@@ -3,6 +3,7 @@
 import { isUtf8 } from 'node:buffer';
 import type { SchemaElement } from 'hyparquet' with { 'resolution-mode': 'import' };
 import { narrowIntegers } from '@synod/kernel';
+import type { ColumnType } from '../../cells/column-types';
 import { Decimal } from '../../values/decimal';
 import { narrowed, parseJson } from '../../values/exact-json';
 import { dayAt, instantAt, localTimeAt, timeOfDayAt } from '../../values/times';
@@ -21,6 +22,7 @@ type Units = BigInt64Array | Int32Array | readonly bigint[];
 const JULIAN_EPOCH = 2_440_588n;
 /** Number of decimal digits that survive the way through a double. */
 export const DOUBLE_DIGITS = 15;
+const DATE_MS_MAX = 8.64e15;
 const TIME_AT = { instant: instantAt, 'local time': localTimeAt, 'time of day': timeOfDayAt } as const;
 const ANNOTATIONS: Readonly<Partial<Record<Meaning['kind'], Annotation>>> = {
   instant: 'timestamp',
@@ -41,7 +43,13 @@ export interface LeafType {
   readonly mutable: boolean;
 }
 
-export function leafType(library: Library, element: SchemaElement, reading: FileReading): LeafType {
+/** @param declared type that `read` will give to the values */
+export function leafType(
+  library: Library,
+  element: SchemaElement,
+  reading: FileReading,
+  declared?: ColumnType,
+): LeafType {
   const meaning = meaningOf(element);
   const { kind } = meaning;
   const { invalidUtf8, stage, annotate } = reading;
@@ -50,13 +58,15 @@ export function leafType(library: Library, element: SchemaElement, reading: File
     if (!decoded.includes('\ufffd') || invalidUtf8 === 'replace' || isUtf8(bytes.subarray(start, end))) return decoded;
     throw new Error("a string is not valid UTF-8; set input.invalidUtf8 to 'replace'");
   };
-  const plain = (stage && rowValues(meaning)) ?? dataValues(library, element, meaning);
+  const direct = declared && declaredValues(element, meaning, declared);
+  const plain = direct ?? (stage && rowValues(element, meaning)) ?? dataValues(library, element, meaning);
   const convert = annotate === undefined ? plain : annotated(plain, element, annotate);
   return {
     element,
     text: kind === 'text' || kind === 'json' ? text : undefined,
     convert: (column) => (column.length === 0 ? [] : convert(column as never)),
-    mutable: kind === 'bytes' || kind === 'json' || kind === 'geometry',
+    mutable:
+      kind === 'bytes' || kind === 'json' || kind === 'geometry' || (direct !== undefined && 'digits' in meaning),
   };
 }
 
@@ -72,19 +82,40 @@ function annotated(
   return (column) => mapped(kind === 'json' ? column : convert(column), (value) => annotate(annotation, value));
 }
 
+/** Returns a conversion that gives the values of a declared type at once, if a `Decimal` or an instant in between would be wasted. */
+function declaredValues(element: SchemaElement, meaning: Meaning, declared: ColumnType): ConvertAll | undefined {
+  if (meaning.kind === 'decimal')
+    return declared === 'number' && meaning.precision <= DOUBLE_DIGITS ? decimalNumbers(meaning.scale) : undefined;
+  if (meaning.kind !== 'instant' && meaning.kind !== 'local time') return undefined;
+  const givesDates = declared === 'utc-timestamp' || (declared === 'timestamp' && meaning.kind === 'instant');
+  return givesDates ? (column: Units) => datesOf(unitsOf(column, element), meaning) : undefined;
+}
+
+/** A time that no `Date` holds keeps its class, so that the converter refuses its record. */
+function datesOf(column: BigInt64Array | bigint[], { kind, digits }: TimeMeaning): unknown[] {
+  const perMs = 10 ** (digits - 3);
+  const units = (column instanceof BigInt64Array && smallIntegers(column)) || column;
+  return mapped(units, (count: number | bigint) => {
+    const isWhole = typeof count === 'number' ? count % perMs === 0 : count % BigInt(perMs) === 0n;
+    const ms = typeof count === 'number' ? count / perMs : Number(count / BigInt(perMs));
+    if (isWhole && Math.abs(ms) <= DATE_MS_MAX) return new Date(ms);
+    return TIME_AT[kind](BigInt(count) * 10n ** BigInt(9 - digits));
+  });
+}
+
 /** Returns the conversion for the rows of a pipeline, if it differs from that for a job. */
-function rowValues(meaning: Meaning): ConvertAll | undefined {
+function rowValues(element: SchemaElement, meaning: Meaning): ConvertAll | undefined {
   if (meaning.kind === 'decimal') return decimals(meaning.scale);
   if (meaning.kind === 'day') return each(dayAt);
   if (meaning.kind === 'json') return each(parseJsonCell);
   if (!('digits' in meaning)) return undefined;
   const timeAt = TIME_AT[meaning.kind];
   const unitNanos = 10n ** BigInt(9 - meaning.digits);
-  return (column: Units) => mapped(unitsOf(column), (units: bigint) => timeAt(units * unitNanos));
+  return (column: Units) => mapped(unitsOf(column, element), (units: bigint) => timeAt(units * unitNanos));
 }
 
 /** Returns the conversion for the `data` of a job. */
-function dataValues({ parsers, parseFloat16 }: Library, { type }: SchemaElement, meaning: Meaning): ConvertAll {
+function dataValues({ parsers, parseFloat16 }: Library, element: SchemaElement, meaning: Meaning): ConvertAll {
   switch (meaning.kind) {
     case 'boolean':
     case 'text':
@@ -93,7 +124,7 @@ function dataValues({ parsers, parseFloat16 }: Library, { type }: SchemaElement,
     case 'float':
       return meaning.bits === 16 ? each(parseFloat16) : unchanged;
     case 'integer':
-      if (type === 'INT64') return (column) => wideIntegers(column, meaning);
+      if (element.type === 'INT64') return (column) => wideIntegers(column, meaning);
       return meaning.isSigned ? unchanged : (column: Int32Array) => new Uint32Array(column);
     case 'decimal':
       if (meaning.precision <= DOUBLE_DIGITS) return decimalNumbers(meaning.scale);
@@ -103,7 +134,7 @@ function dataValues({ parsers, parseFloat16 }: Library, { type }: SchemaElement,
     case 'instant':
     case 'local time':
     case 'time of day':
-      return (column: Units) => timeTexts(unitsOf(column), meaning);
+      return (column: Units) => timeTexts(unitsOf(column, element), meaning);
     case 'json':
       return each(parseJson);
     case 'uuid':
@@ -136,9 +167,10 @@ function wideIntegers(column: BigInt64Array, { isSigned }: { readonly isSigned: 
 }
 
 /** Returns times as counts of their unit since 1970, or since midnight. */
-function unitsOf(column: Units): BigInt64Array | bigint[] {
+function unitsOf(column: Units, { type }: SchemaElement): BigInt64Array | bigint[] {
   if (column instanceof BigInt64Array) return column;
   if (column instanceof Int32Array) return BigInt64Array.from(column, (units) => BigInt(units));
+  if (type !== 'INT96') return new BigInt64Array(column);
   const nanos = column.map((it) => ((it >> 64n) - JULIAN_EPOCH) * 86_400_000_000_000n + BigInt.asIntN(64, it));
   return nanos.every((it) => BigInt.asIntN(64, it) === it) ? new BigInt64Array(nanos) : nanos;
 }

@@ -3,6 +3,7 @@ import type { JobRecord } from '../../api/job';
 import type { Attempt } from '../../attempt/attempt';
 import { badInput } from '../../attempt/failure';
 import type { Input } from '../../input/block';
+import type { Demand } from '../../input/projection';
 import type { Results } from '../../output/results';
 import type { Program } from '../../programs/program';
 import type { JobSettings } from '../../settings/settings';
@@ -25,7 +26,7 @@ import {
 } from '../plan/steps';
 import { decodeRow } from '../rows/row-json';
 import { fused } from '../rows/row-steps';
-import { typedRows } from '../rows/typed-columns';
+import { baseOf, typedRows } from '../rows/typed-columns';
 import { aggregateShuffle } from '../shuffles/aggregate';
 import { distinctShuffle } from '../shuffles/distinct';
 import { joinShuffle } from '../shuffles/join';
@@ -83,6 +84,11 @@ export function stageProgram(steps: readonly Step[], stage: StageSettings, stand
     const flow: Omit<RowFlow, 'senderTo'> = { rowOf: noted.rowOf, steps: rowSteps(ids) };
     return { flow, noted, side, plainRead: isScratch || ids.length > 0 ? undefined : read };
   };
+  const demand = ({ source }: Attempt): Demand => {
+    const { read } = stage.feeds[source]!;
+    const types = Object.entries((read === undefined ? undefined : (steps[read] as ReadStep).types) ?? {});
+    return { declared: new Map(types.map(([name, type]) => [name, baseOf(type)])) };
+  };
   const write = stage.write === undefined ? undefined : (steps[stage.write] as WriteStep);
   const announces = carriesColumns(steps, stage);
   const outputTo = (results: Results): RowOutput => {
@@ -93,6 +99,7 @@ export function stageProgram(steps: readonly Step[], stage: StageSettings, stand
   if (stage.shuffle === undefined) {
     return {
       kind: 'map-only',
+      demand,
       separators: LINE_SEPARATORS,
       async map(input, results, attempt) {
         if (announces) announceTo(results, write, await inheritedColumns(attempt));
@@ -109,6 +116,7 @@ export function stageProgram(steps: readonly Step[], stage: StageSettings, stand
   const step = steps[stage.shuffle] as ShuffleStep;
   return {
     kind: 'map-reduce',
+    demand,
     separators: LINE_SEPARATORS,
     fold: 'list',
     async map(input, collector, attempt) {

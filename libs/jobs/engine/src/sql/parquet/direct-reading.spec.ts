@@ -32,8 +32,8 @@ whereDuckDbIs('a Parquet file that goes straight into a query', () => {
   const direct = (...rows: object[]): object => ({ rows, isDirect: true, skipped: 0 });
   const bySynod = (...rows: object[]): object => ({ rows, isDirect: false, skipped: 0 });
 
-  async function inspected(start = 0, end = Infinity): Promise<unknown> {
-    const range = { document: Buffer.from('a.parquet'), start, end };
+  async function inspected(): Promise<unknown> {
+    const range = { document: Buffer.from('a.parquet'), start: 0, end: 1 };
     const reading = { ...DEFAULT_SETTINGS, format: 'auto' } as const;
     return inspectFile(localFiles, Buffer.from(`${folder()}/`), range, { reading });
   }
@@ -113,11 +113,27 @@ whereDuckDbIs('a Parquet file that goes straight into a query', () => {
       );
     });
 
-    it('are verified only in the named columns, and by the task whose range has the row group', async () => {
+    it('are verified only in the columns that a query may use', async () => {
       writeFileSync(file(), damaged());
-      expect(await over('SELECT sum(id) n FROM t', ['id'])).toEqual(direct({ n: 3 }));
-      await expect(inspected(0, 2)).resolves.toMatchObject({ name: 'a.parquet' });
-      await expect(inspected(2)).rejects.toThrow('checksum');
+      expect(await over('SELECT sum(t.id) n, count(*) m FROM t')).toEqual(direct({ n: 3, m: 2 }));
+      expect(await over('SELECT max(COLUMNS(*)) FROM t', ['id'])).toEqual(direct({ id: 2 }));
+    });
+
+    it.each([
+      'FROM t',
+      'SELECT t.CITY.upper() FROM t',
+      'SELECT u FROM t u',
+      'SELECT t.to_json() FROM t',
+      'SELECT #2 FROM t',
+      'SELECT b FROM t u(a, b)',
+      "SELECT id FROM t JOIN (SELECT 'Rome' AS city) USING (city)",
+      "SELECT id FROM t NATURAL JOIN (SELECT 'Rome' AS city)",
+      "SELECT max(COLUMNS('c.*')) FROM t",
+      "SELECT v FROM t UNPIVOT (v FOR k IN ('city'))",
+      'SUMMARIZE t',
+    ])('are verified for %s', async (query) => {
+      writeFileSync(file(), damaged());
+      await expect(over(query)).rejects.toThrow('checksum');
     });
   });
 

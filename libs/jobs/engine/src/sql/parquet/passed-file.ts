@@ -6,13 +6,16 @@ import { badInput, badPath, PATH_ERRORS } from '../../attempt/failure';
 import type { FileRange } from '../../attempt/orders';
 import { type FolderColumn, withFolders } from '../../input/folder-columns';
 import { OpenedFile } from '../../input/opened-file';
+import { hasChecksums, verifyPages } from '../../input/parquet/checksums';
 import { metadataOf } from '../../input/parquet/footer';
 import { loadLibrary } from '../../input/parquet/library';
 import { projectionOf } from '../../input/projection';
 import { signatureOf } from '../../input/signatures';
 import type { Reading } from '../../settings/reading';
 import { stringifyJson } from '../../values/exact-json';
-import { verifyChecksums } from './checksums';
+import type { DatabaseOptions } from '../database';
+import type { Statement } from '../statement';
+import { usedColumns } from './used-columns';
 import { declaredConstant, fitOf } from './declared-columns';
 import { fileColumns, isWrittenBySpark } from './schema-types';
 import { chunksOf, hasTrueStatistics, isMisread } from './trust';
@@ -37,6 +40,7 @@ export interface PassedFile {
   /** Whether timestamps of the type INT96 have no digits below a microsecond. */
   readonly isBySpark: boolean;
   readonly isEmpty: boolean;
+  readonly hasChecksums: boolean;
 }
 
 export interface PassedColumn {
@@ -58,15 +62,13 @@ export interface FileChoice {
  * Decides who reads a file. All ranges of a file get the same answer. Synod reads a Parquet file that DuckDB would misread, and one whose
  * declared columns need a conversion, or may have a bad record.
  * @returns `passed` for a later range of a file that DuckDB reads, and `rows` for any file that Synod must read
- * @throws {AttemptError} if a page in the range is damaged
  */
 export async function inspectFile(
   fileSystem: FileSystem,
   folder: Uint8Array,
-  range: FileRange,
+  { document, stamp, start }: FileRange,
   choice: FileChoice,
 ): Promise<PassedFile | 'passed' | 'rows'> {
-  const { document, stamp } = range;
   const { reading } = choice;
   const path = Buffer.concat([folder, document]);
   const place = { path: path.toString('latin1'), name: Buffer.from(document).toString(), stamp };
@@ -78,11 +80,14 @@ export async function inspectFile(
     const metadata = await metadataOf(source, file.name);
     const content = await contentOf(file, metadata, choice);
     if (content === undefined) return 'rows';
-    await verifyChecksums(file, metadata, new Set(content.columns.map(({ name }) => name)), range);
-    if (range.start > 0) return 'passed';
+    if (start > 0) return 'passed';
     const schema = createHash('sha256').update(stringifyJson(metadata.schema)!).digest('base64');
     const isEmpty = metadata.row_groups.every(({ num_rows }) => num_rows === 0n);
-    return { ...place, ...content, schema, isEmpty, isBySpark: isWrittenBySpark(metadata) };
+    const traits = {
+      isBySpark: isWrittenBySpark(metadata),
+      hasChecksums: await hasChecksums(source, file.name, metadata),
+    };
+    return { ...place, ...content, ...traits, schema, isEmpty };
   } finally {
     await file.close();
   }
@@ -91,6 +96,28 @@ export async function inspectFile(
 /** @throws {AttemptError} if a file is gone, or differs from its stamp */
 export async function checkUnchanged(fileSystem: FileSystem, file: PassedFile): Promise<void> {
   (await openUnchanged(fileSystem, file)).close();
+}
+
+/**
+ * Verifies the pages of the columns that a query may use. In a wide table, all columns would take far longer than the query.
+ * @throws {AttemptError} if a page is damaged
+ */
+export async function verifyChecksums(
+  files: readonly PassedFile[],
+  statement: Statement,
+  { fileSystem, progress }: DatabaseOptions,
+): Promise<void> {
+  const isUsed = usedColumns(statement);
+  for (const file of files) {
+    const columns = new Set(file.columns.map(({ name }) => name).filter(isUsed));
+    if (!file.hasChecksums || columns.size === 0) continue;
+    const source = await openUnchanged(fileSystem, file);
+    try {
+      await verifyPages(source, file.name, columns, () => progress.report());
+    } finally {
+      source.close();
+    }
+  }
 }
 
 /** Looks only at the first bytes, because the layout of a text file may need the manifest of its folder. */
