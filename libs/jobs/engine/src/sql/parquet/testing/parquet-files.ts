@@ -32,7 +32,7 @@ export function column(name: string, element: Omit<Element, 'name'>, data: reado
 
 export function parquetFile(columns: readonly TestColumn[], options: FileOptions = {}): Buffer {
   const { writer: createdBy = 'unknown', notes = [], rowGroupSize = 1_000, hasIndexes = false, change } = options;
-  const root = { name: 'root', num_children: columns.length };
+  const root: Element = { name: 'root', num_children: columns.length };
   const written = [root, ...columns.flatMap(({ elements }) => elements)];
   const labelled = [root, ...columns.flatMap(({ elements, relabelled = elements }) => relabelled)];
   const bytes = new ByteWriter();
@@ -52,7 +52,7 @@ export function parquetFile(columns: readonly TestColumn[], options: FileOptions
       chunk!.type = leaves[at]!.type!;
       chunk!.path_in_schema = paths[at]!;
       // Few writers count NaN, and none gives bounds for INT96.
-      delete chunk!.statistics?.nan_count;
+      Reflect.deleteProperty(chunk!.statistics ?? {}, 'nan_count');
       if (chunk!.type === 'INT96') delete chunk!.statistics;
       if (leaves[at]!.converted_type === 'DECIMAL') unscaleBounds(chunk!);
       change?.(chunk!, leaves[at]!);
