@@ -13,11 +13,13 @@ let synod: Synod;
 
 const at = (name: string): string => path.join(place.folder, name);
 const linesIn = (folder: string): string[] =>
-  readdirSync(at(folder)).flatMap((part) =>
-    readFileSync(at(`${folder}/${part}`), 'utf8')
-      .split('\n')
-      .slice(0, -1),
-  );
+  readdirSync(at(folder))
+    .filter((name) => name.startsWith('part-'))
+    .flatMap((part) =>
+      readFileSync(at(`${folder}/${part}`), 'utf8')
+        .split('\n')
+        .slice(0, -1),
+    );
 
 function program(name: string, code: string): string {
   writeFileSync(

@@ -42,7 +42,9 @@ async function start(name: string): Promise<{ job: Job; check: () => Promise<voi
   const job = await synod.jobs.run(exampleFile(name), { params: { ...params, output }, splitBytes: 200_000 });
   const check = async (): Promise<void> => {
     await (await synod.jobs.get(job.id)).done();
-    const text = readdirSync(output).map((part) => readFileSync(path.join(output, part), 'utf8'));
+    const text = readdirSync(output)
+      .filter((name) => name.startsWith('part-'))
+      .map((part) => readFileSync(path.join(output, part), 'utf8'));
     const lines = text.join('').trimEnd().split('\n');
     expect(rounded(lines.map((line): unknown => JSON.parse(line)))).toEqual(rounded(expected));
   };

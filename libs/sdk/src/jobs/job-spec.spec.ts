@@ -108,3 +108,28 @@ describe('{time} in a job', () => {
     expect(() => checkTimeIsUsed({ program: aPipeline(time), time })).not.toThrow();
   });
 });
+
+describe('replace', () => {
+  const own = (output: object): JobRequest['program'] =>
+    ({ name: 'own', bundle: Buffer.from('code'), input: { store: 'in/' }, output }) as JobRequest['program'];
+
+  it.each([
+    [{ replace: true }, {}, [undefined, true]],
+    [{ replace: true }, { merge: true }, [true, undefined]],
+    [{ replace: true }, { replace: false }, [undefined, undefined]],
+    [{ replace: true }, { output: 'store:other/' }, [undefined, undefined]],
+    [{ merge: true }, { replace: true }, [undefined, true]],
+  ])('with %j in the program and the options %j, merge and the setting replace are %j', (choice, options, wanted) => {
+    const { merge, settings } = jobSpec({ program: own({ store: 'out/', ...choice }), ...options });
+    expect([merge, parseSettings(settings!).replace]).toEqual(wanted);
+  });
+
+  it('applies to the stages of a pipeline that have an output, and excludes merge', () => {
+    const program = aPipeline(time);
+    const stages = jobSpec({ program, params: { day: 'monday' }, replace: true }).stages!.map(({ spec }) => spec!);
+    expect(stages.map(({ settings }) => parseSettings(settings!).replace === true)).toEqual(
+      stages.map(({ output, storeOutput }) => (output ?? storeOutput) !== undefined),
+    );
+    expect(() => jobSpec({ program, replace: true, merge: true })).toThrow('choose one');
+  });
+});

@@ -361,3 +361,14 @@ describe('a submission that a standby sends on to a silent leader', () => {
     expect(asked).toEqual(['standby:1', 'silent:1', 'standby:1', 'silent:1']);
   });
 });
+
+it('a master that does not know replace starts no retry with it', async () => {
+  const old = await master({
+    GetJob: ({ jobId }) => ({ job: { jobId, state: 'JOB_STATE_FAILED' } }),
+    RetryJob({ jobId }) {
+      if (jobId === 'failed') return { jobId: 'next' };
+      throw new SynodError('not-found', 'there is no such job', { reason: 'job-not-found' });
+    },
+  });
+  await expect(client(old).retry('failed', UNLIMITED, { replace: true })).rejects.toThrow('0.6.0 or later');
+});

@@ -13,6 +13,7 @@ import { splitsOf } from '../splits/splits';
 import { SimulatedCluster } from '../simulated-cluster';
 import { CounterUsers } from './counter-users';
 import { ItemUsers } from './item-users';
+import { JobReplacers } from './job-replacers';
 import { JobWriters } from './job-writers';
 import { LiveViewers } from './live-viewers';
 
@@ -99,6 +100,7 @@ class CollectionsArea {
         ...(work === 'items' ? [new FilterUsers(world, () => this.apps()), new JobWriters(world)] : []),
         ...(work === 'items' ? [new RecordLists({ world, tally }, ({ synod }: Application) => synod)] : []),
         ...(work === 'items' ? [new RelationUsers(world, () => this.apps())] : []),
+        ...(work === 'rules' ? [new JobReplacers(world)] : []),
         ...(this.viewers ? [this.viewers] : []),
         ...splitsOf(this.cluster, options.splits),
       ],

@@ -60,7 +60,7 @@ describe.each(['prefix', 'collection'] as const)('a job that writes a %s', (plac
       const job = await aJob(synod, place, 'new');
       await job.put('a', { ttlMs: 5_000 });
       await expect(job.open()).rejects.toMatchObject({ kind: 'already-exists', details: { reason: 'output-exists' } });
-      await expect(job.open()).rejects.toThrow(place === 'prefix' ? '{time} into the prefix' : 'time a key field');
+      await expect(job.open()).rejects.toThrow('use --replace');
       await sleep(5_001);
       await job.open();
       await write(await job.attempt('m00000.1.1'), ['b']);

@@ -13,6 +13,7 @@ import { HEALING_MUTANTS } from './healing';
 import { IDLE_MUTANTS } from './idle';
 import { JOBS_MUTANTS } from './jobs';
 import { PIPELINE_MUTANTS } from './pipelines';
+import { REPEATED_RUN_MUTANTS } from './repeated-runs';
 import { JOINT_MUTANTS } from './joint';
 import { LASTING_MUTANTS } from './lasting';
 import { SICKNESS_MUTANTS } from './sickness';
@@ -60,6 +61,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...FORGETTING_MUTANTS,
   ...JOBS_MUTANTS,
   ...PIPELINE_MUTANTS,
+  ...REPEATED_RUN_MUTANTS,
   ...QUEUE_MUTANTS,
   ...SDK_MUTANTS,
   ...COLLECTION_MUTANTS,

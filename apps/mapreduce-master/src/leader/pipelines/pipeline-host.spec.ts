@@ -101,22 +101,25 @@ describe('a pipeline', () => {
     expect([await states(id), scratch()]).toEqual([['FAILED', 'CANCELLED', 'UNSPECIFIED'], []]);
   });
 
-  it.each(['pipeline', 'stage'])('is cancelled by the id of a %s, and a retry starts over', async (named) => {
-    const id = await submitPipeline(first, joinStages(bench));
-    await running(2);
-    worker.finish(1);
-    await bench.until(() => first.master.leader?.pipelines.state.view(id)?.jobs.some((job) => job?.outcome) === true);
-    const stage = (await first.job(id))!.stages!.find(({ state }) => state === 'JOB_STATE_MAPPING')!.jobId!;
-    expect(await first.cancel(named === 'stage' ? stage : id)).toMatchObject({ state: 'JOB_STATE_CANCELLED' });
-    expect(await first.job(id)).toMatchObject({ state: 'JOB_STATE_CANCELLED', reason: 'cancelled by a client' });
-    expect(scratch()).toEqual([]);
-    const retry = (jobId: string) =>
-      bench.answer(first.service.RetryJob({ jobId, requestId: '', merge: false }, callerNamed()));
-    await expect(retry(stage)).rejects.toThrow(`is a stage of a pipeline; retry ${id} instead`);
-    const { jobId = '' } = await retry(id);
-    await first.runToEnd(jobId, () => worker.finish());
-    expect([await states(jobId), worker.orders.length]).toEqual([Array(3).fill('SUCCEEDED'), 2 + 4]);
-  });
+  it.each(['pipeline', 'stage'])(
+    'is cancelled by the id of a %s, and a retry computes its scratch data again',
+    async (named) => {
+      const id = await submitPipeline(first, joinStages(bench));
+      await running(2);
+      worker.finish(1);
+      await bench.until(() => first.master.leader?.pipelines.state.view(id)?.jobs.some((job) => job?.outcome) === true);
+      const stage = (await first.job(id))!.stages!.find(({ state }) => state === 'JOB_STATE_MAPPING')!.jobId!;
+      expect(await first.cancel(named === 'stage' ? stage : id)).toMatchObject({ state: 'JOB_STATE_CANCELLED' });
+      expect(await first.job(id)).toMatchObject({ state: 'JOB_STATE_CANCELLED', reason: 'cancelled by a client' });
+      expect(scratch()).toEqual([]);
+      const retry = (jobId: string) =>
+        bench.answer(first.service.RetryJob({ jobId, requestId: '', merge: false }, callerNamed()));
+      await expect(retry(stage)).rejects.toThrow(`is a stage of a pipeline; retry ${id} instead`);
+      const { jobId = '' } = await retry(id);
+      await first.runToEnd(jobId, () => worker.finish());
+      expect([await states(jobId), worker.orders.length]).toEqual([Array(3).fill('SUCCEEDED'), 2 + 4]);
+    },
+  );
 
   it('keeps its program, its output and its finished stages across a takeover', async () => {
     const id = await submitPipeline(first, joinStages(bench));

@@ -152,6 +152,15 @@ describe('with outputs in the store', () => {
     expect(await retry(id).catch((error: unknown) => error)).toMatchObject({ kind: 'already-exists' });
   });
 
+  it('a retry reads a journal of `FORMATS.repeatedRuns` 1', async () => {
+    await bench.loadJournal('repeated-runs-1.jsonl');
+    await restart();
+    fill(42n);
+    expect(stagesOf(await retry('report-ce9d314b66'))).toMatchObject([
+      { name: 'second', settings: { replace: true }, ownUntilTs: '42' },
+    ]);
+  });
+
   it('a retry merges again where the failed run has merged', async () => {
     const id = await failed(twoPrefixes({ merge: true }));
     fill(1n);
