@@ -1,6 +1,7 @@
 // Jobs that run again on real processes: outputs that replace earlier ones, and retries of pipelines.
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
+import { eventually } from '@synod/harness';
 import { connect, type Job, type Synod } from '@synod/sdk';
 import { Place, type Up } from './test-cluster';
 
@@ -32,6 +33,13 @@ function pipeline(name: string, steps: string): string {
   );
   return at(name);
 }
+
+/** Returns the code of a function that waits for a file and then fails, at a row whose `n` is 0. */
+const failsAfter = (name: string): string => `(row) => {
+  if (row.n > 0) return row;
+  while (!process.getBuiltinModule('fs').existsSync(${JSON.stringify(at(name))})) Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 20);
+  throw new Error('oops');
+}`;
 
 function csv(name: string, ...rows: string[]): void {
   writeFileSync(at(name), ['id,n', ...rows, ''].join('\n'));
@@ -113,11 +121,7 @@ it('a retry keeps a finished folder, and replaces what the failed runs have writ
     'two.mjs',
     `const totals = csv('sales.csv').groupBy((row) => row.id).aggregate(({ sum }) => ({ n: sum((row) => row.n) }));
      totals.write({ folder: ${JSON.stringify(at('totals'))} });
-     csv('rates.csv').map((row) => {
-       if (row.n > 0) return row;
-       while (!process.getBuiltinModule('fs').existsSync(${JSON.stringify(at('totals'))})) Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 20);
-       throw new Error('oops');
-     }).write({ collection: 'rates' });`,
+     csv('rates.csv').map(${failsAfter('totals')}).write({ collection: 'rates' });`,
   );
   const rates = (first: number): string[] => Array.from({ length: 1_200 }, (_, at) => `${first + at},1`);
   csv('sales.csv', '1,250');
@@ -125,7 +129,7 @@ it('a retry keeps a finished folder, and replaces what the failed runs have writ
   const first = await failing(synod.jobs.run(program));
   expect((await recordsIn('rates')).length).toBeGreaterThan(0);
   csv('rates.csv', ...rates(5_000), '1,0');
-  const { id } = await failing(first.retry());
+  const { id } = await failing(first.retry({ replace: true }));
   await stop();
   await start();
   csv('rates.csv', '1,2');
@@ -137,15 +141,21 @@ it('a retry keeps a finished folder, and replaces what the failed runs have writ
   expect([rowsIn('totals'), await recordsIn('rates')]).toEqual([[{ key: 1, n: 250 }], [{ id: 1, n: 2 }]]);
 });
 
-it('a retry leaves a record that the application has written after the failure, unless it replaces', async () => {
+it('a retry leaves a record that the application has written during the failed run, unless it replaces', async () => {
   await synod.collection('shared', { key: ['id'] });
-  csv('shared.csv', '1,oops');
-  const job = await failing(
-    synod.jobs.run(pipeline('shared.mjs', `csv('shared.csv').write({ collection: 'shared' });`)),
+  csv('shared.csv', '1,0');
+  const job = await synod.jobs.run(
+    pipeline('shared.mjs', `csv('shared.csv').map(${failsAfter('go')}).write({ collection: 'shared' });`),
+  );
+  await eventually(
+    'the stage to run',
+    async () => (await synod.jobs.get(job.id)).latest.stages?.[0]?.state === 'mapping',
   );
   await (await synod.collection('shared')).put({ id: 7 });
+  writeFileSync(at('go'), '');
+  await failing(Promise.resolve(job));
   csv('shared.csv', '1,1');
-  await expect(job.retry().then((next) => next.done())).rejects.toThrow('written after the failed run');
+  await expect(job.retry().then((next) => next.done())).rejects.toThrow('use --replace');
   expect(await recordsIn('shared')).toEqual([{ id: 7 }]);
   await (await job.retry({ replace: true })).done();
   expect(await recordsIn('shared')).toEqual([{ id: 1, n: 1 }]);

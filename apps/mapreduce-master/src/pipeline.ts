@@ -19,19 +19,15 @@ export interface StageSpec extends Pick<JobSpec, 'settings' | 'reducers' | 'spli
   readonly inputs: Readonly<Record<string, Place | { readonly kind: 'stage'; readonly name: string }>>;
   /** Absent if the stage writes scratch data. */
   readonly output?: JobSpec['output'] | undefined;
-  /** In a retry that replaces the rows of an earlier run on its own accord: timestamp after which no row may have been written. */
-  readonly ownUntilTs?: string;
 }
 
-/** Output that an earlier run of a pipeline has written, wholly or in part. */
+/** Output that an earlier run of a pipeline has finished. */
 export interface EarlierOutput {
   readonly stage: string;
   /** Job of the stage in that run. */
   readonly job: JobId;
-  /** Timestamp of that run's end. Absent if the run had no output in the store to itself. */
-  readonly endTs?: string | undefined;
-  /** Present if the stage has succeeded. `files` is a digest of all files that the output depends on, if they are known. */
-  readonly finished?: { readonly rows: number; readonly files?: string | undefined };
+  /** Number of rows, and a digest of all files that the output depends on, if they are known. */
+  readonly finished: { readonly rows: number; readonly files?: string | undefined };
 }
 
 /** A client's validated description of a pipeline. */
@@ -48,8 +44,8 @@ export type AcceptedPipeline = PipelineSpec & Acceptance;
 
 export interface PipelinePayloads extends JobPayloads {
   readonly pipeline: AcceptedPipeline;
-  /** Facts for a retry: the digests of the input files by the name of the input, and `EarlierOutput.endTs`. */
-  readonly remains: { readonly files: Readonly<Record<string, string>>; readonly endTs?: string | undefined };
+  /** Facts for a retry: the digests of the input files by the name of the input. */
+  readonly remains: { readonly files: Readonly<Record<string, string>> };
 }
 
 export type Graph = PipelineGraph<PipelinePayloads>;

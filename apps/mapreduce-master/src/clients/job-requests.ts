@@ -121,7 +121,7 @@ export class JobRequests {
       ? { program: spec.program, settings: spec.settings, stages: allStagesOf(spec) }
       : spec;
     const chosen = merge ? merging(whole) : replace ? replacing(whole) : whole;
-    const failed = 'pipeline' in view && !replace ? view : undefined;
+    const failed = 'pipeline' in view ? view : undefined;
     const id = await this.start(() => this.accept({ ...identity, failed }, chosen, bundle));
     return { jobId: id, repeats: repeatsOf(this.directory.view(id)?.spec ?? chosen) };
   }

@@ -64,19 +64,14 @@ export class Run<Spec extends Accepted = Accepted> {
   }
 
   /** Does one step of the release. Gives up after a lasting error, because a job on a broken disk must still be able to end. */
-  async cleanUp<T>(action: string, work: () => Promise<T>): Promise<T | undefined> {
+  async cleanUp(action: string, work: () => Promise<void>): Promise<void> {
     try {
-      return await this.persist(
-        this.termEnded,
-        work,
-        (error): error is Error => isTransient(error) && !isDiskFault(error),
-      );
+      await this.persist(this.termEnded, work, (error): error is Error => isTransient(error) && !isDiskFault(error));
     } catch (error) {
       this.ports.log.warn(`a job has ended, but the master could not ${action}`, {
         job: this.id,
         ...this.failure(action, error),
       });
-      return undefined;
     }
   }
 

@@ -36,8 +36,8 @@ export function clusterStore(client: StoreClient, connect: (token: string) => St
     async checkOutput({ token, settings: { outputCollection } }) {
       if (outputCollection !== undefined) await asJob(token, (job) => checkCollection(job, outputCollection));
     },
-    checkEmpty: (prefix, token, ownUntilTs) =>
-      asJob(token, async (job) => refuseTakenOutput(job, prefix, await client.timestamps.next(), ownUntilTs)),
+    checkEmpty: (prefix, token) =>
+      asJob(token, async (job) => refuseTakenOutput(job, prefix, await client.timestamps.next())),
     openSnapshot: () => client.timestamps.next(),
     supports: async (feature) => routing.store.supports(feature) || routing.store.readSupports(feature),
     hold: (ts) => client.holds.hold(ts),

@@ -38,11 +38,8 @@ export interface JobStore {
   checkInput(rows: InputRows): Promise<void>;
   /** Refuses an output in the store that cannot take results. */
   checkOutput(job: Pick<AcceptedJob, 'token' | 'settings'>): Promise<void>;
-  /**
-   * @param ownUntilTs timestamp up to which rows do not count, because an earlier run of the job has written them
-   * @throws {SynodError} `already-exists` if a prefix has keys, or the prefix of a collection has records
-   */
-  checkEmpty(prefix: Buffer, token: string | undefined, ownUntilTs?: bigint): Promise<void>;
+  /** @throws {SynodError} `already-exists` if a prefix has keys, or the prefix of a collection has records */
+  checkEmpty(prefix: Buffer, token: string | undefined): Promise<void>;
   /**
    * Allows the attempts of a job to write their results.
    * @param confirm throws if another master has taken over

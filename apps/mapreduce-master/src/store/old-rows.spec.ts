@@ -4,7 +4,6 @@ import { MemoryCluster, serveMemoryCoordinator } from '@synod/store-client/testi
 import type { AcceptedJob } from '../job';
 import { removeOldRows } from './old-rows';
 import { closeOutput, openOutput } from './output-gate';
-import { refuseTakenOutput } from './taken-output';
 
 /** Opens the output of a job over some old keys. */
 async function bench(prefix: string, old: readonly string[]) {
@@ -70,14 +69,4 @@ it('a deposed master deletes nothing once its successor has closed the output', 
   const error = await job.replace().catch((refusal: unknown) => refusal);
   expect(await job.stored()).toEqual(['out/a', 'out/b']);
   expect(error).toMatchObject({ kind: 'failed-precondition' });
-});
-
-it('a retry may replace the keys of its failed run, but none that was written later', async () => {
-  const { cluster, client, time, put } = await bench('out/', ['out/a', 'out/b']);
-  const endTs = cluster.nextTs();
-  const check = () =>
-    time.until(refuseTakenOutput(client, Buffer.from('out/'), cluster.nextTs(), endTs)).then(() => 'own', String);
-  expect(await check()).toBe('own');
-  await put(['out/c']);
-  expect(await check()).toContain('written after the failed run');
 });

@@ -181,7 +181,7 @@ export interface Job {
   /**
    * Restarts a failed or cancelled job. The new job runs the same code over the whole input, and reads the input's current contents.
    * If the job has left results in a new prefix or collection, set `replace` or `merge`. A pipeline keeps its finished outputs, unless
-   * their input files have changed or `replace` is set, and writes the rest.
+   * their input files have changed, and writes the rest.
    */
   retry(options?: CallOptions & Pick<JobOptions, 'merge' | 'replace'>): Promise<Job>;
   /** Yields the console output that the job has written so far. The logs of a lost worker are missing. */

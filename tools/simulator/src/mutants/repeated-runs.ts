@@ -58,12 +58,12 @@ export const REPEATED_RUN_MUTANTS: readonly Mutant[] = [
     },
   },
   {
-    name: 'retry-replaces-later-rows',
+    name: 'retry-keeps-half-written-output',
     area: 'jobs',
-    breaks: 'A retry deletes no row that was written after the failed run.',
+    breaks: 'A retry keeps no output that a later run has written in part.',
     file: RETRY,
-    find: '{ ...replacing, ownUntilTs: endTs }',
-    replace: 'replacing',
-    test: { file: RETRY_SPEC, title: 'a retry does not replace keys that were written after the failed run' },
+    find: 'outputs.delete(stage.name)',
+    replace: 'outputs.has(stage.name)',
+    test: { file: RETRY_SPEC, title: 'a retry does not keep an output that a later run has changed in part' },
   },
 ];

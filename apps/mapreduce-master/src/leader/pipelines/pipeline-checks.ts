@@ -56,7 +56,7 @@ export class PipelineChecks {
       const place = placeText(bytesOf(output.prefix));
       throw new SynodError(
         'failed-precondition',
-        `the finished output ${place} is empty now; to write all outputs again, retry with --replace or replace: true`,
+        `the finished output ${place} is empty now; submit the pipeline again, with --replace or replace: true`,
       );
     });
     await this.each(stages, 'read the store', async (stage) => {
@@ -68,8 +68,6 @@ export class PipelineChecks {
       if (stage.output?.kind === 'store') await store.checkOutput({ token, settings: stage.settings });
       const output = outputs.find((each) => each.stage === stage.name);
       if (output?.isNew === true) await store.checkEmpty(output.prefix, token);
-      if (output !== undefined && stage.ownUntilTs !== undefined)
-        await store.checkEmpty(output.prefix, token, BigInt(stage.ownUntilTs));
     });
   }
 

@@ -1,6 +1,5 @@
 import type { JobId, PipelineEvent } from '@synod/mapreduce';
 import type { Acceptance } from '../../job';
-import { storeOutputsOf } from '../../outputs';
 import {
   type AcceptedPipeline,
   earlierStagesOf,
@@ -73,11 +72,8 @@ export class PipelineResources {
   }
 
   async release(scratch: Scratch, files: SharedFiles): Answer {
-    const { ports, run } = this;
-    const { pipeline, spec, scratch: folder } = this.graph;
-    if (folder !== undefined) await run.cleanUp('remove the scratch data', () => scratch.remove(folder));
-    const ownsOutput = storeOutputsOf(spec, spec).some(({ isExclusive }) => isExclusive);
-    const endTs = ownsOutput ? await run.cleanUp('note the time', () => ports.store.openSnapshot()) : undefined;
-    return { kind: 'released', pipeline, remains: { files: files.digestsOf(pipeline), endTs: endTs?.toString() } };
+    const { pipeline, scratch: folder } = this.graph;
+    if (folder !== undefined) await this.run.cleanUp('remove the scratch data', () => scratch.remove(folder));
+    return { kind: 'released', pipeline, remains: { files: files.digestsOf(pipeline) } };
   }
 }

@@ -125,45 +125,38 @@ describe('with outputs in the store', () => {
     aStage('first', [file('a')], { outputPrefix: 'first/' }),
     aStage('second', [file('b')], { outputPrefix: 'second/', ...change }),
   ];
-  /** Gives every output keys, of which the newest has the version `newestTs`. */
-  const fill = (newestTs: bigint) =>
-    jest
-      .spyOn(bench.store, 'checkEmpty')
-      .mockImplementation((_prefix, _token, ownUntilTs = 0n) =>
-        newestTs > ownUntilTs ? Promise.reject(HAS_KEYS) : Promise.resolve(),
-      );
+  const fill = () => jest.spyOn(bench.store, 'checkEmpty').mockRejectedValue(HAS_KEYS);
 
-  it('a retry replaces what the failed runs have written in part', async () => {
+  it('a retry deletes no key of an unfinished output, unless it is told to replace', async () => {
     const id = await failed(twoPrefixes());
-    fill(42n);
+    fill();
+    expect(await retry(id).catch((error: unknown) => error)).toMatchObject({ kind: 'already-exists' });
     const remove = jest.spyOn(bench.store, 'removeOldRows');
-    jest.spyOn(bench.store, 'openSnapshot').mockResolvedValue(50n);
-    const second = await retry(id);
+    const second = await retry('', { replacingJobId: id });
     await run(second, ['second']);
-    fill(50n);
     const stages = await run(await retry(second));
     expect(stages).toMatchObject({ first: { kept: true }, second: { state: 'JOB_STATE_SUCCEEDED' } });
     expect(remove.mock.calls.map(([job]) => job)).toEqual([stages['second']!.jobId]);
   });
 
-  it('a retry does not replace keys that were written after the failed run', async () => {
+  it('a retry does not keep an output that a later run has changed in part', async () => {
     const id = await failed(twoPrefixes());
-    fill(43n);
-    expect(await retry(id).catch((error: unknown) => error)).toMatchObject({ kind: 'already-exists' });
+    const second = await retry(id);
+    await run(second, ['first', 'second']);
+    fill();
+    expect(namesOf(await retry(second, { merge: true }))).toEqual(['first', 'second']);
   });
 
   it('a retry reads a journal of `FORMATS.repeatedRuns` 1', async () => {
     await bench.loadJournal('repeated-runs-1.jsonl');
     await restart();
-    fill(42n);
-    expect(stagesOf(await retry('report-ce9d314b66'))).toMatchObject([
-      { name: 'second', settings: { replace: true }, ownUntilTs: '42' },
-    ]);
+    fill();
+    expect(stagesOf(await retry('report-ce9d314b66'))).toMatchObject([{ name: 'second', settings: { replace: true } }]);
   });
 
   it('a retry merges again where the failed run has merged', async () => {
     const id = await failed(twoPrefixes({ merge: true }));
-    fill(1n);
+    fill();
     expect(stagesOf(await retry(id)).map(({ settings }): JobSettings['replace'] => settings.replace)).toEqual([
       undefined,
     ]);
@@ -177,7 +170,7 @@ describe('with outputs in the store', () => {
     const rewrite = aStage('first', [{ inputPrefix: 'prices/' }, file('a')], { outputPrefix: 'prices/' });
     const apart = await failed([rewrite, folder('second', [file('b')])]);
     const reading = await failed([rewrite, folder('second', [{ inputPrefix: 'prices/' }])]);
-    fill(1n);
+    fill();
     writeFileSync(bench.at('in/a'), 'changed\n');
     expect(await retry(reading).catch(String)).toContain('which stage first has already changed');
     expect(namesOf(await retry(apart))).toEqual(['second']);

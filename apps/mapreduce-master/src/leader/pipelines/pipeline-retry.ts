@@ -2,16 +2,17 @@
 //
 //   finished, still there, input files unchanged    kept; the stages that only it needs do not run
 //   finished, and it rewrites an input              kept in any case, because a second rewrite would apply twice
-//   any other that an earlier run has written       replaced, unless somebody else has written there since
-//   not written yet                                 written as in a first run
+//   any other folder that an earlier run wrote      replaced; its manifest proves the writer
+//   all else                                        written as in a first run
 //
-// The store has no stamps that show a change. So a kept output shows the store as it was at its own run.
+// Nothing proves who has written a row of the store. So a prefix or a collection with rows is refused, unless it is merged or replaced.
+// The store also has no stamps that show a change, so a kept output shows the store as it was at its own run.
 import { DEFAULT_SETTINGS, readManifest } from '@synod/engine';
 import { confinedFiles } from '@synod/files';
 import type { JobId, PipelineView } from '@synod/mapreduce';
 import { SynodError } from '@synod/runtime';
 import { bytesOf, inputPrefixes, placeText, type Source, sourcesOf } from '../../job';
-import { GUARDED, overlap, storeOutputsOf } from '../../outputs';
+import { overlap } from '../../outputs';
 import {
   allStagesOf,
   type EarlierOutput,
@@ -60,20 +61,19 @@ export async function holdsRows(store: JobStore, prefix: Buffer, token: string |
   }
 }
 
-/** Returns the outputs that a failed pipeline has written, and those that it has inherited and left as they were. */
+/** Returns the outputs that a failed pipeline has finished, and those that it has inherited and left as they were. */
 function earlierOutputsOf({ spec, jobs, remains }: PipelineView<PipelinePayloads>): EarlierOutput[] {
   const outputs = new Map(spec.retry?.earlier.map((output) => [output.stage, output]));
   for (const [index, stage] of spec.stages.entries()) {
     const view = jobs[index];
     if (!view || stage.output === undefined) continue;
-    const written = { stage: stage.name, job: view.job, endTs: remains?.endTs };
     const digests = fileSourcesOf(spec, stage).map((source) => remains?.files[nameOf(source)]);
     const finished = {
       rows: view.counters['output-lines'] ?? 0,
       files: digests.includes(undefined) ? undefined : digestOf(digests),
     };
-    if (view.outcome?.kind === 'succeeded') outputs.set(stage.name, { ...written, finished });
-    else if (stage.output.kind === 'store') outputs.set(stage.name, written);
+    if (view.outcome?.kind === 'succeeded') outputs.set(stage.name, { stage: stage.name, job: view.job, finished });
+    else if (stage.output.kind === 'store') outputs.delete(stage.name);
   }
   return [...outputs.values()];
 }
@@ -100,7 +100,7 @@ class Retry {
     const last = spec.stages.filter((stage) => !read.has(stage.name) && !kept.includes(stage));
     const needed = withEarlierStages(spec, last);
     for (const stage of needed) refuseReading(stage, kept);
-    const stages = await Promise.all(needed.map((stage) => this.overEarlierOutput(stage)));
+    const stages = await Promise.all(needed.map((stage) => this.overEarlierFolder(stage)));
     return { ...spec, stages, retry: { allStages: spec.stages, earlier } };
   }
 
@@ -142,18 +142,13 @@ class Retry {
     return digestOf(digests) === digest;
   }
 
-  /** Lets a stage replace the output of an earlier run. Without that, an output that holds data is refused as in a first run. */
-  private async overEarlierOutput(stage: StageSpec): Promise<StageSpec> {
+  /** Lets a stage replace the folder of an earlier run. */
+  private async overEarlierFolder(stage: StageSpec): Promise<StageSpec> {
     const { output, settings } = stage;
-    const { job, endTs } = this.earlierOf(stage) ?? {};
-    if (output === undefined || job === undefined) return stage;
+    const job = this.earlierOf(stage)?.job;
+    if (output?.kind !== 'folder' || job === undefined) return stage;
     const replacing = { ...stage, settings: { ...settings, replace: true } };
-    if (output.kind === 'folder') return (await this.writerOf(output.path)) === job ? replacing : stage;
-    const own = storeOutputsOf(this.spec, GUARDED).find((each) => each.stage === stage.name)!;
-    const isRead = inputPrefixesOf(this.spec).some((prefix) => overlap({ prefix }, own));
-    if (!own.isNew || endTs === undefined || isRead || this.sharersOf(stage).length > 0) return stage;
-    const isEmpty = this.submission.owner === '' && !(await holdsRows(this.ports.store, own.prefix, undefined));
-    return isEmpty ? stage : { ...replacing, ownUntilTs: endTs };
+    return (await this.writerOf(output.path)) === job ? replacing : stage;
   }
 
   /**
