@@ -2,7 +2,7 @@ import { DEFAULT_SETTINGS } from '@synod/engine';
 import type { AcceptedJob } from '../job';
 import { Admission, type Submission } from './admission';
 import type { Bundles } from './bundles';
-import type { ResourcePorts } from './job-resources';
+import type { ResourcePorts } from '../ports';
 
 const JOB = {
   owner: '',

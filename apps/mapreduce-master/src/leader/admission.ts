@@ -15,11 +15,10 @@ import {
   type PipelineSpec,
 } from '../pipeline';
 import { journalBytes, type Plan } from '../planning/job-plan';
-import type { Ports } from '../ports';
+import type { Ports, ResourcePorts } from '../ports';
 import { either, pause } from '../waiting';
 import type { Bundles } from './bundles';
 import { jobError } from './job-error';
-import type { ResourcePorts } from './job-resources';
 import type { Accepted } from './run';
 import { checkUpgrade } from './value-format';
 

@@ -2,7 +2,8 @@ import { ManualTime } from '@synod/metadata/testing';
 import { silentLog } from '@synod/runtime';
 import { JobFolders } from '../files/job-folders';
 import type { AcceptedJob } from '../job';
-import { JobResources, type ResourcePorts } from './job-resources';
+import { JobResources } from './job-resources';
+import type { ResourcePorts } from '../ports';
 import { Run } from './run';
 import type { StoreTurns } from './store-turns';
 

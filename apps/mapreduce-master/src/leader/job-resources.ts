@@ -1,13 +1,11 @@
-import { type AllFiles, confinedFiles, isS3 } from '@synod/files';
+import { confinedFiles, isS3 } from '@synod/files';
 import { jobOutput, type FileOutput } from '@synod/engine';
 import type { AttemptId, JobId, SchedulerEvent } from '@synod/mapreduce';
-import type { JobFolders } from '../files/job-folders';
 import type { AcceptedJob, JobPayloads, JobSpec } from '../job';
 import type { Term } from '../leadership/term';
 import { hasNewOutput, replacedFoldersOf } from '../outputs';
 import { fileCount, findInputs, type FoundInput, isQuickToPlan, type Plan, planJob } from '../planning/job-plan';
-import type { Ports } from '../ports';
-import type { JobStore } from '../store/job-store';
+import type { ResourcePorts } from '../ports';
 import { pause } from '../waiting';
 import { briefly, type Submission } from './admission';
 import type { Run } from './run';
@@ -18,12 +16,6 @@ type Answer = Promise<SchedulerEvent<JobPayloads>>;
 
 /** Time in which the workers stop the attempts of an ended job, and the S3 server finishes the uploads that it has received. */
 const LATE_UPLOAD_US = 10_000_000;
-
-export interface ResourcePorts extends Ports {
-  readonly store: JobStore;
-  readonly folders: JobFolders;
-  readonly fileSystem: AllFiles;
-}
 
 /** Checks of a plan that need the state of other jobs. */
 interface PlanChecks {

@@ -13,7 +13,7 @@ import type { Term } from '../leadership/term';
 import type { Plan } from '../planning/job-plan';
 import { Admission } from './admission';
 import { Bundles } from './bundles';
-import type { ResourcePorts } from './job-resources';
+import type { ResourcePorts } from '../ports';
 import { JobTokens } from './job-tokens';
 import { type Accepted, Run } from './run';
 

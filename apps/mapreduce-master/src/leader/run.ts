@@ -5,7 +5,7 @@ import type { Acceptance, AcceptedJob } from '../job';
 import type { PipelineSpec } from '../pipeline';
 import { Deferred, pause, RETRY_US, sharedController } from '../waiting';
 import { jobError } from './job-error';
-import type { ResourcePorts } from './job-resources';
+import type { ResourcePorts } from '../ports';
 
 /** Accepted job, stage or pipeline. */
 export type Accepted = AcceptedJob | (PipelineSpec & Acceptance & { readonly parent?: undefined });

@@ -4,7 +4,7 @@ import type { JobId } from '@synod/mapreduce';
 import { SynodError } from '@synod/runtime';
 import { bytesOf, placeText, sourcesOf } from '../../job';
 import { jobError } from '../job-error';
-import type { ResourcePorts } from '../job-resources';
+import type { ResourcePorts } from '../../ports';
 import { replacedFoldersOf, storeOutputsOf } from '../../outputs';
 import { findInputs } from '../../planning/job-plan';
 import { holdsRows } from './pipeline-retry';

@@ -3,7 +3,7 @@ import { type JobId, type PipelineEffect, type PipelineEvent, Pipelines, type St
 import { createJobToken } from '@synod/metadata';
 import type { AcceptedJob } from '../../job';
 import type { Submission } from '../admission';
-import type { ResourcePorts } from '../job-resources';
+import type { ResourcePorts } from '../../ports';
 import type { Lifecycle } from '../lifecycle';
 import type { Term } from '../../leadership/term';
 import { type Graph, type PipelinePayloads, type PipelineSpec, stageJobOf } from '../../pipeline';

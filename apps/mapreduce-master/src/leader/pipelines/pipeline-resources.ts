@@ -9,7 +9,7 @@ import {
   type PipelineSpec,
 } from '../../pipeline';
 import { briefly, type Submission } from '../admission';
-import type { ResourcePorts } from '../job-resources';
+import type { ResourcePorts } from '../../ports';
 import type { Run } from '../run';
 import { PipelineChecks } from './pipeline-checks';
 import type { Scratch } from './scratch';

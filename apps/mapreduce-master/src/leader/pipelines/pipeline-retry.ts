@@ -27,7 +27,7 @@ import {
 import { findInputs } from '../../planning/job-plan';
 import type { JobStore } from '../../store/job-store';
 import { refusalOf, type Submission } from '../admission';
-import type { ResourcePorts } from '../job-resources';
+import type { ResourcePorts } from '../../ports';
 import { digestOf } from '../request-ids';
 import { digestOfFiles, nameOf } from './shared-files';
 
