@@ -97,7 +97,9 @@ whereDuckDbIs('random Parquet files', () => {
 
   function check(types: readonly fc.Arbitrary<RandomType>[], way: Way, seed: number): Promise<void> {
     const property = fc.asyncProperty(samplesOf(types), (sample) => expectSameAnswers(sample, way));
-    return Promise.resolve(fc.assert(property, { seed, numRuns: IN_CAMPAIGN ? 20 : 1, endOnFailure: true }));
+    return Promise.resolve(
+      fc.assert(property, { seed, numRuns: IN_CAMPAIGN ? 20 : way === 'map' ? 1 : 2, endOnFailure: true }),
+    );
   }
 
   const groups = Array.from({ length: Math.ceil(SCALARS.length / WIDTH) }, (_, at) => at);
@@ -107,7 +109,7 @@ whereDuckDbIs('random Parquet files', () => {
   );
 
   // After a `map`, nothing tells a map or a JSON object from a struct.
-  it.each([1, 2, 3])('give the same answers with and without a filter, also for maps and JSON: seed %i', (seed) => {
+  it.each([1, 502, 503])('give the same answers with and without a filter, also for maps and JSON: seed %i', (seed) => {
     const scalars = fc.constantFrom(...SCALARS);
     return check([scalars, scalars.map(mapOf), fc.constant(JSON_TYPE)], 'filter', seed);
   });

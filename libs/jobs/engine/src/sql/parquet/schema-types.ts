@@ -46,13 +46,18 @@ export function fileColumns(library: Library, metadata: FileMetaData, reading: F
   const isBySpark = isWrittenBySpark(metadata);
   return library.parquetSchema(metadata).children.map((tree) => {
     const shape = readableShape(library, tree, reading);
-    return { name: tree.element.name, tree, shape, type: shape && shapeType(shape, isBySpark) };
+    return { name: tree.element.name, tree, shape, type: shape && shapeType(shape, { isBySpark, isInMap: false }) };
   });
 }
 
 /** Reports whether Spark has written a file. Its timestamps of the type INT96 have no digits below a microsecond. */
 export function isWrittenBySpark({ created_by: writer = '', key_value_metadata: notes = [] }: FileMetaData): boolean {
   return writer.startsWith('parquet-mr') && notes.some(({ key }) => key.startsWith('org.apache.spark.'));
+}
+
+interface LeafPlace {
+  readonly isBySpark: boolean;
+  readonly isInMap: boolean;
 }
 
 class UnreadableColumn extends Error {}
@@ -69,22 +74,22 @@ function readableShape(library: Library, tree: SchemaTree, reading: FileReading)
   }
 }
 
-function shapeType(shape: Shape, isBySpark: boolean): SqlType | undefined {
-  if (shape.kind === 'leaf') return scalarType(shape.leaves[0]!, isBySpark);
+function shapeType(shape: Shape, place: LeafPlace): SqlType | undefined {
+  if (shape.kind === 'leaf') return scalarType(shape.leaves[0]!, place);
   if (shape.kind === 'record') {
     const names = new Set(shape.fields.map(([name]) => folded(name)));
     if (names.size < shape.fields.length || names.values().some((name) => /^$|\0/.test(name))) return undefined;
-    const fields = shape.fields.map(([name, field]) => [name, shapeType(field, isBySpark)] as const);
+    const fields = shape.fields.map(([name, field]) => [name, shapeType(field, place)] as const);
     return fields.every((field): field is [string, SqlType] => field[1] !== undefined) ? { fields } : undefined;
   }
-  const inner = shapeType(shape.of, isBySpark);
+  const inner = shapeType(shape.of, shape.kind === 'map' ? { ...place, isInMap: true } : place);
   if (inner === undefined || shape.kind === 'optional') return inner;
   if (shape.kind === 'list') return { item: inner };
   const [key, value] = (inner as { item: Extract<SqlType, { fields: unknown }> }).item.fields;
   return { key: key![1], value: value![1] };
 }
 
-function scalarType({ element }: Leaf, isBySpark: boolean): string | undefined {
+function scalarType({ element }: Leaf, { isBySpark, isInMap }: LeafPlace): string | undefined {
   const meaning = meaningOf(element);
   switch (meaning.kind) {
     case 'integer':
@@ -92,7 +97,9 @@ function scalarType({ element }: Leaf, isBySpark: boolean): string | undefined {
     case 'float':
       return meaning.bits === 64 ? 'DOUBLE' : 'FLOAT';
     case 'decimal':
-      return meaning.precision <= SQL_DIGITS_MAX ? `DECIMAL(${meaning.precision},${meaning.scale})` : undefined;
+      if (meaning.precision <= SQL_DIGITS_MAX) return `DECIMAL(${meaning.precision},${meaning.scale})`;
+      // The values of a wider column choose its type, but they would make a struct of a map.
+      return isInMap && meaning.scale <= SQL_DIGITS_MAX ? `DECIMAL(${SQL_DIGITS_MAX},${meaning.scale})` : undefined;
     case 'instant':
     case 'local time':
     case 'time of day':

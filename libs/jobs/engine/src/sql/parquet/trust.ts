@@ -5,6 +5,7 @@ import type { ColumnMetaData, FileMetaData, SchemaElement, SchemaTree } from 'hy
 import { OWN_WRITER } from '../../input/parquet/footer';
 import { meaningOf } from '../../input/parquet/meaning';
 import { isElement } from '../../input/parquet/schema';
+import { SQL_DIGITS_MAX } from '../types/sql-type';
 import type { FileColumn } from './schema-types';
 
 /**
@@ -53,6 +54,8 @@ export function isMisread({ shape, type, tree }: FileColumn): boolean {
 function hasMisreadField({ element, children }: SchemaTree, parent?: SchemaElement): boolean {
   const { converted_type: older, logical_type: newer, repetition_type: repetition } = element;
   if (older === undefined && NEED_OLDER_FORM.includes(newer?.type ?? '')) return true;
+  const meaning = element.type && meaningOf(element);
+  if (meaning?.kind === 'decimal' && meaning.precision > SQL_DIGITS_MAX) return true;
   // Such a time becomes a TIMETZ, which has microseconds.
   if (newer?.type === 'TIME' && newer.unit === 'NANOS' && newer.isAdjustedToUTC) return true;
   if (older === 'MAP_KEY_VALUE' && repetition !== 'REPEATED') return true;
