@@ -35,7 +35,7 @@ function decimals(precision: number, scale: number, type: Leaf['type'] & string,
   // SQL holds 38 digits, whatever the file's type allows.
   const max = 10n ** BigInt(Math.min(precision, 38)) - 1n;
   if (size === 0) return integers(element, -max, max);
-  const units = fc.oneof(fc.bigInt(-max, max), fc.constantFrom(-max, max, 0n, -1n, 114n));
+  const units = fc.oneof(fc.bigInt(-max, max), fc.constantFrom(-max, max, 0n, -1n, 14n));
   const sized = type === 'BYTE_ARRAY' ? element : { ...element, type_length: size };
   return leaf(
     sized,
