@@ -34,12 +34,14 @@ export interface FileColumn {
   readonly type: SqlType | undefined;
 }
 
-/** Returns the columns that a job reads from a Parquet file, each with its type if SQL has one for it. */
+/** Returns the columns that a job reads from a Parquet file, each with its type if it has one, and SQL can hold it. */
 export async function sqlTypesOf(file: OpenedFile): Promise<[name: string, type: string | undefined][]> {
   const columns = fileColumns(await loadLibrary(), await metadataOf(file.source, file.name), file.reading);
   const present = columns.map(({ name }) => name);
   const named = new Set(projectionOf(file.name, present, file.reading).named);
-  return columns.filter(({ name }) => named.has(name)).map(({ name, type }) => [name, type && typeText(type)]);
+  return columns
+    .filter(({ name }) => named.has(name))
+    .map(({ name, type }) => [name, type === undefined || type === NULL_TYPE ? undefined : typeText(type)]);
 }
 
 export function fileColumns(library: Library, metadata: FileMetaData, reading: FileReading): FileColumn[] {
