@@ -1,4 +1,5 @@
 #!/usr/bin/env node
+// @ts-check
 // Embeds the code of `Decimal` and `compare` in a TypeScript module as text. A job's bundle takes it from there, and so needs no package.
 import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import path from 'node:path';

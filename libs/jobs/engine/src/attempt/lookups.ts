@@ -7,7 +7,8 @@ import { badInput } from './failure';
 import type { Progress } from './progress';
 import type { StorePort } from './store-port';
 import type { StrayWork } from './stray-work';
-import { shown, toBuffer } from '../values/encoding';
+import { toBuffer } from '../values/encoding';
+import { shown } from '../values/shown';
 
 /** Size of the longest key that the store can hold. */
 const KEY_BYTES_MAX = 1_024;

@@ -2,7 +2,7 @@
 import { types } from 'node:util';
 import { isPlain } from '@synod/records';
 import { type Decimal, exactNumber, isDecimal } from '../values/decimal';
-import { shown } from '../values/encoding';
+import { shown } from '../values/shown';
 import { DAY_MS, daysOf, exactDate, type Time, timeKindOf, timeText } from '../values/times';
 
 /** Depth below which nothing is converted. The collection refuses such a row, which may contain itself. */

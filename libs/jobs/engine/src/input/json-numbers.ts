@@ -2,7 +2,7 @@
 import { fitsNumber, isPlain } from '@synod/records';
 import { type ColumnType, decimalOf, PRECISION_MAX } from '../cells/column-types';
 import { parseDecimal } from '../values/decimal';
-import { shown } from '../values/encoding';
+import { shown } from '../values/shown';
 
 /** Run of 16 digits. With each one written out, V8 skips through a record of 130 bytes in 90 ns; with `{16}`, it takes 630 ns. */
 const MANY_DIGITS = new RegExp('[\\d.]'.repeat(16), 'g');

@@ -175,7 +175,7 @@ whereDuckDbIs('typed tables against DuckDB', () => {
       writeFileSync(files, (await ask(`SELECT ${line} FROM ${name}`)).join('\n'));
     } else await ask(`COPY ${name} TO ${literal(files)} (FORMAT ${format})`);
     const columns = { id: 'integer', k: `${keyType}?`, v: `${v.own}?` };
-    return format === 'parquet' && !declaresParquet ? { files } : { files, columns };
+    return (format === 'parquet' && !declaresParquet ? { files } : { files, columns }) as { files: string };
   }
 
   async function check({ twin, run }: Step, given: Case, [valueType, valueSql] = [given.v.own, given.v.sql]) {
@@ -186,7 +186,7 @@ whereDuckDbIs('typed tables against DuckDB', () => {
     const options = { folder: out, format, columns, ...(format === 'csv' && { escapeFormulas: false }) };
     await runLocal(
       definePipeline({ allowUnusedSteps: true }, ({ read, sql }) =>
-        run(read<Row>(a as never), read<Row>(b as never), sql).write(options as never),
+        run(read<Row>(a), read<Row>(b), sql).write(options as never),
       ),
     );
     const parts = literal(`${out}/part-*`);

@@ -2,7 +2,8 @@ import type { Count, Emit, Key, Value } from '../api/job';
 import type { Attempt } from '../attempt/attempt';
 import type { Place } from '../attempt/failure';
 import { asVector, cellOf, vectorOf } from './column-pairs';
-import { asKey, type Encoded, type Encoder, shown } from '../values/encoding';
+import { asKey, type Encoded, type Encoder } from '../values/encoding';
+import { shown } from '../values/shown';
 import type { Outbox } from './outboxes';
 
 /**

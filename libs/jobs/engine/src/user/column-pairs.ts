@@ -1,7 +1,8 @@
 // Pairs that `emitColumns` gets as two columns.
 import { type BlockWriter, type Fold, sumByCode } from '@synod/kernel';
 import type { Vector } from '../api/job';
-import { asKey, shown } from '../values/encoding';
+import { asKey } from '../values/encoding';
+import { shown } from '../values/shown';
 
 /** Magnitude up to which a number is folded in advance. No sum of a batch then comes near the limit of the kernel. */
 const NUMBER_MAX = 1e200;

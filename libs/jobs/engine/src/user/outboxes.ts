@@ -16,9 +16,9 @@ import {
   asTextOrBytes,
   type Encoded,
   type Encoder,
-  shown,
   toBuffer,
 } from '../values/encoding';
+import { shown } from '../values/shown';
 import { distinctText, valueCodec } from './shuffled-values';
 
 /** Buffers the pairs that a call of user code emits. The pairs reach the next stage only if the call succeeds. */

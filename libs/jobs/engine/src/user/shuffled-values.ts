@@ -15,7 +15,8 @@ import { parseStored, stringifyTagged } from '@synod/records';
 import { FORMATS } from '@synod/runtime';
 import { badInput } from '../attempt/failure';
 import type { JobSettings } from '../settings/settings';
-import { describePart, type Encoder, refusePart, shown, strictText } from '../values/encoding';
+import { describePart, type Encoder, refusePart, strictText } from '../values/encoding';
+import { shown } from '../values/shown';
 import { parseJson, stringifyJson } from '../values/exact-json';
 import { PART, partsIn } from '../values/unfit-parts';
 

@@ -2,7 +2,7 @@ import { decodeText } from '@synod/runtime';
 import type { SideFile } from '../api/context';
 import type { PackedFile } from './packed-files';
 import { badInput } from '../attempt/failure';
-import { shown } from '../values/encoding';
+import { shown } from '../values/shown';
 
 /** Side file as user code sees it. A fault of the file fails the job, so that no record is blamed or skipped for it. */
 export class LoadedSideFile implements SideFile {

@@ -1,7 +1,8 @@
 import type { Attempt } from '../attempt/attempt';
 import { AttemptError, badInput, badRecord } from '../attempt/failure';
 import { Call, type CallContext, type Subject } from './call';
-import { type Encoder, shown } from '../values/encoding';
+import { type Encoder } from '../values/encoding';
+import { shown } from '../values/shown';
 import { describeThrown, isFullDisk } from '../values/errors';
 import type { Outbox } from './outboxes';
 

@@ -1,6 +1,6 @@
 // The values of a key as `reduce` and `combine` see them. They are a stream, so a second or a late read must not look like an empty group.
 import type { Values } from '../api/job';
-import { shown } from '../values/encoding';
+import { shown } from '../values/shown';
 import type { ValueCodec } from './shuffled-values';
 import type { Call } from './call';
 import type { KeyGroup } from './subjects';

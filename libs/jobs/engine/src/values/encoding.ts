@@ -6,8 +6,6 @@ import { shown } from './shown';
 import { timeKindOf } from './times';
 import { firstPart, PART, partsIn } from './unfit-parts';
 
-export { shown };
-
 /** Emitted value in the form that the next stage stores. */
 export type Encoded = string | number | bigint | Uint8Array;
 

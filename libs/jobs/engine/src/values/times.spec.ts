@@ -15,7 +15,7 @@ it('days, local times and times of day are those that Temporal computes', async 
     const inUtc = instantAt(nanos).toZonedDateTimeISO('UTC');
     const local = localTimeAt(nanos);
     expect([local, nanosOf(local)]).toEqual([inUtc.toPlainDateTime(), nanos]);
-    expect(dayAt(daysOf(local))).toEqual(inUtc.toPlainDate());
+    expect(dayAt(daysOf(local.toPlainDate()))).toEqual(inUtc.toPlainDate());
     expect(timeOfDayAt(nanosOf(inUtc.toPlainTime()))).toEqual(inUtc.toPlainTime());
   });
   await fc.assert(property, { numRuns: 2_000 });

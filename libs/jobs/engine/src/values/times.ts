@@ -1,5 +1,5 @@
-// Days and times in rows are those of `Temporal`. To create or compare one costs 400 to 700 ns, and to read a field 15 ns.
-// So days are shared, and comparisons work on numbers.
+// Days and times in rows are those of `Temporal`. To create or compare one costs 400 to 700 ns, and to read a day's fields 200 ns.
+// So equal days share one object, which remembers its number, and comparisons work on numbers.
 import { types } from 'node:util';
 
 export type TimeKind = 'instant' | 'day' | 'local time' | 'time of day';
@@ -24,11 +24,15 @@ const DAY_NANOS = 86_400_000_000_000n;
 /** Number of shared days: those of 350 years. */
 const SHARED_DAYS_MAX = 2 ** 17;
 
+/** Hidden property in which a day of the ISO calendar keeps its days since 1970. */
+const DAYS = Symbol.for('synod.days');
+
 const sharedDays = new Map<number, Temporal.PlainDate>();
 
 /** Returns the kind of a time. A `Date` is an instant, unless it is invalid. Any other value has no kind. */
 export function timeKindOf(value: unknown): TimeKind | undefined {
   if (typeof value !== 'object' || value === null) return undefined;
+  if (DAYS in value) return 'day';
   if (value instanceof Temporal.PlainDate) return value.calendarId === 'iso8601' ? 'day' : undefined;
   if (value instanceof Temporal.Instant) return 'instant';
   if (value instanceof Temporal.PlainDateTime) return value.calendarId === 'iso8601' ? 'local time' : undefined;
@@ -43,12 +47,22 @@ export function dayAt(days: number): Temporal.PlainDate {
   const date = new Date(days * DAY_MS);
   if (Number.isNaN(date.getTime())) throw outOfRange('day');
   day = new Temporal.PlainDate(date.getUTCFullYear(), date.getUTCMonth() + 1, date.getUTCDate());
+  Reflect.defineProperty(day, DAYS, { value: days });
   if (sharedDays.size < SHARED_DAYS_MAX) sharedDays.set(days, day);
   return day;
 }
 
-/** Returns the days since 1970. Source: Hinnant, "chrono-Compatible Low-Level Date Algorithms", `days_from_civil`. */
-export function daysOf({ year, month, day }: Temporal.PlainDate | Temporal.PlainDateTime): number {
+/** Returns the days since 1970 of a value whose kind is `day`. */
+export function daysOf(day: Temporal.PlainDate): number {
+  const known = (day as { [DAYS]?: number })[DAYS];
+  if (known !== undefined) return known;
+  const days = daysFromCivil(day);
+  Reflect.defineProperty(day, DAYS, { value: days });
+  return days;
+}
+
+/** Source: Hinnant, "chrono-Compatible Low-Level Date Algorithms". */
+function daysFromCivil({ year, month, day }: Temporal.PlainDate | Temporal.PlainDateTime): number {
   const marchYear = month > 2 ? year : year - 1;
   const leapDays = Math.floor(marchYear / 4) - Math.floor(marchYear / 100) + Math.floor(marchYear / 400);
   return 365 * marchYear + leapDays + Math.floor((153 * ((month + 9) % 12) + 2) / 5) + day - 719_469;
@@ -84,7 +98,7 @@ export function timeAt(kind: TimeKind, nanos: bigint): Exclude<Time, Date> {
 export function nanosOf(time: Time): bigint {
   if (time instanceof Temporal.Instant) return time.epochNanoseconds;
   if (time instanceof Temporal.PlainDate) return BigInt(daysOf(time)) * DAY_NANOS;
-  if (time instanceof Temporal.PlainDateTime) return BigInt(daysOf(time)) * DAY_NANOS + BigInt(nanosInDay(time));
+  if (time instanceof Temporal.PlainDateTime) return BigInt(daysFromCivil(time)) * DAY_NANOS + BigInt(nanosInDay(time));
   return time instanceof Temporal.PlainTime ? BigInt(nanosInDay(time)) : BigInt(time.getTime()) * MS_NANOS;
 }
 

@@ -4,7 +4,8 @@ import type { ColumnType } from '../../cells/column-types';
 import { type Converter, converterOf } from '../../cells/converter';
 import type { Column } from '../../settings/table';
 import { type Decimal, isDecimal } from '../../values/decimal';
-import { asJson, shown, strictText, toBuffer } from '../../values/encoding';
+import { asJson, strictText, toBuffer } from '../../values/encoding';
+import { shown } from '../../values/shown';
 import { type Time, timeKindOf, timeText } from '../../values/times';
 
 /** Value in a row of a table. */

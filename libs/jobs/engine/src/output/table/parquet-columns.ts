@@ -5,7 +5,7 @@ import { type ColumnType, type ColumnValues, decimalOf } from '../../cells/colum
 import { cellText } from '../../cells/converter';
 import type { Column } from '../../settings/table';
 import type { Decimal } from '../../values/decimal';
-import { shown } from '../../values/encoding';
+import { shown } from '../../values/shown';
 import { daysOf, nanosOf, type Time } from '../../values/times';
 import type { Cell, JsonCell } from './cells';
 

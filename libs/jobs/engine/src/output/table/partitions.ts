@@ -7,7 +7,7 @@ import { cellText } from '../../cells/converter';
 import { NULL_VALUE } from '../../input/folder-columns';
 import { PARTITIONS_MAX, tooManyPartitions } from '../../manifest/part-names';
 import type { Column } from '../../settings/table';
-import { shown } from '../../values/encoding';
+import { shown } from '../../values/shown';
 import { cellReader } from './cells';
 
 /** Longest name of a folder on common file systems. */

@@ -5,7 +5,7 @@ import { types } from 'node:util';
 import type { KeyPart } from '../../api/pipeline';
 import { compareAlike, compareTexts, decimalOfKey } from '../../values/compare';
 import { Decimal, isDecimal, trimmed } from '../../values/decimal';
-import { shown } from '../../values/encoding';
+import { shown } from '../../values/shown';
 import { DAY_MS, daysOf, MS_NANOS, nanosOf, type Time, timeAt, type TimeKind, timeKindOf } from '../../values/times';
 
 /** First character of a part. Parts of different types sort in this order. */

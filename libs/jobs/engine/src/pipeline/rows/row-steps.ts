@@ -1,4 +1,4 @@
-import { shown } from '../../values/encoding';
+import { shown } from '../../values/shown';
 import { type RowStep, type Step, stepError } from '../plan/steps';
 
 /** Receiver of rows. */

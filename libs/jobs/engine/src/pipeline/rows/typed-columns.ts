@@ -3,7 +3,7 @@ import type { InputColumnType } from '../../api/pipeline';
 import type { ColumnType } from '../../cells/column-types';
 import { converterOf } from '../../cells/converter';
 import { rowMaker } from '../../input/table';
-import { shown } from '../../values/encoding';
+import { shown } from '../../values/shown';
 
 type Convert = (cell: unknown) => unknown;
 type Types = Readonly<Record<string, InputColumnType>>;

@@ -4,7 +4,7 @@ import { types } from 'node:util';
 import { ExactSum } from '@synod/records';
 import { decimalOfKey } from '../../values/compare';
 import { Decimal, isDecimal, trimmed, withScale } from '../../values/decimal';
-import { shown } from '../../values/encoding';
+import { shown } from '../../values/shown';
 import { timeKindOf } from '../../values/times';
 import type { AggregateField } from '../plan/steps';
 import { compareKeys, encodeKey } from '../rows/keys';

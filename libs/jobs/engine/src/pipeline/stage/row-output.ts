@@ -6,7 +6,8 @@ import type { Results } from '../../output/results';
 import { rowEncoder } from '../../output/table/table-rows';
 import { tableWith } from '../../settings/table';
 import { type Outbox, resultOutbox } from '../../user/outboxes';
-import { asStored, type Encoded, type Encoder, shown, toBuffer } from '../../values/encoding';
+import { asStored, type Encoded, type Encoder, toBuffer } from '../../values/encoding';
+import { shown } from '../../values/shown';
 import { stepError, type WriteStep } from '../plan/steps';
 import { encodeRow } from '../rows/row-json';
 

@@ -9,7 +9,7 @@ import type { Document } from '../../input/block';
 import { recordedTypes } from '../../input/file-reading';
 import { parseJsonCell, rowJsonParser } from '../../input/json-numbers';
 import type { LazyRecord } from '../../user/record';
-import { shown } from '../../values/encoding';
+import { shown } from '../../values/shown';
 import type { ReadStep } from '../plan/steps';
 
 type Parse = (record: LazyRecord) => unknown;

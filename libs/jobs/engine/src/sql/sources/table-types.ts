@@ -153,7 +153,7 @@ function spellingOf({ types, cells, detected, doubted }: Facts): Spelling {
 /** Returns the type that holds the values of all given types; undefined if there is none. */
 function united(types: readonly string[]): string | undefined {
   const [first, ...others] = types.filter((type) => type !== NULL_TYPE);
-  if (others.length === 0) return first;
+  if (others.length === 0) return first ?? types[0];
   let type: SqlType | undefined = parseType(first!);
   for (const other of others) type &&= unitedType(type, parseType(other));
   return type && typeText(type);
