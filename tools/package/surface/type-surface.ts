@@ -14,7 +14,8 @@ const MODULES: Readonly<Record<string, readonly string[] | undefined>> = {
 };
 
 /** Files whose names `synod/jobs` has in the package. In a clone, the module also passes on the internal types of the engine. */
-const JOBS_FILE = /\/api\/[^/]+$|\/(run-local|run-pipeline|local-records|operators)\.ts$/;
+const JOBS_FILE =
+  /\/api\/[^/]+$|\/(run-local|run-pipeline|local-records|operators|column-types|compare|decimal|times)\.ts$/;
 
 const PRIMITIVES = {
   string: ts.TypeFlags.String,

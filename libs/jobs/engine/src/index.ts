@@ -19,18 +19,14 @@ export {
 export { jobOutput, resolveOutput } from './files/job-output';
 export type { FileOutput } from './files/output';
 export { stagingFolderOf } from './files/output-folder';
-export { escapeFormula } from './manifest/formulas';
 export { readManifest } from './manifest/output-manifest';
 export { csvHeader, csvLine } from './output/table/table-rows';
 export { resultFiles } from './files/result-files';
 export { needsScan, parquetSizes, splitStarts, startOfIndivisible } from './files/file-cuts';
 // Types of columns, and the one converter of cells.
-export { COLUMN_TYPES_TEXT, decimalOf, isColumnType } from './cells/column-types';
-export { cellText, type Converter, converterOf } from './cells/converter';
-export { forRecord } from './cells/record-values';
-export { exactNumber, isDecimal, parseDecimal } from './values/decimal';
-export { type Time, timeKindOf, timeText } from './values/times';
-export { decodeRow } from './pipeline/rows/row-json';
+export { decimalOf } from './cells/column-types';
+export { converterOf } from './cells/converter';
+export { isDecimal } from './values/decimal';
 // Records of one file, outside a job.
 export { type FileRecord, type FileRecords, openRecords } from './local/file-records';
 export type { Annotation } from './input/projection';
