@@ -122,7 +122,7 @@ describe('prepareProgram with a pipeline', () => {
        sql({ totals }, 'FROM totals WHERE n > $n', { n: 1n }).write({ folder: 'out/{time}' });`,
       { params: { least: '5' }, time: new Date(0) },
     );
-    expect(settings.pipeline).toBe(1);
+    expect(settings.pipeline).toBe(2);
     expect(stages).toMatchObject([
       {
         name: '1-aggregate',
