@@ -62,7 +62,7 @@ export function placeOf(text: string): { collection: string } | { store: string 
 
 /**
  * Parses the values of `--param`. A number, `true`, `false`, `null` and text in double quotes are read as JSON. All else is text.
- * As in SQL, a number is exact unless it has an exponent.
+ * A number without an exponent keeps all its digits.
  */
 export function valuesOf(texts: readonly string[]): Map<string, Value> {
   const values = new Map<string, Value>();

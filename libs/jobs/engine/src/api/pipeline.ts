@@ -50,7 +50,7 @@ export interface Rows<T> {
   ): Rows<[T, R | null]>;
   /** Adds the rows of others, and keeps duplicates. */
   union<U = T>(...others: readonly Rows<U>[]): Rows<T | U>;
-  /** Keeps one of each set of equal rows. The order of an object's fields does not matter. */
+  /** Keeps one of each set of equal rows. The order of an object's fields does not matter, and a null field equals a missing one. */
   distinct(): Rows<T>;
   /** Converts the named columns as `columns` of `read` does, and keeps the others. A query then knows their types, even without rows. */
   typed<Row, const C extends InputColumns>(this: Rows<Row>, types: C): Rows<Omit<Row, keyof C> & RowOf<C>>;

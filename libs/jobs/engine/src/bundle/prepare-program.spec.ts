@@ -111,7 +111,10 @@ describe('prepareProgram with a pipeline', () => {
   const preparePipeline = (body: string, given = {}) =>
     inTemporaryFolder((folder) => {
       const start = 'export default definePipeline({ params: { least: 0 } }, ({ read, sql, time, params }) => {';
-      writeFileSync(`${folder}/job.ts`, `import { definePipeline, gte } from 'synod/jobs';\n${start}\n${body}\n});`);
+      writeFileSync(
+        `${folder}/job.ts`,
+        `import { Decimal, definePipeline, gte } from 'synod/jobs';\n${start}\n${body}\n});`,
+      );
       return prepareProgram(`${folder}/job.ts`, given);
     });
 
@@ -130,6 +133,18 @@ describe('prepareProgram with a pipeline', () => {
       },
       { name: '2-sql', inputs: { input1: { stage: '1-aggregate' } }, output: { folder: 'out/19700101T000000Z' } },
     ]);
+  });
+
+  it('takes decimals and times as values of a query, whatever their scale', async () => {
+    const graphOf = async (rate: string, day: string) => {
+      const values = `{ rate: Decimal.from('${rate}'), day: Temporal.PlainDate.from('${day}') }`;
+      const body = `sql({ t: read({ files: 'a' }) }, 'SELECT $rate, $day', ${values}).write({ folder: 'out' });`;
+      return (await preparePipeline(body)).stages?.[0]?.settings.stage?.graph;
+    };
+    const graph = await graphOf('0.19', '2026-01-31');
+    expect(await graphOf('0.190', '2026-01-31')).toBe(graph);
+    expect(await graphOf('0.07', '2026-01-31')).not.toBe(graph);
+    expect(await graphOf('0.19', '2026-02-01')).not.toBe(graph);
   });
 
   it.each([

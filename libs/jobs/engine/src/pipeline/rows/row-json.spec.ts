@@ -1,7 +1,7 @@
 import * as fc from 'fast-check';
 import { stringifyValue } from '@synod/records';
 import { Decimal } from '../../values/decimal';
-import { decodeRow, encodeRow } from './row-json';
+import { canonicalRow, decodeRow, encodeRow } from './row-json';
 
 it('a row comes back as a record does, and stays unchanged', async () => {
   const odd = fc.constantFrom(
@@ -44,4 +44,9 @@ it('scratch data of format 2 is read', () => {
   expect([decodeRow(line), encodeRow(row)]).toEqual([row, line]);
   const withOddFields = { row, $bigint: [110, 2], id: 1n };
   expect(decodeRow(encodeRow(withOddFields))).toEqual(withOddFields);
+});
+
+it('for distinct, a null field equals a missing one, but an array keeps its nulls', () => {
+  expect(canonicalRow({ card: { brand: 'v', last: null } })).toBe(canonicalRow({ card: { brand: 'v' } }));
+  expect(canonicalRow({ tags: [null] })).not.toBe(canonicalRow({ tags: [] }));
 });

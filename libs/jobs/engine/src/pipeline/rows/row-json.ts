@@ -38,7 +38,7 @@ export function decodeRow(text: string): unknown {
   return parseWithTags(text, valueOfTag);
 }
 
-/** Returns the same text for equal rows, whatever the order of their fields and the forms of their numbers and instants. */
+/** Returns the same text for equal rows, whatever the order of their fields and the forms of their numbers and instants. A null field equals a missing one. */
 export function canonicalRow(row: unknown): string {
   return stringifyWithTags(canonical(row), textOfOther);
 }
@@ -51,7 +51,10 @@ function canonical(value: unknown): unknown {
   if (isDecimal(value)) return shortest(trimmed(value));
   if (value instanceof Temporal.Instant) return exactDate(value) ?? value;
   if (!isPlain(value)) return value;
-  const names = Object.keys(value).sort();
+  // The rows of older files lack the fields that a table has gained.
+  const names = Object.keys(value)
+    .filter((name) => value[name] !== null)
+    .sort();
   return Object.fromEntries(names.map((name) => [name, canonical(value[name])]));
 }
 

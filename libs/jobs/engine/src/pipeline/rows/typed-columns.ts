@@ -8,6 +8,9 @@ import { shown } from '../../values/shown';
 type Convert = (cell: unknown) => unknown;
 type Types = Readonly<Record<string, InputColumnType>>;
 
+/** Advice for a text such as `1,50` or `n/a`. */
+const OWN_CONVERSION = "; to convert such text yourself, declare 'string', and use map";
+
 /** Returns a function that makes a row with exactly the given columns from a parsed record. */
 export function typedRows(columns: Types): (record: unknown) => object {
   const entries = Object.entries(columns);
@@ -36,7 +39,9 @@ function fallbackOf(name: string, type: InputColumnType): Convert {
   const { expected } = converterOf(baseOf(type));
   return (cell) => {
     if (cell !== undefined && cell !== null && (typeof cell !== 'string' || cell.trim() !== ''))
-      throw new TypeError(`the column ${shown(name)} needs ${expected}, not ${shown(cell)}`);
+      throw new TypeError(
+        `the column ${shown(name)} needs ${expected}, not ${shown(cell)}${typeof cell === 'string' ? OWN_CONVERSION : ''}`,
+      );
     if (type.endsWith('?')) return null;
     throw new TypeError(`the column ${shown(name)} has no value; if that is right, give it the type '${type}?'`);
   };

@@ -1,13 +1,15 @@
 import { types } from 'node:util';
 import type { KeyPart } from '../../api/pipeline';
 import { badInput } from '../../attempt/failure';
-import { type Decimal, isDecimal } from '../../values/decimal';
+import { Decimal, isDecimal } from '../../values/decimal';
 import { daysOf, nanosOf, type Time, timeKindOf } from '../../values/times';
 import type { DuckDb, Prepared } from '../duckdb';
 import { SQL_DIGITS_MAX } from '../types/sql-type';
 
 export type Values = Readonly<Record<string, KeyPart>>;
 
+/** Most digits after the point with which a number is a decimal. A longer one is the result of a computation, and stays a double. */
+const LITERAL_SCALE_MAX = 9;
 const BINDABLE =
   'text, a number, a bigint of 128 bits, a Decimal of 38 digits, a boolean, a valid Date, a day or time of Temporal, bytes or null';
 
@@ -17,9 +19,16 @@ export function bindAll(library: DuckDb, prepared: Prepared, values: Values): vo
     const name = prepared.parameterName(at);
     if (!Object.hasOwn(values, name)) throw badInput(`the query has the parameter $${name}, but no value for it`);
     const value: unknown = values[name];
-    if (timeKindOf(value) === undefined) bindOther(prepared, at, value);
+    if (timeKindOf(value) === undefined) bindOther(prepared, at, asLiteral(value));
     else bindTime(library, prepared, at, value as Time);
   }
+}
+
+/** Returns a rate such as 0.19 as the decimal that it is in a query's text. As a double, it would make a product of money inexact. */
+function asLiteral(value: unknown): unknown {
+  if (!Number.isFinite(value) || Number.isInteger(value)) return value;
+  const decimal = Decimal.from(value as number);
+  return decimal.scale <= LITERAL_SCALE_MAX ? decimal : value;
 }
 
 /** Binds a value with the type that it would have as a literal. */
