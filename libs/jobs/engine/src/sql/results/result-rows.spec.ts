@@ -94,7 +94,7 @@ whereDuckDbIs('the result of a query', () => {
       small: 7,
       large: 2 ** 40,
       huge: 2n ** 100n,
-      float: 0.5,
+      float: 1 / 3,
       yes: true,
       none: null,
       price: Decimal.from('-0.050'),
