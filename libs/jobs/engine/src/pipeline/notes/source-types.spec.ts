@@ -79,6 +79,47 @@ whereDuckDbIs('the types of a table', () => {
     expect(await over((it) => it.sql({ t: files()(it) }, 'FROM t'), 'FROM t ORDER BY id')).toEqual(direct);
   });
 
+  it('a Parquet column of the NULL type passes a filter and the option types', async () => {
+    await writeParquet(file('a.parquet'), 'SELECT 1 id, NULL coupon');
+    for (const table of [files((rows) => rows.filter(() => true)), files(undefined, { types: { id: 'integer' } })])
+      expect(await over(table, 'FROM t')).toEqual([{ id: 1, coupon: null }]);
+  });
+
+  describe('of JSON', () => {
+    const LONG = '1.123456789012345678';
+    const all: Pass = (rows) => rows.filter(() => true);
+
+    it('keep the numbers that a double cannot hold', async () => {
+      const doc = `'{"r":${LONG},"text":"${LONG}","list":[-${LONG},1,null,0.5],"n":9007199254740993}'::JSON`;
+      await writeParquet(
+        file('a.parquet'),
+        `SELECT ${doc} doc, '${LONG}'::JSON bare, {price: 1.50, docs: [${doc}, '"a"'::JSON, NULL]} nested, MAP {'k': ${doc}} keyed`,
+      );
+      const text = 'SELECT doc::TEXT a, bare::TEXT b, nested::TEXT c, keyed::TEXT d, typeof(nested) e FROM t';
+      const direct = await over(files(), text);
+      expect(direct[0]!['b']).toBe(LONG);
+      expect(await over(files(all), text)).toEqual(direct);
+    });
+
+    it('refuse such a number where it would become text', async () => {
+      await writeParquet(file('a.parquet'), `SELECT 1 id, '[${LONG},"2"]'::JSON doc`);
+      await expect(over(files(all), 'FROM t')).rejects.toThrow('doc mixes text and numbers');
+      expect(await over(files(all), 'SELECT id FROM t')).toEqual([{ id: 1 }]);
+    });
+  });
+
+  it.each([
+    ['TIMESTAMP', 'local-timestamp-micros?'],
+    ['TIMESTAMPTZ', 'timestamp-micros?'],
+  ])('a far %s beside nanoseconds names a type that holds both', async (type, remedy) => {
+    await writeParquet(file('a.parquet'), `SELECT '9999-12-31'::${type} due`);
+    await writeParquet(file('b.parquet'), `SELECT '2026-01-01'::${type}_NS due`);
+    const text = 'SELECT max(year(due)) y FROM t';
+    await expect(over(files(), text)).rejects.toThrow(/due of a.parquet has nanoseconds elsewhere/);
+    await expect(over(files(), text)).rejects.toThrow(`'${remedy}' in types`);
+    expect(await over(files(undefined, { types: { due: remedy } }), text)).toEqual([{ y: 9999 }]);
+  });
+
   it('an average has the same last digit after a filter', async () => {
     await writeParquet(
       file('a.parquet'),

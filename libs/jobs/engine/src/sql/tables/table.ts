@@ -68,7 +68,7 @@ export class Table {
       const columns = rowColumns(origins, sources, rows.isEmpty ? undefined : values);
       if (values.kinds & KIND.wide || columns.length > FIELDS_MAX)
         throw badInput(`the table ${name} has more than ${FIELDS_MAX} columns`);
-      branches.push(await rows.load(columns));
+      branches.push(await rows.load(columns, values));
     }
     return viewOf(name, branches, origins[0]!.optional);
   }

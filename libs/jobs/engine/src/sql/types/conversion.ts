@@ -3,6 +3,9 @@ import { identifier, literal } from '../sql-text';
 import { NULL_TYPE, type SqlType, typeText } from './sql-type';
 import { integerBits } from './united-type';
 
+/** Distance from 1970 up to which 64 bits hold the nanoseconds of a time. */
+const NANO_RANGE_US = 9_223_372_036_854_775n;
+
 /** Returns a value if it passes a test, and otherwise fails the query with a message that ends in the value. */
 export function checked(value: string, test: string, message: string): string {
   return `CASE WHEN NOT (${test}) THEN error(${literal(message)} || ${value}::VARCHAR) ELSE ${value} END`;
@@ -57,6 +60,11 @@ function convertedScalar(value: string, from: SqlType, to: SqlType, place: strin
     // DuckDB reads the type INT96 so, and gives an infinite time for one that 64 bits of nanoseconds cannot hold.
     const message = `${place} has a time outside the years 1678 to 2261, which SQL cannot hold in nanoseconds; give it the type 'timestamp-micros' in columns. The time reads as `;
     return `(${checked(value, `isfinite(${value})`, message)})::TIMESTAMPTZ_NS`;
+  }
+  if ((from === 'TIMESTAMP' || from === 'TIMESTAMPTZ') && (to === 'TIMESTAMP_NS' || to === 'TIMESTAMPTZ_NS')) {
+    const micros = to === 'TIMESTAMP_NS' ? 'local-timestamp-micros' : 'timestamp-micros';
+    const message = `${place} has nanoseconds elsewhere, which SQL holds only from 1678 to 2261; give it the type '${micros}?' in types, or read the files as two tables. The time is `;
+    return `(${checked(value, `abs(epoch_us(${value})) <= ${NANO_RANGE_US}`, message)})::${to}`;
   }
   return `(${value})::${typeText(to)}`;
 }
