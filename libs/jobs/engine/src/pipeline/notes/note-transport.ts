@@ -38,8 +38,8 @@ function* rowParts(block: InputBlock, notes: Set<string>): Generator<InputBlock>
   if (rowsAt < bytes.length) yield part(rowsAt, bytes.length);
 }
 
-/** Returns a reduction that gives the notes of a shuffle to `write`, and hides them from the step. */
-export function passingNotes(reduction: Reduction, write: (note: string) => void): Reduction {
+/** Returns a reduction that gives the notes of a shuffle to `take`, and hides them from the step. */
+export function passingNotes(reduction: Reduction, take: (notes: ReadonlySet<string>) => void): Reduction {
   const { groups, produce } = reduction;
   let hasPassed = false;
   return {
@@ -47,7 +47,7 @@ export function passingNotes(reduction: Reduction, write: (note: string) => void
     produce(subject, work) {
       if (hasPassed || groups.key[0] !== NOTE_BYTE) return produce(subject, work);
       hasPassed = true;
-      for (const note of new Set(groups.texts())) write(note);
+      take(new Set(groups.texts()));
       // The notes are no group: a total over no rows must still see that it has none.
       groups.keys--;
     },

@@ -2,7 +2,7 @@
 import type { Origin } from '../../sql/sources/table-types';
 import type { Texts } from '../../sql/tables/shape';
 import { keepsRows } from '../plan/known-columns';
-import type { Step } from '../plan/steps';
+import type { AggregateField, ReadStep, RowStep, Step } from '../plan/steps';
 
 /** Returns the steps that have read or made the rows of a step. */
 export function originsOf(step: Step): Origin[] {
@@ -19,12 +19,16 @@ export function originsOf(step: Step): Origin[] {
   return [{ step: step.id, declared: {}, named, optional }];
 }
 
-/** Returns the inputs before a step, back to any query. Each has the types that any step on the way declares. */
-function inputsOf(step: Step): Origin[] {
+/** Returns the inputs before a step, back to any query. Each has the types that any step on its way declares. */
+export function inputsOf(step: Step): Origin[] {
   const before = [...stepsBefore(step)];
-  const types = before.flatMap((each) => ('types' in each ? Object.entries(each.types ?? {}) : []));
-  const declared = Object.fromEntries(types);
-  return before.filter(({ kind }) => kind === 'read' || kind === 'sql').map(({ id }) => ({ step: id, declared }));
+  const declaring = before.filter((each): each is ReadStep | RowStep => 'types' in each);
+  return before
+    .filter(({ kind }) => kind === 'read' || kind === 'sql')
+    .map((input) => {
+      const own = declaring.filter((each) => stepsBefore(each).has(input));
+      return { step: input.id, declared: Object.fromEntries(own.flatMap(({ types = {} }) => Object.entries(types))) };
+    });
 }
 
 /** Returns a step and those that lead to it, back to any query. */
@@ -40,16 +44,33 @@ export function textsOf(step: Step): Texts {
   return [...stepsBefore(step)].some(isUntyped) ? 'spelled' : 'plain';
 }
 
-/** Needs of the queries of a pipeline. */
-export class QueryNeeds {
-  /** Steps whose rows lead to a query. */
+export function isOrdering({ kind }: AggregateField): boolean {
+  return kind === 'min' || kind === 'max';
+}
+
+/** Reports whether a step orders rows whose texts may stand for other values. */
+export function needsOrderCheck(step: Step): boolean {
+  const orders = step.kind === 'aggregate' ? step.fields.some(([, field]) => isOrdering(field)) : 'by' in step;
+  return orders && textsOf(step) === 'spelled';
+}
+
+/** Reports whether a step needs the notes about the sources of its rows. */
+export function readsNotes(step: Step): boolean {
+  return step.kind === 'sql' || needsOrderCheck(step);
+}
+
+/** Needs of the steps that read notes. */
+export class NoteNeeds {
+  /** Steps whose rows lead to such a step. */
   readonly before: ReadonlySet<Step>;
   /** Steps whose rows are a table, or a part of one, apart from the steps that drop rows or convert columns. */
   readonly origins: ReadonlySet<number>;
 
   constructor(steps: readonly Step[]) {
     const tables = steps.flatMap((step) => (step.kind === 'sql' ? step.from : []));
-    this.before = new Set(tables.flatMap((table) => [...stepsBefore(table)]));
+    this.before = new Set(
+      steps.filter(readsNotes).flatMap(({ from }) => from.flatMap((rows) => [...stepsBefore(rows)])),
+    );
     this.origins = new Set(tables.flatMap(originsOf).map(({ step }) => step));
   }
 }

@@ -1,5 +1,6 @@
 // A query needs to know the sources of its rows, also across stages. Each stage on the way to a query passes notes on:
 //   read ─► map task ─► shuffle ─► reduce task ─► scratch data ─► … ─► the query's task
+// A step that orders rows gets the notes in the same way (text-order.ts).
 import type { Attempt } from '../../attempt/attempt';
 import type { Input } from '../../input/block';
 import type { Results } from '../../output/results';
@@ -9,7 +10,7 @@ import type { ReadStep, Step } from '../plan/steps';
 import type { RowFlow } from '../stage/map-rows';
 import { InputWatch } from './input-watch';
 import { withoutNotes, writeNote } from './note-transport';
-import { QueryNeeds } from './origins';
+import { NoteNeeds, readsNotes } from './origins';
 
 /** Input of a map task, and the notes that come with it. */
 export interface NotedInput {
@@ -23,16 +24,16 @@ export interface NotedInput {
 
 /** Notes of one stage. */
 export class StageNotes {
-  private readonly needs: QueryNeeds;
+  private readonly needs: NoteNeeds;
 
   constructor(
     private readonly steps: readonly Step[],
     private readonly stage: StageSettings,
   ) {
-    this.needs = new QueryNeeds(steps);
+    this.needs = new NoteNeeds(steps);
   }
 
-  /** Returns the function that adds a note to the results of a task. It drops the note unless a later query needs it. */
+  /** Returns the function that adds a note to the results of a task. It drops the note unless a later step needs it. */
   writerTo(results: Results): (note: string) => void {
     const { shuffle, steps: after, write } = this.stage;
     const last = after.at(-1) ?? shuffle;
@@ -45,15 +46,15 @@ export class StageNotes {
     const feed = this.stage.feeds[attempt.source]!;
     const plain = { ...given, notes: () => Promise.resolve([]) };
     if (this.needs.before.size === 0) return plain;
-    if (form === 'read') return (this.leadsToQuery(feed) && this.watchedInput(given, feed, attempt)) || plain;
+    if (form === 'read') return (this.needsNotes(feed) && this.watchedInput(given, feed, attempt)) || plain;
     const notes = new Set<string>();
-    const passed = (): string[] => (this.leadsToQuery(feed) ? [...notes] : []);
+    const passed = (): string[] => (this.needsNotes(feed) ? [...notes] : []);
     return { ...given, input: withoutNotes(given.input, notes), notes: () => Promise.resolve(passed()) };
   }
 
-  private leadsToQuery({ steps: ids, read }: Feed): boolean {
+  private needsNotes({ steps: ids, read }: Feed): boolean {
     const { shuffle, write } = this.stage;
-    if (shuffle !== undefined && this.steps[shuffle]!.kind === 'sql') return true;
+    if (shuffle !== undefined && readsNotes(this.steps[shuffle]!)) return true;
     const last = shuffle ?? ids.at(-1) ?? read;
     return write === undefined && (last === undefined || this.needs.before.has(this.steps[last]!));
   }

@@ -1,5 +1,5 @@
 import { closeSync, openSync, readSync, rmSync, writeSync } from 'node:fs';
-import { PRIVATE_FILE } from '@synod/runtime';
+import { PRIVATE_FILE, SynodError } from '@synod/runtime';
 
 /** Length of the text of the rows that a join holds in memory for one side of a key. */
 export const BLOCK_LENGTH = 2 ** 20;
@@ -38,7 +38,8 @@ export class HeldRows {
     let position = 0;
     for (const size of this.sizes) {
       const bytes = Buffer.allocUnsafe(size);
-      if (readSync(this.file!, bytes, 0, size, position) < size) throw new Error(`${this.path} ends early`);
+      if (readSync(this.file!, bytes, 0, size, position) < size)
+        throw new SynodError('corrupt', `${this.path} ends early`);
       position += size;
       yield bytes.toString().split('\n');
     }

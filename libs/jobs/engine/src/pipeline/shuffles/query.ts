@@ -95,7 +95,7 @@ class QueryShuffle implements Shuffle {
     const { scratchPrefix, settings, progress, fileSystem } = attempt;
     const options = { folder: `${scratchPrefix}.sql`, limits: settings.limits, progress, fileSystem };
     const announce = (columns: readonly ResultColumn[]): void => {
-      reduction.announce?.(columns.map(({ name, type }) => ({ name, type })));
+      reduction.announce?.(columns.map(({ sqlType: _, ...column }) => column));
       const schema = columns.map(({ name, sqlType }) => [name, sqlType ?? null] as const);
       this.notes.writeNote?.(JSON.stringify({ step: this.step.id, schemas: [['', schema]] } satisfies Note));
       if (this.step.startsWithHeader) produce(NO_SUBJECT, (take) => take(columns.map(({ name }) => name)));

@@ -13,7 +13,9 @@ import { ShuffleOutbox } from '../../user/outboxes';
 import { Stage } from '../../user/stage';
 import { describeThrown } from '../../values/errors';
 import { NOTES_KEY, passingNotes } from '../notes/note-transport';
+import { needsOrderCheck, readsNotes } from '../notes/origins';
 import { StageNotes } from '../notes/stage-notes';
+import { OrderCheck } from '../notes/text-order';
 import { checkedPipeline, stepsOf } from '../plan/definition';
 import {
   graphHash,
@@ -121,7 +123,7 @@ export function stageProgram(steps: readonly Step[], stage: StageSettings, stand
     fold: 'list',
     async map(input, collector, attempt) {
       const { flow, noted, side, plainRead } = feedOf(input, attempt);
-      const shuffle = shuffleOf(step, steps, noted);
+      const shuffle = checkedShuffle(step, steps, noted);
       const calls = new Stage(attempt, new ShuffleOutbox(collector, 'list'));
       let pairs = plainRead && (await shuffle.splitPairs?.(side, plainRead, attempt));
       if (pairs === undefined) {
@@ -149,14 +151,19 @@ export function stageProgram(steps: readonly Step[], stage: StageSettings, stand
         announce,
       };
       const writeNote = stageNotes.writerTo(results);
-      await shuffleOf(step, steps, { writeNote }).reduce(
-        step.kind === 'sql' ? reduction : passingNotes(reduction, writeNote),
+      await checkedShuffle(step, steps, { writeNote }).reduce(
+        readsNotes(step) ? reduction : passingNotes(reduction, (notes) => notes.forEach((note) => writeNote(note))),
       );
       output.finish();
       attempt.counters['reduce-groups'] = groups.keys;
       attempt.counters['reduce-input-pairs'] = groups.pairs;
     },
   };
+}
+
+function checkedShuffle(step: ShuffleStep, steps: readonly Step[], notes: QueryNotes): Shuffle {
+  const plain = (own: ShuffleStep): Shuffle => shuffleOf(own, steps, notes);
+  return needsOrderCheck(step) ? new OrderCheck(step, plain, notes.writeNote) : plain(step);
 }
 
 function shuffleOf(step: ShuffleStep, steps: readonly Step[], notes: QueryNotes): Shuffle {

@@ -112,7 +112,7 @@ function addFacts(facts: Facts, name: string, origin: Origin, sources: Sources):
 }
 
 /** Returns the kinds that a column may spell only because a function has passed on the text of a file. */
-function doubtsAbout(name: string, inputs: readonly Origin[], sources: Sources): number {
+export function doubtsAbout(name: string, inputs: readonly Origin[], sources: Sources): number {
   let doubted = 0;
   let isText = false;
   for (const { step, declared } of inputs) {
