@@ -15,6 +15,8 @@ export interface LastWords {
   readonly kind: 'exit' | 'uncaught';
   readonly cause: string;
   readonly source: string | undefined;
+  /** True if the uncaught error comes from a disk, the network or the memory. */
+  readonly isFault?: boolean;
 }
 
 export type ExecutorMessage = ExecutorReport | LastWords | { readonly kind: 'print'; readonly text: string };

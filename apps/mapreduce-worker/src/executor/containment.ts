@@ -1,7 +1,7 @@
 import { ChildProcess } from 'node:child_process';
 import { Writable } from 'node:stream';
 import { StringDecoder } from 'node:string_decoder';
-import { describeThrown, userSource } from '@synod/engine';
+import { describeThrown, isMachineFault, userSource } from '@synod/engine';
 import { type ExecutorMessage, type LastWords, SOURCE_FUNCTION } from './channels';
 import { framesIn } from './stack-frames';
 
@@ -52,7 +52,7 @@ function reportLastWords(send: Send, runningUserSource: () => string | undefined
   };
   const uncaught = (what: string) => (thrown: unknown) => {
     const { text, source } = describeThrown(thrown);
-    die({ kind: 'uncaught', cause: `${what}: ${text}`, source });
+    die({ kind: 'uncaught', cause: `${what}: ${text}`, source, isFault: isMachineFault(thrown) });
   };
   process.on('exit', (code) =>
     die({ kind: 'exit', cause: `process.exit(${code}) was called`, source: runningUserSource() }),

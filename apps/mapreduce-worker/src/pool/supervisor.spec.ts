@@ -12,7 +12,7 @@ const failure = (kind: string, text: string) => ({
   failure: { kind, message: expect.stringContaining(text) as string },
 });
 
-function supervised(limits: JobLimits, probes: Partial<Probes>, mode?: 'careful') {
+function supervised(limits: JobLimits, probes: Partial<Probes>, mode?: 'careful', order = ORDER) {
   const time = new ManualTime();
   const clock = { pausedUs: 0, wallMs: () => 0, monotonicUs: (): number => time.monotonicUs() + clock.pausedUs };
   const healthy = {
@@ -23,7 +23,7 @@ function supervised(limits: JobLimits, probes: Partial<Probes>, mode?: 'careful'
   };
   const supervisor = new Supervisor(
     { clock, timers: time },
-    { order: ORDER, careful: mode === 'careful' },
+    { order, careful: mode === 'careful' },
     limitsOf(limits, { heapMb: 512, noProgressMs: 3_000 }),
     { ...healthy, ...probes },
   );
@@ -53,6 +53,13 @@ describe('a supervisor', () => {
   it('suspects user code of a blocked system call, until careful mode shows that no record is open', async () => {
     expect(await supervised({}, { source: never }).verdict()).toEqual(failure('user', 'no progress'));
     expect(await supervised({}, { source: never }, 'careful').verdict()).toEqual(failure('machine', 'no progress'));
+  });
+
+  it('blames the machine for an uncaught error of a built-in program only if the error is a fault', () => {
+    const { supervisor } = supervised({}, {}, undefined, { ...ORDER, program: { kind: 'built-in', name: 'sort' } });
+    const words = { kind: 'uncaught', cause: 'no', source: undefined } as const;
+    expect(supervisor.judgeLastWords({ ...words, isFault: true })).toEqual(failure('machine', 'no'));
+    expect(supervisor.judgeLastWords({ ...words, isFault: false })).toEqual(failure('user', 'in Synod: no'));
   });
 
   it('blames the machine for a frozen executor, although a record is open', async () => {

@@ -91,8 +91,9 @@ export class Supervisor {
     return (end.kind === 'finished' ? this.judgeDisk(end.run?.offsets.at(-1) ?? 0) : undefined) ?? end;
   }
 
-  judgeLastWords({ kind, cause, source }: LastWords): AttemptEnd {
-    if (this.assignment.order.program.kind !== 'user') return machineFault(cause);
+  judgeLastWords({ kind, cause, source, isFault = false }: LastWords): AttemptEnd {
+    if (this.assignment.order.program.kind !== 'user')
+      return isFault ? machineFault(cause) : userError(`unexpected error in Synod: ${cause}`);
     // An uncaught error may come from a promise or a timer of any earlier record.
     return userError(cause, kind === 'exit' ? this.probes.place() : undefined, source);
   }

@@ -1,4 +1,5 @@
 import { closeSync, openSync, readSync, rmSync, writeFileSync } from 'node:fs';
+import { SynodError } from '@synod/runtime';
 import type { Sink } from '../file-system';
 import { inParallel } from '../in-parallel';
 import type { ObjectName } from '../places';
@@ -55,7 +56,7 @@ export class ObjectSink implements Sink {
   private spooled(start: number, end: number): Buffer {
     const bytes = Buffer.allocUnsafe(end - start);
     if (readSync(this.file, bytes, 0, bytes.length, start) < bytes.length)
-      throw new Error(`${this.spool} was cut short`);
+      throw new SynodError('corrupt', `${this.spool} was cut short`);
     return bytes;
   }
 }

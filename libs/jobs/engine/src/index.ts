@@ -33,6 +33,7 @@ export type { Annotation } from './input/projection';
 export { type Reading, READING_RULES } from './settings/reading';
 // Attempts: the orders that an executor runs, and its reports.
 export { Executor } from './tasks/executor';
+export { isMachineFault } from './attempt/machine-faults';
 export type { ExecutorPorts } from './attempt/ports';
 export type * from './attempt/orders';
 export { AttemptError, badRecord, type BadRecord, type Failure, type Place } from './attempt/failure';

@@ -16,7 +16,7 @@ export interface Place {
 export interface Failure {
   /**
    * Kind of failure, which determines what happens next:
-   * - `user`: the task is retried once.
+   * - `user`: the task is retried once. A bug in Synod has this kind too.
    * - `machine`: the task is retried on another worker.
    * - `input`: the job fails.
    * - `path`: the job fails only after every worker has had this kind of failure.

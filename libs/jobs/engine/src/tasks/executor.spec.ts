@@ -7,11 +7,12 @@ import { FolderSink } from '../output/folder-sink';
 import { DEFAULT_SETTINGS } from '../settings/settings';
 import { Executor, failureOf } from './executor';
 import type { Attempt } from '../attempt/attempt';
+import type { Failure } from '../attempt/failure';
 import type { ExecutorReport } from '../attempt/orders';
 
 interface Scenario {
   readonly bundle?: string;
-  readonly storeError?: ErrorKind;
+  readonly storeError?: ErrorKind | Error;
   readonly runFile?: string;
 }
 
@@ -23,7 +24,8 @@ function lastReport({ bundle = withMap('emit(1, 1)'), storeError, runFile = 'run
     const path = `${folder}/bundle.cjs`;
     writeFileSync(path, bundle);
     const pages = () => {
-      if (storeError !== undefined) throw new SynodError(storeError, 'the store says no');
+      if (typeof storeError === 'string') throw new SynodError(storeError, 'the store says no');
+      if (storeError !== undefined) throw storeError;
       return pagesOf([['k', Buffer.from('v')]]);
     };
     const reports: ExecutorReport[] = [];
@@ -52,6 +54,7 @@ it.each<[string, string, string, Scenario]>([
   ['a throw at load', 'input', 'does not load: Error: no', { bundle: 'throw new Error("no")' }],
   ['a file error in map', 'user', 'bundle.cjs:1:', { bundle: withMap('require("fs").readFileSync("/no/file")') }],
   ['a full disk in map', 'machine', 'no space', { bundle: withMap(`throw ${FULL_DISK}`) }],
+  ['a bug of the engine', 'user', 'unexpected error in Synod: TypeError: no', { storeError: new TypeError('no') }],
   ['a thrown undefined', 'user', 'of k: undefined', { bundle: withMap('throw undefined') }],
 ])('an executor reports %s as a failure of the %s', async (_, kind, message, scenario) => {
   expect(await lastReport(scenario)).toMatchObject({
@@ -75,4 +78,14 @@ it('a used-up quota fails the job, and a full disk only the attempt', () => {
 it('a refusal of S3 is a failure of the path, so that each worker tries once, and an outage is not', () => {
   expect(failureOf(new S3Error('permission-denied', 'no', 403, 'AccessDenied')).kind).toBe('path');
   expect(failureOf(new S3Error('unavailable', 'no answer')).kind).toBe('machine');
+});
+
+it.each<[Failure['kind'], string, () => unknown]>([
+  ['user', 'a wrong call of Node.js', () => Buffer.alloc(1).readInt32LE(0)],
+  ['user', 'an error of a library', () => Promise.reject(new Error('Failed to append'))],
+  ['machine', 'a failed allocation', () => new ArrayBuffer(2 ** 52)],
+  ['machine', 'a memory that cannot grow', () => Promise.reject(new RangeError('Unable to grow instance memory'))],
+  ['machine', 'a reset connection', () => Promise.reject(new TypeError('failed', { cause: { code: 'ECONNRESET' } }))],
+])('the kind of failure is %s for %s', async (kind, _, fail) => {
+  expect(await Promise.try(fail).catch(failureOf)).toMatchObject({ kind });
 });

@@ -14,6 +14,8 @@ import { Attempt } from '../attempt/attempt';
 import { reportingProgress } from '../attempt/attempt-files';
 import type { ExecutorPorts } from '../attempt/ports';
 import { AttemptError, type Failure } from '../attempt/failure';
+import { isMachineFault } from '../attempt/machine-faults';
+import { describeThrown } from '../values/errors';
 import type { ExecutorReport, Finished, Order } from '../attempt/orders';
 import { runMap } from './run-map';
 import { runReduce } from './run-reduce';
@@ -76,8 +78,8 @@ function tableBytes({ memoryMb = Infinity }: JobLimits): number | undefined {
 }
 
 /**
- * Classifies an error. Errors from user code or from the input are already classified where they occur. Any other error counts as a machine
- * fault, unless it would occur on every machine.
+ * Classifies an error. Errors from user code or from the input are already classified where they occur. An error that is neither
+ * permanent nor a fault of the machine is a bug. Like an error of user code, it fails the job if it repeats.
  */
 export function failureOf(error: unknown): Failure {
   if (error instanceof AttemptError) return error.failure;
@@ -85,7 +87,8 @@ export function failureOf(error: unknown): Failure {
   if (error instanceof S3Error && !['unavailable', 'invalid-argument'].includes(error.kind))
     return { kind: 'path', message: firstLine(error) };
   const permanent = error instanceof SynodError ? isPermanent(error) : error instanceof MemoryLimitError;
-  return { kind: permanent ? 'input' : 'machine', message: firstLine(error) };
+  if (permanent || isMachineFault(error)) return { kind: permanent ? 'input' : 'machine', message: firstLine(error) };
+  return { kind: 'user', message: `unexpected error in Synod: ${describeThrown(error).text}` };
 }
 
 /** A job waits for room on a full disk. It must not wait for a quota, because its attempts would occupy the workers of all namespaces. */
