@@ -1,8 +1,11 @@
 // Folders such as `year=2026/`, by which Hive, Spark, pyarrow and DuckDB partition a table.
-import type { FolderCondition, ReadingOptions } from '../api/job';
+import type { ReadingOptions } from '../api/job';
+import { type Bound, compareFolder, isBound, storedBound } from './folder-bounds';
 
 export type FolderColumn = readonly [name: string, value: string | null];
-export type FolderFilter = NonNullable<ReadingOptions['where']>;
+type Range = { readonly min?: Bound; readonly max?: Bound };
+type Condition = Bound | null | readonly (Bound | null)[] | Range;
+export type FolderFilter = Readonly<Record<string, Condition>>;
 
 export const NULL_VALUE = '__HIVE_DEFAULT_PARTITION__';
 
@@ -25,9 +28,32 @@ export function withFolders<R extends Pick<ReadingOptions, 'folderColumns'>>(
   return { ...reading, folders: reading.folderColumns === false ? [] : folderColumns(path.toString()) };
 }
 
-/** Reports whether no folder of a path contradicts a filter. */
+export function isFilter(where: unknown): boolean {
+  const isObject = (it: unknown): it is object => Object.prototype.toString.call(it) === '[object Object]';
+  const isCondition = (it: unknown): boolean =>
+    isObject(it) && !isBound(it)
+      ? Object.entries(it).every(([end, bound]) => (end === 'min' || end === 'max') && isBound(bound))
+      : [it].flat().every((value) => value === null || isBound(value));
+  return isObject(where) && Object.values(where).every(isCondition);
+}
+
+/** Returns the form of a filter that the settings hold. */
+export function storedFilter(where: FolderFilter): FolderFilter {
+  const stored = (part: unknown): unknown => {
+    if (isBound(part)) return storedBound(part);
+    return Array.isArray(part) ? part.map(stored) : part && each(part);
+  };
+  const each = (parts: object): FolderFilter =>
+    Object.fromEntries(Object.entries(parts).map(([name, part]) => [name, stored(part) as Condition]));
+  return each(where);
+}
+
+/**
+ * Reports whether no folder of a path contradicts a filter.
+ * @throws {SynodError} `invalid-argument` if a folder cannot be compared with a day or a time of the filter
+ */
 export function passes(path: string, where: FolderFilter): boolean {
-  return folderColumns(path).every(([name, value]) => !Object.hasOwn(where, name) || meets(value, where[name]!));
+  return folderColumns(path).every(([name, value]) => !Object.hasOwn(where, name) || meets(name, value, where[name]!));
 }
 
 /** Returns a column of a filter that no folder of a path gives. */
@@ -35,15 +61,13 @@ export function undecidedColumn(path: string, where: FolderFilter): string | und
   return Object.keys(where).find((wanted) => !folderColumns(path).some(([name]) => name === wanted));
 }
 
-function meets(value: string | null, condition: FolderCondition): boolean {
-  if (Array.isArray(condition)) return condition.some((choice: FolderCondition) => meets(value, choice));
+function meets(column: string, value: string | null, condition: Condition): boolean {
+  if (Array.isArray(condition)) return condition.some((choice: Condition) => meets(column, value, choice));
   if (value === null || condition === null) return value === condition;
-  // Against a number, `month=03` counts as 3.
-  const like = (bound: string | number): string | number =>
-    typeof bound === 'string' ? value : Number(value.trim() || NaN);
-  if (typeof condition !== 'object') return like(condition) === condition;
-  const { min, max } = condition as Extract<FolderCondition, { min?: unknown }>;
-  return (min === undefined || like(min) >= min) && (max === undefined || like(max) <= max);
+  const order = (bound: Bound): number => compareFolder(column, value, bound);
+  if (isBound(condition)) return order(condition) === 0;
+  const { min, max } = condition as Range;
+  return (min === undefined || order(min) >= 0) && (max === undefined || order(max) <= 0);
 }
 
 function unescaped(text: string): string {

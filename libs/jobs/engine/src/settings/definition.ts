@@ -13,6 +13,7 @@ import type {
   Replacing,
 } from '../api/job';
 import { type Declarations, paramDeclarations } from './params';
+import { storedFilter } from '../input/folder-columns';
 import { INPUT_FORMATS, READING_RULES } from './reading';
 import { someColumns, TABLE_RULES, tableOf } from './table';
 import { aBoolean, aFunction, anObject, aString, byName, fields, oneOf, rule, type Rule } from './rules';
@@ -178,7 +179,8 @@ export function readingSettings(input: JobInput | undefined): Partial<JobSetting
   const options = Object.entries(reading ?? {}).filter(
     ([name, value]) => !['files', 'store'].includes(name) && value !== undefined,
   );
-  return { format: 'auto', invalidUtf8: 'fail', ...Object.fromEntries(options) };
+  const settings: Partial<JobSettings> = { format: 'auto', invalidUtf8: 'fail', ...Object.fromEntries(options) };
+  return settings.where === undefined ? settings : { ...settings, where: storedFilter(settings.where) };
 }
 
 function isCollection(place: unknown): place is { readonly collection: string } {

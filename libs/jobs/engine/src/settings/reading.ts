@@ -1,11 +1,13 @@
 import type { InputFormat, ReadingOptions } from '../api/job';
+import { type FolderFilter, isFilter } from '../input/folder-columns';
 import { aBoolean, oneOf, rule, type Rule, wholeNumber } from './rules';
 
 /** Settings for reading one input. An option that is absent is detected in each file. */
-export interface Reading extends Omit<ReadingOptions, 'format'> {
+export interface Reading extends Omit<ReadingOptions, 'format' | 'where'> {
   /** Format of the input. With `auto`, a file's extension decides, and each value in the store is one record. */
   readonly format: InputFormat | 'auto';
   readonly invalidUtf8: 'fail' | 'replace';
+  readonly where?: FolderFilter;
 }
 
 export const INPUT_FORMATS: readonly InputFormat[] = ['text', 'jsonl', 'json', 'csv', 'tsv', 'parquet'];
@@ -27,16 +29,6 @@ export const READING_RULES: Readonly<Record<keyof Reading, Rule>> = {
   folderColumns: aBoolean,
   where: rule('an object with a value, a list of values or { min, max } for each column', isFilter),
 };
-
-function isFilter(where: unknown): boolean {
-  const isBound = (it: unknown): boolean => typeof it === 'string' || Number.isFinite(it);
-  const isObject = (it: unknown): it is object => Object.prototype.toString.call(it) === '[object Object]';
-  const isCondition = (it: unknown): boolean =>
-    isObject(it)
-      ? Object.entries(it).every(([end, bound]) => (end === 'min' || end === 'max') && isBound(bound))
-      : [it].flat().every((value) => value === null || isBound(value));
-  return isObject(where) && Object.values(where).every(isCondition);
-}
 
 function isEncoding(value: unknown): boolean {
   try {
