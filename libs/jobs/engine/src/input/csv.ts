@@ -183,6 +183,12 @@ function isEscaped(codeAt: (at: number) => number | undefined, at: number): bool
   return (at - first) % 2 === 1;
 }
 
+/** Returns the advice for rows that are wider than their header. A table of one column can take any delimiter that it lacks. */
+export function delimiterAdvice({ delimiter }: Dialect): string {
+  const [example, other] = delimiter === ',' ? [', as a decimal comma is', ';'] : ['', ','];
+  return `if ${JSON.stringify(delimiter)} is part of a value${example}, quote the value or set input.delimiter to another, such as "${other}"`;
+}
+
 function malformed(row: string, problem: string): SyntaxError {
   const option = row.includes('\\"')
     ? "a backslash escapes quotes, set input.quotes to 'backslash'"

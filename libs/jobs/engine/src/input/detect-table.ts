@@ -50,7 +50,9 @@ export function detectTable(
     reading,
     samples.filter((other) => other !== sample),
   );
-  return { table: found.table, start: found.start ?? text.length };
+  // Without a header, the empty rows at the top may be rows of nulls.
+  const keepsTop = reading.stage !== undefined && (reading.header === false || typeof reading.header === 'object');
+  return { table: found.table, start: keepsTop ? start : (found.start ?? text.length) };
 }
 
 /** Reports whether a file is a CSV part of an output, and no option asks for another reading of it. */
@@ -109,6 +111,8 @@ function tableIn(
   const hasEscapes = reading.own?.escapeFormulas === true;
   const form = { dialect, header: undefined, emptyRows, hasEscapes, guesses: { titleLines, remarks } } as const;
   const [first] = rows;
+  if (first === undefined && typeof header === 'object' && reading.stage !== undefined)
+    return { table: new Table(file, { ...form, names: header }, reading), start: undefined };
   if (first === undefined)
     return { table: new Table(file, { ...form, names: [] }, { format, invalidUtf8 }), start: undefined };
   if (header === false || typeof header === 'object') {

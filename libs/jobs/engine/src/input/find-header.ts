@@ -1,6 +1,7 @@
 // Tells the header of a table from titles above it and from data below it.
 import type { Reading } from '../settings/reading';
 import { badInput } from '../attempt/failure';
+import { delimiterAdvice } from './csv';
 import { type Row, type Sample, shown } from './table-sample';
 
 /** Cell that is a number, an amount, a date, a time or a mail address, and therefore hardly the name of a column. */
@@ -25,15 +26,18 @@ export function titleRows(file: string, sample: Sample, { header }: Reading): nu
   if (!narrow && header === true) return 0;
   const count = provenTitles(sample);
   if (count > 0) return count;
-  const doubt = (reason: string): Error =>
+  const doubt = (reason: string, advice = ''): Error =>
     badInput(
-      `${file} begins with ${shown(first)}, ${reason}; set input.skipLines to the number of lines above the header, or to 0`,
+      `${file} begins with ${shown(first)}, ${reason}; ${advice}set input.skipLines to the number of lines above the header, or to 0`,
     );
   if (narrow) {
     // Below a header, the wider rows are bad records.
     const widest = rows.find(({ cells }) => cells.length >= width)!;
     if (header === true || (first.cells.length > 1 && hasValues(widest))) return 0;
-    throw doubt(`which has fewer fields than most rows with the delimiter ${JSON.stringify(dialect.delimiter)}`);
+    throw doubt(
+      `which has fewer fields than most rows with the delimiter ${JSON.stringify(dialect.delimiter)}`,
+      `${delimiterAdvice(dialect)}; otherwise `,
+    );
   }
   // Only a first row that leaves columns without a name is in doubt. An index, as pandas writes it, comes before the first name.
   const named = first.cells.findIndex((cell) => cell !== '');

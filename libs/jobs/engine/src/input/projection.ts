@@ -10,6 +10,8 @@ export interface Demand {
   readonly batchRows?: number | undefined;
   /** Types that the function will give to columns. The reader of Parquet may then skip a costly value in between. */
   readonly declared?: ReadonlyMap<string, ColumnType>;
+  /** Columns that do not allow null. Present only for a pipeline, whose other columns allow it. */
+  readonly required?: ReadonlySet<string>;
 }
 
 /** Parquet type that a value no longer shows once it is text or a number. */

@@ -1,7 +1,7 @@
 import type { FolderColumn } from './folder-columns';
 import { badInput } from '../attempt/failure';
 import { unescapeFormula } from '../manifest/formulas';
-import { csvFields, type Dialect } from './csv';
+import { csvFields, delimiterAdvice, type Dialect } from './csv';
 import { type FileReading, projectionOf } from './projection';
 
 /** Function that builds the `data` of a row from its values. `at` locates the row among them. */
@@ -60,7 +60,7 @@ export interface TableForm {
   readonly names: readonly string[];
   /** Text of the header row, if a row that repeats it is an error. */
   readonly header: string | undefined;
-  /** Rows without a value that are records: none, those with a delimiter or a space, or also the empty lines of a single column. */
+  /** Rows without a value that are records for any reader: none, those with a delimiter or a space, or also the empty lines of a single column. */
   readonly emptyRows: 'none' | 'with-bytes' | 'all';
   /** True if Synod has written the fields with escaped formulas. */
   readonly hasEscapes: boolean;
@@ -83,7 +83,9 @@ export class Table {
   private readonly constants: readonly FolderColumn[];
   private readonly header: string | undefined;
   readonly dialect: Dialect;
-  readonly emptyRows: TableForm['emptyRows'];
+  private readonly emptyRows: TableForm['emptyRows'];
+  /** True if a pipeline reads the table, and every column of the file allows null. */
+  private readonly allowsNullRows: boolean;
   readonly guesses: Guesses;
 
   /** @param isNullable test for the columns in which an empty field without quotes is null; by default, every field is text */
@@ -121,6 +123,8 @@ export class Table {
     this.make = rowMaker(named.map(take));
     this.makeWide = rowMaker(columns.map(take));
     this.width = names.length;
+    const { required } = reading;
+    this.allowsNullRows = required !== undefined && !all.some((name) => required.has(name));
     this.constants = projection.constants;
     this.names = [...columns, ...this.constants].map(([name]) => name);
     this.places = columns.map(([, at]) => at);
@@ -131,6 +135,12 @@ export class Table {
   /** Returns the same table, but `parse` gives null for an empty field without quotes in the columns that pass a test. */
   withNulls(isNullable: (column: string) => boolean): Table {
     return new Table(this.file, this.form, this.reading, isNullable);
+  }
+
+  /** Reports whether a row of only delimiters and white space is a record. Databases write a row of nulls with all its delimiters. */
+  keepsEmptyRow(size: number, fieldCount: number): boolean {
+    if (this.allowsNullRows && fieldCount === this.width) return true;
+    return this.emptyRows === 'all' || (this.emptyRows === 'with-bytes' && size > 0);
   }
 
   /** Returns the fields of a row by column name. @throws {SyntaxError} if the row does not fit the header */
@@ -166,8 +176,10 @@ export class Table {
 
   private fieldsOf(text: string): Field[] {
     const fields = csvFields(text, this.dialect, null);
-    if (fields.length !== this.width)
-      throw new SyntaxError(`the CSV header has ${this.width} fields, but the row has ${fields.length}`);
+    if (fields.length !== this.width) {
+      const advice = fields.length > this.width ? `; ${delimiterAdvice(this.dialect)}` : '';
+      throw new SyntaxError(`the CSV header has ${this.width} fields, but the row has ${fields.length}${advice}`);
+    }
     return this.form.hasEscapes && text.includes("'") ? fields.map((field) => field && unescapeFormula(field)) : fields;
   }
 

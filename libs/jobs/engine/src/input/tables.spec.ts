@@ -254,3 +254,10 @@ it('a task refuses a range that starts inside a row', async () => {
     'divided inside a row',
   );
 });
+
+it('the error for decimal commas in a single column names a delimiter that reads them', async () => {
+  const text = 'amount\n1,50\n2,25\n';
+  for (const options of [{}, { skipLines: 0 }])
+    await expect(readRecords('f.csv', text, options)).rejects.toThrow(/decimal comma.*input\.delimiter.*";"/);
+  expect(await readRecords('f.csv', text, { delimiter: ';' })).toEqual([{ amount: '1,50' }, { amount: '2,25' }]);
+});

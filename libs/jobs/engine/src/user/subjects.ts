@@ -78,7 +78,7 @@ export class BatchSpan extends RecordSpan {
   }
 }
 
-/** Cursor over the records of a block. Blank lines are records in text, but not in JSON lines or CSV. A generator would be slower. */
+/** Cursor over the records of a block. Blank lines are records in text, but not in JSON lines; in CSV, the table decides. A generator would be slower. */
 export class Records {
   private start = 0;
   private readonly csv: CsvScanner | undefined;
@@ -100,12 +100,13 @@ export class Records {
     return this.start++ === 0 ? new RecordSpan(block, 0, bytes.length, bytes.length) : undefined;
   }
 
-  private nextRow(csv: CsvScanner, { dialect, width, emptyRows }: Table): RecordSpan | undefined {
+  private nextRow(csv: CsvScanner, table: Table): RecordSpan | undefined {
+    const { dialect, width } = table;
     while (this.start < csv.bytes.length) {
       const { start } = this;
       const end = csv.rowEnd(start);
       this.start = csv.nextRow(end);
-      if (emptyRows === 'none' ? csv.isEmpty(start, end) : emptyRows === 'with-bytes' && start === end) continue;
+      if (csv.isEmpty(start, end) && !table.keepsEmptyRow(end - start, csv.endMark - csv.firstMark + 1)) continue;
       const plain = !csv.quoted && csv.endMark - csv.firstMark === width - 1;
       const span = new RecordSpan(
         this.block,

@@ -88,8 +88,12 @@ export function stageProgram(steps: readonly Step[], stage: StageSettings, stand
   };
   const demand = ({ source }: Attempt): Demand => {
     const { read } = stage.feeds[source]!;
-    const types = Object.entries((read === undefined ? undefined : (steps[read] as ReadStep).types) ?? {});
-    return { declared: new Map(types.map(([name, type]) => [name, baseOf(type)])) };
+    const step = read === undefined ? undefined : (steps[read] as ReadStep);
+    const required = Object.entries(step?.types ?? step?.someTypes ?? {}).filter(([, type]) => !type.endsWith('?'));
+    return {
+      declared: new Map(Object.entries(step?.types ?? {}).map(([name, type]) => [name, baseOf(type)])),
+      required: new Set(required.map(([name]) => name)),
+    };
   };
   const write = stage.write === undefined ? undefined : (steps[stage.write] as WriteStep);
   const announces = carriesColumns(steps, stage);
