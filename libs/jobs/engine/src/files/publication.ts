@@ -4,6 +4,7 @@ import { type FileSystem, inParallel } from '@synod/files';
 import { type AttemptId, type JobId, partName } from '@synod/mapreduce';
 import { SynodError } from '@synod/runtime';
 import { type AttemptIndex, INDEX_SUFFIX, partitionSuffix, readIndex } from '../manifest/attempt-index';
+import { findsTypes, foundColumns } from '../manifest/found-columns';
 import { encodeManifest, MANIFEST_BYTES_MAX, type OutputManifest } from '../manifest/output-manifest';
 import { PARTITION_FILES_MAX, PARTITIONS_MAX, tooManyPartitions } from '../manifest/part-names';
 import type { OutputSettings } from './output';
@@ -36,8 +37,9 @@ export async function planParts(
   tag = '',
 ): Promise<PartPlan> {
   const hasPartitions = settings.outputTable?.partitionBy !== undefined;
-  // All attempts have the same columns.
-  const indexes = await inParallel(hasPartitions ? attempts : attempts.slice(0, 1), READS_AT_ONCE, async (attempt) => {
+  // A query announces the same columns to all attempts.
+  const needsAll = hasPartitions || findsTypes(settings.outputFormat, settings.outputTable);
+  const indexes = await inParallel(needsAll ? attempts : attempts.slice(0, 1), READS_AT_ONCE, async (attempt) => {
     const index = await readIndex(fileSystem, `${staging}/${attempt}`);
     if (index !== undefined || !hasPartitions) return index ?? {};
     throw new SynodError(
@@ -48,7 +50,7 @@ export async function planParts(
   const files = hasPartitions ? partitionFiles(attempts, indexes) : attempts.map((staged) => ({ staged, folder: '' }));
   // The numbers run through all partitions, so no part overwrites another where a file system ignores the case of names.
   const parts = files.map(({ staged, folder }, at) => ({ staged, name: folder + partFileName(at, settings, tag) }));
-  return { parts, description: descriptionOf(settings, indexes[0]?.columns) };
+  return { parts, description: descriptionOf(settings, indexes) };
 }
 
 /** Returns the name of a part, such as `part-00007.jsonl.gz`. Plain text has no extension. */
@@ -94,9 +96,18 @@ function partitionFiles(
 
 function descriptionOf(
   { outputFormat: format, outputTable }: OutputSettings,
-  announced: AttemptIndex['columns'],
+  indexes: readonly AttemptIndex[],
 ): PartPlan['description'] {
+  const announced = indexes[0]?.columns;
   if (outputTable === undefined || format === 'text') return announced && { queryColumns: announced };
   const { columns = announced, delimiter = ',', escapeFormulas = true } = outputTable;
-  return { table: { format, ...(format === 'csv' && { delimiter, escapeFormulas }), ...(columns && { columns }) } };
+  const found = foundColumns(indexes.flatMap((index) => index.found ?? []));
+  return {
+    table: {
+      format,
+      ...(format === 'csv' && { delimiter, escapeFormulas }),
+      ...(columns && { columns }),
+      ...(found.length > 0 && { foundColumns: found }),
+    },
+  };
 }

@@ -44,6 +44,11 @@ describe('a number in a column with a type', () => {
     expect(cellAs('json', json)).toEqual(value);
     expect(parseJsonCell(json)).toEqual(value);
   });
+
+  it.each(['0.10000000000000001', '1234567890123456.25'])('keeps the last digit of %s in JSON data', (text) => {
+    expect(cellAs('json', `[${text}]`)).toEqual([Decimal.from(text)]);
+    expect(parseJsonCell(text)).toEqual(Decimal.from(text));
+  });
 });
 
 describe('a number without a type', () => {

@@ -1,7 +1,7 @@
 // JSON for the rows of pipelines and SQL. `JSON.parse` makes a double of every number, so a number that this may change is read from its text.
 import { fitsNumber, isPlain } from '@synod/records';
 import { type ColumnType, decimalOf, PRECISION_MAX } from '../cells/column-types';
-import { parseDecimal } from '../values/decimal';
+import { type Decimal, exactNumber, parseDecimal } from '../values/decimal';
 import { shown } from '../values/shown';
 
 /** Run of 16 digits. With each one written out, V8 skips through a record of 130 bytes in 90 ns; with `{16}`, it takes 630 ns. */
@@ -33,6 +33,7 @@ export function rowJsonParser({ types, others }: JsonColumns): (text: string) =>
   const names = Object.keys(types);
   const texts = names.filter((name) => types[name] === 'string');
   const decimals = names.filter((name) => decimalOf(types[name]!) !== undefined);
+  const keepsDigits = decimals.length > 0 || Object.values(types).includes('json');
   const needsDigits = (record: Record<string, unknown>, text: string): boolean =>
     texts.some(
       (name) => typeof record[name] === 'number' && (!Number.isSafeInteger(record[name]) || ODD_INTEGER.test(text)),
@@ -40,7 +41,7 @@ export function rowJsonParser({ types, others }: JsonColumns): (text: string) =>
   const untyped = (value: unknown, field?: string): unknown =>
     withNumbers(value, (text) => numberOf(text) ?? refuse(text, field, value instanceof Digits, others));
   return (text) => {
-    if (!mayChange(text, decimals.length > 0)) {
+    if (!mayChange(text, keepsDigits)) {
       const quick: unknown = JSON.parse(text);
       if (typeof quick !== 'object' || quick === null) return quick;
       if (!needsDigits(quick as Record<string, unknown>, text)) return quick;
@@ -57,7 +58,7 @@ export function rowJsonParser({ types, others }: JsonColumns): (text: string) =>
 
 /** Parses the text of a cell of the type `json`. A number that a double would change is a bigint or a `Decimal`. */
 export function parseJsonCell(text: string): unknown {
-  return mayChange(text, false) ? cellOf(parseDigits(text), 'json') : JSON.parse(text);
+  return mayChange(text, true) ? cellOf(parseDigits(text), 'json') : JSON.parse(text);
 }
 
 /**
@@ -96,8 +97,7 @@ function parseDigits(json: string): unknown {
 }
 
 function cellOf(value: unknown, type: ColumnType): unknown {
-  if (!(value instanceof Digits) || type === 'json')
-    return withNumbers(value, (text) => numberOf(text) ?? parseDecimal(text) ?? refuseHuge(text));
+  if (!(value instanceof Digits) || type === 'json') return withNumbers(value, withAllDigits);
   return type === 'string' || decimalOf(type) !== undefined ? value.text : (numberOf(value.text) ?? value.text);
 }
 
@@ -116,6 +116,14 @@ function numberOf(text: string): number | bigint | undefined {
   const whole = Number.isSafeInteger(number) ? undefined : INTEGER.exec(text)?.[1];
   if (whole !== undefined) return BigInt(whole);
   return String(number) === text || fitsNumber(text) ? number : undefined;
+}
+
+/** Returns a value that prints the digits of the text, even if C might have printed them for a double. */
+function withAllDigits(text: string): number | bigint | Decimal {
+  const number = numberOf(text);
+  if (typeof number === 'bigint' || String(number) === text) return number!;
+  const decimal = parseDecimal(text);
+  return decimal === undefined ? (number ?? refuseHuge(text)) : (exactNumber(decimal) ?? decimal);
 }
 
 function refuse(text: string, field: string | undefined, isColumn: boolean, others: JsonColumns['others']): never {

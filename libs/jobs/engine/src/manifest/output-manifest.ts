@@ -4,6 +4,7 @@ import { type FileSystem, readWhole } from '@synod/files';
 import type { JobId } from '@synod/mapreduce';
 import { FORMATS, OLDEST_FORMATS, SynodError } from '@synod/runtime';
 import { aColumnList, type Column } from '../settings/table';
+import { isPartType, type TableColumn } from './nested-types';
 import { isPartPath } from './part-names';
 
 export const MANIFEST = '_manifest.json';
@@ -29,7 +30,9 @@ export interface OwnTable {
   /** True if every field of CSV, also in the header, must pass `unescapeFormula`. */
   readonly escapeFormulas?: boolean;
   /** Absent if each object was written as it is. Every column may hold null. */
-  readonly columns?: readonly Column[];
+  readonly columns?: readonly TableColumn[];
+  /** Columns of JSON lines without a declared type, whose values were all decimals, bytes, or times of one kind. A row may lack them. */
+  readonly foundColumns?: readonly Column[];
 }
 
 /** Maximum size of a manifest of ours. A larger file of that name belongs to another tool. */
@@ -80,8 +83,13 @@ export function replacedMeanwhile(folder: Buffer | string): SynodError {
 /** Reports whether a value is absent, or a valid list of columns. */
 export function areColumns(columns: unknown): columns is readonly Column[] | undefined {
   try {
-    if (columns !== undefined) aColumnList(columns, 'columns');
-    return true;
+    if (columns === undefined) return true;
+    const given = columns as readonly TableColumn[];
+    aColumnList(
+      given.map(({ nested: _, ...column }) => column),
+      'columns',
+    );
+    return given.every(({ nested }) => nested === undefined || isPartType(nested));
   } catch {
     return false;
   }
@@ -108,7 +116,7 @@ function isPart(part: unknown): boolean {
 }
 
 function isTable(table: unknown): boolean {
-  const { format, delimiter, columns } = Object(table) as Record<string, unknown>;
+  const { format, delimiter, columns, foundColumns } = Object(table) as Record<string, unknown>;
   const isKnown = format === 'csv' ? typeof delimiter === 'string' : format === 'jsonl' || format === 'parquet';
-  return isKnown && areColumns(columns);
+  return isKnown && areColumns(columns) && areColumns(foundColumns);
 }

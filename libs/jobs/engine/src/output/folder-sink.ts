@@ -4,10 +4,12 @@ import type { Attempt } from '../attempt/attempt';
 import { badPath, PATH_ERRORS } from '../attempt/failure';
 import type { ResultSink } from '../attempt/result-sink';
 import { encodeIndex, INDEX_SUFFIX, partitionSuffix } from '../manifest/attempt-index';
+import { findsTypes } from '../manifest/found-columns';
 import type { JobSettings, OutputFormat } from '../settings/settings';
 import { type Column, tableWith } from '../settings/table';
 import { pairRefusal } from './line-formats';
 import { PartFile } from './part-file';
+import { FoundTypes } from './table/found-types';
 import { ParquetFile } from './table/parquet-file';
 import { PartitionedRows } from './table/partitions';
 
@@ -25,6 +27,8 @@ export class FolderSink implements ResultSink {
   readonly refusal: ResultSink['refusal'];
   /** Columns of the rows, if a query has announced them. */
   announced: readonly Column[] | undefined;
+  /** Absent unless the values decide the types of the columns. */
+  readonly foundTypes: FoundTypes | undefined;
   private readonly sink: Sink;
   /** Writer of the attempt's own file. It is created late, because its header may need the announced columns. */
   private writer: PartFile | ParquetFile | undefined;
@@ -45,6 +49,7 @@ export class FolderSink implements ResultSink {
     const { settings, scratchPrefix } = attempt;
     this.format = settings.outputFormat;
     this.refusal = pairRefusal(settings);
+    this.foundTypes = findsTypes(this.format, settings.outputTable) ? new FoundTypes() : undefined;
     this.sink = this.create('');
     this.partitioned = settings.outputTable?.partitionBy && new PartitionedRows(`${scratchPrefix}.partitions`);
   }
@@ -66,9 +71,10 @@ export class FolderSink implements ResultSink {
     const partitions = this.partitioned?.partitions;
     for (const index of partitions?.keys() ?? [])
       await this.withFile(partitionSuffix(index), (sink) => this.writePartition(index, sink));
-    if (partitions === undefined && this.announced === undefined) return;
+    const found = this.foundTypes?.found;
+    if (partitions === undefined && this.announced === undefined && found === undefined) return;
     await this.withFile(INDEX_SUFFIX, (sink) => {
-      sink.write(encodeIndex({ partitions, columns: this.announced }));
+      sink.write(encodeIndex({ partitions, columns: this.announced, found }));
       return sink.finish();
     });
   }

@@ -7,6 +7,7 @@ import type { Order, OutputOrder } from '../attempt/orders';
 import type { StorePort } from '../attempt/store-port';
 import { DividingSink } from './dividing-sink';
 import { FolderSink } from './folder-sink';
+import type { FoundTypes } from './table/found-types';
 import { CALL_RESULTS_MAX, type ResultSink, type StoreSink } from '../attempt/result-sink';
 
 /**
@@ -40,6 +41,11 @@ export class Results {
   /** Columns that a query has announced for the rows of a folder. */
   get announced(): readonly Column[] | undefined {
     return this.sink instanceof FolderSink ? this.sink.announced : undefined;
+  }
+
+  /** Observer of the rows of a folder whose values decide the types of its columns. */
+  get foundTypes(): FoundTypes | undefined {
+    return this.sink instanceof FolderSink ? this.sink.foundTypes : undefined;
   }
 
   /** Collection that takes the results; undefined for any other output. */

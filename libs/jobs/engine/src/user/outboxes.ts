@@ -145,7 +145,7 @@ export function resultOutbox(results: Results, receiver: PairReceiver = results)
   if (format === 'store') return new ListOutbox(asStored, receiver);
   if (format === 'text') return new ListOutbox(asTextOrBytes, readableLines(receiver));
   const forPairs = format === 'jsonl' ? asJson : asText;
-  return new ListOutbox(table === undefined ? forPairs : rowEncoder(format, table), receiver);
+  return new ListOutbox(table === undefined ? forPairs : rowEncoder(format, table, results.foundTypes), receiver);
 }
 
 /** Refuses the pairs of which a reader of text drops a part: a byte order mark at the start, or a carriage return at the end. */

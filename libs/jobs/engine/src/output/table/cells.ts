@@ -11,12 +11,13 @@ import { type Time, timeKindOf, timeText } from '../../values/times';
 /** Value in a row of a table. */
 export type Cell = string | number | bigint | boolean | Decimal | Time | Uint8Array | JsonCell | null;
 
-/** Nested data, as the text of its JSON. */
+/** Nested data. */
 export class JsonCell {
-  readonly json: string;
+  constructor(readonly value: unknown) {}
 
-  constructor(value: unknown) {
-    this.json = jsonOf(value);
+  /** @throws {TypeError} if JSON cannot hold the value */
+  get json(): string {
+    return jsonOf(this.value);
   }
 }
 
@@ -66,7 +67,7 @@ export function cellReader({ name, type }: Column): (row: Readonly<Record<string
   };
 }
 
-function cellConverter(type: ColumnType | undefined): Converter<Cell> {
+export function cellConverter(type: ColumnType | undefined): Converter<Cell> {
   switch (type) {
     case undefined:
       return { expected: 'text, a finite number or JSON data', convert: toAny };

@@ -8,9 +8,9 @@ import { converterOf } from '../../cells/converter';
 import { resultFiles } from '../../files/result-files';
 import { defineJob, definePipeline, type PipelineContext, type Rows, runLocal } from '../../jobs';
 import { PARTITIONS_MAX } from '../../manifest/part-names';
-import { loadDuckDb } from '../../sql/duckdb';
 import { folderForEachTest, whereDuckDbIs } from '../../sql/testing/query-bench';
 import { Decimal } from '../../values/decimal';
+import { judge } from './testing/judge';
 
 const FORMATS = ['csv', 'jsonl', 'parquet'] as const;
 const folder = folderForEachTest();
@@ -37,18 +37,6 @@ async function readBack(files = 'out', options: object = {}): Promise<unknown[]>
   );
   await runLocal(pipeline);
   return rows;
-}
-
-async function judge(query: string): Promise<unknown[][]> {
-  const instance = await loadDuckDb().DuckDBInstance.create(':memory:', { autoinstall_known_extensions: 'false' });
-  const connection = await instance.connect();
-  try {
-    await connection.runAndReadAll("SET TimeZone = 'UTC'");
-    return (await connection.runAndReadAll(query)).getRows();
-  } finally {
-    connection.closeSync();
-    instance.closeSync();
-  }
 }
 
 /** Type of a column, its type in DuckDB, and the text of some values in ascending order. */
@@ -192,7 +180,7 @@ whereDuckDbIs('a write without columns after a query', () => {
     expect(readFileSync(at('out/part-00000.csv'), 'utf8')).toBe('"2","1",price,list\n');
     await run(way, `${QUERY} WHERE n < 0`, { format: 'parquet' });
     const { schema } = parquetMetadata(new Uint8Array(readFileSync(at('out/part-00000.parquet'))).buffer);
-    expect(schema.slice(1).map(({ name }) => name)).toEqual(['2', '1', 'price', 'list']);
+    expect(schema.slice(1).map(({ name }) => name)).toEqual(['2', '1', 'price', 'list', 'list', 'element']);
   });
 
   it('fails if partitionBy names no column of the query', async () => {

@@ -3,17 +3,18 @@
 import type * as Library from 'hyparquet-writer' with { 'resolution-mode': 'import' };
 import { type ColumnType, type ColumnValues, decimalOf } from '../../cells/column-types';
 import { cellText } from '../../cells/converter';
-import type { Column } from '../../settings/table';
+import type { TableColumn } from '../../manifest/nested-types';
 import type { Decimal } from '../../values/decimal';
 import { shown } from '../../values/shown';
 import { daysOf, nanosOf, type Time } from '../../values/times';
-import type { Cell, JsonCell } from './cells';
+import { type Cell, cellConverter, type JsonCell } from './cells';
+import { nestedField, orNull, type ParquetField } from './parquet-nested';
 
 export type SchemaElement = Library.ParquetWriter['schema'][number];
 /** Cell in the JSON array of a row. */
-export type Stored = string | number | boolean;
+type Stored = string | number | boolean;
 
-export interface ParquetColumn {
+interface ParquetColumn {
   readonly element: Omit<SchemaElement, 'name'>;
   /** Converts a cell that is not null. Returns undefined if the type cannot hold it. Absent if the cell is stored as it is. */
   readonly store?: (cell: never) => Stored | undefined;
@@ -67,23 +68,41 @@ const COLUMNS: Readonly<Record<keyof ColumnValues, ParquetColumn>> = {
   },
 };
 
-export function parquetColumn(type: ColumnType = 'string'): ParquetColumn {
-  const digits = decimalOf(type);
-  return digits === undefined ? COLUMNS[type as keyof ColumnValues] : decimalColumn(digits);
+/** Returns the field that stores the cells of a column. */
+export function parquetField({ name, type = 'string', nested }: TableColumn): ParquetField {
+  if (nested === undefined) return flatField(name, type, name);
+  const field = nestedField(name, nested, (partName, partType) => {
+    const leaf = flatField(partName, partType, name);
+    const { expected, convert } = cellConverter(partType);
+    const refuse = (value: unknown): never => {
+      throw new TypeError(`${shown(partName)} in the column ${shown(name)} needs ${expected}, not ${shown(value)}`);
+    };
+    return { ...leaf, store: orNull((value: unknown) => leaf.store(convert(value) ?? refuse(value))) };
+  });
+  return { ...field, store: orNull(({ value }: JsonCell) => field.store(value)) };
 }
 
 /** Returns a function that makes a JSON array of the cells of a row. The function throws for a cell that Parquet cannot hold. */
-export function parquetRowEncoder(columns: readonly Column[]): (cells: readonly Cell[]) => string {
-  const types = columns.map(({ type }) => parquetColumn(type));
-  const storedOf = (cell: Cell, at: number): unknown => {
-    const { store, remedy } = types[at]!;
-    const stored = cell === null || store === undefined ? cell : store(cell as never);
-    if (stored !== undefined) return stored;
+export function parquetRowEncoder(columns: readonly TableColumn[]): (cells: readonly Cell[]) => string {
+  const fields = columns.map(parquetField);
+  return (cells) => JSON.stringify(cells.map((cell, at) => fields[at]!.store(cell)));
+}
+
+/** @param column name of the outermost column, for an error */
+function flatField(name: string, type: ColumnType, column: string): ParquetField {
+  const digits = decimalOf(type);
+  const { element, store, load, remedy } =
+    digits === undefined ? COLUMNS[type as keyof ColumnValues] : decimalColumn(digits);
+  const refuse = (cell: unknown): never => {
     throw new TypeError(
-      `the column ${shown(columns[at]!.name)} needs a value that fits into the 64 bits of Parquet, not ${cellText(cell)}; ${remedy}`,
+      `the column ${shown(column)} needs a value that fits into the 64 bits of Parquet, not ${cellText(cell)}; ${remedy}`,
     );
   };
-  return (cells) => JSON.stringify(cells.map(storedOf));
+  return {
+    schema: [{ ...element, name, repetition_type: 'OPTIONAL' }],
+    store: (cell) => (cell === null || store === undefined ? cell : (store(cell as never) ?? refuse(cell))),
+    load: (stored) => (stored === null || load === undefined ? stored : load(stored as never)),
+  };
 }
 
 function fineTime(type: 'TIMESTAMP' | 'TIME', unit: 'MICROS' | 'NANOS', zone: 'utc' | 'local'): ParquetColumn {

@@ -2,7 +2,8 @@ import type * as Library from 'hyparquet-writer' with { 'resolution-mode': 'impo
 import type { Sink } from '@synod/files';
 import { OWN_WRITER } from '../../input/parquet/footer';
 import type { Column } from '../../settings/table';
-import { type ParquetColumn, parquetColumn, type SchemaElement, type Stored } from './parquet-columns';
+import { parquetField, type SchemaElement } from './parquet-columns';
+import type { ParquetField } from './parquet-nested';
 
 /** Limits of a row group. A group stays on the heap until it is written, and is the unit in which a later job divides the file. */
 const GROUP = { rowsMax: 100_000, bytesMax: 16 * 2 ** 20 } as const;
@@ -15,7 +16,7 @@ export class ParquetFile {
   private readonly writer: Library.ParquetWriter;
   private readonly columns: {
     readonly name: string;
-    readonly load: ParquetColumn['load'];
+    readonly load: ParquetField['load'];
     data: unknown[];
   }[] = [];
   private rows = 0;
@@ -27,21 +28,18 @@ export class ParquetFile {
     columns: readonly Column[],
   ) {
     const schema: SchemaElement[] = [{ name: 'root', num_children: columns.length }];
-    for (const { name, type } of columns) {
-      const { element, load } = parquetColumn(type);
-      schema.push({ ...element, name, repetition_type: 'OPTIONAL' });
-      this.columns.push({ name, load, data: [] });
+    for (const column of columns) {
+      const field = parquetField(column);
+      schema.push(...field.schema);
+      this.columns.push({ name: column.name, load: field.load, data: [] });
     }
     this.bytes = new ByteWriter();
     this.writer = new ParquetWriter({ writer: this.bytes, schema, createdBy: OWN_WRITER });
   }
 
   add(_key: Buffer, row: Buffer): void {
-    const cells = JSON.parse(row.toString()) as (Stored | null)[];
-    this.columns.forEach(({ load, data }, at) => {
-      const cell = cells[at] as Stored | null;
-      data.push(cell === null || load === undefined ? cell : load(cell as never));
-    });
+    const cells = JSON.parse(row.toString()) as unknown[];
+    this.columns.forEach(({ load, data }, at) => data.push(load(cells[at])));
     this.heldBytes += row.length + cells.length * CELL_OVERHEAD_BYTES;
     if (++this.rows === GROUP.rowsMax || this.heldBytes >= GROUP.bytesMax) this.writeGroup();
   }

@@ -2,6 +2,7 @@
 // So it sorts them in a temporary file, and writes one partition after the other at its end.
 import { closeSync, openSync, readSync, rmSync, writeFileSync } from 'node:fs';
 import { types } from 'node:util';
+import { SynodError } from '@synod/runtime';
 import { badInput } from '../../attempt/failure';
 import { cellText } from '../../cells/converter';
 import { NULL_VALUE } from '../../input/folder-columns';
@@ -162,7 +163,8 @@ export class PartitionedRows {
 
   private read(offset: number, size: number): Buffer {
     const bytes = Buffer.allocUnsafe(size);
-    if (readSync(this.file!, bytes, 0, size, offset) < size) throw new Error(`${this.path} was cut short`);
+    if (readSync(this.file!, bytes, 0, size, offset) < size)
+      throw new SynodError('corrupt', `${this.path} was cut short`);
     return bytes;
   }
 }

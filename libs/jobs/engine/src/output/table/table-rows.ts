@@ -6,6 +6,7 @@ import type { Column, TableSettings } from '../../settings/table';
 import { isDecimal } from '../../values/decimal';
 import { timeText } from '../../values/times';
 import { type Cell, cellsFor, checkRow, JsonCell, jsonOf } from './cells';
+import type { FoundTypes } from './found-types';
 import { parquetRowEncoder } from './parquet-columns';
 import { partitionOf } from './partitions';
 
@@ -18,14 +19,20 @@ type CsvOptions = Pick<TableSettings, 'delimiter' | 'escapeFormulas'>;
  * Returns the encoder for the values of a table. The encoder checks a row during `emit`, and returns the row's line without the newline.
  * For Parquet it returns a JSON array of the cells, which `ParquetFile` takes apart again. With partitions, the folders of the row and a
  * newline come first.
+ * @param foundTypes observer of each row that the encoder accepts
  */
-export function rowEncoder(format: OutputFormat, table: TableSettings): (row: unknown) => string {
+export function rowEncoder(
+  format: OutputFormat,
+  table: TableSettings,
+  foundTypes?: FoundTypes,
+): (row: unknown) => string {
   const lineOf = lineEncoder(format, table);
-  if (table.partitionBy === undefined) return lineOf;
-  const foldersOf = partitionOf(table.partitionBy, table.columns);
+  const foldersOf = table.partitionBy && partitionOf(table.partitionBy, table.columns);
   return (row) => {
     const line = lineOf(row);
-    return `${foldersOf(row as Record<string, unknown>)}\n${line}`;
+    const folders = foldersOf?.(row as Record<string, unknown>);
+    foundTypes?.note(row as Record<string, unknown>);
+    return folders === undefined ? line : `${folders}\n${line}`;
   };
 }
 

@@ -8,6 +8,8 @@ import { converterOf } from '../../cells/converter';
 import type { Document } from '../../input/block';
 import { recordedTypes } from '../../input/file-reading';
 import { parseJsonCell, rowJsonParser } from '../../input/json-numbers';
+import type { PartType } from '../../manifest/nested-types';
+import type { OwnTable } from '../../manifest/output-manifest';
 import type { LazyRecord } from '../../user/record';
 import { shown } from '../../values/shown';
 import type { ReadStep } from '../plan/steps';
@@ -35,10 +37,10 @@ export function rowParser(read: ReadStep | undefined, attempt: Attempt): Parse {
   const parserOf = ({ format, table, own }: Document): Parse => {
     if (format === 'value') return parseValue;
     if (format === 'parquet') return (record) => record.data;
-    const others = Object.entries(dropsOthers ? {} : recordedTypes(own));
-    const recorded = Object.fromEntries(others.filter(([name]) => !Object.hasOwn(types ?? {}, name)));
-    const known = { ...recorded, ...types };
-    const converters = Object.entries(recorded).map(([name, type]) => recordedReader(name, type));
+    const recorded = dropsOthers ? [] : ownTypes(own).filter(([name]) => !Object.hasOwn(types ?? {}, name));
+    const outer = recorded.map(([name, type]) => [name, typeof type === 'string' ? type : 'json'] as const);
+    const known: Types = { ...Object.fromEntries(outer), ...types };
+    const converters = recorded.map(([name, type]): CellReader => [name, recordedReader(name, type)]);
     if (table !== undefined) {
       const parsers = { table: table.withNulls((name) => declared?.[name] !== 'string') };
       const jsonColumns = Object.entries(known).filter(([, type]) => type === 'json');
@@ -102,15 +104,37 @@ function jsonReader(name: string): CellReader {
   return [name, read];
 }
 
-function recordedReader(name: string, type: ColumnType): CellReader {
-  const { expected, convert } = converterOf(type);
-  const read = (cell: unknown): unknown => {
-    // The integers of an output may lie beyond 2^53.
-    const value = convert(cell) ?? (type === 'integer' ? converterOf('bigint').convert(cell) : undefined);
-    if (value !== undefined) return value;
+/** Returns all types that a manifest records, by column. */
+function ownTypes(own: OwnTable | undefined): [name: string, type: PartType][] {
+  const types = new Map<string, PartType>(Object.entries(recordedTypes(own)));
+  for (const { name, type } of own?.foundColumns ?? []) types.set(name, type!);
+  for (const { name, nested } of own?.columns ?? []) if (nested !== undefined) types.set(name, nested);
+  return [...types];
+}
+
+/** Returns the function that restores the values of a column, or of a part of it. */
+function recordedReader(name: string, type: PartType): CellReader[1] {
+  const refuse = (expected: string, cell: unknown): never => {
     throw new TypeError(`by the folder's manifest, the column ${shown(name)} needs ${expected}, not ${shown(cell)}`);
   };
-  return [name, read];
+  if (typeof type === 'string') {
+    const { expected, convert } = converterOf(type);
+    // The integers of an output may lie beyond 2^53.
+    const convertLarge = type === 'integer' ? converterOf('bigint').convert : undefined;
+    return (cell) => (cell === null ? null : (convert(cell) ?? convertLarge?.(cell) ?? refuse(expected, cell)));
+  }
+  const fields =
+    'fields' in type ? new Map(type.fields.map(([own, it]) => [own, recordedReader(name, it)])) : undefined;
+  const readEach = 'fields' in type ? undefined : recordedReader(name, 'item' in type ? type.item : type.value);
+  return (cell) => {
+    if (typeof cell !== 'object') return refuse('nested data', cell);
+    const parts = cell as Fields;
+    for (const key in parts) {
+      const read = readEach ?? fields!.get(key);
+      if (read !== undefined) parts[key] = read(parts[key]);
+    }
+    return parts;
+  };
 }
 
 /** Declared columns that no JSON record of an attempt has had so far. JSON has no header, so only all tasks together can find a wrong name. */

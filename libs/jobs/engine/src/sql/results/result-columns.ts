@@ -1,4 +1,5 @@
 import type { ColumnType } from '../../cells/column-types';
+import type { NestedType, PartType } from '../../manifest/nested-types';
 import { type DuckDb, kindOf, type ValueType } from '../duckdb';
 import { identifier } from '../sql-text';
 
@@ -7,6 +8,8 @@ export interface ResultColumn {
   readonly name: string;
   /** Type in which a file holds each value exactly. */
   readonly type: ColumnType;
+  /** Types of the parts of a struct, list or map. */
+  readonly nested?: NestedType;
   /** Type in which a later query takes the values back. Absent if the values must decide. */
   readonly sqlType: string | undefined;
 }
@@ -29,7 +32,27 @@ const KINDS: Readonly<Partial<Record<ColumnType, string>>> = {
 };
 
 export function resultColumn(library: DuckDb, name: string, type: ValueType): ResultColumn {
-  return { name, type: columnTypeOf(kindOf(library, type), type), sqlType: sqlTypeOf(library, type) };
+  const own = partTypeOf(library, type);
+  const sqlType = sqlTypeOf(library, type);
+  return typeof own === 'string' ? { name, type: own, sqlType } : { name, type: 'json', nested: own, sqlType };
+}
+
+function partTypeOf(library: DuckDb, type: ValueType): PartType {
+  const kind = kindOf(library, type);
+  switch (kind) {
+    case 'LIST':
+    case 'ARRAY':
+      return { item: partTypeOf(library, type.valueType) };
+    case 'STRUCT':
+      return { fields: type.entryTypes.map((field, at) => [type.entryNames[at]!, partTypeOf(library, field)]) };
+    case 'MAP': {
+      // A row has each key as text, from which only a plain type can be restored.
+      const key = columnTypeOf(kindOf(library, type.keyType), type.keyType);
+      return { key: key === 'json' ? 'string' : key, value: partTypeOf(library, type.valueType) };
+    }
+    default:
+      return columnTypeOf(kind, type);
+  }
 }
 
 function columnTypeOf(kind: string, { width, scale }: ValueType): ColumnType {

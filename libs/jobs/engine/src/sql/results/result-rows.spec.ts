@@ -127,9 +127,11 @@ whereDuckDbIs('the result of a query', () => {
       ['total', 'integer', 'HUGEINT'],
       ['price', 'decimal(3,2)', 'DECIMAL(3,2)'],
       ['seen', 'timestamp-micros', 'TIMESTAMPTZ'],
-      ['days', 'json', 'STRUCT("a b" DATE)[]'],
+      ['days', 'json', 'STRUCT("a b" DATE)[]', { item: { fields: [['a b', 'date']] } }],
     ];
-    expect(announce.mock.calls).toEqual([[columns.map(([name, type, sqlType]) => ({ name, type, sqlType }))]]);
+    expect(announce.mock.calls).toEqual([
+      [columns.map(([name, type, sqlType, nested]) => ({ name, type, sqlType, nested }))],
+    ]);
   });
 
   it('a parameter without a usable value is refused', async () => {

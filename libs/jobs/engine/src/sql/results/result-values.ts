@@ -1,8 +1,9 @@
 // Values of a query's result as user code sees them. The type of a column alone decides the type of its values.
 import { badInput } from '../../attempt/failure';
 import { cellText } from '../../cells/converter';
+import { parseJsonCell } from '../../input/json-numbers';
 import { Decimal } from '../../values/decimal';
-import { narrowed, parseJson } from '../../values/exact-json';
+import { narrowed } from '../../values/exact-json';
 import { dayAt, instantAt, localTimeAt, timeOfDayAt } from '../../values/times';
 import { type Chunk, type DuckDb, kindOf, type Result, type ValueType } from '../duckdb';
 
@@ -111,7 +112,7 @@ function presentConverterOf(type: ValueType, place: Place): Convert {
     case 'JSON':
       return (text: string) => {
         try {
-          return parseJson(text);
+          return parseJsonCell(text);
         } catch (error) {
           return refuse(`has invalid JSON: ${(error as Error).message}`);
         }
