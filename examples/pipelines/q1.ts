@@ -1,21 +1,18 @@
+/// <reference lib="esnext.temporal" />
 import { compare, Decimal, definePipeline } from 'synod/jobs';
 
-const money = 'decimal(15,2)';
+const [money, one, lastDay] = ['decimal(15,2)', Decimal.from('1.00'), Temporal.PlainDate.from('1998-09-02')] as const;
 const amounts = { quantity: money, price: money, discount: money, tax: money } as const;
-const lastDay = Temporal.PlainDate.from('1998-09-02');
-const one = Decimal.from('1.00');
 export default definePipeline({ params: { items: 'lineitem.csv', output: 'q1' } }, ({ read, params }) => {
   read({ files: params.items, columns: { flag: 'string', status: 'string', shipped: 'date', ...amounts } })
-    .filter((item) => compare(item.shipped, lastDay) <= 0)
-    .groupBy((item) => [item.flag, item.status])
+    .filter((i) => compare(i.shipped, lastDay) <= 0)
+    .groupBy((i) => [i.flag, i.status])
     .aggregate(({ sum, avg, count }) => ({
-      quantity: sum((item) => item.quantity),
-      price: sum((item) => item.price),
-      discounted: sum((item) => item.price.times(one.minus(item.discount))),
-      charge: sum((item) => item.price.times(one.minus(item.discount)).times(one.plus(item.tax))),
-      meanQuantity: avg((item) => item.quantity),
-      meanPrice: avg((item) => item.price),
-      meanDiscount: avg((item) => item.discount),
+      quantity: sum((i) => i.quantity),
+      price: sum((i) => i.price),
+      discounted: sum((i) => i.price.times(one.minus(i.discount))),
+      charge: sum((i) => i.price.times(one.minus(i.discount)).times(one.plus(i.tax))),
+      meanQuantity: avg((i) => i.quantity), meanPrice: avg((i) => i.price), meanDiscount: avg((i) => i.discount),
       items: count(),
     }))
     .write({ folder: params.output });

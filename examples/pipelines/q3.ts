@@ -1,8 +1,7 @@
+/// <reference lib="esnext.temporal" />
 import { compare, Decimal, definePipeline } from 'synod/jobs';
 
-const day = Temporal.PlainDate.from('1995-03-15');
-const money = 'decimal(15,2)';
-const one = Decimal.from('1.00');
+const [money, one, day] = ['decimal(15,2)', Decimal.from('1.00'), Temporal.PlainDate.from('1995-03-15')] as const;
 const params = { customers: 'customer.csv', orders: 'orders.csv', items: 'lineitem.csv', output: 'q3' };
 export default definePipeline({ params }, ({ read, params: { customers, orders, items, output } }) => {
   const people = read({ files: customers, columns: { id: 'integer', segment: 'string' } });

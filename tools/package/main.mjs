@@ -47,7 +47,13 @@ await addBundle(bundler, TARGET, ENTRIES.index);
 for (const [name, entry] of Object.entries(ENTRIES)) addFacades(TARGET, name, entry);
 await addAdapters(TARGET);
 for (const [required, source] of Object.entries(SIDE_BUNDLES))
-  await bundler.write(path.join(TARGET, `${required}.js`), { ...EMBEDDABLE, ...SIDE_OPTIONS, entryPoints: [source] });
+  await bundler.write(path.join(TARGET, `${required}.js`), {
+    ...EMBEDDABLE,
+    ...SIDE_OPTIONS,
+    minify: true,
+    keepNames: true,
+    entryPoints: [source],
+  });
 for (const file of ['README.md', 'LICENSE']) copy(file);
 const ownFields = flags.client ? { bin: addStandIns(TARGET, version) } : await addCluster();
 writeFileSync(path.join(TARGET, 'THIRD-PARTY-NOTICES.txt'), noticesOf(bundler.inputs));

@@ -17,6 +17,9 @@ const MODULES: Readonly<Record<string, readonly string[] | undefined>> = {
 const JOBS_FILE =
   /\/api\/[^/]+$|\/(run-local|run-pipeline|local-records|operators|column-types|compare|decimal|times)\.ts$/;
 
+/** Functions of those files that the engine exports for the command line, and the package does not. */
+const ENGINE_ONLY = ['decimalOf', 'isDecimal'];
+
 const PRIMITIVES = {
   string: ts.TypeFlags.String,
   number: ts.TypeFlags.NumberLike,
@@ -122,7 +125,9 @@ export class TypeSurface {
       const target = exported.flags & ts.SymbolFlags.Alias ? checker.getAliasedSymbol(exported) : exported;
       if (module === 'synod/jobs' && !JOBS_FILE.test(target.declarations?.[0]?.getSourceFile().fileName ?? ''))
         continue;
-      const isTypeOnly = exported.declarations?.some(ts.isTypeOnlyImportOrExportDeclaration) === true;
+      const isTypeOnly =
+        exported.declarations?.some(ts.isTypeOnlyImportOrExportDeclaration) === true ||
+        (module === 'synod/jobs' && ENGINE_ONLY.includes(exported.name));
       if (target.flags & ts.SymbolFlags.Value && !isTypeOnly) found.set(exported.name, checker.getTypeOfSymbol(target));
       if (target.flags & ts.SymbolFlags.Type)
         found.set(`type:${exported.name}`, checker.getDeclaredTypeOfSymbol(target));

@@ -68,7 +68,7 @@ export function writeWorkloads(folder: string): Record<string, Workload> {
     .filter(({ customer, placed }) => placed < '1995-03-15' && customers[customer]!.segment === 'BUILDING')
     .sort((a, b) => b.revenue - a.revenue)
     .slice(0, 10)
-    .map(({ id, placed, rank, revenue }) => ({ key: [id, `${placed}T00:00:00.000Z`, rank], revenue }));
+    .map(({ id, placed, rank, revenue }) => ({ key: [id, placed, rank], revenue }));
   const topTen = groups(sales, ({ city }) => city).flatMap((all) =>
     groups(all, ({ product }) => product)
       .map((same) => ({ ...same[0]!, cents: sum(same, ({ cents }) => cents) }))

@@ -30,6 +30,7 @@ export type DecimalType = `decimal(${number},${number})`;
  */
 export type ColumnType = keyof ColumnValues | DecimalType;
 
+/** Value that a column of a type gives to a row. */
 export type ValueOf<Type> = Type extends keyof ColumnValues ? ColumnValues[Type] : Decimal;
 
 /** Maximum precision of a decimal column. It is that of Arrow's widest decimal. */

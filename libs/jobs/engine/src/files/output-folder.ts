@@ -1,5 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import { lstat, mkdir, mkdtemp, readdir, rename, rm, rmdir } from 'node:fs/promises';
+import { createRequire } from 'node:module';
 import path from 'node:path';
 import { confinedFiles, Confinement, type FileSystem, isSystemError, localFiles } from '@synod/files';
 import type { AttemptId, JobId } from '@synod/mapreduce';
@@ -269,8 +270,8 @@ async function exchange(first: string, second: string): Promise<void> {
   const { swap } = loadNative<{ swap: (first: string, second: string) => Promise<void> }>(
     'fs-native-extensions',
     'replaces an output folder',
-    // oxlint-disable-next-line typescript/no-require-imports
-    () => require('fs-native-extensions'),
+    // An application's bundler must not follow this import.
+    () => createRequire(__filename)('fs-native-extensions'),
   );
   await swap(first, second).catch((cause: NodeJS.ErrnoException) => {
     if (!['EINVAL', 'ENOSYS', 'ENOTSUP'].includes(cause.code ?? '')) throw cause;

@@ -2,6 +2,7 @@
 // So equal days share one object, which remembers its number, and comparisons work on numbers.
 import { types } from 'node:util';
 
+/** Kind of a time. Only times of one kind have an order, and can be equal keys. */
 export type TimeKind = 'instant' | 'day' | 'local time' | 'time of day';
 
 /** Value of a class of `Temporal`. TypeScript 6 knows its members if `lib` has `esnext`; otherwise only `toString` has a type. */
@@ -11,6 +12,7 @@ export type TemporalValue<Name extends string> = typeof globalThis extends {
   ? Value
   : { readonly [Symbol.toStringTag]: `Temporal.${Name}`; toString(): string };
 
+/** Instant, day, local time or time of day in a row. */
 export type Time =
   | Date
   | TemporalValue<'Instant'>
