@@ -43,6 +43,17 @@ where(hasDuckDb, '@duckdb/node-api in NODE_PATH', 'the types of a table on a clu
     expect(written('passed')).toBe('{"price":5.00,"zip":"10115","others":0}\n');
   });
 
+  it('an order of numbers as text fails with several reduce tasks, and writes nothing', async () => {
+    const last = (types: string): string =>
+      `read({ files: 'sales.csv', ${types} }).groupBy((row) => row.zip).aggregate(({ max }) => ({ id: max((row) => row.id) }))
+        .filter((row) => row.key === '10115').write({ folder: 'last' });`;
+    const flags = ['--split-size', '1MiB', '--reducers', '3'];
+    await expect(run(last(''), ...flags)).rejects.toThrow('max for the field id would order numbers as text');
+    expect(existsSync(pathOf('last'))).toBe(false);
+    await run(last("types: { id: 'integer' }"), '--split-size', '1MiB', '--reducers', '1');
+    expect(written('last')).toBe('{"key":"10115","id":149999}\n');
+  });
+
   it('an output without rows has them, and an empty collection gets them by a declaration', async () => {
     const synod = await connect({ endpoints: [place.endpoint] });
     await synod.collection('orders', { key: ['id'] });
