@@ -16,7 +16,8 @@ import {
   unescapeGlob,
 } from '@synod/files';
 import { SynodError } from '@synod/runtime';
-import { type FolderFilter, passes, undecidedColumn } from '../input/folder-columns';
+import type { FolderFilter } from '../settings/folder-filter';
+import { passes, undecidedColumn } from '../input/folder-columns';
 import { MANIFEST } from '../manifest/output-manifest';
 import { folderAndName, isPartName } from '../manifest/part-names';
 import { refuseTable, refuseTableAround } from './lake-tables';

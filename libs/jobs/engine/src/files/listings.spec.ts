@@ -2,7 +2,7 @@
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { S3Files } from '@synod/files';
-import type { FolderFilter } from '../input/folder-columns';
+import type { FolderFilter } from '../settings/folder-filter';
 import { findFiles } from './glob-walk';
 
 const DAYS = Array.from({ length: 365 }, (_, day) => new Date(Date.UTC(2026, 0, day + 1)).toISOString().slice(0, 10));

@@ -1,11 +1,8 @@
 // Folders such as `year=2026/`, by which Hive, Spark, pyarrow and DuckDB partition a table.
 import type { ReadingOptions } from '../api/job';
-import { type Bound, compareFolder, isBound, storedBound } from './folder-bounds';
+import { type FolderFilter, meets } from '../settings/folder-filter';
 
 export type FolderColumn = readonly [name: string, value: string | null];
-type Range = { readonly min?: Bound; readonly max?: Bound };
-type Condition = Bound | null | readonly (Bound | null)[] | Range;
-export type FolderFilter = Readonly<Record<string, Condition>>;
 
 export const NULL_VALUE = '__HIVE_DEFAULT_PARTITION__';
 
@@ -28,26 +25,6 @@ export function withFolders<R extends Pick<ReadingOptions, 'folderColumns'>>(
   return { ...reading, folders: reading.folderColumns === false ? [] : folderColumns(path.toString()) };
 }
 
-export function isFilter(where: unknown): boolean {
-  const isObject = (it: unknown): it is object => Object.prototype.toString.call(it) === '[object Object]';
-  const isCondition = (it: unknown): boolean =>
-    isObject(it) && !isBound(it)
-      ? Object.entries(it).every(([end, bound]) => (end === 'min' || end === 'max') && isBound(bound))
-      : [it].flat().every((value) => value === null || isBound(value));
-  return isObject(where) && Object.values(where).every(isCondition);
-}
-
-/** Returns the form of a filter that the settings hold. */
-export function storedFilter(where: FolderFilter): FolderFilter {
-  const stored = (part: unknown): unknown => {
-    if (isBound(part)) return storedBound(part);
-    return Array.isArray(part) ? part.map(stored) : part && each(part);
-  };
-  const each = (parts: object): FolderFilter =>
-    Object.fromEntries(Object.entries(parts).map(([name, part]) => [name, stored(part) as Condition]));
-  return each(where);
-}
-
 /**
  * Reports whether no folder of a path contradicts a filter.
  * @throws {SynodError} `invalid-argument` if a folder cannot be compared with a day or a time of the filter
@@ -59,15 +36,6 @@ export function passes(path: string, where: FolderFilter): boolean {
 /** Returns a column of a filter that no folder of a path gives. */
 export function undecidedColumn(path: string, where: FolderFilter): string | undefined {
   return Object.keys(where).find((wanted) => !folderColumns(path).some(([name]) => name === wanted));
-}
-
-function meets(column: string, value: string | null, condition: Condition): boolean {
-  if (Array.isArray(condition)) return condition.some((choice: Condition) => meets(column, value, choice));
-  if (value === null || condition === null) return value === condition;
-  const order = (bound: Bound): number => compareFolder(column, value, bound);
-  if (isBound(condition)) return order(condition) === 0;
-  const { min, max } = condition as Range;
-  return (min === undefined || order(min) >= 0) && (max === undefined || order(max) <= 0);
 }
 
 function unescaped(text: string): string {

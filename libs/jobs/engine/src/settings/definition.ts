@@ -13,7 +13,7 @@ import type {
   Replacing,
 } from '../api/job';
 import { type Declarations, paramDeclarations } from './params';
-import { storedFilter } from '../input/folder-columns';
+import { storedFilter } from './folder-filter';
 import { INPUT_FORMATS, READING_RULES } from './reading';
 import { someColumns, TABLE_RULES, tableOf } from './table';
 import { aBoolean, aFunction, anObject, aString, byName, fields, oneOf, rule, type Rule } from './rules';

@@ -1,5 +1,5 @@
 import type { InputFormat, ReadingOptions } from '../api/job';
-import { type FolderFilter, isFilter } from '../input/folder-columns';
+import { type FolderFilter, isFilter } from './folder-filter';
 import { aBoolean, oneOf, rule, type Rule, wholeNumber } from './rules';
 
 /** Settings for reading one input. An option that is absent is detected in each file. */

@@ -1,7 +1,8 @@
 import { defineJob } from '../api/define-job';
 import { describeJob } from '../settings/definition';
 import { Decimal } from '../values/decimal';
-import { type FolderFilter, passes } from './folder-columns';
+import type { FolderFilter } from '../settings/folder-filter';
+import { passes } from './folder-columns';
 
 type Condition = FolderFilter[string];
 
