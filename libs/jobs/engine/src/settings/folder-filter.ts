@@ -34,4 +34,3 @@ export function meets(column: string, value: string | null, condition: Condition
   const { min, max } = condition as Range;
   return (min === undefined || order(min) >= 0) && (max === undefined || order(max) <= 0);
 }
-
