@@ -1,6 +1,5 @@
 // The Parquet type of each type of column. Source: parquet-format, "LogicalTypes.md".
 // A row is checked during `emit`, and then waits as a JSON array until its call has succeeded.
-import type * as Library from 'hyparquet-writer' with { 'resolution-mode': 'import' };
 import { type ColumnType, type ColumnValues, decimalOf } from '../../cells/column-types';
 import { cellText } from '../../cells/converter';
 import type { TableColumn } from '../../manifest/nested-types';
@@ -8,9 +7,8 @@ import type { Decimal } from '../../values/decimal';
 import { shown } from '../../values/shown';
 import { daysOf, nanosOf, type Time } from '../../values/times';
 import { type Cell, cellConverter, type JsonCell } from './cells';
-import { nestedField, orNull, type ParquetField } from './parquet-nested';
+import { nestedField, orNull, type ParquetField, type SchemaElement } from './parquet-nested';
 
-export type SchemaElement = Library.ParquetWriter['schema'][number];
 /** Cell in the JSON array of a row. */
 type Stored = string | number | boolean;
 

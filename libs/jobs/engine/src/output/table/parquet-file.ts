@@ -2,8 +2,8 @@ import type * as Library from 'hyparquet-writer' with { 'resolution-mode': 'impo
 import type { Sink } from '@synod/files';
 import { OWN_WRITER } from '../../input/parquet/footer';
 import type { Column } from '../../settings/table';
-import { parquetField, type SchemaElement } from './parquet-columns';
-import type { ParquetField } from './parquet-nested';
+import { parquetField } from './parquet-columns';
+import type { ParquetField, SchemaElement } from './parquet-nested';
 
 /** Limits of a row group. A group stays on the heap until it is written, and is the unit in which a later job divides the file. */
 const GROUP = { rowsMax: 100_000, bytesMax: 16 * 2 ** 20 } as const;

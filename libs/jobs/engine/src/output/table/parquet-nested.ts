@@ -1,7 +1,9 @@
 // Structs, lists and maps as nested columns of Parquet. Source: parquet-format, "LogicalTypes.md", Nested Types.
+import type * as Library from 'hyparquet-writer' with { 'resolution-mode': 'import' };
 import type { ColumnType } from '../../cells/column-types';
 import type { PartType } from '../../manifest/nested-types';
-import type { SchemaElement } from './parquet-columns';
+
+export type SchemaElement = Library.ParquetWriter['schema'][number];
 
 /** Column, or part of a nested column. Both functions pass null on. */
 export interface ParquetField {
