@@ -1,3 +1,5 @@
+import type { Decimal } from '../values/decimal';
+import type { Time } from '../values/times';
 import type { JobContext, JobStore, ParamDeclarations, Params } from './context';
 import type { TableOutput } from './table';
 
@@ -144,13 +146,12 @@ export interface ReadingOptions {
   readonly where?: Readonly<Record<string, FolderCondition>>;
 }
 
-/** One value, a list of values, or a range with its ends included. A number is compared as a number, so 3 matches `month=03`. */
+/** Value with which the value of a folder is compared. Numbers, days and times are compared as such, so 3 matches `month=03`. */
+export type FolderValue = string | number | bigint | Decimal | Time;
+
+/** One value, a list of values, or a range with its ends included. */
 export type FolderCondition =
-  | string
-  | number
-  | null
-  | readonly (string | number | null)[]
-  | { readonly min?: string | number; readonly max?: string | number };
+  FolderValue | null | readonly (FolderValue | null)[] | { readonly min?: FolderValue; readonly max?: FolderValue };
 
 /** Input of a job: files, folders or globs, a key prefix in the store, or a collection. Files with gzip or zstd are decompressed. */
 export type JobInput<Data = unknown> =
