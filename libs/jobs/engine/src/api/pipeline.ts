@@ -131,7 +131,7 @@ export interface Read {
  * @param values values of the parameters, which the query writes as `$name`
  */
 export type Sql = <T = Record<string, unknown>>(
-  tables: Readonly<Record<string, Rows<unknown>>>,
+  tables: Readonly<Record<string, Pick<Rows<unknown>, 'map'>>>,
   query: string,
   values?: Readonly<Record<string, KeyPart>>,
 ) => Rows<T>;
