@@ -28,7 +28,7 @@ function converted(value: unknown, path: string[]): unknown {
     const field = converted(given[name], path);
     path.pop();
     if (field === given[name]) continue;
-    if (fields === given) fields = (Array.isArray(value) ? [...value] : { ...given }) as typeof given;
+    if (fields === given) fields = (Array.isArray(value) ? value.slice() : { ...given }) as typeof given;
     fields[name] = field;
   }
   return fields;

@@ -43,8 +43,7 @@ whereDuckDbIs('sql in a pipeline', () => {
         .groupBy((order) => order.customer)
         .aggregate(({ sum, max }) => ({ cents: sum((order) => order.cents), last: max((order) => order.paid) }));
       const customers = read({ collection: 'customers' });
-      const text =
-        'SELECT name, cents, last FROM totals JOIN customers ON key = id WHERE last < $time ORDER BY 1 DESC';
+      const text = 'SELECT name, cents, last FROM totals JOIN customers ON key = id WHERE last < $time ORDER BY 1 DESC';
       sql<{ name: string }>({ totals, customers }, text, { time })
         .map((row) => ({ ...row, name: row.name.toUpperCase() }))
         .write({ collection: 'report' });
