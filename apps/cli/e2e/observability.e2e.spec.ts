@@ -241,6 +241,11 @@ describe('dashboards and alerts', () => {
   ])('the check finds the mistake in %s', (expr, mistake) => {
     expect(unknownIn({ owner: 'planted', expr, shown: [] }, series)).toEqual([`planted: ${mistake}`]);
   });
+
+  it('the check finds a shown label that the left side of a match has dropped', () => {
+    const expr = 'sum by (service) (synod_ready) - on (cluster) group_left () max by (cluster) (synod_ready)';
+    expect(unknownIn({ owner: 'planted', expr, shown: ['node'] }, series)).toEqual(['planted: node']);
+  });
 });
 
 if (IN_CAMPAIGN)

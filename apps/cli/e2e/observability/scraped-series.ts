@@ -64,7 +64,7 @@ export function unknownIn({ owner, expr, shown }: Query, all: readonly Series[])
   }
   const grouped = captures(expr, GROUPING).flatMap((list) => list.split(/,\s*/));
   unknown.push(...[...grouped, ...shown].filter((label) => !selected.some(({ labels }) => label in labels)));
-  // An aggregation drops every label that it does not name.
-  if (/\bby \(/.test(expr)) unknown.push(...shown.filter((label) => !grouped.includes(label)));
+  // An aggregation drops every label that it does not name. A match with `group_left` keeps the labels of its left side.
+  if (/\bby \(/.test(expr.split('group_left')[0]!)) unknown.push(...shown.filter((label) => !grouped.includes(label)));
   return unknown.map((name) => `${owner}: ${name}`);
 }
