@@ -87,6 +87,19 @@ describe('the master of a secure cluster', () => {
     await submit('ann', { output: '', storeOutput, merge: true });
   });
 
+  it('lets a job replace a prefix only with the rights to read and to write all of it', async () => {
+    const storeOutput = { prefix: Buffer.from('report/') };
+    const replaceWith = (use: 'read' | 'write' | 'read-write', granted: string): Promise<string> => {
+      const user = `user${users.size}`;
+      users.set(user, [...SUBMITTER, { kind: 'store', prefix: Buffer.from(granted), use }]);
+      return submit(user, { output: '', storeOutput, settings: '{"replace":true}' });
+    };
+    await expect(replaceWith('read', 'report/')).rejects.toMatchObject(DENIED);
+    await expect(replaceWith('write', 'report/')).rejects.toMatchObject(DENIED);
+    await expect(replaceWith('read-write', 'report/ann/')).rejects.toMatchObject(DENIED);
+    await replaceWith('read-write', 'report/');
+  });
+
   it('refuses a prefix that has keys once the job has its token', async () => {
     const storeOutput = { prefix: Buffer.from('out/') };
     users.set('ann', [...SUBMITTER, { kind: 'store', ...storeOutput, use: 'read-write' }]);
