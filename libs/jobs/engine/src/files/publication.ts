@@ -100,7 +100,7 @@ function descriptionOf(
 ): PartPlan['description'] {
   const announced = indexes[0]?.columns;
   if (outputTable === undefined || format === 'text') return announced && { queryColumns: announced };
-  const { columns = announced, delimiter = ',', escapeFormulas = true } = outputTable;
+  const { columns = announced, delimiter = ',', escapeFormulas = true, copiedCells } = outputTable;
   const found = foundColumns(indexes.flatMap((index) => index.found ?? []));
   return {
     table: {
@@ -108,6 +108,7 @@ function descriptionOf(
       ...(format === 'csv' && { delimiter, escapeFormulas }),
       ...(columns && { columns }),
       ...(found.length > 0 && { foundColumns: found }),
+      ...(copiedCells && { copiedCells }),
     },
   };
 }

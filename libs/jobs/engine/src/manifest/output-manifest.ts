@@ -3,7 +3,7 @@
 import { type FileSystem, readWhole } from '@synod/files';
 import type { JobId } from '@synod/mapreduce';
 import { FORMATS, OLDEST_FORMATS, SynodError } from '@synod/runtime';
-import { aColumnList, type Column } from '../settings/table';
+import { aColumnList, type Column, type CopiedCells, isCopiedCells } from '../settings/table';
 import { isPartType, type TableColumn } from './nested-types';
 import { isPartPath } from './part-names';
 
@@ -33,6 +33,7 @@ export interface OwnTable {
   readonly columns?: readonly TableColumn[];
   /** Columns of JSON lines without a declared type, whose values were all decimals, bytes, or times of one kind. A row may lack them. */
   readonly foundColumns?: readonly Column[];
+  readonly copiedCells?: CopiedCells;
 }
 
 /** Maximum size of a manifest of ours. A larger file of that name belongs to another tool. */
@@ -116,7 +117,12 @@ function isPart(part: unknown): boolean {
 }
 
 function isTable(table: unknown): boolean {
-  const { format, delimiter, columns, foundColumns } = Object(table) as Record<string, unknown>;
+  const { format, delimiter, columns, foundColumns, copiedCells } = Object(table) as Record<string, unknown>;
   const isKnown = format === 'csv' ? typeof delimiter === 'string' : format === 'jsonl' || format === 'parquet';
-  return isKnown && areColumns(columns) && areColumns(foundColumns);
+  return (
+    isKnown &&
+    areColumns(columns) &&
+    areColumns(foundColumns) &&
+    (copiedCells === undefined || isCopiedCells(copiedCells))
+  );
 }

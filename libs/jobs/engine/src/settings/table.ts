@@ -9,12 +9,19 @@ export interface Column {
   readonly type?: ColumnType;
 }
 
+/** Mark of JSON lines whose texts may be undeclared cells of CSV, and so stand for numbers. */
+export interface CopiedCells {
+  /** Columns that had a declared type. Their texts are text. */
+  readonly except: readonly string[];
+}
+
 /** Layout of a job's output as a table. */
 export interface TableSettings {
   /** Absent if each object is written as it is, and with `fromQuery`. */
   readonly columns?: readonly Column[];
   /** True if the table gets its columns from a query, at run time. */
   readonly fromQuery?: true;
+  readonly copiedCells?: CopiedCells;
   readonly delimiter?: string;
   readonly byteOrderMark?: boolean;
   readonly escapeFormulas?: boolean;
@@ -56,7 +63,17 @@ const somePartitions = rule(
 /** Rules for the options of a table. */
 export const TABLE_RULES = { ...CSV_RULES, partitionBy: somePartitions };
 
-export const aTable: Rule = fields({ columns: aColumnList, fromQuery: aBoolean, ...TABLE_RULES });
+export const aTable: Rule = fields({
+  columns: aColumnList,
+  fromQuery: aBoolean,
+  copiedCells: rule('an object with a list of names', isCopiedCells),
+  ...TABLE_RULES,
+});
+
+export function isCopiedCells(value: unknown): value is CopiedCells {
+  const { except } = Object(value) as Record<string, unknown>;
+  return Array.isArray(except) && except.every((name) => typeof name === 'string');
+}
 
 /** Rule for `job.output.columns`. */
 export const someColumns: Rule = (columns, path) => {

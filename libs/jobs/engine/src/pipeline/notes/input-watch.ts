@@ -106,6 +106,7 @@ export class InputWatch {
     this.hasSchema = names !== undefined && schema.every(([, type]) => type !== null);
     if (!this.hasSchema) source.hasJson = true;
     if (names === undefined) source.lacksSchema = true;
+    source.addCopiedCells(own?.copiedCells);
     // An output has the columns of its folders in its files.
     if (own === undefined) this.noteFolders(constants);
   }

@@ -1,4 +1,6 @@
 // Follows the rows of a query's table back through the steps of a pipeline.
+import { namedFormat } from '../../settings/reading';
+import type { CopiedCells } from '../../settings/table';
 import type { Origin } from '../../sql/sources/table-types';
 import type { Texts } from '../../sql/tables/shape';
 import { keepsRows } from '../plan/known-columns';
@@ -42,6 +44,19 @@ function stepsBefore(last: Step): ReadonlySet<Step> {
 export function textsOf(step: Step): Texts {
   const isUntyped = (each: Step): boolean => each.kind === 'read' && 'files' in each.place && each.types === undefined;
   return [...stepsBefore(step)].some(isUntyped) ? 'spelled' : 'plain';
+}
+
+/** Returns the mark for JSON lines that get the rows of a step; undefined if none of its inputs can have undeclared cells. */
+export function copiedCellsOf(step: Step): CopiedCells | undefined {
+  if (![...stepsBefore(step)].some(mayHaveCells)) return undefined;
+  return { except: [...new Set(inputsOf(step).flatMap(({ declared }) => Object.keys(declared)))] };
+}
+
+/** A folder or a glob can hold any format, and a part of JSON lines can hold copied cells. */
+function mayHaveCells(step: Step): boolean {
+  if (step.kind !== 'read' || !('files' in step.place) || step.row !== 'data' || step.types !== undefined) return false;
+  const format = step.reading.format ?? 'auto';
+  return [step.place.files].flat().some((file) => namedFormat(file, { format }) !== 'parquet');
 }
 
 export function isOrdering({ kind }: AggregateField): boolean {

@@ -99,6 +99,41 @@ describe('the order of undeclared text', () => {
     expect(await inTasks('10', '9', 'Up')).toEqual(['Up']);
   });
 
+  /** Copies files into a folder of JSON lines, and returns that folder. */
+  async function copied(files: string, reading: object = {}): Promise<string> {
+    const copy = `${files}-copy`;
+    await runLocal(definePipeline(({ read }) => read({ files, ...reading }).write({ folder: copy })));
+    return copy;
+  }
+
+  it('needs a type for cells that were copied into JSON lines, also twice', async () => {
+    const copy = await copied(csv('10.00', '9.00'));
+    await expect(over(copy, max)).rejects.toThrow('numbers as text');
+    await expect(over(await copied(copy), max)).rejects.toThrow('numbers as text');
+    expect(await over(copy, max, { types: { v: 'number' } })).toEqual([10]);
+  });
+
+  it('takes a copied column for text if it was declared as text', async () => {
+    expect(await over(await copied(csv('10', '9'), { types: { v: 'string' } }), max)).toEqual(['9']);
+  });
+
+  whereDuckDbIs('of copied cells in SQL', () => {
+    const largest = (files: string, reading: object = {}) =>
+      run(({ read, sql }) => sql({ t: read({ files, ...reading }) }, 'SELECT max(v) AS v FROM t'));
+
+    it('needs a type, unless the copy had one', async () => {
+      const copy = await copied(csv('10.00', '9.00'));
+      await expect(largest(copy)).rejects.toThrow('v is text from a file without types');
+      expect(await largest(copy, { types: { v: 'decimal(4,2)' } })).toEqual([10]);
+      expect(await largest(await copied(file('b.csv', 'v,w\n10,a\n9,b\n'), { types: { v: 'string' } }))).toEqual(['9']);
+    });
+
+    it('is text if a Parquet file had text', async () => {
+      await writeParquet(file('a.parquet'), "SELECT unnest(['10', '9']) v");
+      expect(await largest(await copied(path.join(folder(), 'a.parquet')))).toEqual(['9']);
+    });
+  });
+
   whereDuckDbIs('of Parquet', () => {
     it('is text, also beside the values of folders', async () => {
       await writeParquet(file('in/month=9/a.parquet'), "SELECT unnest(['10', '9']) v");

@@ -5,10 +5,12 @@ import { SynodError } from '@synod/runtime';
 import type { CollectionOutput, JobInput, Merging, Replacing } from '../../api/job';
 import type { InputColumnType } from '../../api/pipeline';
 import { COLUMN_TYPES_TEXT, isColumnType } from '../../cells/column-types';
+import { findsTypes } from '../../manifest/found-columns';
 import { anInput, anOutput, placeOf, readingSettings } from '../../settings/definition';
 import { aBoolean, anObject, aString, fields, oneOf, rule } from '../../settings/rules';
-import { type JobSettings, parseSettings } from '../../settings/settings';
+import { type JobSettings, type OutputFormat, parseSettings } from '../../settings/settings';
 import { tableOf, type TableSettings } from '../../settings/table';
+import { copiedCellsOf } from '../notes/origins';
 import { baseOf } from '../rows/typed-columns';
 import { declaredColumns, hasQueryColumns } from './known-columns';
 import type { ReadStep, Step, WriteStep } from './steps';
@@ -72,7 +74,9 @@ export function writeStep(argument: unknown, rows: Step, time: Date): Parts<Writ
   }
   if (store === '') refuse('output.store is empty, so the pipeline could overwrite any key; name a prefix');
   if (store !== undefined) return { kind: 'write', name: store, place: { store: timed(store), ...mode }, writing: {} };
-  const outputTable = tableFor(given, format, rows);
+  const table = tableFor(given, format, rows);
+  const copiedCells = findsTypes(format as OutputFormat, table) ? copiedCellsOf(rows) : undefined;
+  const outputTable = table && { ...table, ...(copiedCells && { copiedCells }) };
   const writing = { outputFormat: format, outputGzip: gzip, ...(outputTable && { outputTable }) };
   parseSettings(JSON.stringify(writing));
   return {

@@ -1,6 +1,7 @@
 // The rows that reach a query do not show the types of their source: a filter may have dropped the only long cell, or all rows.
 // So the tasks that read a source describe it in notes, which travel beside the rows.
 import type { StepId } from '../../settings/stages';
+import type { CopiedCells } from '../../settings/table';
 import { type PackedShape, Shape } from '../tables/shape';
 
 /** Columns of a file or of a query's result, each with its type in SQL. A column has null if its cells or values must decide. */
@@ -20,6 +21,8 @@ export interface Note {
   readonly hasJson?: boolean;
   /** True if some file has no schema. */
   readonly lacksSchema?: boolean;
+  /** Present if some file is an output of Synod that has this mark. */
+  readonly copiedCells?: CopiedCells | undefined;
 }
 
 /** All notes about one step. */
@@ -30,6 +33,7 @@ export class Source {
   readonly firstRows = new Shape();
   hasJson = false;
   lacksSchema = false;
+  private copiedCells: CopiedCells | undefined;
 
   get schemas(): Note['schemas'] {
     return [...this.known.values()];
@@ -40,7 +44,18 @@ export class Source {
     if (!this.known.get(key)?.[0]) this.known.set(key, [file, schema]);
   }
 
-  add({ schemas, cells, firstRows, hasJson, lacksSchema }: Note): void {
+  addCopiedCells(mark: CopiedCells | undefined): void {
+    if (mark === undefined) return;
+    this.copiedCells = { except: mark.except.filter((name) => !this.mayBeCopiedCell(name)) };
+  }
+
+  /** Reports whether the texts of a column may have been undeclared cells before a pipeline wrote them as JSON. */
+  mayBeCopiedCell(name: string): boolean {
+    return this.copiedCells?.except.includes(name) === false;
+  }
+
+  add({ schemas, cells, firstRows, hasJson, lacksSchema, copiedCells }: Note): void {
+    this.addCopiedCells(copiedCells);
     for (const [file, schema] of schemas) this.addSchema(file, schema);
     if (cells !== undefined) this.cells.merge(cells);
     if (firstRows !== undefined) this.firstRows.merge(firstRows);
@@ -49,8 +64,8 @@ export class Source {
   }
 
   noteOf(step: StepId): Note {
-    const { schemas, cells, firstRows, hasJson, lacksSchema } = this;
-    return { step, schemas, cells: cells.pack(), firstRows: firstRows.pack(), hasJson, lacksSchema };
+    const { schemas, cells, firstRows, hasJson, lacksSchema, copiedCells } = this;
+    return { step, schemas, cells: cells.pack(), firstRows: firstRows.pack(), hasJson, lacksSchema, copiedCells };
   }
 }
 

@@ -108,6 +108,7 @@ function addFacts(facts: Facts, name: string, origin: Origin, sources: Sources):
   if (!isDescribed(origin, source)) facts.isOpen = true;
   // JSON has numbers, but only text for times.
   if (hasJson) facts.detected |= TIMES;
+  if (source.mayBeCopiedCell(name)) facts.doubted |= NUMBERS;
   facts.doubted |= doubtsAbout(name, inputs, sources);
 }
 
@@ -116,10 +117,11 @@ export function doubtsAbout(name: string, inputs: readonly Origin[], sources: So
   let doubted = 0;
   let isText = false;
   for (const { step, declared } of inputs) {
-    const { schemas, cells, hasJson } = sources.of(step);
+    const source = sources.of(step);
+    const { schemas, cells, hasJson } = source;
     const untyped = [...cells.fields.keys()].filter((own) => !Object.hasOwn(declared, own));
     if (untyped.includes(name)) return NUMBERS | TIMES;
-    doubted |= untyped.length > 0 ? NUMBERS | TIMES : hasJson ? TIMES : 0;
+    doubted |= untyped.length > 0 || source.mayBeCopiedCell(name) ? NUMBERS | TIMES : hasJson ? TIMES : 0;
     const isKnown = schemas.some(([, schema]) => schema.some(([own, type]) => own === name && type !== null));
     if (Object.hasOwn(declared, name) || isKnown) isText = true;
   }
