@@ -1,9 +1,11 @@
 import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
 import { stripVTControlCharacters } from 'node:util';
+import { systemClock, TimeLeft } from '@synod/runtime';
 import { inertText, readableText } from '@synod/service-kit';
 import { SingleBar } from 'cli-progress';
 import { createColors } from 'picocolors';
+import { roughDurationText } from './units';
 
 const COLORS = ['bold', 'dim', 'cyan', 'green', 'red', 'yellow'] as const;
 type Colors = Record<(typeof COLORS)[number], (text: string) => string>;
@@ -83,7 +85,7 @@ export interface ProgressBar {
   stop(): void;
 }
 
-/** Shows a bar and a line of text until `stop`, if the stream is a terminal. */
+/** Shows a bar, the time that is left and a line of text until `stop`, if the stream is a terminal. */
 export function progressBar(stream: NodeJS.WriteStream, firstText: string): ProgressBar {
   const { isTTY } = stream;
   const write = guarded.get(stream) ?? stream.write.bind(stream);
@@ -99,8 +101,15 @@ export function progressBar(stream: NodeJS.WriteStream, firstText: string): Prog
     linewrap: true,
   });
   bar.start(1, 0, { text: firstText });
+  const timeLeft = new TimeLeft(systemClock);
   return {
-    update: (share, text) => bar.update(share, { text: readableText(Buffer.from(text), '\\') }),
+    update(share, text) {
+      if (!isTTY) return;
+      const leftMs = timeLeft.remainingMs(share, 1);
+      // The time comes first, because a narrow terminal cuts the end of the line.
+      const time = leftMs ? `${roughDurationText(leftMs)} left, ` : '';
+      bar.update(share, { text: time + readableText(Buffer.from(text), '\\') });
+    },
     stop: () => bar.stop(),
   };
 }

@@ -32,6 +32,12 @@ export function durationText(ms: number): string {
   return text === '' ? '0s' : text;
 }
 
+/** Formats an estimate, rounded up to seconds, or from ten minutes on to minutes. */
+export function roughDurationText(ms: number): string {
+  const stepMs = ms < 600_000 ? 1_000 : 60_000;
+  return durationText(Math.ceil(ms / stepMs) * stepMs);
+}
+
 /** Formats bytes with at most one decimal, for example as `1.5 MiB`. */
 export function sizeText(bytes: number): string {
   const [name, factor] = BINARY_SIZES.find(([, each]) => bytes >= each) ?? ['B', 1];
