@@ -147,6 +147,7 @@ export const STORE_VERSIONS = [
       'cordons',
       'collection-rules',
       'replaced-outputs',
+      'range-drops',
     ],
   },
 ] as const;

@@ -97,6 +97,8 @@ export class ShardDouble {
       case 'inherit':
       case 'found-span':
         throw new SynodError('unimplemented', 'the double has no replicas');
+      case 'drop-range':
+        return { kind: 'range-dropped', ts: undefined };
       case 'hold':
       case 'raise-floor':
         throw new SynodError('unimplemented', 'the double forgets nothing');

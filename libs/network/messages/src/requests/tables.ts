@@ -76,6 +76,7 @@ export const STORAGE_REQUESTS = {
     // Like the increment of a key, each needs free space and the right to read.
     keys: { writes: ({ increments }) => increments.map(({ key }) => ({ key, value: undefined, by: 0 })) },
   },
+  'drop-range': { effect: 'idempotent', answers: ['range-dropped'], keys: BY_RANGE },
   prepare: { ...VOTE, answers: ['prepared', 'conflict', 'record'] },
   'commit-one-phase': { ...VOTE, answers: ['record', 'conflict'] },
   decide: { effect: 'idempotent', answers: ['record'], keys: {} },

@@ -7,6 +7,7 @@ import type { BatchResult, MutationBatch } from '../rows/mutation';
 import type { QueryRequest, QueryResult } from './query';
 import type { IncrementBatch, IncrementResult } from './record-increment';
 import type { Row } from '../rows/row';
+import type { ScanRange } from '../ranges/scan-range';
 import type { Epochs } from '../ranges/span';
 import type { Footprint } from '../rows/transaction';
 import type { Lead, Attestation } from './attestation';
@@ -117,6 +118,8 @@ export type StorageRequest =
   | { readonly kind: 'inherit'; readonly shard: ShardId; readonly command: Buffer }
   /** Runs a batch of mutations. With `wait`, the shard first waits for transactions that have locked the keys. */
   | ({ readonly kind: 'mutate'; readonly shard: ShardId; readonly wait: boolean } & MutationBatch)
+  /** Deletes the keys in `[start, end)` whose versions are at or below `upTo`; see `DropRangeRequest` in storage.proto. */
+  | ({ readonly kind: 'drop-range'; readonly shard: ShardId; readonly upTo: Timestamp } & ScanRange & Epochs)
   /** Adds to fields of records. `wait` has the same meaning as for mutations. */
   | ({ readonly kind: 'increment'; readonly shard: ShardId; readonly wait: boolean } & IncrementBatch)
   /** Reads the values of the keys at the timestamp `readTs`. The shard first waits for transactions that may still change these values. */
@@ -219,6 +222,8 @@ export type StorageResponse =
       readonly readablePrefixes?: readonly Buffer[];
     }
   | ({ readonly kind: 'mutated' } & BatchResult)
+  /** The keys are gone from `ts` on. It is undefined if the shard has no room for another drop: the caller then deletes key by key. */
+  | { readonly kind: 'range-dropped'; readonly ts: Timestamp | undefined }
   /** Results of the first increments of a batch, which have consecutive timestamps. The others have not run. */
   | { readonly kind: 'incremented'; readonly firstTs: Timestamp; readonly results: readonly IncrementResult[] }
   /**
