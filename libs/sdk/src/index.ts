@@ -11,6 +11,7 @@ export { checkName, groupKeyOf as storedGroupKey, ID_BYTES_MAX, keysOf as queueK
 export { type Found as FoundMessage, messageOf, scan as scanMessages } from './queues/found';
 export { locate, type LocatedNode, type Location } from './locate';
 export { declarationArgument } from './collections/rules/stored-declaration';
+export type { BulkInserts } from './collections/writes/bulk-inserts';
 export { checkDroppable, dropNamespace } from './namespace-drop';
 export { listNamespaces } from './namespaces';
 export { type JobOutput, outputOf, resultsOf } from './jobs/job-results';

@@ -25,6 +25,8 @@ export { type OpenWatch, StoreWatches, type WatchOptions } from './watches/store
 // Reads and writes of collections.
 export { LateView, readNewest } from './collections/present-views';
 export { SnapshotView } from './collections/row-view';
+export { BATCH, type BatchTask, BatchWriter } from './collections/batch-writer';
+export { WriteBatch } from './collections/write-batch';
 export { TransactionRows } from './collections/transaction-rows';
 export { addCursorSecrets, allowsCursorSecrets, withCursorSecret } from './collections/cursor-secrets';
 export { definitionsAt } from './collections/span-definitions';

@@ -202,7 +202,9 @@ export { type Amounts, amountsOf, checkKeepsKey, incremented } from './increment
 export {
   atRecord,
   type Edit,
-  joinMutations,
+  conditionalOf,
+  type PlannedWrite,
+  plannedWrite,
   mutationOf,
   planEntries,
   planRows,

@@ -42,6 +42,9 @@ export interface Edit {
   decide(row: Row | undefined): Replacement | undefined | Promise<Replacement | undefined>;
 }
 
+/** Writes that are right if the rows have the checked versions. */
+export type PlannedWrite = Pick<ConditionalWrite, 'checks' | 'writes'>;
+
 /** Rows that change with one record. */
 export interface RowPlan {
   /** Write of the record, and then those of its entries. */
@@ -150,21 +153,21 @@ export function storedEntries(layout: Layout, index: Index, place: Place, record
   try {
     return layout.entriesOf(index, place, record);
   } catch (error) {
-    if (index.state === 'building' && error instanceof SynodError && error.kind === 'invalid-argument') return [];
+    if (index.state === 'building' && isInvalid(error)) return [];
     throw error;
   }
 }
 
 /**
- * Returns the write of a record as one conditional mutation, by the known definition; undefined if it needs a transaction. It checks the
- * definition, the record, the new unique entries and the new parents, in this order.
+ * Plans the write of a record by the known definition; returns undefined if it needs a transaction. The plan checks the definition, the
+ * record, the new unique entries and the new parents, in this order.
  */
-export function mutationOf(
+export function plannedWrite(
   collection: Pick<OpenCollection, 'layout' | 'reader' | 'writer'>,
   place: Place,
   row: Row | undefined,
   replacement: Replacement,
-): ConditionalWrite | undefined {
+): PlannedWrite | undefined {
   const { layout } = collection;
   const { known } = collection.reader;
   if (known === undefined || lacksArrayMarks(known.definition)) return undefined;
@@ -172,42 +175,42 @@ export function mutationOf(
     const plan = planWrite(collection, known.definition, place, row, replacement);
     const { writes, taken, parents } = plan;
     if (plan.doubtful.length > 0 || plan.deletesParent) return undefined;
-    const key = layout.keyAt(place);
     const checks = [
       { key: layout.prefix, version: known.version },
-      { key, version: row?.version ?? 0n },
-      ...taken.map((entry) => ({ key: layout.keyAt(entry.place), version: 0n })),
+      { key: (writes[0] as Write).key, version: row?.version ?? 0n },
     ];
+    for (const entry of taken) checks.push({ key: layout.keyAt(entry.place), version: 0n });
     for (const parent of parents) if (parent.key) checks.push({ key: parent.key, version: ANY_VERSION });
-    const mutation = {
-      kind: 'conditional',
-      key,
-      checks: parents.length > 0 ? distinct(checks) : checks,
-      writes,
-    } as const;
-    checkConditional(mutation, 'the write');
-    return mutation;
+    return { checks: parents.length > 0 ? distinct(checks) : checks, writes };
   } catch (error) {
-    // A transaction may be larger, and the index or rule that refuses the record may have been dropped.
-    if (isBrokenRule(error) || (error instanceof SynodError && error.kind === 'invalid-argument')) return undefined;
+    // The index or rule that refuses the record may have been dropped.
+    if (isBrokenRule(error) || isInvalid(error)) return undefined;
     throw error;
   }
 }
 
-/** Joins inserts of `mutationOf` with one definition. Returns undefined if they are too large together, or compete for a unique entry. */
-export function joinMutations(parts: readonly (ConditionalWrite | undefined)[]): ConditionalWrite | undefined {
-  const [first] = parts;
-  if (parts.length === 1) return first;
-  if (first === undefined || !parts.every((part) => part !== undefined)) return undefined;
-  const checks = distinct(parts.flatMap((part) => (part === first ? part.checks : part.checks.slice(1))));
-  const joined = { ...first, checks, writes: parts.flatMap(({ writes }) => writes) };
+/** Returns the write of a record as one conditional mutation; undefined if it needs a transaction. */
+export function mutationOf(...write: Parameters<typeof plannedWrite>): ConditionalWrite | undefined {
+  const plan = plannedWrite(...write);
+  return plan && conditionalOf(plan);
+}
+
+/** Returns a plan as a mutation; undefined if it writes nothing, or is so large that it needs a transaction. */
+export function conditionalOf({ checks, writes }: PlannedWrite): ConditionalWrite | undefined {
+  const [first] = writes;
+  if (first === undefined) return undefined;
+  const mutation = { kind: 'conditional', key: first.key, checks, writes } as const;
   try {
-    checkConditional(joined, 'the write');
-    return joined;
+    checkConditional(mutation, 'the write');
+    return mutation;
   } catch (error) {
-    if (error instanceof SynodError && error.kind === 'invalid-argument') return undefined;
+    if (isInvalid(error)) return undefined;
     throw error;
   }
+}
+
+function isInvalid(error: unknown): boolean {
+  return error instanceof SynodError && error.kind === 'invalid-argument';
 }
 
 /** Leaves one check of each parent, and none of a parent that the same write inserts. That insert checks that the entry is still free. */

@@ -29,6 +29,7 @@ import { deleteMany, updateMany } from './upkeep/bulk';
 import { checkRecords } from './upkeep/check';
 import { dropCollection, removePart } from './upkeep/drops';
 import { buildDeclared } from './upkeep/rule-build';
+import { BulkInserts, type InsertTask, type NewRecord } from './writes/bulk-inserts';
 import { deleteMatches, updateMatches } from './writes/edit-matches';
 import { newestRow } from './writes/single-write';
 
@@ -52,6 +53,11 @@ export class StoredCollection extends ScopedRecords implements Collection {
   /** Runs a check on the known definition, and on each other one before this handle works by it. */
   guardDefinitions(check: (definition: Definition) => void): void {
     this.context.reader.alsoAccept(check);
+  }
+
+  /** Returns a writer for an import. */
+  bulkInserts<Item extends NewRecord>(task: InsertTask<Item>): BulkInserts<Item> {
+    return new BulkInserts(this.context, task);
   }
 
   [CONTEXT](): Context {

@@ -5,9 +5,9 @@
 // Concurrent calls for one record take turns (record-turns.ts). The first reads the record, and each further one builds on the write before it
 // (chain.ts). If that write fails, the call takes another turn.
 import type { Row } from '@synod/messages';
-import { type Edit, joinMutations, mutationOf, packed, type Replacement } from '@synod/records';
+import { type Edit, packed, plannedWrite, type Replacement } from '@synod/records';
 import { type Call, waitFor } from '@synod/runtime';
-import { type BufferedTransaction, TransactionRows } from '@synod/store-client';
+import { type BufferedTransaction, TransactionRows, WriteBatch } from '@synod/store-client';
 import type { ClientParts, Context } from '../context';
 import { Chain, type Link } from '../turns/chain';
 import { RecordTurns, type Round } from '../turns/record-turns';
@@ -102,9 +102,10 @@ async function isConfirmed({ context, call }: RecordWrite, before: Link | undefi
 
 /** Inserts different records, all or none. The plan assumes that they are missing, so it needs neither a read nor a turn. */
 export async function insertTogether(context: Context, edits: readonly Insert[], call: Call): Promise<void> {
-  const plan = joinMutations(edits.map((edit) => mutationOf(context, edit.place, undefined, edit.decide(undefined))));
+  const batch = new WriteBatch();
+  for (const edit of edits) batch.add(plannedWrite(context, edit.place, undefined, edit.decide(undefined)));
   const retry = (tx: BufferedTransaction): Promise<unknown> => new TransactionRows(context, tx).editAll(edits);
-  await context.store.writes.commit({ plan, written: () => undefined, retry }, call);
+  await context.store.writes.commit({ plan: batch.mutation(), written: () => undefined, retry }, call);
 }
 
 export async function newestRow({ store }: ClientParts, key: Buffer, call: Call): Promise<Row | undefined> {

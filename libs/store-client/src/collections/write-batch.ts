@@ -1,0 +1,51 @@
+import { type ConditionalWrite, type ReadVersion, TRANSACTION_KEYS_MAX, type Write } from '@synod/messages';
+import { conditionalOf, packed, type PlannedWrite } from '@synod/records';
+import { ANY_VERSION } from '@synod/two-phase-commit';
+
+/** Planned writes of one collection, joined into one conditional write. */
+export class WriteBatch {
+  private readonly checks = new Map<string, ReadVersion>();
+  private readonly writes = new Map<string, Write>();
+  private isPlanned = true;
+
+  /** Whether the batch has nothing to check, and nothing to write. */
+  get isEmpty(): boolean {
+    return this.isPlanned && this.checks.size + this.writes.size === 0;
+  }
+
+  /** Reports whether a further plan keeps the batch within the keys of a transaction, as which it may commit across shards. */
+  hasRoomFor({ checks, writes }: PlannedWrite): boolean {
+    return this.checks.size + this.writes.size + checks.length + writes.length < TRANSACTION_KEYS_MAX;
+  }
+
+  /** @param plan undefined for a write that needs a transaction. The whole batch then needs one. */
+  add(plan: PlannedWrite | undefined): void {
+    if (plan === undefined) this.isPlanned = false;
+    if (plan === undefined || !this.isPlanned) return;
+    for (const check of plan.checks) this.addCheck(check);
+    const count = this.writes.size + plan.writes.length;
+    for (const write of plan.writes) this.writes.set(packed(write.key), write);
+    // Two records compete for a row, such as the entry of a unique value.
+    if (this.writes.size < count) this.isPlanned = false;
+  }
+
+  /** Reports whether the outcome of this batch may depend on that of an earlier one. */
+  dependsOn(earlier: WriteBatch): boolean {
+    if (!this.isPlanned || !earlier.isPlanned) return true;
+    return this.checks.keys().some((name) => earlier.writes.has(name));
+  }
+
+  /** Returns undefined if the batch needs a transaction, or writes nothing. */
+  mutation(): ConditionalWrite | undefined {
+    if (!this.isPlanned) return undefined;
+    return conditionalOf({ checks: [...this.checks.values()], writes: [...this.writes.values()] });
+  }
+
+  /** Keeps one check of each row. A parent that the batch inserts needs none, because its insert checks that the entry is still free. */
+  private addCheck(check: ReadVersion): void {
+    const name = packed(check.key);
+    const known = this.checks.get(name)?.version;
+    if (known === undefined || known === ANY_VERSION) this.checks.set(name, check);
+    else if (check.version !== known && check.version !== ANY_VERSION) this.isPlanned = false;
+  }
+}
