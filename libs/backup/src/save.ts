@@ -1,7 +1,7 @@
-import { isJobRowKey, type Row, type ScanRange } from '@synod/messages';
+import { ALL_KEYS, isJobRowKey, type Row, type ScanRange } from '@synod/messages';
 import type { CoordinationSource } from '@synod/metadata';
-import { scanRoot, surveyRoot } from '@synod/routing';
-import { FORMATS, successor, SynodError } from '@synod/runtime';
+import { MergedScan, surveyRoot } from '@synod/routing';
+import { FORMATS, SynodError } from '@synod/runtime';
 import type { StoreClient } from '@synod/store-client';
 import type { ShardId, Timestamp } from '@synod/two-phase-commit';
 import { type BackupFolder, isEmpty } from './files';
@@ -20,13 +20,20 @@ interface SaveOptions {
   readonly coordination?: Pick<CoordinationSource, 'withCut'> | undefined;
 }
 
+/** Range of one root, which one worker copies. */
+interface Piece {
+  readonly id: ShardId;
+  readonly range: ScanRange;
+  /** Estimated size of the keys and values that are not copied yet. */
+  leftBytes: number;
+}
+
 const PART_BYTES = 8 << 20;
 /** Number of shards, or pieces of a shard, that are read concurrently. It is low, so that the nodes can still serve other clients. */
 const PARALLEL_SHARDS = 4;
 const PAGE_ROWS = 1_000;
 /** Time limit for reading one page. Long enough for an election and a node restart. */
 const PAGE_TIMEOUT_US = 60_000_000;
-const ALL_KEYS: ScanRange = { start: Buffer.alloc(0), end: Buffer.alloc(0) };
 
 /**
  * Saves a cluster into an empty folder, while other clients continue. Invariant `backup-shows-one-moment`: all shards are read at one
@@ -116,54 +123,46 @@ async function copyShards(
 ): Promise<void> {
   // A root that is founded after this read has no rows at `readTs`.
   const map = await client.router.readMap({ timeoutUs: PAGE_TIMEOUT_US });
-  // One hashed root would be read by one worker, and show no progress until its end.
-  const first = map.hashedCount === 1 ? await piecesOf(client, 0, partBytes) : [ALL_KEYS];
-  const shards = map.roots.flatMap((id) =>
-    (id === 0 ? first : [ALL_KEYS]).map((range) => ({ id, range, keyCount: 0, done: false })),
-  );
-  await inWorkers(shards.values(), PARALLEL_SHARDS, async (shard, hasFailed) => {
+  const pieces: Piece[] = [];
+  await inWorkers(map.roots.values(), PARALLEL_SHARDS, async (id) => {
+    // One hashed root would be read by one worker.
+    const pieceBytes = id === 0 && map.hashedCount === 1 ? partBytes : Number.MAX_SAFE_INTEGER;
+    pieces.push(...(await piecesOf(client, id, pieceBytes)));
+  });
+  pieces.sort((a, b) => a.id - b.id);
+  let copiedBytes = 0;
+  await inWorkers(pieces.values(), PARALLEL_SHARDS, async (shard, hasFailed) => {
     for await (const rows of pagesOf(client, shard.id, shard.range, readTs)) {
       if (hasFailed()) return;
       await writer.add(rows);
-      shard.keyCount += rows.length;
-      onProgress?.({ phase: 'saving', fraction: fractionOf(shards) });
+      const bytes = rows.reduce((sum, { key, value }) => sum + key.length + value.length, 0);
+      copiedBytes += bytes;
+      // An estimate leaves out recent writes. A piece that has outgrown it probably has another page.
+      shard.leftBytes = Math.max(bytes, shard.leftBytes - bytes);
+      const totalBytes = pieces.reduce((sum, { leftBytes }) => sum + leftBytes, copiedBytes);
+      onProgress?.({ phase: 'saving', fraction: copiedBytes / Math.max(1, totalBytes) });
     }
-    shard.done = true;
+    shard.leftBytes = 0;
   });
 }
 
-function piecesOf({ router }: StoreClient, shard: ShardId, pieceBytes: number): Promise<ScanRange[]> {
-  return surveyRoot(
-    router,
-    router.routing.map,
-    { shard, ...ALL_KEYS, limit: PAGE_ROWS, pieceBytes },
-    { timeoutUs: PAGE_TIMEOUT_US },
-  );
+async function piecesOf({ router }: StoreClient, id: ShardId, pieceBytes: number): Promise<Piece[]> {
+  const request = { shard: id, ...ALL_KEYS, limit: PAGE_ROWS, pieceBytes };
+  const ranges = await surveyRoot(router, router.routing.map, request, { timeoutUs: PAGE_TIMEOUT_US });
+  return ranges.map(({ bytes, ...range }) => ({ id, range, leftBytes: bytes }));
 }
 
 async function* pagesOf(
   { router }: StoreClient,
-  shard: ShardId,
+  root: ShardId,
   range: ScanRange,
   readTs: Timestamp,
 ): AsyncGenerator<readonly Row[]> {
-  for (let { start } = range; ;) {
-    const request = { kind: 'scan', shard, start, end: range.end, limit: PAGE_ROWS, readTs } as const;
-    const answer = await scanRoot(router, request, { timeoutUs: PAGE_TIMEOUT_US });
+  const scan = new MergedScan(router, range, { roots: [root], limit: PAGE_ROWS, readTs, timeoutUs: PAGE_TIMEOUT_US });
+  for (;;) {
+    const { rows, more } = await scan.nextPage();
     // A piece may start among the rows of jobs, and such a scan returns them.
-    yield answer.rows.filter(({ key }) => !isJobRowKey(key));
-    const last = answer.rows.at(-1);
-    if (!answer.more || last === undefined) return;
-    start = successor(last.key);
+    yield rows.filter(({ key }) => !isJobRowKey(key));
+    if (!more) return;
   }
-}
-
-/** Estimates the progress of a backup, from 0 to 1. Assumes that all shards have a similar number of keys. */
-function fractionOf(shards: readonly { readonly keyCount: number; readonly done: boolean }[]): number {
-  const finished = shards.filter(({ done }) => done);
-  if (finished.length === 0) return 0;
-  const expected = Math.max(1, finished.reduce((sum, { keyCount }) => sum + keyCount, 0) / finished.length);
-  return (
-    shards.reduce((sum, { keyCount, done }) => sum + (done ? 1 : Math.min(1, keyCount / expected)), 0) / shards.length
-  );
 }

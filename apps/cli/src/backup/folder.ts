@@ -3,7 +3,7 @@ import { UsageError } from '@synod/service-kit';
 import { type BackupFolder, BucketFolder, LocalFolder, type Manifest, type OnProgress, totalsOf } from '@synod/backup';
 import { filesOf, isS3, LASTING, resolvePlace } from '@synod/files';
 import { LOGICAL_BITS } from '@synod/metadata';
-import { progressBar } from '../terminal';
+import { withProgress } from '../terminal';
 import { countText, durationText, sizeText } from '../units';
 
 /** @throws {SynodError} `invalid-argument` for a URL other than `s3://` */
@@ -27,20 +27,10 @@ export function summaryOf(manifest: Manifest): string {
 }
 
 /** Shows the progress of `work` and the time left, if stderr is a terminal. */
-export async function withBar<T>(work: (onProgress: OnProgress) => Promise<T>): Promise<T> {
-  const bar = progressBar(process.stderr, 'starting');
-  let start = { phase: 'starting', fraction: 0, atMs: 0 };
-  try {
-    return await work(({ phase, fraction }) => {
-      const atMs = performance.now();
-      if (phase !== start.phase) start = { phase, fraction, atMs };
-      const leftMs = ((atMs - start.atMs) * (1 - fraction)) / (fraction - start.fraction);
-      const left = fraction > start.fraction ? `, about ${durationText(Math.ceil(leftMs / 1_000) * 1_000)} left` : '';
-      bar.update(fraction, `${phase} ${Math.floor(fraction * 100)}%${left}`);
-    });
-  } finally {
-    bar.stop();
-  }
+export function withBar<T>(work: (onProgress: OnProgress) => Promise<T>): Promise<T> {
+  return withProgress('starting', (update) =>
+    work(({ phase, fraction }) => update(fraction, `${phase} ${Math.floor(fraction * 100)}%`)),
+  );
 }
 
 export function millisecondsOf(timestamp: bigint): number {

@@ -1,20 +1,14 @@
-import type { Collection } from '@synod/sdk';
 import { Command, Option } from 'commander';
 import { withExistingOptions } from '../imports/existing';
 import { type EndpointOptions, withClient, withNamespace } from '../session';
 import { print, SYNOD } from '../terminal';
 import { countText } from '../units';
 import { dropCollection, dropPart } from './drop';
-import { formatHeading, formatRecordLine } from './export-lines';
+import { exportRecords } from './export';
 import { defineFind } from './find';
 import { importRecords } from './import/import';
 import { parseNames, withFileOptions } from './import/options';
 import { listText } from './list-text';
-
-interface ExportOptions extends EndpointOptions {
-  readonly declaration?: boolean;
-  readonly recordsOnly?: boolean;
-}
 
 export function collectionCommand(): Command {
   const collection = new Command('collection').description('Query, export, import, check and drop collections.');
@@ -62,27 +56,9 @@ async function list(options: EndpointOptions & { readonly json?: boolean }): Pro
   await print(options.json === true ? `${JSON.stringify(collections)}\n` : listText(collections));
 }
 
-function exportRecords(name: string, options: ExportOptions): Promise<void> {
-  return withCollection(name, options, async (collection) => {
-    if (options.declaration === true) {
-      const info = await collection.describe();
-      // Until a unique index or a rule is ready, records may break it, which would stop the import.
-      const parts = { index: info.indexes, check: info.checks, reference: info.references };
-      for (const [kind, list] of Object.entries(parts)) {
-        const unready = list?.find(({ state }) => state !== 'ready');
-        if (unready !== undefined)
-          throw new Error(
-            `the ${kind} ${unready.name} is still being built; wait until "${SYNOD} collection list" shows it as ready, or leave out --declaration`,
-          );
-      }
-      await print(formatHeading({ name, declaration: info }));
-    } else if (options.recordsOnly !== true) await print(formatHeading({ name }));
-    for await (const entry of collection.find({}, { index: 'key' }).entries()) await print(formatRecordLine(entry));
-  });
-}
-
 function check(name: string, options: EndpointOptions): Promise<void> {
-  return withCollection(name, options, async (collection) => {
+  return withClient(options, async (synod) => {
+    const collection = await synod.collection(name);
     const { records, entries, problems } = await collection.check();
     for (const problem of problems) await print(`${problem}\n`);
     if (problems.length > 0)
@@ -91,12 +67,4 @@ function check(name: string, options: EndpointOptions): Promise<void> {
       );
     await print(`${countText(records, 'record')} and ${countText(entries, 'index row')} agree\n`);
   });
-}
-
-function withCollection(
-  name: string,
-  options: EndpointOptions,
-  work: (collection: Collection) => Promise<void>,
-): Promise<void> {
-  return withClient(options, async (synod) => work(await synod.collection(name)));
 }

@@ -20,7 +20,9 @@ import {
   INDEX_LISTS,
   isPlain,
   parseRecord,
+  parseStored,
   stringifyRecord,
+  stringifyValue,
   withIndexOptions,
 } from '@synod/records';
 import { FORMATS, OLDEST_FORMATS, SynodError } from '@synod/runtime';
@@ -43,8 +45,16 @@ export function formatRecordLine({ record, expiresAt }: RecordLine): string {
   return `${stringifyRecord({ ...renamed(record, (name) => `$${name}`), $expiresAt: expiresAt })}\n`;
 }
 
+/** Returns the line of a record from its stored JSON, which most lines repeat unchanged. */
+export function formatStoredLine(json: string, expiresAt: Date | undefined): string {
+  if (json.includes('$expiresAt')) return formatRecordLine({ record: parseStored(json), expiresAt });
+  return expiresAt === undefined ? `${json}\n` : `${json.slice(0, -1)},"$expiresAt":${stringifyValue(expiresAt)}}\n`;
+}
+
 /** Separates the fields of a line into the record and its deadline. */
-export function recordLineOf({ $expiresAt: expiresAt, ...fields }: Fields): RecordLine {
+export function recordLineOf(line: Fields): RecordLine {
+  if (!hasReserved(line)) return { record: line, expiresAt: undefined };
+  const { $expiresAt: expiresAt, ...fields } = line;
   if (expiresAt != null && !isDate(expiresAt)) throw invalid('write $expiresAt as in {"$date":"2030-01-31T12:00:00Z"}');
   return { record: renamed(fields, (name) => name.slice(1)), expiresAt: expiresAt ?? undefined };
 }
@@ -129,8 +139,12 @@ function isNames(given: unknown): given is string[] {
   return Array.isArray(given) && given.length > 0 && given.every((name) => typeof name === 'string');
 }
 
+function hasReserved(record: Fields): boolean {
+  return Object.keys(record).some((name) => name.startsWith('$') && RESERVED.test(name));
+}
+
 function renamed(record: Fields, rename: (name: string) => string): Fields {
-  if (!Object.keys(record).some((name) => RESERVED.test(name))) return record;
+  if (!hasReserved(record)) return record;
   return Object.fromEntries(
     Object.entries(record).map(([name, value]) => [RESERVED.test(name) ? rename(name) : name, value]),
   );

@@ -1,10 +1,11 @@
-import { once } from 'node:events';
 import { createReadStream } from 'node:fs';
 import { type FileHandle, mkdtemp, open, rm, stat } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { Namespace } from '@synod/messages';
+import { Namespace, type ScanRange } from '@synod/messages';
+import { rangeOf } from '@synod/routing';
 import { PRIVATE_FILE, SynodError } from '@synod/runtime';
+import type { Client } from '@synod/sdk';
 import { UsageError } from '@synod/service-kit';
 import { type Command, Option } from 'commander';
 import { confirm } from '../confirmation';
@@ -16,8 +17,9 @@ import {
   summaryOf,
   withExistingOptions,
 } from '../imports/existing';
+import { withRangeProgress } from '../imports/range-progress';
 import { type EndpointOptions, withClient, withNamespace } from '../session';
-import { progressBar } from '../terminal';
+import { print, progressBar } from '../terminal';
 import { countText } from '../units';
 import { checkKeys, importKeys } from './import';
 import { readKeyFile } from './key-file';
@@ -64,7 +66,8 @@ async function deleteRange(prefix: string, options: DeleteOptions): Promise<void
   const { all } = options;
   if (prefix === '' && all !== true)
     throw new UsageError('the prefix is empty; add --all to delete all keys of the store');
-  const count = await withClient(options, async ({ kv }) => {
+  const count = await withClient(options, async (synod) => {
+    const { kv } = synod;
     if (options.yes !== true) {
       const { length } = await kv.entries(prefix, { keysOnly: true, limit: COUNTED_MAX }).toArray();
       if (length === 0) return 0;
@@ -72,21 +75,35 @@ async function deleteRange(prefix: string, options: DeleteOptions): Promise<void
       const keys = `${amount} with the prefix ${JSON.stringify(prefix)}`;
       await confirm(`Delete ${keys}?`, `kept ${keys}`);
     }
-    const bar = progressBar(process.stderr, 'deleting');
-    const onProgress = ({ deleted }: { deleted: number }): void =>
-      bar.update(0, `${countText(deleted, 'key')} deleted`);
-    return kv.deleteRange(prefix, { all, onProgress }).finally(() => bar.stop());
+    const work = { range: storedRange(synod, prefix), unit: 'key', verb: 'deleted' } as const;
+    return withRangeProgress(synod.store, work, (report) =>
+      kv.deleteRange(prefix, { all, onProgress: ({ deleted }) => report(deleted) }),
+    );
   });
   process.stdout.write(`${count}\n`);
 }
 
 function exportKeys(prefix: string, options: EndpointOptions): Promise<void> {
-  return withClient(options, async ({ kv }) => {
-    for await (const { keyBytes, bytes, expiresAt } of kv.entries(prefix, { metadata: true })) {
-      const line = formatKeyLine({ key: Buffer.from(keyBytes), value: Buffer.from(bytes), expiresAt });
-      if (!process.stdout.write(line)) await once(process.stdout, 'drain');
-    }
+  return withClient(options, (synod) => {
+    const work = { range: storedRange(synod, prefix), unit: 'key', verb: 'exported' } as const;
+    return withRangeProgress(synod.store, work, async (report) => {
+      let text = '';
+      let count = 0;
+      for await (const { keyBytes, bytes, expiresAt } of synod.kv.entries(prefix, { metadata: true })) {
+        text += formatKeyLine({ key: Buffer.from(keyBytes), value: Buffer.from(bytes), expiresAt });
+        count++;
+        if (text.length < CHUNK_BYTES) continue;
+        await print(text);
+        text = '';
+        report(count);
+      }
+      await print(text);
+    });
   });
+}
+
+function storedRange({ namespace }: Client, prefix: string): ScanRange {
+  return namespace.keys.range(rangeOf({ prefix: Buffer.from(prefix) }));
 }
 
 async function importFile(file: string, options: ImportOptions): Promise<void> {

@@ -163,6 +163,17 @@ export class ScopedQuery<S extends Scope = Scope> implements RecordQuery<Fields>
     return this.iterate(undefined, (_row, record) => record);
   }
 
+  /** Yields the stored rows of the records in batches, for an export that passes their JSON on. */
+  async *rowBatches(): AsyncGenerator<Row[], void> {
+    const { context, scope, joiner } = this;
+    const { view, close } = await scope.run(() => joiner.open(beginSteps(context, undefined)));
+    try {
+      yield* this.batches(view, undefined, (step) => scope.run(step));
+    } finally {
+      close?.();
+    }
+  }
+
   toArray(options?: object): Promise<Fields[]> {
     return this.scope.run(async () => {
       const nextCall = beginSteps(this.context, options, ['reverse']);
