@@ -160,6 +160,8 @@ export {
   type RowCursor,
   type StepView,
   stepViewOf,
+  type RangeList,
+  type RangesPage,
   type StoredPage,
   type StoredRow,
   storedRowOf,
@@ -226,3 +228,4 @@ export { ExactSum } from './totals/exact-sum';
 export { parseJson, survivesParsing } from './foreign-json';
 export { refuseOperators } from './update-operators';
 export { jsonSizeOf } from './json-size';
+export { rangeWith } from './conditions/ranges';

@@ -1,6 +1,7 @@
 // A step examines many more rows than it returns. So it reads each row where it lies, and copies only its results. At a node, that is the
 // memory of the store. Transactions and the answers of other nodes have plain rows, which get the same shape here.
 import type { Row } from '@synod/messages';
+import type { Range } from './conditions/ranges';
 import type { ByteRange, Layout } from './layout';
 import type { RowView, ViewRange } from './row-view';
 
@@ -14,6 +15,17 @@ export interface StoredPage {
   readonly rows: readonly StoredRow[];
   /** Key after which to go on; undefined if the range has no more rows. */
   readonly after: Buffer | undefined;
+}
+
+/** Ranges of places that do not overlap, in the order of reading. */
+export interface RangeList extends Pick<ViewRange, 'reverse' | 'keysOnly'> {
+  readonly ranges: readonly Range[];
+}
+
+export interface RangesPage {
+  readonly rows: readonly StoredRow[];
+  /** First key of the next page; undefined if the ranges have no more rows. Even an empty page can have one. */
+  readonly resume: Buffer | undefined;
 }
 
 /** Rows at a list of places, in its order. */
@@ -32,8 +44,12 @@ export interface RowCursor {
 export interface StepView extends Pick<RowView, 'isWritable' | 'hides'> {
   /** Returns about `limit` rows. */
   scan(range: ViewRange, limit: number): Promise<StoredPage>;
+  /** Returns up to `limit` rows from one pass over several ranges; undefined if each range needs a scan of its own. */
+  scanRanges?(list: RangeList, limit: number): Promise<RangesPage | undefined>;
   /** Prepares the reading of rows. They come as a list, so that one request, or one wait for the disk, serves many. */
   locate(places: readonly ByteRange[]): Promise<RowCursor>;
+  /** Reports whether a deadline may keep some record of the snapshot from counting. A step must then read the records that it passes over. */
+  needsDeadlines(): boolean;
   /** Reports whether the step has used up the time of its slice. */
   isLate?(): boolean;
   /** Lets other work run. */
@@ -44,6 +60,8 @@ export function stepViewOf(view: RowView, layout: Layout): StepView {
   return {
     isWritable: view.isWritable === true,
     hides: (row) => view.hides?.(row) === true,
+    // A transaction that has read an expired record runs again.
+    needsDeadlines: () => view.isWritable === true || view.hides !== undefined,
     async scan(range, limit) {
       const { rows, after } = await view.scan(range, limit);
       return { rows: rows.map(storedRowOf), after };

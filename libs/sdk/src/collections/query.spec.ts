@@ -1,5 +1,5 @@
 import { inMemory, numbered } from '../testing/memory-collections';
-import { anyOf, gte, oneOf } from './operators';
+import { anyOf, gte, lt, oneOf } from './operators';
 
 const UNIQUE_N = { indexes: { byN: { fields: ['n'], unique: true }, byOwner: ['owner'] } };
 
@@ -104,6 +104,21 @@ it(
       expect(await Promise.all(pages.map(ids))).toEqual([[4, 5], [6, 7], [2, 3], [8], [1, 2], [7, 6], []]);
       for (const skip of [-1, 0.5, '1', 10_001]) await expect(ids({ skip })).rejects.toThrow(/skip.*10000/);
     }
+  }),
+);
+
+it(
+  'a live page moves when a skipped record leaves its condition, or moves past the page',
+  inMemory(async (client) => {
+    const things = await client.things({}, numbered(8));
+    const query = things.find({ n: lt(50) }, { sort: { n: 'asc' } });
+    const pages = query.live({ skip: 3, limit: 1 })[Symbol.asyncIterator]();
+    expect((await pages.next()).value).toMatchObject({ records: [{ id: 3 }] });
+    await things.put({ id: 0, n: 50 });
+    expect((await pages.next()).value).toMatchObject({ records: [{ id: 4 }] });
+    await things.put({ id: 1, n: 40 });
+    expect((await pages.next()).value).toMatchObject({ records: [{ id: 5 }] });
+    await pages.return?.();
   }),
 );
 

@@ -14,7 +14,13 @@ export {
   type SurveyOptions,
   type Version,
 } from './mvcc/versions';
-export { storedPage, type StoredVersions, VersionCursor } from './mvcc/stored-reads';
+export {
+  type PagePause,
+  storedPage,
+  type StoredPageOptions,
+  type StoredVersions,
+  VersionCursor,
+} from './mvcc/stored-reads';
 export { isCold, prefetchNewest } from './mvcc/value-prefetch';
 export type { Piece } from './mvcc/pieces';
 export { mergedPage, type MergedPageOptions } from './mvcc/merged-page';

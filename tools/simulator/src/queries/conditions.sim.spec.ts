@@ -56,6 +56,18 @@ async function compare(
     else if (Object.keys(sort).length > 0) same(names(found), names(matching));
     const limit = 1 + (found.length >> 3) + draws.below(4);
     same(names(await paged(query, { limit, reverse: draws.chance(1, 2) })), names(found));
+    const [skip, reverse] = [1 + draws.below(found.length + 1), draws.chance(1, 2)];
+    const listed = names(reverse ? found.toReversed() : found);
+    const skipped = await query.page({ skip, limit, reverse });
+    same([skip, names(skipped.records)], [skip, listed.slice(skip, skip + limit)]);
+    if (skipped.cursor !== undefined) {
+      const further = await query.page({ skip: limit, limit, reverse, after: skipped.cursor });
+      same(names(further.records), listed.slice(skip + 2 * limit, skip + 3 * limit));
+    }
+    if (skipped.records.length > 0) {
+      const earlier = await query.page({ skip: 1, limit, reverse, before: skipped.previous });
+      same(names(earlier.records), listed.slice(Math.max(0, skip - 1 - limit), skip - 1));
+    }
     same(await query.first({ reverse: true }), found.at(-1));
     same([await query.count(), await query.count({ limit })], [found.length, Math.min(limit, found.length)]);
     same(await query.aggregate({ by: ['tags'], sum: ['id'], min: ['id'], max: ['id'] }), totalsByTag(matching));

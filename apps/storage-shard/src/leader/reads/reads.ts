@@ -192,9 +192,17 @@ export class ShardReads {
    * Starts the read of a page of `[start, end)`.
    * @param epoch number of the shard's splits that the client knows of
    * @param leads present if the client asks an attester. The read adds the leadership that the attester must confirm.
+   * @param isRead present if the page reads only some parts of the range. The intents between them then do not block it.
    * @throws {SynodError} `not-leader`
    */
-  range(start: Buffer, end: Buffer | undefined, readTs: Timestamp, leads?: ShardLead[], epoch = 0): RangeRead {
+  range(
+    start: Buffer,
+    end: Buffer | undefined,
+    readTs: Timestamp,
+    leads?: ShardLead[],
+    epoch = 0,
+    isRead?: (key: Key) => boolean,
+  ): RangeRead {
     const term = this.leadership.current();
     let undecided: Key[] = [];
     /** Moment of the search in the shard's rows; undefined if there was none. */
@@ -207,7 +215,7 @@ export class ShardReads {
       },
       awaitIntentsUntil: (slice) => {
         const { locks } = this.state;
-        const keys = locks.isEmpty ? [] : keysIn(locks.keysWithIntents(), start, end);
+        const keys = locks.isEmpty ? [] : keysIn(locks.keysWithIntents(), start, end, isRead);
         return keys.length === 0 ? undefined : this.awaitLocksUntil(slice, keys, readTs);
       },
       isLed: () => this.leadership.isStill(term),
@@ -223,7 +231,7 @@ export class ShardReads {
         page.finish(from, to);
         this.checkRetained(readTs);
         // Intents beyond this page do not block it.
-        if (undecided.length > 0) undecided = keysIn(undecided, from, to);
+        if (undecided.length > 0) undecided = keysIn(undecided, from, to, isRead);
         return undecided.length === 0;
       },
       awaitIntents: () => this.gate.awaitIntents(undecided, readTs),
@@ -331,7 +339,12 @@ export async function readPage(
   }
 }
 
-export function keysIn(keys: Iterable<Key>, start: Buffer, end: Buffer | undefined): Key[] {
+export function keysIn(
+  keys: Iterable<Key>,
+  start: Buffer,
+  end: Buffer | undefined,
+  isRead?: (key: Key) => boolean,
+): Key[] {
   const [from, to] = [keyText(start), end === undefined ? undefined : keyText(end)];
-  return [...keys].filter((key) => key >= from && (to === undefined || key < to));
+  return [...keys].filter((key) => key >= from && (to === undefined || key < to) && isRead?.(key) !== false);
 }

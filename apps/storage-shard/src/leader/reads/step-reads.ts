@@ -1,7 +1,7 @@
-import type { Lead } from '@synod/messages';
+import type { Lead, ScanRange } from '@synod/messages';
 import { type ByteRange, keyOfPlace, type Layout, type RowCursor, type ViewRange } from '@synod/records';
 import type { Work } from '@synod/runtime';
-import type { StoredVersions } from '@synod/table-engine';
+import type { PagePause, StoredVersions } from '@synod/table-engine';
 import type { Key, Timestamp } from '@synod/two-phase-commit';
 import { keyText } from '../../state/rows/key-text';
 import { snapshotExpired } from '../gc/gc-requests';
@@ -30,14 +30,14 @@ export class StepReads {
    * Reads a page of a range.
    * @param epoch number of the shard's splits that the caller knows of
    */
-  scan(range: ViewRange, limit: number, epoch: number, work: PausingWork): Promise<StoredVersions> {
+  scan(range: PartedRange, limit: number, epoch: number, work: PausingWork): Promise<StoredVersions> {
     const { host, readTs } = this;
-    const { start, end, reverse, keysOnly } = range;
+    const { start, end, reverse, keysOnly, parts, isRead } = range;
     host.leadership.assertStill(this.term);
-    const read = host.reads.range(start, end, readTs, undefined, epoch);
-    read.catchUp = () => this.awaitLatches((keys) => keysIn(keys, start, end).length > 0);
+    const read = host.reads.range(start, end, readTs, undefined, epoch, isRead);
+    read.catchUp = () => this.awaitLatches((keys) => keysIn(keys, start, end, isRead).length > 0);
     return readPage(new Map([[host.parts.shard, read]]), range, work, ([rows], slice) =>
-      rows.storedPage({ start, end, timestamp: readTs, limit, reverse, keysOnly, slice }, work.pauseIfLate),
+      rows.storedPage({ start, end, parts, timestamp: readTs, limit, reverse, keysOnly, slice }, work.pause),
     ) as Promise<StoredVersions>;
   }
 
@@ -59,15 +59,23 @@ export class StepReads {
     });
   }
 
-  private async awaitLatches(overlaps: (keys: ReadonlySet<Key>) => boolean): Promise<void> {
+  async awaitLatches(overlaps: (keys: ReadonlySet<Key>) => boolean): Promise<void> {
     const met = this.latches.filter((latch) => !latch.isReleased && overlaps(latch.keys));
     if (met.length > 0) await this.host.gate.afterLatches(met, true);
   }
 }
 
 export interface PausingWork extends Work {
-  /** Ends the slice if its time is used up. */
-  readonly pauseIfLate: () => Promise<void> | undefined;
+  /** Ends the slice if it is used up. */
+  readonly pause: PagePause;
+}
+
+/** Range of which a page may read only some parts. */
+export interface PartedRange extends ViewRange {
+  /** Parts in the order of reading. */
+  readonly parts?: readonly ScanRange[];
+  /** Reports whether a key of the range lies in one of the parts. */
+  readonly isRead?: (key: Key) => boolean;
 }
 
 /** State of a shard's leader at the arrival of a step. */

@@ -7,6 +7,9 @@ import { keyText } from '../../state/rows/key-text';
 import { later, spanOf } from '../../state/rows/timestamps';
 import type { ShardStateMachine } from '../../state/shard-state-machine';
 
+/** Number of intents that a request examines for deadlines. Each costs a read. */
+const INTENTS_MAX = 256;
+
 /**
  * Finds the keys of a replica whose deadline has passed. For requests without a timestamp, it estimates the cluster's time from the local
  * clocks. The estimate alone never deletes or hides a key.
@@ -54,6 +57,15 @@ export class DueKeys {
   mayBeOverdue(): boolean {
     const deadline = this.state.rows.keys.deadlines.lowerBound;
     return deadline !== NEVER && (this.seen === undefined || isOverdue({ deadline }, this.estimate()));
+  }
+
+  /** Reports whether the snapshot at `readTs` may have an overdue key. It knows the applied writes and the intents, but no batch in flight. */
+  mayBeOverdueAt(readTs: Timestamp): boolean {
+    const { locks, rows, dispute } = this.state;
+    if (dispute !== undefined || rows.keys.deadlines.mayBeOverdueAt(readTs)) return true;
+    let count = 0;
+    for (const key of locks.keysWithIntents()) if (++count > INTENTS_MAX || rows.intentExpires(key)) return true;
+    return false;
   }
 
   /** Estimates whether a deadline has passed. */

@@ -52,7 +52,7 @@ export class KeyExpiry {
     this.running = true;
     try {
       const { keys, store } = this.state.rows;
-      await (this.search = keys.deadlines.findEarliest(store));
+      await (this.search = keys.deadlines.findEarliest(store, this.state));
       if (!this.due.mayExist()) return;
       const now = await this.readTime();
       const { rows } = this.state;

@@ -10,10 +10,15 @@ import {
 import {
   type ByteRange,
   cursorOverRows,
+  HIGHEST,
   keepRows,
   keyOfPlace,
   type Layout,
   placeInKey,
+  type RangeList,
+  type RangesPage,
+  rangeWith,
+  RECORDS,
   type RowCursor,
   type StepRecord,
   type StepView,
@@ -34,11 +39,13 @@ import {
   tooLarge,
   type Work,
 } from '@synod/runtime';
-import type { ShardId } from '@synod/two-phase-commit';
+import { isCold, type StoredVersions } from '@synod/table-engine';
+import type { Key, ShardId } from '@synod/two-phase-commit';
 import type { ChosenSnapshot } from '../../leader/reads/chosen-snapshot';
 import { keysIn } from '../../leader/reads/reads';
-import { arrive, namesOf, StepReads } from '../../leader/reads/step-reads';
+import { arrive, namesOf, type PausingWork, StepReads } from '../../leader/reads/step-reads';
 import type { RequestHost } from '../../leader/shard-host';
+import { keyText } from '../../state/rows/key-text';
 import type { RequestNode } from '../declaration';
 import { listAtNode } from './list';
 
@@ -46,8 +53,10 @@ import { listAtNode } from './list';
 const STEP_US = 30_000_000;
 /** Number of rows that a step lists at a time. Another node sends more, to save round trips. */
 const PAGE_ROWS = 1_000;
-/** A slice ends after this time, or after it has asked for this many rows. The start of a range costs as much as `rowsPerRange`. */
-const SLICE = { us: 2_000, rows: 2_200, rowsPerRange: 100 } as const;
+/** A slice ends after this time, or after it has asked for this many rows. The start of a page costs as much as `rowsPerRange`, and a seek within it as much as `rowsPerPart`. */
+const SLICE = { us: 2_000, rows: 2_200, rowsPerRange: 100, rowsPerPart: 4 } as const;
+/** Number of seeks after which a page looks at the clock. */
+const PARTS_PER_LOOK = 4;
 
 /** Surroundings of one step. */
 export interface StepScope {
@@ -102,6 +111,35 @@ export class NodeView implements StepView {
     return page;
   }
 
+  async scanRanges({ ranges, reverse, keysOnly }: RangeList, wanted: number): Promise<RangesPage | undefined> {
+    const { host, layout } = this.scope;
+    // Scans of their own wait for the disk together.
+    if (isCold(host.stateMachine.rows.store)) return undefined;
+    const parts = ranges.map(({ start, end }) => ({ start: layout.keyAt(start), end: layout.keyAt(end) }));
+    const [first, last] = [parts[0], parts.at(-1)] as [ScanRange, ScanRange];
+    const { start, end } = reverse ? { start: last.start, end: first.end } : { start: first.start, end: last.end };
+    if (!this.isAtHome({ start, end })) return undefined;
+    const ascending = reverse ? ranges.toReversed() : ranges;
+    const isRead = (key: Key): boolean => rangeWith(ascending, key.slice(layout.prefix.length)) !== undefined;
+    const limit = Math.min(wanted, PAGE_ROWS);
+    host.load.recordRead(() => [first.start, last.start]);
+    let page: StoredVersions;
+    try {
+      const range = { start, end, reverse, keysOnly, parts, isRead };
+      page = await this.home.scan(range, limit, host.stateMachine.ownership.epoch, this.workFor(limit));
+    } catch (error) {
+      // The cause may lie between the ranges.
+      if (hasKind(error, 'wrong-shard') || hasKind(error, 'disputed')) return undefined;
+      throw error;
+    }
+    const { entries: rows, resume } = page;
+    if (this.chosen?.hasOpenWrites === true) {
+      const [from, to] = resume === undefined ? [start, end] : reverse ? [successor(resume), end] : [start, resume];
+      await this.chosen.check((written) => keysIn(written, from, to, isRead));
+    }
+    return { rows, resume };
+  }
+
   async locate(places: readonly ByteRange[]): Promise<RowCursor> {
     const { host, layout } = this.scope;
     if (this.chosen?.hasOpenWrites === true) {
@@ -125,6 +163,14 @@ export class NodeView implements StepView {
     return this.scope.hidesOverdue && isOverdue(row, this.home.readTs);
   }
 
+  /** The step must have waited for the batches in flight, which may write any deadline. */
+  needsDeadlines(): boolean {
+    const { host, layout, hidesOverdue } = this.scope;
+    if (!hidesOverdue) return false;
+    const records = { start: layout.keyAt(RECORDS), end: layout.keyAt(RECORDS + HIGHEST) };
+    return !this.isAtHome(records) || host.expiry.due.mayBeOverdueAt(this.home.readTs);
+  }
+
   isLate(): boolean {
     return this.clock.monotonicUs() >= this.sliceEndUs;
   }
@@ -135,6 +181,14 @@ export class NodeView implements StepView {
     this.sliceRows = 0;
   }
 
+  /** Reports whether the addressed shard has all keys of a range. */
+  private isAtHome({ start, end }: ScanRange): boolean {
+    const { parts, stateMachine } = this.scope.host;
+    const { ownership } = stateMachine;
+    if (!parts.owns(start) || !ownership.owns(start)) return false;
+    return ownership.owner === undefined || keyText(end) <= ownership.owner.span.end;
+  }
+
   private readonly pauseIfLate = (): Promise<void> | undefined => (this.isLate() ? this.pause() : undefined);
 
   /** Waits until a slice has room for some rows. The clock is not enough, because many ranges begin before any has used time. */
@@ -142,6 +196,17 @@ export class NodeView implements StepView {
     this.sliceRows += rowCount;
     if (this.sliceRows <= SLICE.rows && !this.isLate()) return undefined;
     return this.pause().then(() => void (this.sliceRows = rowCount));
+  }
+
+  /** Returns the slices for a page of up to `limit` rows. */
+  private workFor(limit: number): PausingWork {
+    return {
+      slice: () => this.reserve(SLICE.rowsPerRange + limit),
+      pause: (part) => {
+        if (part === undefined) return this.pauseIfLate();
+        return part % PARTS_PER_LOOK === 0 ? this.reserve(PARTS_PER_LOOK * SLICE.rowsPerPart) : undefined;
+      },
+    };
   }
 
   private async firstRows({ start, end, reverse, keysOnly }: ViewRange, limit: number): Promise<StoredPage> {
@@ -164,7 +229,7 @@ export class NodeView implements StepView {
   private async list(request: RequestOf<'list'>): Promise<Listed> {
     const limit = Math.min(request.limit, PAGE_ROWS);
     if (request.otherShards.length > 0) return listedOf(await this.listSeveral(request, limit));
-    const work = { slice: () => this.reserve(SLICE.rowsPerRange + limit), pauseIfLate: this.pauseIfLate };
+    const work = this.workFor(limit);
     const page = await this.ifLedHere(request, (reads) => reads.scan(request, limit, request.epochs?.[0] ?? 0, work));
     if (page !== undefined) return { rows: page.entries, resume: page.resume, skippedShards: [] };
     return listedOf(await this.send(request));

@@ -4,11 +4,11 @@ import { join } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { Permit } from '@synod/access';
 import { EXPIRED_VISIBLE_MS, ORDERED_SPAN, type RequestOf } from '@synod/messages';
-import { type Fields, recordOf } from '@synod/records';
+import { countMatches, type Fields, readPage, recordOf } from '@synod/records';
 import { decodeResult, encodeStep, ArrayCollection } from '@synod/records/testing';
 import { openDisk, systemTimers, URGENT, type Work } from '@synod/runtime';
 import { SlowDisk } from '@synod/runtime/testing';
-import { sizesWithCache, TableStore } from '@synod/table-engine';
+import { sizesWithCache, type StoredVersions, TableStore } from '@synod/table-engine';
 import { keyText } from '../../state/rows/key-text';
 import { spanOf } from '../../state/rows/timestamps';
 import { prefixOf } from '../../state/shard-groups';
@@ -45,8 +45,8 @@ const prepare = (id: number) =>
   bench.ask({ ...prepareOf(0, { txn: 'far', anchor: 1 }), reads, writes: writesOf(id, 'new') });
 const resolve = (commitTs: bigint) => bench.send(resolveOf(0, handleOf('far', 1), committed(commitTs)));
 
-/** Runs one step at the leader of shard 0, by default without a timestamp. */
-async function ask(where: Fields, work: Work = URGENT, own: Partial<RequestOf<'query'>> = { newest: true }) {
+/** Runs one step at the leader of shard 0. */
+function runAtLeader(step: string, work: Work, own: Partial<RequestOf<'query'>>) {
   const host = bench.host(0);
   const inOrder = async (_range: unknown, _options: unknown, list: (to: object) => Promise<unknown>) => ({
     answer: await list({ shard: 0, otherShards: [] }),
@@ -56,11 +56,6 @@ async function ask(where: Fields, work: Work = URGENT, own: Partial<RequestOf<'q
     accounts: { steps: new WeakMap() },
     router: { waits: { clock: bench.time }, divider: { inOrder } },
   };
-  const step = encodeStep(things.plan(where), undefined, {
-    goal: { output: 'records', reverse: false },
-    limits: { wanted: 10, rejectedMax: 10_000 },
-    mark: undefined,
-  });
   const request = {
     kind: 'query',
     shard: 0,
@@ -70,7 +65,17 @@ async function ask(where: Fields, work: Work = URGENT, own: Partial<RequestOf<'q
     hidesOverdue: true,
     ...own,
   } as const;
-  const { result, readTs } = await query.runAtNode(node as unknown as RequestNode, request, work, {} as Permit);
+  return query.runAtNode(node as unknown as RequestNode, request, work, {} as Permit);
+}
+
+/** Asks for the first records that match, by default without a timestamp. */
+async function ask(where: Fields, work: Work = URGENT, own: Partial<RequestOf<'query'>> = { newest: true }) {
+  const step = encodeStep(things.plan(where), undefined, {
+    goal: { output: 'records', reverse: false },
+    limits: { wanted: 10, rejectedMax: 10_000 },
+    mark: undefined,
+  });
+  const { result, readTs } = await runAtLeader(step, work, own);
   const texts =
     result.length === 0 ? 'needs a timestamp' : decodeResult(result).matches.map(({ row }) => recordOf(row)['text']);
   return { texts, readTs };
@@ -100,6 +105,7 @@ it('a step without a timestamp needs no oracle, and names its snapshot', async (
 describe.each([
   ['a range', { id: { $lt: 2 } }],
   ['a unique index', { name: 'n1' }],
+  ['several ranges', { id: { $not: { $oneOf: [0, 2, 3] } } }],
 ])('reading %s', (_name, where) => {
   it('a step sees a write that was stamped before it arrived', async () => {
     bench.oracleHeld = true;
@@ -171,6 +177,84 @@ it('a step waits for an intent on a record whose entry has none', async () => {
   expect(await stateOf(answer)).toBe('waiting');
   void resolve(commitTs);
   expect(await stateOf(answer)).toEqual({ texts: ['new', 'old'] });
+});
+
+function scopeAt(readTs: bigint) {
+  const delegate = async (_key: Buffer, step: string) => (await runAtLeader(step, URGENT, { readTs })).result;
+  return { layout: things.layout, view: { ...things.view, delegate } };
+}
+
+describe('a page that skips one entry of an index', () => {
+  const expiring = (expiry: object) => writesOf(1, 'new').map((write) => ({ ...write, ...expiry }));
+  const idsAt = async (readTs: bigint) => {
+    const request = { skip: 1, limit: 5, reverse: false, bytesMax: Infinity };
+    const { rows } = await readPage(scopeAt(readTs), things.plan({ name: { $gte: '' } }), request);
+    return rows.map((row) => recordOf(row)['id']);
+  };
+  const sweep = () => bench.time.until(bench.host(0).expiry.sweep());
+  beforeEach(async () => {
+    await sweep();
+    bench.clock += spanOf(10 * EXPIRED_VISIBLE_MS);
+  });
+
+  it('reads only the records of the page, even if a skipped one has a deadline', async () => {
+    await bench.ask({ ...onePhaseOf(0, { txn: 'expiring' }), reads, writes: expiring({ ttlMs: 1_000 }) });
+    const cursorAt = jest.spyOn(bench.host(0).stateMachine.rows, 'cursorAt');
+    expect(await stateOf(idsAt(bench.now()))).toEqual([2]);
+    const places = cursorAt.mock.calls.flatMap((call) => call[2]).filter(({ start, end }) => start < end);
+    expect(places).toHaveLength(1);
+  });
+
+  it('does not count a record whose deletion is late, even after that deletion', async () => {
+    await bench.ask({ ...onePhaseOf(0, { txn: 'expiring' }), reads, writes: expiring({ ttlMs: 1_000 }) });
+    const readTs = (bench.clock += spanOf(2_000 + EXPIRED_VISIBLE_MS));
+    expect(await stateOf(idsAt(readTs))).toEqual([]);
+    await sweep();
+    await sweep();
+    expect(bench.host(0).expiry.due.mayBeOverdue()).toBe(false);
+    expect(await stateOf(idsAt(readTs))).toEqual([]);
+  });
+
+  it('does not count a record to which an unresolved commit gives a past deadline', async () => {
+    await bench.ask({ ...prepareOf(0, { txn: 'far', anchor: 1 }), reads, writes: expiring({ deadline: 1n }) });
+    const commitTs = bench.now();
+    const ids = idsAt(bench.now());
+    expect(await stateOf(ids)).toBe('waiting');
+    void resolve(commitTs);
+    expect(await stateOf(ids)).toEqual([]);
+  });
+
+  it('does not count a record to which a batch in flight gives a past deadline', async () => {
+    bench.oracleHeld = true;
+    void bench.send({ ...onePhaseOf(0, { txn: 'past' }), reads, writes: expiring({ deadline: 1n }) });
+    await bench.time.advance(SETTLE_US);
+    const ids = idsAt(bench.clock + 10n);
+    expect(await stateOf(ids)).toBe('waiting');
+    bench.releaseOracle();
+    expect(await stateOf(ids)).toEqual([]);
+  });
+});
+
+describe('200 ranges of an index', () => {
+  const where = { name: { $not: { $oneOf: Array.from({ length: 199 }, (_, at) => `n${102 + 2 * at}`) } } };
+  beforeEach(async () => {
+    const rows = things.rowsOf(Array.from({ length: 400 }, (_, at) => thing(100 + at, 'old')));
+    const writes = [...rows.values()].slice(1);
+    await bench.ask({ ...onePhaseOf(0, { txn: 'more' }), reads, writes });
+  });
+
+  it('share a few pages, which read no row between the ranges', async () => {
+    const storedPage = jest.spyOn(bench.host(0).stateMachine.rows, 'storedPage');
+    expect(await stateOf(countMatches(scopeAt(bench.now()), things.plan(where, { index: 'byName' })))).toBe(203);
+    const pages = await Promise.all(storedPage.mock.results.map(({ value }) => value as Promise<StoredVersions>));
+    expect(pages.length).toBeLessThanOrEqual(2);
+    expect(pages.flatMap(({ entries }) => entries)).toHaveLength(203);
+  });
+});
+
+it('a dispute between the ranges of a step does not stop it', async () => {
+  await bench.dispute(0, keyText(keyOf(2)));
+  expect(await stateOf(ask({ id: { $not: 2 } }, URGENT, { readTs: bench.now() }))).toEqual({ texts: ['old'] });
 });
 
 it('an idle shard reads at its safe point', async () => {

@@ -45,7 +45,9 @@ async function answer(node: RequestNode, request: RequestOf<'query'>, work: Work
 }
 
 async function runAt(readTs: bigint, scope: StepScope, { term, latches }: Arrival, step: RemoteStep): Promise<Result> {
-  const view = new NodeView(scope, new StepReads(scope.host, term, readTs, latches));
+  const reads = new StepReads(scope.host, term, readTs, latches);
+  if (step.goal.positions !== undefined) await reads.awaitLatches((keys) => overlapWith(scope.layout)(keys).length > 0);
+  const view = new NodeView(scope, reads);
   return { result: await runStep(view, scope.layout, step, scope.record) };
 }
 
@@ -53,9 +55,9 @@ async function runAt(readTs: bigint, scope: StepScope, { term, latches }: Arriva
 async function runOnNewest(scope: StepScope, arrival: Arrival, step: RemoteStep): Promise<Result> {
   const { host, layout, work } = scope;
   const snapshot = new ChosenSnapshot(host, arrival);
-  const inCollection: Overlap = (keys) => firstWithPrefix(keys, keyText(layout.prefix));
-  // A count or a total would mostly meet a batch only after much work.
-  if (step.goal.output !== 'records') await snapshot.awaitBatches(inCollection);
+  const inCollection = overlapWith(layout);
+  // A count, a total or a skip would mostly meet a batch only after much work.
+  if (step.goal.output !== 'records' || step.goal.positions !== undefined) await snapshot.awaitBatches(inCollection);
   if (host.expiry.due.mayBeOverdue()) await host.expiry.learnEarliest();
   for (let choices = 0; choices < CHOICES_MAX; choices++) {
     await work.slice();
@@ -76,7 +78,11 @@ async function runOnNewest(scope: StepScope, arrival: Arrival, step: RemoteStep)
   return NEEDS_TIMESTAMP;
 }
 
-function firstWithPrefix(keys: Iterable<string>, prefix: string): string[] {
-  for (const key of keys) if (key.startsWith(prefix)) return [key];
-  return [];
+/** Returns a function that finds one key of a collection among written keys. */
+function overlapWith(layout: Layout): Overlap {
+  return (keys) => {
+    const prefix = keyText(layout.prefix);
+    for (const key of keys) if (key.startsWith(prefix)) return [key];
+    return [];
+  };
 }

@@ -1,4 +1,5 @@
 import { TIMESTAMP_MAX } from '@synod/messages';
+import { isOverdue } from '@synod/routing';
 import { ByteWriter, type Entry, type PointStore, type PointTransaction, readRange, successor } from '@synod/runtime';
 import type { Timestamp } from '@synod/two-phase-commit';
 import { earlier } from './timestamps';
@@ -20,6 +21,8 @@ export class DeadlineIndex {
   earliest: Timestamp = 0n;
   /** Value that `earliest` had before the running `findEarliest`. */
   private searchedFrom = NEVER;
+  /** Timestamp below which a snapshot may have overdue keys that `lowerBound` no longer covers. */
+  private overdueBeforeTs: Timestamp = 0n;
 
   constructor(
     /** Prefix of the index that is sorted by deadline. Each row has the key `(deadline, key)` and an empty value. */
@@ -31,6 +34,11 @@ export class DeadlineIndex {
   /** Lower bound on all deadlines. Unlike `earliest`, it also holds while `findEarliest` runs. */
   get lowerBound(): Timestamp {
     return earlier(this.earliest, this.searchedFrom);
+  }
+
+  /** Reports whether the applied writes may leave an overdue key in the snapshot at `readTs`, even one that was deleted since. */
+  mayBeOverdueAt(readTs: Timestamp): boolean {
+    return readTs < this.overdueBeforeTs || isOverdue({ deadline: this.lowerBound }, readTs);
   }
 
   /** Sets a key's deadline in the index, replacing any earlier deadline. */
@@ -55,7 +63,7 @@ export class DeadlineIndex {
   }
 
   /** Reads the first deadline in the index, and updates the cached lower bound `earliest` to that deadline. Calls must not overlap. */
-  async findEarliest(store: PointStore): Promise<void> {
+  async findEarliest(store: PointStore, applied: { readonly highestTs: Timestamp }): Promise<void> {
     let found = this.earliest;
     this.searchedFrom = found;
     // Entries that are added during the read lower the bound themselves.
@@ -64,6 +72,7 @@ export class DeadlineIndex {
       const [first] = await readRange(store, { start: this.entryKey(found), end: this.entryKey(NEVER), limit: 1 });
       found = first?.key.readBigInt64BE(this.byDeadline.length) ?? NEVER;
     } finally {
+      if (isOverdue({ deadline: this.searchedFrom }, applied.highestTs)) this.overdueBeforeTs = applied.highestTs;
       this.lower(found);
       this.searchedFrom = NEVER;
     }

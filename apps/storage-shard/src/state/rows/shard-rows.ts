@@ -5,8 +5,10 @@ import {
   type GarbagePage,
   mergedPage,
   type MergedPageOptions,
+  type PagePause,
   type ScanPage,
   storedPage,
+  type StoredPageOptions,
   type StoredVersions,
   type Version,
   VersionCursor,
@@ -339,10 +341,7 @@ export class ShardRowsReader extends ShardRows {
   }
 
   /** Returns a page whose rows stay in the memory of the store. */
-  storedPage(
-    options: Omit<MergedPageOptions, 'bytesMax'>,
-    pause: () => Promise<void> | undefined,
-  ): Promise<StoredVersions> {
+  storedPage(options: Omit<StoredPageOptions, 'bytesMax'>, pause: PagePause): Promise<StoredVersions> {
     return storedPage(this.store, this.keys.versions, { bytesMax: PAGE_BYTES_MAX, ...options }, pause);
   }
 

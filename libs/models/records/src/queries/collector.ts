@@ -2,7 +2,7 @@ import type { Row } from '@synod/messages';
 import { WorkLimit } from '../conditions/record-work';
 import type { Layout } from '../layout';
 import { type Plan, sortsInMemory } from '../plans/planner';
-import { sortedPosition, unsortedPosition } from '../plans/positions';
+import { type Position, sortedPosition, unsortedPosition } from '../plans/positions';
 import { type Fields, stringifyRecord } from '../record-json';
 import { keyOfPlace, type StoredRow } from '../step-view';
 import { pathsOf } from '../totals/aggregation';
@@ -27,6 +27,8 @@ export class Collector {
   readonly sorted = { latest: 0, largest: 0 };
   private group = '';
   private bytes = 0;
+  /** Latest match, if the goal needs only the last position. */
+  private lastPassed: Entry | undefined;
   private readonly picker: FieldPicker;
   private sortLimit: WorkLimit | undefined;
 
@@ -54,7 +56,7 @@ export class Collector {
 
   /** @param whole the record, if the caller has parsed it already */
   add(entry: Entry, row: StoredRow, whole: Fields | undefined): void {
-    const { layout, plan, goal, guard } = this;
+    const { plan, goal, guard } = this;
     let parsed = whole;
     if (guard?.suspects(row) === true) {
       parsed ??= this.picker.pick(row);
@@ -65,15 +67,25 @@ export class Collector {
     this.count++;
     if (this.totals !== undefined) return this.addToTotals(this.totals, row, parsed ?? this.picker.pick(row));
     if (goal.output === 'count') return;
-    const position =
-      plan.order.length > 0
-        ? entry.group
-        : unsortedPosition(plan, entry.run.sourceNumber, layout.placeOf(entry.row.key));
-    this.push({ position, row: this.resultRow(entry, row, parsed) });
+    if (goal.positions === 'last') this.lastPassed = entry;
+    else this.push({ position: this.positionOf(entry), row: this.resultRow(entry, row, parsed) });
+  }
+
+  /** Completes the matches at the end of the step. */
+  finish(): void {
+    const { lastPassed } = this;
+    if (lastPassed !== undefined) this.push({ position: this.positionOf(lastPassed), row: this.keyRow(lastPassed) });
+    this.trim();
+  }
+
+  private positionOf(entry: Entry): Position {
+    const { layout, plan } = this;
+    if (plan.order.length > 0) return entry.group;
+    return unsortedPosition(plan, entry.run.sourceNumber, layout.placeOf(entry.row.key));
   }
 
   /** Keeps only the matches that the call can use. */
-  trim(): void {
+  private trim(): void {
     if (this.matches.length <= (this.goal.keep ?? Infinity)) return;
     sortMatches(this.matches, this.goal);
     this.bytes = this.matches.reduce((sum, match) => sum + sizeOf(match), 0);
@@ -119,10 +131,13 @@ export class Collector {
     this.bytes += sizeOf(match);
   }
 
+  private keyRow(entry: Entry): Row {
+    return { key: keyOfPlace(this.layout, entry.recordPlace), value: EMPTY, version: 0n };
+  }
+
   private resultRow(entry: Entry, row: StoredRow, parsed: Fields | undefined): Row {
     const { select } = this.plan.query;
-    if (this.goal.output === 'keys')
-      return { key: keyOfPlace(this.layout, entry.recordPlace), value: EMPTY, version: 0n };
+    if (this.goal.output === 'keys' || this.goal.positions !== undefined) return this.keyRow(entry);
     if (select === undefined) return row.keep();
     const record = parsed ?? this.picker.pick(row);
     const chosen = select.filter((field) => Object.hasOwn(record, field)).map((field) => [field, record[field]]);

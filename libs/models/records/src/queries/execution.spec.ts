@@ -88,6 +88,43 @@ describe('among 30,000 records', () => {
     expect(things.work.answerBytes).toBeLessThan(200);
   });
 
+  it.each([
+    [false, [20_001, 20_003, 20_005]],
+    [true, [9_999, 9_997, 9_995]],
+  ])('skip reads no record, and sends one position (reverse: %s)', async (reverse, ids) => {
+    expect((await page(things, { state: 1 }, { sort: { time: 'asc' } }, { skip: 10_000, reverse })).ids).toEqual(ids);
+    expect(things.work.steps).toBe(2);
+    expect(things.work.rows).toBeLessThan(10_020);
+    expect(things.work.answerBytes).toBeLessThan(3_000);
+  });
+
+  it('skip reads the records that a filter needs, but sends none of them', async () => {
+    const where = { state: 1, n: { $gte: 200 } };
+    expect((await page(things, where, {}, { skip: 5_000 })).ids).toEqual([10_201, 10_203, 10_205]);
+    expect(things.work.answerBytes).toBeLessThan(2_000);
+  });
+
+  it('skip has the same result from a node of release 0.5.0, which returns every match', async () => {
+    const delegate = (key: Buffer, step: string) =>
+      things.view.delegate!(key, step.replace('"positions"', '"unknown"'));
+    const scope = { layout: things.layout, view: { ...things.view, delegate } };
+    const request = { skip: 1_000, limit: 1, reverse: false, bytesMax: Infinity };
+    expect((await readPage(scope, things.plan({ state: 1 }), request)).rows.map(recordOf)).toMatchObject([
+      { id: 2_001 },
+    ]);
+    expect(things.work.rows).toBeGreaterThan(2_000);
+  });
+
+  it('skip passes over a plan that is too wide for one step', async () => {
+    const where = { id: { $oneOf: Array.from({ length: 3_000 }, (_, id) => id) } };
+    const wide = new ArrayCollection(
+      { byId: ['id', 'time'] },
+      records(3_000, (id) => ({ time: -id })),
+    );
+    const found = await page(wide, where, { sort: { time: 'asc' }, index: 'byId' }, { skip: 2_000 });
+    expect(found.ids).toEqual([999, 998, 997]);
+  });
+
   it('totals add up over several steps', async () => {
     expect(await totals(things, { by: ['owner'], sum: ['n'], max: ['n'] })).toEqual([
       { group: { owner: null }, count: 15_000, sum: { n: 14_999 * 15_000 }, max: { n: 29_998 } },

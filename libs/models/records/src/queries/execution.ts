@@ -5,6 +5,7 @@ import { type Cost, remedyFor } from '../plans/advice';
 import { explain, type Explanation } from '../plans/explain';
 import { partsOf } from '../plans/parts';
 import { chosenPlan, fitsOneStep, hasFilter, type Plan, sortsInMemory } from '../plans/planner';
+import type { Position } from '../plans/positions';
 import type { Query } from '../plans/query';
 import { STEP_RUNS_MAX } from '../plans/source';
 import type { RowView } from '../row-view';
@@ -105,6 +106,17 @@ export class Execution {
       const rest = await this.step(0);
       [matches, sorted, isGroupOpen] = [matches.concat(rest.matches), sorted + rest.sorted, rest.isGroupOpen];
     }
+  }
+
+  /** Passes over the next matches: `wanted`, or fewer, or none. Returns their number, and the position of the last. */
+  async pass(wanted: number): Promise<{ readonly count: number; readonly last: Position | undefined }> {
+    const { matches, count = matches.length }: Pick<StepResult, 'matches'> & Partial<StepResult> = sortsInMemory(
+      this.plan,
+    )
+      ? { matches: await this.next(wanted) }
+      : await this.step(wanted);
+    // A step that returns only its last match never goes beyond `wanted`.
+    return { count: Math.min(wanted, count), last: matches.slice(0, wanted).at(-1)?.position };
   }
 
   async step(wanted: number): Promise<StepResult> {

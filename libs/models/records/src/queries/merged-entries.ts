@@ -2,7 +2,7 @@ import { SCAN_ROWS_MAX } from '@synod/messages';
 import { partitionPoint } from '@synod/runtime';
 import { compareText, type Range } from '../conditions/ranges';
 import { flatMapped } from '../flat-mapped';
-import { type ByteRange, decodeEntry, type Layout, linkedPlace } from '../layout';
+import { type ByteRange, decodeEntry, type Layout, linkedPlace, type Place } from '../layout';
 import type { Plan } from '../plans/planner';
 import { groupOf, type Position } from '../plans/positions';
 import { type Course, type Run, runsOf } from '../plans/runs';
@@ -48,11 +48,15 @@ interface Reading {
   taken: number;
   /** Number of fetches so far. Each asks for more than the one before. */
   fetches: number;
+  /** Number of ranges that the next pass over several takes: 0 before the first, and undefined if the view has refused such a pass. */
+  passWidth: number | undefined;
 }
 
 const EMPTY = Buffer.alloc(0);
 /** Number of ranges that are read at a time. */
 const SCANS_MAX = 64;
+/** Number of ranges in the first pass over several, and in any. Each takes a few times as many as the one before has finished. */
+const PASS_RANGES = { first: 64, max: 1_024 } as const;
 /** Number of rows in one read by keys, and in one scan of a transaction. */
 const READ_ROWS_MAX = 1_000;
 
@@ -79,6 +83,7 @@ export class MergedEntries {
       entries: [],
       taken: 0,
       fetches: 0,
+      passWidth: 0,
     }));
     this.runCount = this.empty.length;
     this.direction = course.reverse ? -1 : 1;
@@ -141,13 +146,12 @@ export class MergedEntries {
     const rowsMax = isPoint || this.view.isWritable === true ? READ_ROWS_MAX : SCAN_ROWS_MAX;
     const share = Math.min(count, Math.ceil((2 * count) / this.runCount) + 1);
     const rowCount = Math.min(rowsMax, Math.max(share, Math.min(READ_ROWS_MAX, 2 ** reading.fetches++)));
-    const width = isPoint ? rowCount : Math.min(rowCount, Math.ceil(SCANS_MAX / this.runCount), 4 ** reading.fetches);
-    const ranges: Range[] = [];
-    while (ranges.length < width && (ahead.at(-1) as Range | undefined)?.isPoint === isPoint)
-      ranges.push(ahead.pop() as Range);
-    if (isPoint) return [await this.lookUp(run, ranges)];
+    if (isPoint) return [await this.lookUp(run, takeRanges(ahead, rowCount))];
     // Large records are read later, and only in amounts that the caller bounds.
     const loads = this.needs === 'records' && run.source.index === undefined && this.runCount === 1;
+    const passed = ahead.length > 1 && (await this.pass(reading, rowCount, loads ? 'loaded' : 'listed'));
+    if (passed) return [passed];
+    const ranges = takeRanges(ahead, Math.min(rowCount, Math.ceil(SCANS_MAX / this.runCount), 4 ** reading.fetches));
     const scans = ranges.map((range, at) =>
       this.scan(
         run,
@@ -157,6 +161,21 @@ export class MergedEntries {
       ),
     );
     return flatMapped(await Promise.all(scans), (parts) => parts);
+  }
+
+  /** Reads the next ranges of a run in one pass, and puts their rests back. Returns undefined if the view cannot do that. */
+  private async pass(reading: Reading, limit: number, record: Entry['record']): Promise<Entry[] | undefined> {
+    const { view, layout } = this;
+    const { run, ahead, passWidth } = reading;
+    const { reverse, source } = run;
+    if (view.scanRanges === undefined || passWidth === undefined || source.search !== undefined) return undefined;
+    const ranges = takeRanges(ahead, Math.min(PASS_RANGES.max, passWidth || Math.min(limit, PASS_RANGES.first)));
+    const keysOnly = source.index === undefined && record === 'listed';
+    const page = await view.scanRanges({ ranges, reverse, keysOnly }, limit);
+    const rests = page === undefined ? ranges : restsFrom(ranges, page.resume && layout.placeOf(page.resume), run);
+    ahead.push(...rests.toReversed());
+    reading.passWidth = page && (rests.length === 0 ? 4 : 2) * (ranges.length - rests.length + 1);
+    return page?.rows.map((row) => new Entry(this, run, row, record));
   }
 
   private async lookUp(run: Run, ranges: readonly Range[]): Promise<Entry[]> {
@@ -188,4 +207,24 @@ export class MergedEntries {
     const rest = { start: reverse ? range.start : `${last}\0`, end: reverse ? last : range.end, isPoint: false };
     return rest.start < rest.end ? [entries, rest] : [entries];
   }
+}
+
+/** Takes up to `count` unread ranges that follow each other, and are all points or none. */
+function takeRanges(ahead: Reading['ahead'], count: number): Range[] {
+  const { isPoint } = ahead.at(-1) as Range;
+  const ranges: Range[] = [];
+  while (ranges.length < count && (ahead.at(-1) as Range | undefined)?.isPoint === isPoint)
+    ranges.push(ahead.pop() as Range);
+  return ranges;
+}
+
+/** Returns the parts of some ranges from a place on, in the direction of a run. */
+function restsFrom(ranges: readonly Range[], place: Place | undefined, { reverse }: Run): Range[] {
+  if (place === undefined) return [];
+  const at = ranges.findIndex(({ start, end }) => start <= place && place < end);
+  const { start, end } = ranges[at] as Range;
+  return [
+    { start: reverse ? start : place, end: reverse ? `${place}\0` : end, isPoint: false },
+    ...ranges.slice(at + 1),
+  ];
 }

@@ -41,7 +41,7 @@ export class MergedSteps implements Steps {
     private readonly goal: Goal,
   ) {
     this.parts = plans.map((plan) => ({
-      steps: new PlanSteps(scope, plan, goal),
+      steps: new PlanSteps(scope, plan, { ...goal, positions: goal.positions && 'all' }),
       held: [],
       resume: undefined,
       frontier: '',

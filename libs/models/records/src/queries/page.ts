@@ -26,9 +26,7 @@ export interface FoundPage {
   readonly plan: Plan;
   /** Match that was read beyond the page, to learn that the page is not the last. */
   readonly beyond: Match | undefined;
-  /** Rows that `skip` has passed, without their fields. */
-  readonly skipped: readonly Row[];
-  /** Positions between which a new match would change the page. Undefined stands for no limit. */
+  /** Positions between which a match changes the page when it comes or goes. Undefined stands for no limit. */
   readonly window: readonly [low: Position | undefined, high: Position | undefined];
 }
 
@@ -48,8 +46,7 @@ export async function readPage(scope: QueryScope, best: Plan, request: PageReque
     : readCursor(layout, best, request, given, side);
   if (isClaimed && start !== undefined) await checkClaimedPosition(scope, plan, start, side);
   const reverse = request.reverse !== (side === 'before');
-  const passed = skip === 0 ? [] : await firstPositions(scope, plan, { reverse, after: start }, skip);
-  const after = passed.at(-1)?.position ?? start;
+  const after = skip === 0 ? start : await positionAfter(scope, plan, { reverse, after: start }, skip);
   const execution = new Execution(scope, plan, { output: 'records', reverse, after, keep: limit + 1 }, bytesMax);
   const matches: Match[] = [];
   let beyond: Match | undefined;
@@ -69,24 +66,27 @@ export async function readPage(scope: QueryScope, best: Plan, request: PageReque
   const back = after === undefined ? undefined : cursorOf(matches[0]);
   const rows = matches.map(({ row }) => row);
   const window = reverse ? ([beyond?.position, start] as const) : ([start, beyond?.position] as const);
-  const skipped = passed.map(({ row }) => row);
-  if (side === 'after') return { rows, cursor: onward, previous: back, plan, beyond, skipped, window };
-  return { rows: rows.reverse(), cursor: back, previous: onward, plan, beyond, skipped, window };
+  if (side === 'after') return { rows, cursor: onward, previous: back, plan, beyond, window };
+  return { rows: rows.reverse(), cursor: back, previous: onward, plan, beyond, window };
 }
 
-/** Returns the first matches without their fields, so that skipped records neither travel nor fill the page. */
-async function firstPositions(
+/** Passes over up to `count` matches. Returns the position of the last one; `after` if there is none. */
+async function positionAfter(
   scope: QueryScope,
   plan: Plan,
-  course: Pick<Goal, 'reverse' | 'after'>,
+  { reverse, after }: Pick<Goal, 'reverse' | 'after'>,
   count: number,
-): Promise<Match[]> {
+): Promise<Position | undefined> {
+  // A node that ignores `positions` returns records, which need no fields.
   const bare = { ...plan, query: { ...plan.query, select: [] } };
-  const execution = new Execution(scope, bare, { ...course, output: 'records', keep: count });
-  let matches: Match[] = [];
-  while (matches.length < count && execution.goesOn())
-    matches = matches.concat(await execution.next(count - matches.length));
-  return matches.slice(0, count);
+  const execution = new Execution(scope, bare, { output: 'records', positions: 'last', reverse, after, keep: count });
+  let position = after;
+  for (let left = count; left > 0 && execution.goesOn();) {
+    const passed = await execution.pass(left);
+    position = passed.last ?? position;
+    left -= passed.count;
+  }
+  return position;
 }
 
 export async function readFirst(

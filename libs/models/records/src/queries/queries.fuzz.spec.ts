@@ -49,7 +49,7 @@ it('a changed step is refused, or runs', () =>
   fuzz({
     samples: CONDITIONS.flatMap((where) => [
       encodeStep(things.plan(where, { sort: { b: 'desc' }, select: ['a'] }), 1n, {
-        goal: { output: 'records', reverse: true, after: 'S', keep: 2 },
+        goal: { output: 'records', reverse: true, after: 'S', keep: 2, positions: 'last' },
         limits,
         mark: { group: 'Sx', run: 1, place: 'i' },
       }),

@@ -72,7 +72,7 @@ export function decodeStep(layout: Layout, text: string): RemoteStep {
   const { where, sort, select, choice, version, goal, limits, mark, links } = objectIn(text);
   check(typeof where === 'string' && isPlain(goal) && isPlain(limits));
   check(Array.isArray(choice) && choice.every(isCount) && (version === undefined || typeof version === 'string'));
-  const [{ output, reverse, after, keep }, { wanted, rejectedMax }] = [goal, limits];
+  const [{ output, reverse, after, keep, positions }, { wanted, rejectedMax }] = [goal, limits];
   check(
     typeof reverse === 'boolean' && (after === undefined || isPacked(after)) && (keep === undefined || isCount(keep)),
   );
@@ -80,12 +80,13 @@ export function decodeStep(layout: Layout, text: string): RemoteStep {
   check(output === 'records' || output === 'keys' || output === 'count' || isPlain(output));
   const query = queryOf(layout, parseOperators(where), { sort: decodeSort(sort), select });
   check(output === 'records' || query.sort.length === 0);
+  check(positions === undefined || ((positions === 'all' || positions === 'last') && output === 'records'));
   check(links === undefined || (mark === undefined && (output === 'records' || output === 'count')));
   return {
     query,
     choice,
     version,
-    goal: { output: isPlain(output) ? aggregationOf(output) : output, reverse, after, keep },
+    goal: { output: isPlain(output) ? aggregationOf(output) : output, reverse, after, keep, positions },
     limits: { wanted, rejectedMax },
     mark: mark && { group: mark.group, run: mark.run, place: mark.place },
     spent: mark && 'spent' in mark && isSpent(mark.spent) ? mark.spent : undefined,

@@ -51,12 +51,12 @@ export class StepRecord {
     this.shape = shapeOf(verbOf(goal), plan);
   }
 
-  ended({ output }: Goal, { wanted, rejectedMax }: StepLimits, result: StepResult): void {
+  ended({ output, positions }: Goal, { wanted, rejectedMax }: StepLimits, result: StepResult): void {
     const { matches, subtotals, count, rejected, sorted, isGroupOpen, resume } = result;
     this.goesOn = resume !== undefined && rejected <= rejectedMax && (count < wanted || isGroupOpen);
     this.returned = output === 'count' ? Number(!this.goesOn) : matches.length + subtotals.length;
     this.wasted = rejected + sorted;
-    if (output === 'records') this.matches = matches;
+    if (output === 'records' && positions === undefined) this.matches = matches;
   }
 
   /** Returns the cost of the call up to now. */

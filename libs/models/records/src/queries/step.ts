@@ -18,6 +18,11 @@ export interface Goal {
   readonly after?: Position | undefined;
   /** Number of results that the call will use; undefined for all. A sort in memory drops the others. */
   readonly keep?: number | undefined;
+  /**
+   * Present if the call only passes over its matches, with the positions that it needs from each step. A step may then return rows without
+   * values. It may also ignore this field, as release 0.5.0 does, so `output` is `records`.
+   */
+  readonly positions?: 'all' | 'last' | undefined;
 }
 
 export interface StepLimits {

@@ -95,8 +95,7 @@ export class Walk {
     this.pickers = plan.sources.map(({ filter }) => new FieldPicker(testsOf(filter).map(({ field }) => field)));
     this.filteredPaths = plan.sources.map(({ filter }) => compoundPathsOf(filter));
     this.guard = new PathGuard(layout, plan);
-    this.needsRecords =
-      (output !== 'count' && output !== 'keys') || plan.sources.some(({ index }) => listsUnclearRecords(index));
+    this.needsRecords = this.outputNeedsRecords() || plan.sources.some(({ index }) => listsUnclearRecords(index));
     this.readsRecords = this.needsRecords || this.firstVerdicts.some((verdict) => verdict !== 'matches');
     this.keepsSample = view.isWritable === true && (this.needsRecords || plan.sources.every(hasFilter));
     const measured = typeof output === 'object' ? Object.values(output).flat() : [];
@@ -145,7 +144,7 @@ export class Walk {
     }
     const { last, rejected } = step;
     const isGroupOpen = this.isGroupOpen(step);
-    collector.trim();
+    collector.finish();
     this.work += step.work;
     if (last !== undefined)
       this.mark = { group: last.group, run: last.run.number, place: layout.placeOf(last.row.key) };
@@ -158,6 +157,14 @@ export class Walk {
       isGroupOpen,
       resume: this.next === this.batch.length && this.entries.hasEnded ? undefined : this.mark,
     };
+  }
+
+  private outputNeedsRecords(): boolean {
+    const { plan, goal, guard, view } = this;
+    if (goal.positions === undefined) return goal.output !== 'count' && goal.output !== 'keys';
+    if (sortsInMemory(plan) || guard.unfiltered.length > 0) return true;
+    // An entry does not show the deadline of its record.
+    return plan.sources.some(({ index }) => index !== undefined) && view.needsDeadlines();
   }
 
   /** Estimates the number of entries that give the missing matches, from the share that has matched so far. */

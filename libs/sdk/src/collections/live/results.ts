@@ -13,6 +13,7 @@ import {
   jsonOf,
   matches,
   type PageRequest,
+  type Place,
   type Plan,
   positionIn,
   type QueryScope,
@@ -52,9 +53,11 @@ export function pageQuestion(selection: Selection<Target>, request: PageRequest)
     selection.include.length === 0
       ? isSameRecord(a.row, b.row)
       : a === b || isSame(joinedRecord(selection, a), joinedRecord(selection, b));
+  // A page does not know the records that it has skipped. Only the old form of a record shows that it was one of them.
+  const skips = (request.skip ?? 0) > 0;
   return {
     name: `page ${JSON.stringify([request, selection.select, allRelations(selection).map(identityOf)])}`,
-    needsOldRecords: false,
+    needsOldRecords: skips,
     async read(scope, plan) {
       const page = await readPage(scope, plan, request);
       const inclusion = new Inclusion<Target>(scope.layout, (target, read) =>
@@ -91,20 +94,21 @@ export function countQuestion(limit: number): Question<number> {
 }
 
 function pageDependency({ layout }: QueryScope, page: FoundPage): Dependency {
-  const { plan, rows, beyond, skipped } = page;
+  const { plan, rows, beyond } = page;
   const [low, high] = page.window;
   // The match beyond the page decides whether the page has a cursor.
-  const places = new Set([...skipped, ...rows, ...(beyond ? [beyond.row] : [])].map(({ key }) => layout.placeOf(key)));
-  const affects = ({ place, after }: Transition): boolean => {
-    if (places.has(place)) return true;
-    if (after === undefined) return false;
+  const places = new Set([...rows, ...(beyond ? [beyond.row] : [])].map(({ key }) => layout.placeOf(key)));
+  const isInWindow = (place: Place, record: Fields | undefined): boolean => {
+    if (record === undefined) return false;
     // The next read refuses such a record. An error here would end the loops of other queries too.
-    if (isUnclear(plan.query.condition, after)) return true;
-    const position = positionIn(plan, place, after);
+    if (isUnclear(plan.query.condition, record)) return true;
+    const position = positionIn(plan, place, record);
     if (position === undefined) return false;
-    if (plan.order.some(({ field }) => doubtAbout(after, field) !== undefined)) return true;
+    if (plan.order.some(({ field }) => doubtAbout(record, field) !== undefined)) return true;
     return (low === undefined || position > low) && (high === undefined || position < high);
   };
+  const affects = ({ place, before, after }: Transition): boolean =>
+    places.has(place) || isInWindow(place, after) || isInWindow(place, before);
   return { condition: plan.query.condition, places, absorb: (transitions) => !transitions.some(affects) };
 }
 

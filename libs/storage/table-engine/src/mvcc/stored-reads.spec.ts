@@ -1,4 +1,5 @@
 import * as fc from 'fast-check';
+import { successor } from '@synod/runtime';
 import { RowBench } from '../testing/row-bench';
 import { storedPage, VersionCursor } from './stored-reads';
 import { type ScanEntry, Versions } from './versions';
@@ -19,6 +20,8 @@ const reading = fc.record({
   limit: fc.integer({ min: 1, max: 30 }),
   bytesMax: fc.constantFrom(1, 2_000, 1 << 20),
   reverse: fc.boolean(),
+  /** One bit for each pair of keys that a page over parts reads. */
+  chosen: fc.nat(4_095),
 });
 
 const bench = new RowBench();
@@ -31,40 +34,57 @@ it('pages and cursors over stored rows equal a copy of the past', async () => {
   const { store } = bench;
   let runs = 0;
   await fc.assert(
-    fc.property(fc.array(write, { maxLength: 60, size: 'max' }), reading, async (writes, { at, flushed, ...page }) => {
-      const versions = new Versions(Buffer.from(`${runs++}/`));
-      const past = new Map<Buffer, ScanEntry | undefined>();
-      for (const [index, { key, size, deadline }] of writes.entries()) {
-        const [version, value] = [timeOf(index + 1), size === undefined ? size : Buffer.alloc(size, `${index} `)];
-        store.transaction((to) => versions.put(to, key, version, value, value && deadline));
-        if (index < at) past.set(key, value && { key, value, version, deadline });
-        if (index === flushed) await store.flush();
-      }
-      const expected = KEYS.map((key) => textOf(past.get(key)));
+    fc.property(
+      fc.array(write, { maxLength: 60, size: 'max' }),
+      reading,
+      async (writes, { at, flushed, chosen, ...page }) => {
+        const versions = new Versions(Buffer.from(`${runs++}/`));
+        const past = new Map<Buffer, ScanEntry | undefined>();
+        for (const [index, { key, size, deadline }] of writes.entries()) {
+          const [version, value] = [timeOf(index + 1), size === undefined ? size : Buffer.alloc(size, `${index} `)];
+          store.transaction((to) => versions.put(to, key, version, value, value && deadline));
+          if (index < at) past.set(key, value && { key, value, version, deadline });
+          if (index === flushed) await store.flush();
+        }
+        const expected = KEYS.map((key) => textOf(past.get(key)));
 
-      const listed: ScanEntry[] = [];
-      for (let [start, end]: [Buffer, Buffer?] = [PREFIX]; ;) {
-        const options = { ...page, start, end, timestamp: timeOf(at), keysOnly: false };
-        const { entries, resume } = await storedPage(store, versions, options, () => undefined);
-        expect(entries.length).toBeLessThanOrEqual(page.limit);
-        expect(entries.slice(0, -1).reduce((sum, { size }) => sum + size, 0)).toBeLessThan(page.bytesMax);
-        listed.push(...entries);
-        if (resume === undefined) break;
-        if (page.reverse) end = Buffer.concat([resume, Buffer.of(0)]);
-        else start = resume;
-      }
-      expect((page.reverse ? listed.reverse() : listed).map(textOf)).toEqual(expected.filter(Boolean));
+        const listed: ScanEntry[] = [];
+        for (let [start, end]: [Buffer, Buffer?] = [PREFIX]; ;) {
+          const options = { ...page, start, end, timestamp: timeOf(at), keysOnly: false };
+          const { entries, resume } = await storedPage(store, versions, options, () => undefined);
+          expect(entries.length).toBeLessThanOrEqual(page.limit);
+          expect(entries.slice(0, -1).reduce((sum, { size }) => sum + size, 0)).toBeLessThan(page.bytesMax);
+          listed.push(...entries);
+          if (resume === undefined) break;
+          if (page.reverse) end = Buffer.concat([resume, Buffer.of(0)]);
+          else start = resume;
+        }
+        expect((page.reverse ? listed.reverse() : listed).map(textOf)).toEqual(expected.filter(Boolean));
 
-      const suffixes = KEYS.map((bytes) => ({ bytes, start: PREFIX.length, end: bytes.length }));
-      const cursor = new VersionCursor(store, versions, timeOf(at), PREFIX, suffixes);
-      const located: (ScanEntry | undefined)[] = [];
-      while (located.length < KEYS.length) {
-        const row = cursor.next();
-        if (row instanceof Promise) await row;
-        else located.push(row?.keep());
-      }
-      cursor.close();
-      expect(located.map(textOf)).toEqual(expected);
-    }),
+        const wanted = KEYS.filter((_, index) => (chosen >> (index >> 1)) % 2 === 1);
+        let parts = (page.reverse ? wanted.toReversed() : wanted).map((start) => ({ start, end: successor(start) }));
+        const picked: ScanEntry[] = [];
+        while (parts.length > 0) {
+          const options = { ...page, start: PREFIX, end: undefined, parts, timestamp: timeOf(at), keysOnly: false };
+          const { entries, resume } = await storedPage(store, versions, options, () => undefined);
+          picked.push(...entries);
+          parts = resume === undefined ? [] : parts.slice(parts.findIndex(({ start }) => start.equals(resume)));
+        }
+        expect((page.reverse ? picked.reverse() : picked).map(textOf)).toEqual(
+          wanted.map((key) => textOf(past.get(key))).filter(Boolean),
+        );
+
+        const suffixes = KEYS.map((bytes) => ({ bytes, start: PREFIX.length, end: bytes.length }));
+        const cursor = new VersionCursor(store, versions, timeOf(at), PREFIX, suffixes);
+        const located: (ScanEntry | undefined)[] = [];
+        while (located.length < KEYS.length) {
+          const row = cursor.next();
+          if (row instanceof Promise) await row;
+          else located.push(row?.keep());
+        }
+        cursor.close();
+        expect(located.map(textOf)).toEqual(expected);
+      },
+    ),
   );
 });

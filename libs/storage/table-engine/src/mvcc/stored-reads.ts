@@ -13,6 +13,14 @@ const PREFETCH_ROWS = 128;
 /** Number of rows after which a cursor offers its keys again, if the store has declined them. These rows may show that the disk is cold. */
 const OFFER_ROWS = 16;
 
+export interface StoredPageOptions extends MergedPageOptions {
+  /** Parts of the range to read, in the order of reading; by default all of it. They must not overlap. */
+  readonly parts?: readonly Pick<MergedPageOptions, 'start' | 'end'>[] | undefined;
+}
+
+/** Lets other work run if that is due. It is called after each large value, and before each further part, with the part's number. */
+export type PagePause = (part?: number) => Promise<void> | undefined;
+
 export interface StoredVersions extends ScanPage {
   readonly entries: readonly StoredVersion[];
 }
@@ -20,19 +28,18 @@ export interface StoredVersions extends ScanPage {
 /**
  * Returns one page of the keys that had a value at `timestamp`. Writes after this call do not change it. With `keysOnly`, a large value is
  * empty.
- * @param pause called after each large value; it returns a promise to let other work run
  */
 export function storedPage(
   store: PointStore,
   versions: Versions,
-  options: MergedPageOptions,
-  pause: () => Promise<void> | undefined,
+  options: StoredPageOptions,
+  pause: PagePause,
 ): Promise<StoredVersions> {
   return withSnapshot(store, async (snapshot) => {
     await options.slice;
-    const page = new PageReader(snapshot, versions, options);
+    const page = new PageReader(snapshot, versions, options, pause);
     for (let wait; (wait = page.readUntilWait()) !== undefined;) await wait;
-    if (page.hasLargeValues && !options.keysOnly) await page.loadLargeValues(pause);
+    if (page.hasLargeValues && !options.keysOnly) await page.loadLargeValues();
     return { entries: page.entries, resume: page.resume };
   });
 }
@@ -41,7 +48,8 @@ class PageReader {
   readonly entries: StoredVersion[] = [];
   resume: Buffer | undefined;
   hasLargeValues = false;
-  private readonly rows: EntryCursor;
+  private rows: EntryCursor;
+  private part = 0;
   private readonly time: Words;
   private history: HistoryReader | undefined;
   private hasEnded = false;
@@ -51,9 +59,10 @@ class PageReader {
   constructor(
     private readonly snapshot: PointSnapshot,
     private readonly versions: Versions,
-    private readonly options: MergedPageOptions,
+    private readonly options: StoredPageOptions,
+    private readonly pause: PagePause,
   ) {
-    this.rows = cursorOver(versions.newestRows(snapshot, options));
+    this.rows = this.open(options.parts?.[0] ?? options);
     this.time = wordsOf(options.timestamp);
   }
 
@@ -68,7 +77,7 @@ class PageReader {
   }
 
   /** Copies the values that are stored apart, and ends the page where they fill it. */
-  async loadLargeValues(pause: () => Promise<void> | undefined): Promise<void> {
+  async loadLargeValues(): Promise<void> {
     const { entries, snapshot, versions } = this;
     let [bytes, fetched] = [0, 0];
     for (const [at, row] of entries.entries()) {
@@ -84,7 +93,7 @@ class PageReader {
         }
         locateLargeValue(snapshot, versions, row);
         row.setValue({ bytes: copyOf(row.bytes, row.start, row.end), start: 0, end: row.end - row.start });
-        const wait = pause();
+        const wait = this.pause();
         if (wait !== undefined) await wait;
       }
       bytes += row.size;
@@ -96,8 +105,7 @@ class PageReader {
   }
 
   private visit(hasRow: boolean): Promise<void> | undefined {
-    this.hasEnded = !hasRow;
-    if (!hasRow) return undefined;
+    if (!hasRow) return this.nextPart();
     const { bytes, keyStart, valueStart, valueEnd } = this.rows;
     const row = new StoredVersion(
       bytes,
@@ -111,6 +119,19 @@ class PageReader {
     else if (row.isAfter(this.time)) return this.addEarlier(row);
     else this.add(row);
     return undefined;
+  }
+
+  private open({ start, end }: Pick<MergedPageOptions, 'start' | 'end'>): EntryCursor {
+    const { timestamp, reverse } = this.options;
+    return cursorOver(this.versions.newestRows(this.snapshot, { start, end, timestamp, reverse }));
+  }
+
+  private nextPart(): Promise<void> | undefined {
+    const part = this.options.parts?.[++this.part];
+    this.hasEnded = part === undefined;
+    if (part === undefined) return undefined;
+    this.rows = this.open(part);
+    return this.pause(this.part);
   }
 
   private addEarlier(row: StoredVersion): Promise<void> | undefined {
