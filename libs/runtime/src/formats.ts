@@ -35,6 +35,8 @@ export const FORMATS = {
   disputeRows: 1,
   /** Rows of a shard that hold its span and the journal of its split. */
   spanRows: 1,
+  /** Row of a shard with the dropped ranges whose rows are not freed yet. It needs store version 8. */
+  droppedRanges: 1,
   /** Values of the keys of queues and schedules, which clients write. */
   queueRows: 1,
   /**

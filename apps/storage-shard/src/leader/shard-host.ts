@@ -8,6 +8,7 @@ import { DisputeKeeper } from './dispute-keeper';
 import { KeyExpiry } from './writes/key-expiry';
 import { DigestingMachine } from '../state/digesting-machine';
 import { GcRequests } from './gc/gc-requests';
+import { RangeDrops } from './gc/range-drops';
 import { ShardCollector } from './gc/shard-collector';
 import { ShardStateMachine, type LockEvent } from '../state/shard-state-machine';
 import { ShardChanges, type WatchHooks } from './reads/shard-changes';
@@ -51,6 +52,8 @@ export interface ShardHostParts {
   readonly router: ShardRouter;
   /** Checks that the store version allows a transaction with surplus rows. */
   readonly checkRowsSupported: () => Promise<void>;
+  /** Checks that the store version allows a drop of a range. */
+  readonly checkDropsSupported: () => Promise<void>;
   /** Returns the measured round trip to the other nodes. */
   readonly roundTripUs: () => number;
   /** Age at which a lock counts as abandoned. All shards of a node share it, because they share the coordinators. */
@@ -87,6 +90,7 @@ export class ShardHost {
   readonly gate: Gate;
   readonly rows: GuardedRows;
   readonly gc: GcRequests;
+  readonly drops: RangeDrops;
   readonly reads: ShardReads;
   readonly mutations: ShardMutations;
   readonly increments: ShardIncrements;
@@ -123,6 +127,7 @@ export class ShardHost {
     this.gate = new Gate(state, leadership, { rows, pipeline, recovery, resolves }, options, ports);
     this.expiry = new KeyExpiry(state, pipeline, this.gate, parts, ports);
     this.gc = new GcRequests(state, leadership, timestamps, parts.retentionMs);
+    this.drops = new RangeDrops(shard, state, pipeline, this.gate, options, ports);
     this.collector = new ShardCollector(state, leadership, parts.flow, options, ports);
     this.reads = new ShardReads(shard, state, rows, leadership, this.gate, this.expiry, options, ports);
     const { due } = this.expiry;
@@ -135,6 +140,7 @@ export class ShardHost {
     this.load = new ShardLoad(ports.clock, options.loadPeriodUs);
     state.memory.listener = {
       written: (key, ts) => parts.watches.written(shard, key, ts, leadership.leads),
+      dropped: () => parts.watches.replaced(shard, state.highestTs),
       replaced: () => parts.watches.replaced(shard, state.highestTs),
     };
   }

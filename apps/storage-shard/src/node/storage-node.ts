@@ -348,6 +348,7 @@ export class StorageNode implements RequestNode {
       lockPatience: this.lockPatience,
       groupCommit: this.groupCommit,
       router: this.local,
+      checkDropsSupported: () => this.router.require('range-drops', 'a drop of a range', {}),
       checkRowsSupported: () => checkRowsSupported(this.router, {}),
       watches: this.watches,
       recentGets: this.recentGets,

@@ -73,6 +73,7 @@ it.each<[string, string[], (key: Buffer, name: string) => StorageRequest]>([
     BOTH,
     (key) => ({ ...commit({}), writes: [{ key, value: undefined, by: 1 }] }) as StorageRequest,
   ],
+  ['drop', BOTH, (start, name) => ({ kind: 'drop-range', shard: 0, start, end: Buffer.from(`${name}z`), upTo: 1n })],
   ['watch of a key', READABLE, (key) => changesOf(key, false)],
   ['watch of a prefix', READABLE, (key) => changesOf(key, true)],
   ['put', WRITABLE, (key) => mutate({ kind: 'put', key: OWN, value }, { kind: 'put', key, value })],

@@ -99,6 +99,11 @@ const CASES: {
     wait: 'oracle',
     answers: ['mutated', 'wrong-shard'],
   },
+  'drop-range': {
+    request: { kind: 'drop-range', shard: 0, start: page.start, end: page.end, upTo: NOW },
+    wait: 'oracle',
+    answers: ['range-dropped', 'wrong-shard'],
+  },
   prepare: { request: prepareOf(0, sketch), wait: 'oracle', answers: ['prepared', 'conflict'] },
   'commit-one-phase': {
     request: onePhaseOf(0, { ...sketch, txn: 'undated' }),

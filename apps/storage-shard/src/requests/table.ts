@@ -3,6 +3,7 @@ import type { Declaration, Kind } from './declaration';
 import { attest, get, getRecent, read, readIndex } from './kinds/get';
 import { changes } from './kinds/changes';
 import { claim, release } from './kinds/claim';
+import { dropRange } from './kinds/drop-range';
 import { increment } from './kinds/increment';
 import { list, scan, survey } from './kinds/list';
 import { mutate } from './kinds/mutate';
@@ -35,6 +36,7 @@ const REQUESTS: { readonly [K in Kind]: Declaration<K> } = {
   query,
   changes,
   mutate,
+  'drop-range': dropRange,
   increment,
   claim,
   release,

@@ -11,6 +11,7 @@ import type {
 import { ByteReader, ByteWriter } from '@synod/runtime';
 import type { VersionId } from '@synod/table-engine';
 import type { Decision, Key, Read, ShardId, Timestamp, TxnHandle, Work } from '@synod/two-phase-commit';
+import type { DropCommand } from './drop-range';
 import type { Protection } from './rows/gc-limits';
 import { keyBytes, keyText } from './rows/key-text';
 import {
@@ -68,6 +69,9 @@ export type ShardCommand =
     }
   /** Deletes those of `keys` that have expired by the timestamp `ts`. */
   | { readonly kind: 'expire'; readonly keys: readonly Buffer[]; readonly ts: Timestamp }
+  | DropCommand
+  /** Ends the drops up to a timestamp, whose rows are freed. */
+  | { readonly kind: 'forget-drops'; readonly throughTs: Timestamp }
   /** Writes stored rows, whatever they held before. Records and settles disputes. */
   | { readonly kind: 'overwrite'; readonly rows: readonly RowWrite[] }
   | ({ readonly kind: 'hold' } & Protection)
@@ -106,6 +110,8 @@ const KIND = {
   expire: 15,
   overwrite: 30,
   split: 50,
+  'drop-range': 60,
+  'forget-drops': 61,
 } as const satisfies Record<ShardCommand['kind'], number>;
 /** Tag of a `mutate` command from a user. In the encoded command, the session's owner follows the mutations. */
 const OWNED_MUTATE_KIND = 11;
@@ -131,7 +137,7 @@ const MUTATION_KIND = {
   'delete-if-exists': 14,
 } as const;
 /** Kinds of garbage-collected versions. A command encodes a kind as its index in this list. */
-const VERSION_KINDS = ['linked', 'plain', 'copy'] as const;
+const VERSION_KINDS = ['linked', 'plain', 'copy', 'dropped'] as const;
 /** Tag byte that precedes an encoded mutation with a time to live. */
 const TTL_KIND = 5;
 /** Tag byte that precedes an encoded conditional write with `follows`. */
@@ -199,6 +205,12 @@ export function encodeCommand(command: ShardCommand): Buffer {
     case 'expire':
       to.int64(command.ts).varint(command.keys.length);
       for (const key of command.keys) to.blob(key);
+      break;
+    case 'drop-range':
+      to.int64(command.ts).int64(command.upTo).uint32(command.epoch).blob(command.start).blob(command.end);
+      break;
+    case 'forget-drops':
+      to.int64(command.throughTs);
       break;
     case 'overwrite':
       to.varint(command.rows.length);
@@ -280,6 +292,12 @@ function readCommand(from: ByteReader): ShardCommand {
       return { kind: 'split', step: readSplitStep(from) };
     case KIND.expire:
       return { kind: 'expire', ts: from.int64(), keys: Array.from({ length: from.varint() }, () => from.blob()) };
+    case KIND['drop-range']: {
+      const [ts, upTo, epoch] = [from.int64(), from.int64(), from.uint32()];
+      return { kind: 'drop-range', ts, upTo, epoch, start: from.blob(), end: from.blob() };
+    }
+    case KIND['forget-drops']:
+      return { kind: 'forget-drops', throughTs: from.int64() };
     case KIND.overwrite:
       return {
         kind: 'overwrite',

@@ -2,6 +2,7 @@ import { invariant } from '@synod/invariant';
 import type { StateMachine } from '@synod/groups';
 import { type BatchResult, isDefinitionKey, writesOf } from '@synod/messages';
 import { crc32, type PointStore, type PointTransaction, STORE_VERSION } from '@synod/runtime';
+import { Drops } from '@synod/table-engine';
 import {
   beganBefore,
   type Change,
@@ -20,6 +21,7 @@ import {
   WORKING,
 } from '@synod/two-phase-commit';
 import { Dispute, DISPUTE_ROW } from './disputes/dispute';
+import { type DropResult, dropRange } from './drop-range';
 import { expire, mutate } from './apply/mutate';
 import { type GcLimits, raised, withProtection } from './rows/gc-limits';
 import {
@@ -50,6 +52,7 @@ const COLLECTED_SESSIONS_MAX = 1_024;
 export type ShardResult =
   | PrepareOutcome
   | BadIncrement
+  | DropResult
   | { readonly kind: 'digesting' }
   /** Result of a `decide` command: the decision that the shard has stored. */
   | { readonly kind: 'record'; readonly record: Decision }
@@ -126,6 +129,14 @@ export class ShardStateMachine implements StateMachine<ShardResult> {
     return this.beganWithDuplicates && this.memory.limits.cutoverTs === undefined;
   }
 
+  /**
+   * Whether the collector sees all rows that drops hide. A dispute keeps some from it. So does a split after its commit, and the child
+   * inherits the drops only with its last rows.
+   */
+  get mayForgetDrops(): boolean {
+    return this.dispute === undefined && (this.ownership.split?.phase ?? 'copying') === 'copying';
+  }
+
   /** Reports whether a transaction's records may have been garbage-collected. If so, a missing record says nothing about the outcome. */
   isCollected(txn: TxnHandle): boolean {
     return beganBefore(txn, this.limits.horizon, this.limits.cutoverTs);
@@ -149,6 +160,7 @@ export class ShardStateMachine implements StateMachine<ShardResult> {
     this.memory.limits = this.rows.storedLimits();
     this.dispute = Dispute.decode(this.shard, store.get(this.keys.row(DISPUTE_ROW)));
     this.loadSpan(store.get(this.keys.span));
+    this.keys.versions.loadDrops(store);
     this.locks.load(prepared);
     this.sessions = new Sessions(sessions, sessionExpiryTs);
     this.memory.replaced();
@@ -169,6 +181,7 @@ export class ShardStateMachine implements StateMachine<ShardResult> {
   private run(transaction: PointTransaction, bytes: Uint8Array): ShardResult {
     const rows = new ShardRowsWriter(transaction, this.keys, this.memory, this.keepsDuplicates);
     const command = decodeCommand(bytes);
+    const writtenTs = this.highestTs;
     if (!isUnordered(bytes) && !this.advanceTo(command)) return { kind: 'stale-timestamp', highestTs: this.highestTs };
     if ('work' in command && !this.ownership.admits(command.work)) return { kind: 'moved' };
     switch (command.kind) {
@@ -181,6 +194,16 @@ export class ShardStateMachine implements StateMachine<ShardResult> {
         const owned = command.keys.filter((key) => this.ownership.owns(key));
         return { kind: 'keys-expired', locked: expire(rows, this.locks, owned, command.ts) };
       }
+      case 'drop-range':
+        if (command.epoch !== this.ownership.epoch) return { kind: 'moved' };
+        // Old rows: before the cutover, a write does not move the row that it replaces, so it could not leave the drop's tombstone.
+        if (this.keepsDuplicates) return { kind: 'range-dropped', ts: undefined };
+        return dropRange(rows, this.locks, command, writtenTs);
+      case 'forget-drops':
+        invariant(command.throughTs <= rows.safePoint, 'safe-point-before-collection');
+        if (this.mayForgetDrops)
+          rows.putDrops(new Drops(this.keys.versions.drops.all.filter(({ ts }) => ts > command.throughTs)));
+        return { kind: 'done' };
       case 'prepare':
       case 'stamped-prepare': {
         const prepTs = command.kind === 'prepare' ? this.highestTs : command.prepTs;
@@ -259,7 +282,9 @@ export class ShardStateMachine implements StateMachine<ShardResult> {
       case 'mutate':
         return this.advance(command.firstTs, command.batch.mutations.length);
       case 'expire':
+      case 'drop-range':
         return this.advance(command.ts, 1);
+      case 'forget-drops':
       case 'hold':
       case 'raise-floor':
       case 'collect':
@@ -387,6 +412,9 @@ export class ShardStateMachine implements StateMachine<ShardResult> {
           break;
         case ROWS.span:
           this.loadSpan(transaction.get(this.keys.span));
+          break;
+        case ROWS.versions:
+          if (stored.equals(this.keys.versions.keys.drops)) this.keys.versions.loadDrops(transaction);
           break;
         case ROWS.keysByDeadline:
           this.keys.deadlines.invalidate();

@@ -34,6 +34,7 @@ export interface BenchShard {
  */
 export class ShardBench {
   checkRowsSupported = (): Promise<void> => Promise.resolve();
+  checkDropsSupported = (): Promise<void> => Promise.resolve();
   readonly time = new ManualTime();
   readonly shards: readonly BenchShard[];
   /** Names of the probes (markers of rare code paths) that the test has hit. */
@@ -156,6 +157,7 @@ export class ShardBench {
         timestamps,
         router: { send: (request) => this.route(request.shard, request) as never },
         checkRowsSupported: () => this.checkRowsSupported(),
+        checkDropsSupported: () => this.checkDropsSupported(),
         retentionMs: () => this.retentionMs,
         owns: (key) => key.toString('latin1').startsWith(`${shard}/`) || isJobRowKey(key) || isOrderedKey(key),
         overlaps: ({ start }) => made.parts.owns(start),

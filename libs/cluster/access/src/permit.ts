@@ -95,17 +95,17 @@ export class Permit {
   }
 
   /**
-   * Checks that the whole range `[start, end)` is readable. An empty `end` means that the range has no end.
+   * Checks that the user may access the whole range `[start, end)`. An empty `end` means that the range has no end.
    * @throws {SynodError} `permission-denied`
    */
-  checkScan(start: Uint8Array, end: Uint8Array): void {
-    if (this.user?.rights.allowsScan(start, end) !== false || this.jobRights().allowsScan(start, end)) {
-      this.checks?.push((present) => present.checkScan(start, end));
+  checkScan(start: Uint8Array, end: Uint8Array, use: KeyUse = 'read'): void {
+    if (this.user?.rights.allowsScan(start, end, use) !== false || this.jobRights().allowsScan(start, end, use)) {
+      this.checks?.push((present) => present.checkScan(start, end, use));
       return;
     }
     const first = Buffer.from(start);
     const isPrefix = prefixEnd(first)?.equals(end) ?? end.length === 0;
-    this.denyKeys('read', first, isPrefix ? 'the prefix' : 'the whole range from');
+    this.denyKeys(use, first, isPrefix ? 'the prefix' : 'the whole range from');
   }
 
   /**

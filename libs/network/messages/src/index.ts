@@ -107,7 +107,7 @@ export type {
 } from './requests/dispatch';
 export { addToCounter, counterError, type CounterFault } from './rows/counter';
 export { packRows, rowBounds } from './rows/packed-rows';
-export { isJobRowKey, jobRowKey } from './rows/job-rows';
+export { isJobRowKey, JOB_ROWS_PREFIX, jobRowKey } from './rows/job-rows';
 export {
   findNamespaces,
   isNamespacedKey,

@@ -27,6 +27,13 @@ export interface KeyRange extends ForwardRange {
 export interface Deletions {
   /** Returns the time of the deletion that the value at `start` records, if any. Must be pure, and the same function in all reads. */
   readonly timeOf: (bytes: Buffer, start: number, end: number) => bigint | undefined;
+  /** Returns the time of a deletion that the entry itself does not record, if any. It must hold for every later read with `timeOf`. */
+  readonly impliedTimeOf?: (
+    bytes: Buffer,
+    keyStart: number,
+    valueStart: number,
+    valueEnd: number,
+  ) => bigint | undefined;
   readonly through: bigint;
 }
 

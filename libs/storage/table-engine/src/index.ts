@@ -14,6 +14,7 @@ export {
   type SurveyOptions,
   type Version,
 } from './mvcc/versions';
+export { type Drop, Drops } from './mvcc/drops';
 export {
   type PagePause,
   storedPage,

@@ -97,7 +97,7 @@ export class Gate {
    */
   catchUp(overlaps: (latched: ReadonlySet<Key>) => boolean, attested?: true): Promise<Lead | undefined> {
     const met: Latch[] = [];
-    for (const latch of this.parts.pipeline.latches) if (overlaps(latch.keys)) met.push(latch);
+    for (const latch of this.parts.pipeline.latches) if (latch.meets(overlaps)) met.push(latch);
     return this.afterLatches(met, attested);
   }
 
@@ -115,7 +115,9 @@ export class Gate {
 
   /** Waits for the batches in flight that write one of the keys. An increment does so after another write has spoiled its first try. */
   async awaitLatches(keys: readonly Key[]): Promise<void> {
-    const met = this.parts.pipeline.latches.filter((latch) => keys.some((key) => latch.keys.has(key)));
+    const met = this.parts.pipeline.latches.filter((latch) =>
+      latch.meets((latched) => keys.some((key) => latched.has(key))),
+    );
     await Promise.all(met.map(({ released }) => released));
   }
 

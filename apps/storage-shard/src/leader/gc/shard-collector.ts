@@ -1,5 +1,5 @@
 import type { Clock, Probes } from '@synod/runtime';
-import type { VersionId } from '@synod/table-engine';
+import type { Drop, VersionId } from '@synod/table-engine';
 import type { Timestamp } from '@synod/two-phase-commit';
 import type { Leadership, Term } from '../leadership';
 import type { ShardHostOptions } from '../options';
@@ -17,7 +17,7 @@ const COMMAND_BYTES = 512 << 10;
  * Limit on the work of one `collect` command, and the work for each kind of version, in units of up to three microseconds. The commands
  * of all shards may be applied in one turn of the event loop, so they share the limit `node`.
  */
-const WORK = { node: 16_384, command: 6_144, plain: 1, copy: 4, linked: 8 };
+const WORK = { node: 16_384, command: 6_144, plain: 1, copy: 4, linked: 8, dropped: 2 };
 
 /** Garbage collector that runs on a shard's leader. Deletions go through the replicated log, so all replicas keep exactly the same rows. */
 export class ShardCollector {
@@ -61,6 +61,34 @@ export class ShardCollector {
     while ((this.state.sessions.oldestTs ?? this.sessionExpiryTs) < this.sessionExpiryTs) await this.remove(term, {});
     await this.collectRecords(term);
     if (this.isSearchDue(urgent)) await this.collectVersions(term, runningCount);
+    await this.freeDrops(term, runningCount);
+  }
+
+  /** Removes the rows that the drops below the safe point hide, and then these drops. */
+  private async freeDrops(term: Term, runningCount: () => number): Promise<void> {
+    const { rows, memory, mayForgetDrops } = this.state;
+    const { versions } = rows.keys;
+    const ripe = versions.drops.all.filter(({ ts }) => ts <= rows.safePoint);
+    if (ripe.length === 0 || !mayForgetDrops) return;
+    const { replacements } = memory;
+    let hasSearched = false;
+    for (const drop of ripe) {
+      for await (const hidden of versions.droppedRows(rows.store, drop, WORK.command / WORK.dropped)) {
+        this.leadership.assertStill(term);
+        if (hidden.length > 0 && !hasSearched) {
+          // The older versions of a key must go first, or they would reappear once the key is written again.
+          await this.collectVersions(term, runningCount);
+          hasSearched = true;
+        }
+        // A dispute may have kept some rows from their removal.
+        if (memory.replacements !== replacements) return;
+        await this.removeVersions(term, hidden, runningCount);
+      }
+    }
+    this.leadership.assertStill(term);
+    if (memory.replacements !== replacements) return;
+    await this.leadership.propose({ kind: 'forget-drops', throughTs: (ripe.at(-1) as Drop).ts });
+    this.ports.probes.sometimes('drop-freed');
   }
 
   private async collectRecords(term: Term): Promise<void> {
@@ -109,8 +137,10 @@ export class ShardCollector {
   private async removeVersions(term: Term, versions: VersionId[], runningCount: () => number): Promise<void> {
     while (versions.length > 0) {
       const workMax = Math.min(WORK.command, WORK.node / runningCount());
-      let work = 0;
-      const count = versions.findIndex(({ kind }) => (work += WORK[kind]) > workMax);
+      let [work, bytes] = [0, 0];
+      const count = versions.findIndex(
+        ({ kind, key }) => (work += WORK[kind]) > workMax || (bytes += key.length) > COMMAND_BYTES,
+      );
       await this.remove(term, { versions: versions.splice(0, count < 0 ? versions.length : count) });
     }
   }

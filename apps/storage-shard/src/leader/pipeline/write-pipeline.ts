@@ -26,6 +26,8 @@ import type { WriteFlow } from './write-flow';
 export interface UnstampedWrite {
   /** Keys that the write may change. */
   readonly keys: readonly Key[];
+  /** Whether the write may change keys that it cannot list. Every read of the shard then waits for it. */
+  readonly latchesAllKeys?: true;
   readonly timestampCount: number;
   /** Total size of the keys and values. */
   readonly bytes: number;
@@ -229,7 +231,7 @@ export class WritePipeline implements ReadyShard {
 }
 
 /** Batch in flight, as a read sees it. */
-export type Latch = Readonly<Pick<BatchLatch, 'keys' | 'released' | 'isReleased'>>;
+export type Latch = Readonly<Pick<BatchLatch, 'meets' | 'released' | 'isReleased'>>;
 
 /**
  * In-memory lock that blocks reads of a batch's keys until the batch finishes. Most latches meet no read, so the set of keys and the promise
@@ -238,6 +240,7 @@ export type Latch = Readonly<Pick<BatchLatch, 'keys' | 'released' | 'isReleased'
 class BatchLatch {
   stage: 'stamping' | 'proposed' | 'ended' = 'stamping';
   private keySet: Set<Key> | undefined;
+  private hasAllKeys: boolean | undefined;
   private promise: Promise<void> | undefined;
   private resolve: (() => void) | undefined;
   isReleased = false;
@@ -246,6 +249,12 @@ class BatchLatch {
 
   get keys(): ReadonlySet<Key> {
     return (this.keySet ??= new Set(this.writes.flatMap(({ write }) => write.keys)));
+  }
+
+  /** Reports whether the batch may change a key of a read. @param overlaps reports whether the read touches one of some keys */
+  meets(overlaps: (keys: ReadonlySet<Key>) => boolean): boolean {
+    this.hasAllKeys ??= this.writes.some(({ write }) => write.latchesAllKeys);
+    return this.hasAllKeys || overlaps(this.keys);
   }
 
   /** Promise that resolves when the batch is applied or has failed, or when the leadership ends (invariant `latch-until-applied`). */

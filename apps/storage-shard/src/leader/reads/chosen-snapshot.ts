@@ -56,15 +56,13 @@ export class ChosenSnapshot {
   /** Reports whether the snapshot may lack an earlier write to some rows. */
   misses(overlap: Overlap): boolean {
     return (
-      this.latches.some(({ keys }) => overlap(keys).length > 0) ||
-      this.transactions.some((transaction) => overlap(keysOf(transaction)).length > 0)
+      this.missesBatch(overlap) || this.transactions.some((transaction) => overlap(keysOf(transaction)).length > 0)
     );
   }
 
   /** Waits for the earlier batches, if one of them writes some rows. Batches end in their order, so the others cost little more. */
   async awaitBatches(overlap: Overlap): Promise<void> {
-    if (this.latches.some(({ keys }) => overlap(keys).length > 0))
-      await this.host.gate.afterLatches(this.latches, true);
+    if (this.missesBatch(overlap)) await this.host.gate.afterLatches(this.latches, true);
   }
 
   /** @throws {Outdated} if the snapshot may lack an earlier write to some rows, once that write has ended */
@@ -75,6 +73,10 @@ export class ChosenSnapshot {
       await this.host.gate.awaitIntents(overlap(keysOf(transaction)), transaction.lock.prepTs);
     this.host.parts.ports.probes.sometimes('snapshot-chosen-again');
     throw new Outdated();
+  }
+
+  private missesBatch(overlap: Overlap): boolean {
+    return this.latches.some((latch) => latch.meets((keys) => overlap(keys).length > 0));
   }
 }
 

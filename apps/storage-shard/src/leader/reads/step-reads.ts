@@ -60,7 +60,7 @@ export class StepReads {
   }
 
   async awaitLatches(overlaps: (keys: ReadonlySet<Key>) => boolean): Promise<void> {
-    const met = this.latches.filter((latch) => !latch.isReleased && overlaps(latch.keys));
+    const met = this.latches.filter((latch) => !latch.isReleased && latch.meets(overlaps));
     if (met.length > 0) await this.host.gate.afterLatches(met, true);
   }
 }

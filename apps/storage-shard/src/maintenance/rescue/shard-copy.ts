@@ -170,11 +170,11 @@ export class ShardCopy {
 
   /** Limits the keys that `pages` and `keysChangedAfter` yield. Call it after the last change of the copy. */
   showOnly(window: KeyWindow): void {
-    this.keys.versions.window = this.machine.rows.keys.versions.window = window;
+    this.machine.rows.keys.versions.window = window;
   }
 
   keysChangedAfter(ts: Timestamp): AsyncGenerator<Buffer> {
-    return this.keys.versions.keysChangedAfter(this.store, ts);
+    return this.machine.rows.keys.versions.keysChangedAfter(this.store, ts);
   }
 
   /** Yields the newest values of all keys, in pages of about 1 MiB. */

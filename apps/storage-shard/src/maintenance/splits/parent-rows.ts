@@ -62,6 +62,9 @@ export function changedRows(host: ShardHost, split: Split, progress: Progress): 
     bytes += key.length + (value?.length ?? 0);
   }
   const isLast = split.phase === 'committed' && journalCount === split.journalCount;
+  const drops = store.get(keys.versions.keys.drops);
+  // The child has got the rows that the drops hide, too.
+  if (isLast && drops !== undefined) rows.set('drops', { key: keys.inShard(keys.versions.keys.drops), value: drops });
   const origin = { parent: host.parts.shard, ts: highestTs };
   const next: SpanRow = isLast
     ? { kind: 'owner', span: split.span, children: [], origin, split: undefined }

@@ -34,6 +34,7 @@ interface Tally {
 interface Sheet {
   readonly tallies: Map<string, Tally>;
   readonly lineage: Pick<QuotaPart, 'parent' | 'lastChild'>;
+  /** Number of the events that have changed rows without a write of each. */
   readonly replacements: number;
 }
 
@@ -60,7 +61,7 @@ export class QuotaMeter implements BackgroundTask {
     const { view } = this.guard;
     if (view === undefined) for (const shard of this.sheets.keys()) this.forget(shard);
     if (view?.ready !== true) return;
-    // A split replaces a sheet.
+    // A split or a drop replaces a sheet.
     for (const { host } of this.node.replicas.activeLeaders()) this.sheetOf(host);
     if (!this.mayBeDue || this.isRunning || this.node.options.ports.clock.monotonicUs() < this.nextRoundUs) return;
     this.round(view).catch((error: unknown) => {
@@ -122,7 +123,8 @@ export class QuotaMeter implements BackgroundTask {
   private sheetOf({ parts: { shard }, stateMachine: { memory, ownership } }: ShardHost): Sheet {
     const lineage = { parent: ownership.owner?.origin?.parent, lastChild: ownership.owner?.children.at(-1) };
     const known = this.sheets.get(shard);
-    if (known?.replacements === memory.replacements && hasSameLineage(known.lineage, lineage)) return known;
+    const replacements = memory.replacements + memory.dropCount;
+    if (known?.replacements === replacements && hasSameLineage(known.lineage, lineage)) return known;
     const tallies = new Map<string, Tally>();
     memory.meter = (key, value) => {
       const tally = tallies.get(namespaceNameOf(key));
@@ -130,7 +132,7 @@ export class QuotaMeter implements BackgroundTask {
       tally.changedBytes += Math.max(tally.rowBytes, key.length + (value?.length ?? 0));
       this.wake();
     };
-    const sheet = { tallies, lineage, replacements: memory.replacements };
+    const sheet = { tallies, lineage, replacements };
     this.sheets.set(shard, sheet);
     this.wake();
     return sheet;

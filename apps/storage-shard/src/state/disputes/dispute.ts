@@ -153,6 +153,10 @@ export class Dispute {
         };
       case 'split':
         throw this.error('a row of the split');
+      case 'drop-range':
+        this.checkRange(command.start, command.end);
+        return command;
+      case 'forget-drops':
       case 'hold':
       case 'raise-floor':
         return command;

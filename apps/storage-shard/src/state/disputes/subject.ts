@@ -10,7 +10,7 @@ import { RowKeys, ROWS } from '../rows/shard-rows';
  */
 export type Subject = string;
 
-/** Subject of the rows that every request depends on: locks, and the shard's timestamps and span. */
+/** Subject of the rows that every request depends on: locks, and the shard's timestamps, span and drops. */
 export const WHOLE_SHARD: Subject = '*';
 /** Subject of the rows that no request reads. */
 const UNUSED: Subject = '?';
@@ -42,6 +42,7 @@ export function meaningOf(row: Buffer): Pick<DisputedRow, 'kind' | 'key'> & { re
   const ofKey = (kind: DisputedRow['kind'], key: Buffer) => ({ kind, key, subject: keySubject(keyText(key)) });
   switch (row[0] ?? 0) {
     case ROWS.versions: {
+      if (row.equals(IN_SHARD.versions.keys.drops)) return { kind: 'unknown', key: row, subject: WHOLE_SHARD };
       const place = IN_SHARD.versions.placeOf(row);
       if (place === undefined) break;
       return ofKey(({ newest: 'value', history: 'old-value', values: 'large-value' } as const)[place.table], place.key);

@@ -2,6 +2,8 @@ import { invariant } from '@synod/invariant';
 import { dependentsOf, expires, isOrderedKey } from '@synod/messages';
 import { deadlineAt } from '@synod/metadata';
 import {
+  type Drop,
+  type Drops,
   type GarbagePage,
   mergedPage,
   type MergedPageOptions,
@@ -89,7 +91,7 @@ import type { Session, SessionName } from './sessions';
  * | 16 | key of a disputed row | the row on each replica; see `Evidence` |
  * | 17 | nothing | span and unfinished split; see `SpanRow` |
  * | 18 | index of the entry | key of a row that has changed during a split |
- * | 32 | see `Versions` | committed values and deletions |
+ * | 32 | see `Versions` | committed values, deletions and dropped ranges |
  */
 export const ROWS = {
   formerVersions: 1,
@@ -183,6 +185,8 @@ export class RowKeys {
 /** Observer of a replica's versions. It is called while a command is applied, and must not change the replica. */
 export interface VersionListener {
   written(key: Uint8Array, ts: Timestamp): void;
+  /** Called for a drop, in place of `written` for each of its keys. */
+  dropped(drop: Drop): void;
   /** Called when rows have changed without `written`: at startup, by a snapshot, or by the settlement of a dispute. */
   replaced(): void;
 }
@@ -198,6 +202,8 @@ export class ShardMemory {
   bytesWritten = 0;
   /** Number of calls of `replaced`. */
   replacements = 0;
+  /** Number of drops since the replica started. */
+  dropCount = 0;
   listener: VersionListener | undefined;
   /** Observer of each written version, while this replica measures quotas. It must not change the replica. */
   meter: ((key: Buffer, value: Value) => void) | undefined;
@@ -432,6 +438,14 @@ export class ShardRowsWriter extends ShardRows {
 
   dropVersion(id: VersionId): void {
     this.keys.versions.remove(this.transaction, id);
+  }
+
+  /** @param added drop that is new among `drops`, if any */
+  putDrops(drops: Drops, added?: Drop): void {
+    this.keys.versions.putDrops(this.transaction, drops);
+    if (added === undefined) return;
+    this.memory.dropCount++;
+    this.memory.listener?.dropped(added);
   }
 
   /** Removes the decision record and the outcome of a transaction. */

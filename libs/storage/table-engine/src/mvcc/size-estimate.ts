@@ -161,7 +161,7 @@ export class SizeEstimate {
   /** Returns the size of a key's newest value; undefined if the key is deleted, or lies outside the window. */
   private async sizeOf(key: Buffer): Promise<number | undefined> {
     const { versions, snapshot } = this;
-    const row = versions.shows(key) ? snapshot.get(versions.keys.newest(key).lend()) : undefined;
+    const row = versions.shows(key) ? versions.newestRow(snapshot, key) : undefined;
     if (row === undefined || tagOf(row) === TAG.deleted) return undefined;
     if (tagOf(row) === TAG.inline) return versions.newest(snapshot, key)?.value?.length;
     const version = row.readBigInt64BE();

@@ -2,6 +2,7 @@
 import { type PointSnapshot, type PointStore, type StoredValue, withSnapshot } from '@synod/runtime';
 import { cursorOver, type EntryCursor } from '../tables/entry-cursor';
 import { copyBytes, copyOf, noValue } from '../tables/record';
+import type { Drops } from './drops';
 import type { HistoryReader } from './history-reader';
 import type { MergedPageOptions } from './merged-page';
 import { StoredVersion, type Words, wordsOf } from './stored-version';
@@ -165,6 +166,7 @@ export class VersionCursor {
   readonly length: number;
   private readonly snapshot: PointSnapshot;
   private readonly time: Words;
+  private readonly drops: Drops;
   /** Beginning of all store keys. */
   private readonly head: Buffer;
   /** Buffer for the store keys of each length of a suffix. */
@@ -187,6 +189,7 @@ export class VersionCursor {
     this.head = versions.rowOf(prefix);
     this.time = wordsOf(timestamp);
     this.snapshot = store.snapshot();
+    this.drops = versions.drops;
   }
 
   /**
@@ -213,7 +216,9 @@ export class VersionCursor {
   private newest(suffix: StoredValue): StoredVersion | undefined {
     const key = this.lendKey(suffix);
     if (!this.snapshot.locate(key, found)) return undefined;
-    return new StoredVersion(key, this.versions.keys.keyOffset, key.length, found.bytes, found.start, found.end);
+    const row = new StoredVersion(key, this.versions.keys.keyOffset, key.length, found.bytes, found.start, found.end);
+    const drop = this.drops.all.length === 0 ? undefined : this.drops.hiding(row.key, row.version);
+    return drop !== undefined && drop.ts <= this.timestamp ? undefined : row;
   }
 
   private async findEarlier(row: StoredVersion): Promise<void> {

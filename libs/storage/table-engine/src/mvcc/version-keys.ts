@@ -1,10 +1,10 @@
 import { ByteWriter, type ForwardRange } from '@synod/runtime';
 
-const TABLE = { newest: 1, history: 2, values: 3 } as const;
+const TABLE = { drops: 0, newest: 1, history: 2, values: 3 } as const;
 
 /** Place of a row: its table, the client's key, and the version if the store key names one. */
 export interface VersionRow {
-  readonly table: keyof typeof TABLE;
+  readonly table: Exclude<keyof typeof TABLE, 'drops'>;
   readonly key: Buffer;
   readonly version?: bigint;
 }
@@ -14,6 +14,7 @@ export interface VersionRow {
  *
  * | table | rest of the store key | contents |
  * | --- | --- | --- |
+ * | 0 drops | nothing | dropped ranges; see `Drops` |
  * | 1 newest | key | newest version of each key |
  * | 2 history | key length, key, inverted timestamp | replaced versions and deletions, newest first |
  * | 3 values | timestamp, key | large values |
@@ -24,9 +25,11 @@ export interface VersionRow {
 export class VersionKeys {
   /** Offset of the client's key in a store key of the table `newest`. */
   readonly keyOffset: number;
+  readonly drops: Buffer;
 
   constructor(private readonly prefix: Uint8Array) {
     this.keyOffset = prefix.length + 1;
+    this.drops = this.start(TABLE.drops).finish();
   }
 
   newest(key: Uint8Array): ByteWriter {

@@ -12,8 +12,10 @@ import {
 } from '@synod/runtime';
 import type { EntryCursor } from '../tables/entry-cursor';
 import { HEADER_BYTES as RECORD_HEADER_BYTES } from '../tables/record';
+import { type Drop, Drops, outsideVacant } from './drops';
 import { HistoryReader } from './history-reader';
 import { bisect, joinPieces, picksOf, type Piece, totalBytes } from './pieces';
+import { type DropTime, RowsAfterDrops } from './rows-after-drops';
 import { VersionKeys, type VersionRow } from './version-keys';
 import { HAS_DEADLINE, HEADER_BYTES, missingValue, TAG, tagOf, TIMESTAMP_BYTES } from './version-row';
 
@@ -97,8 +99,9 @@ export interface VersionId {
    * - `plain`: a small value, stored in a single row. Removing it needs no read.
    * - `linked`: a large value or a deletion. Each has a second row in another table.
    * - `copy`: the duplicate of a newest version, written by `putTwice`. The version itself stays.
+   * - `dropped`: a newest version that a drop hides.
    */
-  readonly kind: 'plain' | 'linked' | 'copy';
+  readonly kind: 'plain' | 'linked' | 'copy' | 'dropped';
 }
 
 /** One page of results from a scan for obsolete versions. */
@@ -143,6 +146,12 @@ export class Versions {
   /** Keys that reads of ranges show; by default all. */
   window: KeyWindow | undefined;
   readonly keys: VersionKeys;
+  /** Copy of the stored drops. The owner calls `loadDrops` at its start, and whenever it writes their row in another way. */
+  drops = Drops.NONE;
+  /** Whether a drop has left `drops`. A snapshot from before may still hold its rows. */
+  private hasForgottenDrops = false;
+  /** Drops that were last read from a snapshot, with their row. */
+  private decoded: { readonly row: Buffer; readonly drops: Drops } | undefined;
 
   /**
    * Creates an accessor for the stored versions of keys.
@@ -150,6 +159,20 @@ export class Versions {
    */
   constructor(prefix: Uint8Array) {
     this.keys = new VersionKeys(prefix);
+  }
+
+  loadDrops(reader: PointReader): void {
+    this.adopt(Drops.decode(reader.get(this.keys.drops)));
+  }
+
+  /**
+   * Replaces the drops. A new drop's timestamp must lie above all versions in its range, and below all that are written there later. A drop
+   * may leave once `droppedRows` finds nothing.
+   */
+  putDrops(transaction: PointTransaction, drops: Drops): void {
+    this.adopt(drops);
+    if (drops.all.length === 0) transaction.remove(this.keys.drops);
+    else transaction.put(this.keys.drops, drops.encode());
   }
 
   /**
@@ -168,9 +191,14 @@ export class Versions {
     const replaced = transaction.get(this.keys.newest(key).lend());
     if (replaced !== undefined) {
       const version = replaced.readBigInt64BE();
-      replaced.writeBigInt64BE(timestamp);
+      const drop = this.dropOf(key, replaced);
+      replaced.writeBigInt64BE(drop?.ts ?? timestamp);
       transaction.put(this.keys.history(key, version).lend(), replaced);
+      // Drops hide only newest rows. So the history gets the tombstone for which the drop has stood.
+      if (drop !== undefined) transaction.put(this.keys.history(key, drop.ts).lend(), tombstoneRow(timestamp));
     }
+    const refilled = this.drops.afterWriteOf(key);
+    if (refilled !== undefined) this.putDrops(transaction, refilled);
     // The search for garbage reads only the history, and must find every deletion.
     if (value === undefined) this.putTwice(transaction, key, timestamp, value);
     else this.putNewest(transaction, key, timestamp, value, deadline);
@@ -197,7 +225,7 @@ export class Versions {
    * @param values source of the values that are stored apart from their rows
    */
   newest(reader: PointReader, key: Uint8Array, values: PointReader = reader): Version | undefined {
-    const row = reader.get(this.keys.newest(key).lend());
+    const row = this.newestRow(reader, key);
     return row && this.decode(values, key, row);
   }
 
@@ -208,6 +236,7 @@ export class Versions {
 
   /** Returns the store keys that `remove` may read. */
   rowsOf({ key, version, kind }: VersionId): Buffer[] {
+    if (kind === 'dropped') return [this.rowOf(key)];
     return kind === 'plain' ? [] : [this.rowOf(key), this.keys.history(key, version).finish()];
   }
 
@@ -233,24 +262,24 @@ export class Versions {
 
   /** Returns the timestamp of the last write or deletion of a key; undefined if the key was never written. */
   newestTimestamp(reader: PointReader, key: Uint8Array): bigint | undefined {
-    return reader.get(this.keys.newest(key).lend())?.readBigInt64BE();
+    return this.newestRow(reader, key)?.readBigInt64BE();
   }
 
   /** Returns the timestamp of a key's value; undefined if the key is deleted or was never written. */
   liveTimestamp(reader: PointReader, key: Uint8Array): bigint | undefined {
-    const row = reader.get(this.keys.newest(key).lend());
+    const row = this.newestRow(reader, key);
     return row === undefined || tagOf(row) === TAG.deleted ? undefined : row.readBigInt64BE();
   }
 
   /** Returns the expiry timestamp of a key's newest version. Avoids loading the value if it is large. */
   newestDeadline(reader: PointReader, key: Uint8Array): bigint | undefined {
-    const row = reader.get(this.keys.newest(key).lend());
+    const row = this.newestRow(reader, key);
     return row && deadlineOf(row);
   }
 
   /** Returns the newest version of a key at or below `timestamp`. Needs a range read only if the key has changed since `timestamp`. */
   async readAt(store: PointStore, key: Uint8Array, timestamp: bigint): Promise<Version | undefined> {
-    const row = store.get(this.keys.newest(key).lend());
+    const row = this.newestRow(store, key, timestamp);
     if (row === undefined) return undefined;
     if (row.readBigInt64BE() <= timestamp) return this.decode(store, key, row);
     return withSnapshot(store, (snapshot) => this.readHistory(snapshot, key, timestamp));
@@ -295,8 +324,19 @@ export class Versions {
     }: Pick<PageOptions, 'start' | 'end' | 'timestamp'> & { readonly reverse?: boolean },
   ): AsyncIterable<Entry> | Iterable<Entry> {
     const omit = { timeOf: deletionTime, through: timestamp };
-    const range = this.shownRange(start, end);
-    return this.shown(snapshot.range({ start: range.start, end: range.end, reverse, omit }));
+    const drops = this.dropsIn(snapshot);
+    const met = drops.within({ start, end }, timestamp);
+    if (met.length === 0) {
+      const range = this.shownRange(start, end);
+      return this.shown(snapshot.range({ start: range.start, end: range.end, reverse, omit }));
+    }
+    const impliedTimeOf = this.dropTime(drops, met, timestamp);
+    const parts = outsideVacant({ start, end }, met).map((part) =>
+      this.shown(
+        snapshot.range({ ...this.shownRange(part.start, part.end), reverse, omit: { ...omit, impliedTimeOf } }),
+      ),
+    );
+    return new RowsAfterDrops(reverse ? parts.reverse() : parts, impliedTimeOf);
   }
 
   keyOf(newest: Entry): Buffer {
@@ -342,9 +382,13 @@ export class Versions {
     return { value: Buffer.alloc(0), version: timestamp, deadline: deadlineOf(row) };
   }
 
-  /** Calls `visit` once for each write or deletion in a span. Reads the newest version of every key, from a snapshot taken at once. */
+  /**
+   * Calls `visit` once for each write or deletion in a span, but not for the deletions of `drops`. Reads the newest version of every key,
+   * from a snapshot taken at once.
+   */
   visitWrites(store: PointStore, span: WriteSpan, visit: (key: Buffer, timestamp: bigint) => void): Promise<void> {
     const { start, end, afterTs, throughTs } = span;
+    const dropTimes = new Set(this.drops.all.map(({ ts }) => ts));
     return withSnapshot(store, async (snapshot) => {
       for await (const { key: stored, value: row } of this.shown(snapshot.range(this.shownRange(start, end)))) {
         const newestTs = row.readBigInt64BE();
@@ -353,8 +397,10 @@ export class Versions {
         if (newestTs <= throughTs) visit(key, newestTs);
         // The history may hold a duplicate of the newest version.
         const from = this.keys.history(key, newestTs <= throughTs ? newestTs - 1n : throughTs).finish();
-        for await (const older of snapshot.range({ start: from, end: this.keys.history(key, afterTs).finish() }))
-          visit(key, this.keys.versionOfHistory(older.key));
+        for await (const older of snapshot.range({ start: from, end: this.keys.history(key, afterTs).finish() })) {
+          const version = this.keys.versionOfHistory(older.key);
+          if (!dropTimes.has(version)) visit(key, version);
+        }
       }
     });
   }
@@ -367,9 +413,12 @@ export class Versions {
     end?: Uint8Array,
   ): AsyncGenerator<Buffer> {
     const snapshot = store.snapshot();
+    const { drops } = this;
     try {
-      for await (const { key, value: row } of this.newestRows(snapshot, { start, end, timestamp }))
-        if (row.readBigInt64BE() > timestamp) yield this.keys.keyOfNewest(key);
+      for await (const { key: stored, value: row } of this.newestRows(snapshot, { start, end, timestamp })) {
+        const key = this.keys.keyOfNewest(stored);
+        if ((this.dropOf(key, row, drops)?.ts ?? row.readBigInt64BE()) > timestamp) yield key;
+      }
     } finally {
       snapshot.release();
     }
@@ -445,10 +494,31 @@ export class Versions {
     }
   }
 
-  /** Removes an obsolete version that the `garbage` scan reported. Does nothing if the version is already gone. */
+  /**
+   * Yields pages of the rows that a drop hides. They are safe to delete once the `garbage` at a floor at or above the drop's timestamp is
+   * gone. Before that, an older value would reappear. Keeps no snapshot open between pages.
+   */
+  async *droppedRows(store: PointStore, { start, end, upTo }: Drop, pageRows: number): AsyncGenerator<VersionId[]> {
+    for (let range = this.shownRange(start, end); ;) {
+      const rows = await readRange(store, { ...range, limit: pageRows });
+      const hidden: VersionId[] = [];
+      for (const { key: stored, value: row } of rows) {
+        const [key, version] = [this.keys.keyOfNewest(stored), timestampIn(row, 0, row.length)];
+        if (version <= upTo && tagOf(row) !== TAG.deleted && this.shows(key))
+          hidden.push({ key, version, kind: 'dropped' });
+      }
+      yield hidden;
+      const last = rows[pageRows - 1];
+      if (last === undefined) return;
+      range = { ...range, start: successor(last.key) };
+    }
+  }
+
+  /** Removes an obsolete version that `garbage` or `droppedRows` reported. Does nothing if the version is already gone. */
   remove(transaction: PointTransaction, { key, version, kind }: VersionId): void {
+    if (kind === 'dropped') return this.removeDropped(transaction, key, version);
     // After an overwrite, the history has the only copy of the version.
-    if (kind === 'copy' && this.newestTimestamp(transaction, key) !== version) return;
+    if (kind === 'copy' && transaction.get(this.keys.newest(key).lend())?.readBigInt64BE() !== version) return;
     const row = kind === 'linked' ? transaction.get(this.keys.history(key, version).lend()) : undefined;
     const tag = row && tagOf(row);
     transaction.remove(this.keys.history(key, version).lend());
@@ -463,12 +533,19 @@ export class Versions {
     const place = this.keys.parse(stored);
     if (place === undefined || !this.shows(place.key)) return undefined;
     const { table, key } = place;
-    const row = reader.get(this.keys.newest(key).lend());
+    const row = this.newestRow(reader, key);
     if (row === undefined) return undefined;
     const version = row.readBigInt64BE();
     if (table === 'values' ? version !== place.version : tagOf(row) !== TAG.inline) return undefined;
     const size = table === 'values' ? valueBytes : (this.decode(reader, key, row).value as Buffer).length;
     return { key, version, bytes: weight * (key.length + size) };
+  }
+
+  /** Returns the newest row of a key. In place of a row that a drop at or below `timestamp` hides, returns the drop's tombstone. */
+  newestRow(reader: PointReader, key: Uint8Array, timestamp?: bigint): Buffer | undefined {
+    const row = reader.get(this.keys.newest(key).lend());
+    const drop = row && this.dropOf(key, row);
+    return drop === undefined || drop.ts > (timestamp ?? drop.ts) ? row : tombstoneRow(drop.ts);
   }
 
   shows(key: Buffer): boolean {
@@ -484,6 +561,47 @@ export class Versions {
     const from = window.start.compare(start) > 0 ? window.start : start;
     const to = end === undefined || window.end.compare(end) < 0 ? window.end : end;
     return this.keys.newestRange(from, Buffer.compare(from, to) < 0 ? to : from);
+  }
+
+  /** Returns the drop that hides the newest row of a key, if any. */
+  private dropOf(key: Uint8Array, row: Buffer, drops = this.drops): Drop | undefined {
+    if (drops.all.length === 0 || tagOf(row) === TAG.deleted) return undefined;
+    return drops.hiding(key, timestampIn(row, 0, row.length));
+  }
+
+  /** @param met those of `drops` that the read meets */
+  private dropTime(drops: Drops, met: readonly Drop[], timestamp: bigint): DropTime {
+    // The rows that were written after the drops need no search.
+    const highest = met.reduce((most, { upTo }) => (upTo > most ? upTo : most), 0n);
+    return (bytes, keyStart, valueStart, valueEnd) => {
+      const version = timestampIn(bytes, valueStart, valueEnd);
+      if (version > highest || bytes[valueStart + TIMESTAMP_BYTES] === TAG.deleted) return undefined;
+      const drop = drops.hiding(bytes.subarray(keyStart + this.keys.keyOffset, valueStart), version);
+      return drop !== undefined && drop.ts <= timestamp ? drop.ts : undefined;
+    };
+  }
+
+  /** Returns the drops for a snapshot that may have waited. Later drops lie above the timestamp of its read, and change nothing. */
+  private dropsIn(snapshot: PointSnapshot): Drops {
+    if (!this.hasForgottenDrops) return this.drops;
+    const row = snapshot.get(this.keys.drops);
+    if (row === undefined) return Drops.NONE;
+    if (this.decoded?.row.equals(row) !== true) this.decoded = { row, drops: Drops.decode(row) };
+    return this.decoded.drops;
+  }
+
+  private adopt(drops: Drops): void {
+    const times = new Set(drops.all.map(({ ts }) => ts));
+    this.hasForgottenDrops ||= this.drops.all.some(({ ts }) => !times.has(ts));
+    this.drops = drops;
+  }
+
+  private removeDropped(transaction: PointTransaction, key: Buffer, version: bigint): void {
+    const row = transaction.get(this.keys.newest(key).lend());
+    // The key may have been written again since the search.
+    if (row?.readBigInt64BE() !== version) return;
+    transaction.remove(this.keys.newest(key).lend());
+    if (tagOf(row) === TAG.separate) transaction.remove(this.keys.value(key, version).lend());
   }
 
   /** Leaves out the newest rows whose keys fail the test of the window. */
@@ -526,9 +644,11 @@ export class Versions {
     let storedBytes = 0;
     for await (const { key: stored, value: row } of snapshot.range({ ...this.shownRange(start, end), limit })) {
       const key = this.keys.keyOfNewest(stored);
-      const isSeparate = tagOf(row) === TAG.separate;
+      const drop = this.dropOf(key, row);
+      const shown = drop === undefined ? row : tombstoneRow(drop.ts);
+      const isSeparate = tagOf(shown) === TAG.separate;
       const isGuessed = isSeparate && sampled.bytes >= SAMPLED_BYTES_MAX;
-      const size = isGuessed ? sampled.bytes / sampled.count : this.decode(snapshot, key, row).value?.length;
+      const size = isGuessed ? sampled.bytes / sampled.count : this.decode(snapshot, key, shown).value?.length;
       if (isSeparate) {
         sampled.count++;
         sampled.bytes += size ?? 0;
@@ -577,6 +697,10 @@ function timestampIn(bytes: Buffer, start: number, end: number): bigint {
   if (end - start < HEADER_BYTES) throw new RangeError('the row of a version is cut off');
   for (let at = 0; at < TIMESTAMP_BYTES; at++) timestampBits.setUint8(at, bytes[start + at] as number);
   return timestampBits.getBigInt64(0);
+}
+
+function tombstoneRow(timestamp: bigint): Buffer {
+  return new ByteWriter().int64(timestamp).byte(TAG.deleted).finish();
 }
 
 function deletionTime(bytes: Buffer, start: number, end: number): bigint | undefined {

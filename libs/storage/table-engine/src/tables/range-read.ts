@@ -171,7 +171,10 @@ class Walk implements EntryCursor {
     this.valueStart = valueStart(bytes, at);
     this.valueEnd = recordEnd(bytes, at);
     const { omit } = this.range;
-    const deletedAt = this.isAtEntry ? omit?.timeOf(bytes, this.valueStart, this.valueEnd) : 0n;
+    const deletedAt = this.isAtEntry
+      ? (omit?.timeOf(bytes, this.valueStart, this.valueEnd) ??
+        omit?.impliedTimeOf?.(bytes, this.keyStart, this.valueStart, this.valueEnd))
+      : 0n;
     if (deletedAt !== undefined || this.streak !== undefined) this.followStreak(deletedAt);
     this.bytes = bytes;
     this.at = at;
