@@ -1,5 +1,6 @@
 import { cpus } from 'node:os';
 import { backupArea } from './backup/area';
+import { bulkArea } from './bulk/area';
 import { emptiedShardRows } from './collections/emptied-shards';
 import { collectionParts } from './collections/parts';
 import { consensusArea } from './consensus/area';
@@ -42,6 +43,7 @@ const AREAS: Readonly<Record<string, (say: (text: string) => void, argument: str
   txn: (say, rows) => txnArea(say, new RegExp(rows), keyCountOf(process.argv[4])),
   queue: (say, rows) => queueArea(say, new RegExp(rows), keyCountOf(process.argv[4])),
   collections: (say) => collectionParts(say, process.argv.slice(3)),
+  bulk: (say) => bulkArea(say, process.argv.slice(3)),
   backup: (say, rows) => backupArea(say, new RegExp(rows)),
   watch: watchArea,
   elastic: (say, argument) => {

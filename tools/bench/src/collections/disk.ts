@@ -32,7 +32,7 @@ export async function diskRows(say: (text: string) => void, megabytes: number): 
     // The keys are random, so the load touches all pages of the indexes.
     if (mongo !== undefined) await limitCache(mongo, Math.max(512, 4 * megabytes));
     const stores = [await synodTickets(client), ...(mongo ? [await mongoTickets(mongo.client)] : [])];
-    const tickets = new Tickets(megabytes * 1e6);
+    const tickets = Tickets.ofSize(megabytes * 1e6);
     const loaded = await loadTickets(say, tickets, stores);
     const sizes = (await Promise.all([mongo ? mongoSizes(mongo) : [], synodSizes(cluster)])).flat();
     const rows = sizes.map(([name, bytes]) => [

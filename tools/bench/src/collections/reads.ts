@@ -62,7 +62,7 @@ async function compare(say: (text: string) => void, only: RegExp, data: DataSet)
   try {
     const ours = { name: 'synod', system: cluster, store: await synodTickets(cluster.synod) };
     const sides = mongo ? [{ name: 'MongoDB', system: mongo, store: await mongoTickets(mongo.client) }, ours] : [ours];
-    const tickets = new Tickets(data.jsonBytes);
+    const tickets = Tickets.ofSize(data.jsonBytes);
     const size = await loadTickets(
       say,
       tickets,

@@ -14,17 +14,18 @@ export interface TicketStore {
 }
 
 export const PAGE = 20;
+export const TICKET_INDEXES = {
+  byProject: ['project', 'createdAt'],
+  byAssignee: ['assignee'],
+  bySlug: { fields: ['slug'], unique: true },
+} as const;
 const FILL = { batch: 500, inflight: 4, reportCount: 250_000 } as const;
 
 export async function synodTickets(synod: Synod): Promise<TicketStore> {
   const tickets = await synod.collection('tickets', {
     schema: recordType<Ticket>(),
     key: ['_id'],
-    indexes: {
-      byProject: ['project', 'createdAt'],
-      byAssignee: ['assignee'],
-      bySlug: { fields: ['slug'], unique: true },
-    },
+    indexes: TICKET_INDEXES,
   });
   return {
     insertMany: (batch) => Promise.all(batch.map((ticket) => tickets.insert(ticket))),

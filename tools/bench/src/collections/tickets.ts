@@ -29,10 +29,15 @@ export class Tickets {
   readonly count: number;
   private readonly words = Array.from({ length: VOCABULARY }, (_, rank) => wordOf(rank));
 
-  /** @param bytes size of all tickets as JSON, which is rounded up to whole projects */
-  constructor(bytes: number) {
-    this.projectCount = Math.ceil(bytes / TICKET_BYTES / PROJECT_TICKETS);
+  /** @param count number of tickets, which is rounded up to whole projects */
+  constructor(count: number) {
+    this.projectCount = Math.ceil(count / PROJECT_TICKETS);
     this.count = this.projectCount * PROJECT_TICKETS;
+  }
+
+  /** Returns tickets that have at least `bytes` of JSON together. */
+  static ofSize(bytes: number): Tickets {
+    return new Tickets(bytes / TICKET_BYTES);
   }
 
   at(number: number): Ticket {

@@ -16,8 +16,12 @@ const DEBIAN_POSTGRES = '/usr/lib/postgresql';
 const NOBODY = { uid: 65_534, gid: 65_534 };
 const CONNECTIONS_MAX = 128;
 
-interface Peer extends System {
+export interface Peer extends System {
   readonly port: number;
+}
+
+export interface Postgres extends Peer {
+  readonly pool: Pool;
 }
 
 /** Starts one Redis server that syncs every write before it answers. Returns undefined if Redis is not installed. */
@@ -31,24 +35,27 @@ export async function startRedis(): Promise<(Peer & { readonly redis: Redis }) |
 }
 
 /** Starts one PostgreSQL server with its default durability. Returns undefined if PostgreSQL is not installed. */
-export async function startPostgres(): Promise<(Peer & { readonly pool: Pool }) | undefined> {
-  const release = existsSync(DEBIAN_POSTGRES) ? readdirSync(DEBIAN_POSTGRES).at(-1) : undefined;
-  const program = (name: string): string =>
-    release === undefined ? name : path.join(DEBIAN_POSTGRES, release, 'bin', name);
-  if (!isInstalled(program('postgres'))) return undefined;
+export async function startPostgres(): Promise<Postgres | undefined> {
+  if (!isInstalled(postgresProgram('postgres'))) return undefined;
   const { folder, port } = await place();
   const isRoot = process.getuid?.() === 0;
   if (isRoot) await chown(folder, NOBODY.uid, NOBODY.gid);
   const options = { cwd: folder, ...(isRoot && NOBODY) };
-  execFileSync(program('initdb'), ['-D', folder, '-U', 'postgres', '-A', 'trust', '--no-locale'], options);
+  execFileSync(postgresProgram('initdb'), ['-D', folder, '-U', 'postgres', '-A', 'trust', '--no-locale'], options);
   const limits = [`--max_connections=${2 * CONNECTIONS_MAX}`, `--max_prepared_transactions=${CONNECTIONS_MAX}`];
   const server = await startServer(
-    program('postgres'),
+    postgresProgram('postgres'),
     ['-D', folder, '-k', folder, '-p', `${port}`, ...limits],
     options,
   );
   const pool = postgresClient(port);
   return { ...server, port, pool, remove: () => pool.end().then(() => server.remove()) };
+}
+
+/** Returns the path of one of PostgreSQL's programs. */
+export function postgresProgram(name: string): string {
+  const release = existsSync(DEBIAN_POSTGRES) ? readdirSync(DEBIAN_POSTGRES).at(-1) : undefined;
+  return release === undefined ? name : path.join(DEBIAN_POSTGRES, release, 'bin', name);
 }
 
 /** Returns a client that sends the calls of one event-loop turn together, as Synod's SDK does. */

@@ -1,4 +1,4 @@
-import { readdirSync, readFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 
 /** Running database that a benchmark measures. */
@@ -50,10 +50,20 @@ export function stolenUs(): number {
   return TICK_US * Number(readProc('stat').split(/\s+/)[8] ?? 0);
 }
 
+/** Returns the ids of the running processes that the main thread of a process has started. */
+export function childrenOf(pid: number): number[] {
+  return readProc(`${pid}/task/${pid}/children`).split(' ').filter(Boolean).map(Number);
+}
+
 /** Returns a process id together with the ids of its children. */
 export function familyOf(pid: number): number[] {
-  const all = process.platform === 'linux' ? readdirSync('/proc').map(Number).filter(Number.isInteger) : [];
-  return [pid, ...all.filter((other) => statOf(other)[1] === pid)];
+  return [pid, ...childrenOf(pid)];
+}
+
+/** Returns the processor time of the children of a process that have ended. */
+export function endedChildrenCpuUs(pid: number): number {
+  const [user = 0, kernel = 0] = statOf(pid).slice(13);
+  return TICK_US * (user + kernel);
 }
 
 /** Returns the processor time of a process and its children, those that have ended included. */
