@@ -128,7 +128,7 @@ describe('the state of a shard', () => {
 
 /** One step of a random test schedule: an action of one transaction at one shard. */
 interface Step {
-  readonly action: 'prepare' | 'one-phase' | 'commit' | 'abort' | 'resolve';
+  readonly action: 'prepare' | 'one-phase' | 'commit' | 'abort' | 'resolve' | 'drop';
   readonly txn: number;
   readonly shard: number;
   readonly stale: boolean;
@@ -148,6 +148,7 @@ const steps = fc.array(
       'abort',
       'resolve',
       'resolve',
+      'drop',
     ),
     txn: fc.nat({ max: 4 }),
     shard: fc.nat({ max: SHARDS - 1 }),
@@ -199,6 +200,18 @@ class Schedule {
         const request = this.work(txn, handle.anchor, state.attempt);
         const result = home.apply({ kind: 'commit-one-phase', work: request, commitTs });
         expect(textOf(result)).toBe(homeTwin.onePhase(request, commitTs));
+        return;
+      }
+      case 'drop': {
+        const [replica, twin] = this.at(shard);
+        const [start, end] = [KEYS[txn % 3] as string, 'c'];
+        const upTo = stale ? this.now / 2n : this.now;
+        const range = { start: Buffer.from(start), end: Buffer.from(end) };
+        const result = replica.apply({ kind: 'drop-range', ...range, upTo, ts: ++this.now, epoch: 0 });
+        const isApplied = twin.drop((key) => start <= key && key < end, upTo, this.now);
+        // A drop that an earlier one covers needs no wait.
+        if (result.kind !== 'range-dropped' || result.ts === this.now)
+          expect(isApplied).toBe(result.kind === 'range-dropped');
         return;
       }
       case 'commit': {

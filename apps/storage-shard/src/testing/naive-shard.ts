@@ -57,6 +57,17 @@ export class NaiveShard {
     this.told.push({ txn: txn.id, outcome });
   }
 
+  /** Deletes the chosen keys whose values are at or below `upTo`, one by one. Returns false, and does nothing, if one of them is locked. */
+  drop(isChosen: (key: string) => boolean, upTo: Timestamp, ts: Timestamp): boolean {
+    if (this.prepared.some(({ work }) => [...work.reads, ...work.writes].some(({ key }) => isChosen(key))))
+      return false;
+    for (const key of new Set(this.written.map((version) => version.key).filter(isChosen))) {
+      const { value, version } = this.readAt(key, ts);
+      if (value !== undefined && version <= upTo) this.written.push({ key, ts, value: undefined });
+    }
+    return true;
+  }
+
   record(txn: string): DecisionRecord {
     return this.records.get(txn) ?? { state: 'none' };
   }

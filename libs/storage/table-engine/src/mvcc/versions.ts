@@ -195,7 +195,7 @@ export class Versions {
       replaced.writeBigInt64BE(drop?.ts ?? timestamp);
       transaction.put(this.keys.history(key, version).lend(), replaced);
       // Drops hide only newest rows. So the history gets the tombstone for which the drop has stood.
-      if (drop !== undefined) transaction.put(this.keys.history(key, drop.ts).lend(), tombstoneRow(timestamp));
+      if (drop !== undefined) transaction.put(this.keys.history(key, drop.ts).finish(), tombstoneRow(timestamp));
     }
     const refilled = this.drops.afterWriteOf(key);
     if (refilled !== undefined) this.putDrops(transaction, refilled);
