@@ -16,11 +16,9 @@ module.exports = {
     [`^.+\\.ts$|/tools/.+\\.mjs$|/node_modules/(${ES_MODULES}).+\\.m?js$`]: '<rootDir>/tools/build/jest-transform.cjs',
   },
   transformIgnorePatterns: [`/node_modules/(?!${ES_MODULES})`],
-  moduleNameMapper: Object.fromEntries([
-    ...Object.entries(paths).map(([name, [file]]) => [`^${name}$`, file.replace('.', '<rootDir>')]),
-    // The playground loads its stages with `import()`, for which TypeScript demands the name of the compiled file.
-    ['^(\\./[a-z-]+-stage)\\.js$', '$1'],
-  ]),
+  moduleNameMapper: Object.fromEntries(
+    Object.entries(paths).map(([name, [file]]) => [`^${name}$`, file.replace('.', '<rootDir>')]),
+  ),
   moduleFileExtensions: ['ts', 'js', 'mjs', 'cjs', 'json', 'node'],
   testMatch: ['**/*.spec.ts'],
   testPathIgnorePatterns: ['/node_modules/', '/e2e/'],

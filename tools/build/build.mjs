@@ -8,6 +8,7 @@ import { fileURLToPath } from 'node:url';
 import { build } from 'esbuild';
 
 import { WORKSPACE } from './workspace.mjs';
+import { directImports } from './direct-imports.mjs';
 import { lineTable } from './line-table.mjs';
 import { importNames, projectsBelow } from './projects.mjs';
 import { SIDE_BUNDLES } from './side-bundles.mjs';
@@ -94,6 +95,7 @@ async function buildWithLoader(options) {
   const { outputFiles } = await build({
     ...options,
     entryNames: '[name].bundle',
+    plugins: [directImports],
     // The loader provides `require`, but not `import()`.
     supported: { 'dynamic-import': false },
     write: false,

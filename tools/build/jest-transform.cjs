@@ -23,6 +23,9 @@ const RECIPE = `${version}\0${readFileSync(__filename, 'utf8')}`;
  */
 const IMPORT = /^var (import_\w+) = (require\("(?:\.|@synod\/)[^"]*"\));$/gm;
 
+/** Pattern for `import('./name.js'`. TypeScript demands the name of the compiled file there, which Jest would not find. */
+const COMPILED_NAME = /(\bimport\('\.[^']*)\.js(?=')/g;
+
 /** Patch of the mutant whose directed test runs, as JSON. `npm run sim -- --mutants` sets it. */
 const MUTANT = JSON.parse(process.env['SYNOD_MUTANT'] ?? 'null');
 
@@ -61,7 +64,7 @@ function withCopiedImports(code) {
 
 module.exports = {
   process(source, filename) {
-    const { code, map } = transformSync(withMutant(source, filename), {
+    const { code, map } = transformSync(withMutant(source, filename).replaceAll(COMPILED_NAME, '$1'), {
       loader: 'ts',
       format: 'cjs',
       target: 'node26',

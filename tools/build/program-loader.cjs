@@ -12,8 +12,15 @@ const { crc32 } = require('node:zlib');
 
 const OWN_BUNDLE = __filename.replace(/\.js$/, '.bundle.js');
 const BUNDLE = existsSync(OWN_BUNDLE) ? OWN_BUNDLE : path.join(__dirname, '../shared.bundle.js');
+/**
+ * First argument, if it names a command that will do its work. Each command has a cache of its own, because they run different code, and a
+ * start takes longer with every function in the cache.
+ */
+const COMMAND = process.argv.some((word) => /^(-h|--help)$/.test(word))
+  ? undefined
+  : /^[a-z]+$/.exec(process.argv[2] ?? '')?.[0];
 /** Path of the V8 code cache file. The name contains a tag that changes with V8's version and flags. */
-const CACHE = `${OWN_BUNDLE}.${cachedDataVersionTag()}.cache`;
+const CACHE = `${OWN_BUNDLE}.${COMMAND ?? 'main'}.${cachedDataVersionTag()}.cache`;
 /**
  * Delay before a running program saves its V8 code cache. V8 compiles each function on its first call, so waiting puts more functions into
  * the cache.
@@ -76,11 +83,17 @@ function writeCache(script, sourceChecksum) {
   }
 }
 
-/** Calls `action` once, either after `WARM_UP_MS` or on process exit, whichever comes first. */
+/**
+ * Calls `action` once, either after `WARM_UP_MS` or on process exit, whichever comes first. A command that fails has not run its usual
+ * code, and its name may be a typing error, so its exit does not count.
+ */
 function afterWarmUp(action) {
-  process.once('exit', action);
+  const atExit = (code) => {
+    if (code === 0 || COMMAND === undefined) action();
+  };
+  process.once('exit', atExit);
   setTimeout(() => {
-    process.off('exit', action);
+    process.off('exit', atExit);
     action();
   }, WARM_UP_MS).unref();
 }

@@ -1,4 +1,4 @@
-import { execFileSync } from 'node:child_process';
+import { execFileSync, spawnSync } from 'node:child_process';
 import {
   copyFileSync,
   mkdirSync,
@@ -42,6 +42,14 @@ it('the second start accepts the cache of the first', () => {
   utimesSync(cache, 0, 0);
   expect(run()).toBe('hello');
   expect(statSync(cache).mtimeMs).toBe(0);
+});
+
+it('each command that succeeds gets a cache of its own', () => {
+  bundle('if (process.argv[2] === "typo") process.exitCode = 2;');
+  for (const line of ['kv get', 'sql', 'typo', 'up --help', '../kv'])
+    spawnSync(process.execPath, [at('main.js'), ...line.split(' ')]);
+  const commands = readdirSync(folder).flatMap((name) => /\.(\w+)\.\d+\.cache$/.exec(name)?.[1] ?? []);
+  expect(commands).toEqual(['kv', 'main', 'sql']);
 });
 
 it('a program starts on the oldest Node.js of package.json, and refuses the one before', () => {

@@ -1,6 +1,6 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { COMMANDS } from '../../apps/cli/src/program';
+import { loadCommands } from '../../apps/cli/src/program';
 import { readConfig as master } from '../../apps/mapreduce-master/src/config';
 import { readConfig as worker } from '../../apps/mapreduce-worker/src/config';
 import { readConfig as storage } from '../../apps/storage-shard/src/node/config';
@@ -10,8 +10,8 @@ import { type ConfigSources, InfoRequested } from '../../libs/service/service-ki
 const PAGE = path.resolve(__dirname, '../../docs/reference/commands-and-settings.md');
 
 /** Returns each command of `synod` with its description, and the names of its subcommands. */
-function commands(): string[] {
-  const all = Object.values(COMMANDS).flatMap((group) => group());
+async function commands(): Promise<string[]> {
+  const all = await loadCommands();
   return all.flatMap((command) => [
     `${command.name().padEnd(12)}${command.description()}`,
     ...(command.commands.length === 0 ? [] : [' '.repeat(14) + command.commands.map((each) => each.name()).join(', ')]),
@@ -48,9 +48,9 @@ function settings(): string[] {
 }
 
 describe('docs/reference/commands-and-settings.md (SYNOD_UPDATE_DOCS=1 writes it)', () => {
-  it.each(Object.entries({ commands, settings }))('lists the %s that the programs have', (name, generate) => {
+  it.each(Object.entries({ commands, settings }))('lists the %s that the programs have', async (name, generate) => {
     const section = new RegExp(`(?<=<!-- generated: ${name} -->\\n).*?(?=<!-- end -->)`, 's');
-    const wanted = ['', '```', ...generate(), '```', '', ''].join('\n');
+    const wanted = ['', '```', ...(await generate()), '```', '', ''].join('\n');
     if (process.env['SYNOD_UPDATE_DOCS'] === '1') {
       const page = readFileSync(PAGE, 'utf8');
       writeFileSync(

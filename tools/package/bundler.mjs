@@ -3,6 +3,7 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { build } from 'esbuild';
 import { asAscii, bundleOptions } from '../build/build.mjs';
+import { directImports } from '../build/direct-imports.mjs';
 
 /** Bundles keep their names for stack traces, and lose only spaces and comments. Node prints the whole line of an uncaught error. */
 const COMPACT = { minifyWhitespace: true, lineLimit: 160, sourcemap: false };
@@ -17,8 +18,9 @@ export class Bundler {
    * @param {import('esbuild').BuildOptions} options
    */
   async write(file, options) {
+    const plugins = [directImports, ...(options.plugins ?? [])];
     const { outputFiles = [], metafile } = await build(
-      bundleOptions({ ...COMPACT, ...options, outfile: file, write: false, metafile: true }),
+      bundleOptions({ ...COMPACT, ...options, plugins, outfile: file, write: false, metafile: true }),
     );
     for (const { inputs } of Object.values(metafile?.outputs ?? {}))
       for (const [input, { bytesInOutput }] of Object.entries(inputs)) if (bytesInOutput > 0) this.inputs.add(input);

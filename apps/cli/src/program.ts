@@ -5,40 +5,6 @@ import { exitCodeOf, lineOf } from './failure';
 import { refuseRepeats } from './repeated-options';
 import { CONNECTION_OPTIONS } from './session';
 import { colorsOf, SYNOD, type TextStream } from './terminal';
-import { collectionCommand } from './collections/collection';
-import { backupCommand } from './backup/backup';
-import { completionCommand } from './commands/completion';
-import { consoleCommand } from './commands/console';
-import { doctorCommand } from './doctor/doctor';
-import { hostCommand } from './host/host';
-import { kvCommand } from './commands/kv';
-import { lockCommand } from './commands/lock';
-import { memberCommand } from './members/member';
-import { mrCommand } from './jobs/mr';
-import { namespaceCommand } from './commands/namespace';
-import { playCommand } from './commands/play';
-import { queueCommand } from './commands/queue';
-import { serveCommand } from './serve/serve';
-import { snapshotCommand } from './commands/snapshot';
-import { sqlCommand } from './sql/sql';
-import { topCommand } from './top/top';
-import { usageCommand } from './usage/usage';
-import { traceCommand } from './commands/trace';
-import { txnCommand } from './commands/txn';
-import { upCommand } from './commands/up';
-import { watchCommand } from './commands/watch';
-import { certsCommand } from './security/certs';
-import { roleCommand } from './security/role';
-import { tokenCommand } from './security/token';
-import { userCommand } from './security/user';
-import { disputesCommand } from './store/disputes';
-import { locateCommand } from './store/locate';
-import { movesCommand } from './store/moves';
-import { nodeCommand } from './store/node';
-import { settingsCommand } from './store/settings';
-import { shardsCommand } from './store/shards';
-import { statusCommand } from './store/status';
-import { upgradeCommand } from './store/upgrade';
 
 const HELP = 'Get help';
 
@@ -47,40 +13,73 @@ const KV_SYNONYMS = new Map(
   Object.entries({ set: 'put', setnx: 'insert', delete: 'del', rm: 'del', list: 'scan', ls: 'scan', keys: 'scan' }),
 );
 
-/** Commands, grouped and ordered as in the help text. */
-export const COMMANDS = {
-  'Run a cluster': () => [upCommand(), hostCommand(), serveCommand()],
-  'Look at a cluster': () => [
-    statusCommand(),
-    shardsCommand(),
-    locateCommand(),
-    topCommand(),
-    usageCommand(),
-    traceCommand(),
-    consoleCommand(),
-    doctorCommand(),
-  ],
-  'Operate the sharded store': () => [
-    nodeCommand(),
-    movesCommand(),
-    disputesCommand(),
-    settingsCommand(),
-    upgradeCommand(),
-  ],
-  'Use the sharded store': () => [
-    kvCommand(),
-    collectionCommand(),
-    txnCommand(),
-    queueCommand(),
-    namespaceCommand(),
-    backupCommand(),
-  ],
-  'Run jobs': () => [mrCommand(), sqlCommand()],
-  'Use the coordination store': () => [lockCommand(), watchCommand(), snapshotCommand()],
-  'Operate the coordination service': () => [memberCommand()],
-  'Secure a cluster': () => [certsCommand(), userCommand(), roleCommand(), tokenCommand()],
-  [HELP]: () => [playCommand(), completionCommand()],
+/** Commands, grouped and ordered as in the help text. Each is loaded on demand, so that one command does not pay for the libraries of all. */
+const COMMANDS: Readonly<Record<string, Readonly<Record<string, () => Promise<Command>>>>> = {
+  'Run a cluster': {
+    up: async () => (await import('./commands/up.js')).upCommand(),
+    host: async () => (await import('./host/host.js')).hostCommand(),
+    serve: async () => (await import('./serve/serve.js')).serveCommand(),
+  },
+  'Look at a cluster': {
+    status: async () => (await import('./store/status.js')).statusCommand(),
+    shards: async () => (await import('./store/shards.js')).shardsCommand(),
+    locate: async () => (await import('./store/locate.js')).locateCommand(),
+    top: async () => (await import('./top/top.js')).topCommand(),
+    usage: async () => (await import('./usage/usage.js')).usageCommand(),
+    trace: async () => (await import('./commands/trace.js')).traceCommand(),
+    console: async () => (await import('./commands/console.js')).consoleCommand(),
+    doctor: async () => (await import('./doctor/doctor.js')).doctorCommand(),
+  },
+  'Operate the sharded store': {
+    node: async () => (await import('./store/node.js')).nodeCommand(),
+    moves: async () => (await import('./store/moves.js')).movesCommand(),
+    disputes: async () => (await import('./store/disputes.js')).disputesCommand(),
+    settings: async () => (await import('./store/settings.js')).settingsCommand(),
+    upgrade: async () => (await import('./store/upgrade.js')).upgradeCommand(),
+  },
+  'Use the sharded store': {
+    kv: async () => (await import('./commands/kv.js')).kvCommand(),
+    collection: async () => (await import('./collections/collection.js')).collectionCommand(),
+    txn: async () => (await import('./commands/txn.js')).txnCommand(),
+    queue: async () => (await import('./commands/queue.js')).queueCommand(),
+    namespace: async () => (await import('./commands/namespace.js')).namespaceCommand(),
+    backup: async () => (await import('./backup/backup.js')).backupCommand(),
+  },
+  'Run jobs': {
+    mr: async () => (await import('./jobs/mr.js')).mrCommand(),
+    sql: async () => (await import('./sql/sql.js')).sqlCommand(),
+  },
+  'Use the coordination store': {
+    lock: async () => (await import('./commands/lock.js')).lockCommand(),
+    watch: async () => (await import('./commands/watch.js')).watchCommand(),
+    snapshot: async () => (await import('./commands/snapshot.js')).snapshotCommand(),
+  },
+  'Operate the coordination service': {
+    member: async () => (await import('./members/member.js')).memberCommand(),
+  },
+  'Secure a cluster': {
+    certs: async () => (await import('./security/certs.js')).certsCommand(),
+    user: async () => (await import('./security/user.js')).userCommand(),
+    role: async () => (await import('./security/role.js')).roleCommand(),
+    token: async () => (await import('./security/token.js')).tokenCommand(),
+  },
+  [HELP]: {
+    play: async () => (await import('./commands/play.js')).playCommand(),
+    completion: async () => (await import('./commands/completion.js')).completionCommand(),
+  },
 };
+
+/** Loads the command with the given name. Loads all commands if none has that name, or if that command describes the others. */
+export async function loadCommands(wanted?: string): Promise<Command[]> {
+  const all = Object.entries(COMMANDS).flatMap(([group, commands]) =>
+    Object.entries(commands).map(([name, load]) => ({ group, name, load })),
+  );
+  const named = all.filter(({ name }) => name === wanted && name !== 'completion');
+  const loading = (named.length > 0 ? named : all).map(async ({ group, load }) =>
+    (await load()).helpGroup(`${group}:`),
+  );
+  return Promise.all(loading);
+}
 
 /** Output streams of a command. Tests pass their own streams. */
 export interface Output {
@@ -99,9 +98,7 @@ export async function runProgram(args: readonly string[], { stdout, stderr }: Ou
     // Without this, the parser would remove the -- between the options of `lock` and the command that it runs.
     .enablePositionalOptions()
     .addHelpText('after', `\nStart with "${SYNOD} up". Then try "${SYNOD} kv put greeting hello" in another terminal.`);
-  for (const [group, commands] of Object.entries(COMMANDS)) {
-    for (const command of commands()) program.addCommand(command.helpGroup(`${group}:`));
-  }
+  for (const command of await loadCommands(args[0])) program.addCommand(command);
   program.commandsGroup(`${HELP}:`).helpCommand('help [command]', 'Show how to use a command.');
   // Prevent the parser from printing its errors with a help text. The `catch` block below prints each error as one line.
   const silent = (): void => undefined;

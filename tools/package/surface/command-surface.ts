@@ -1,5 +1,5 @@
 import { Command } from 'commander';
-import { COMMANDS } from '../../../apps/cli/src/program';
+import { loadCommands } from '../../../apps/cli/src/program';
 import { readConfig as consensus } from '../../../apps/consensus/src/config/config';
 import { readConfig as master } from '../../../apps/mapreduce-master/src/config';
 import { readConfig as worker } from '../../../apps/mapreduce-worker/src/config';
@@ -16,9 +16,9 @@ const SERVICES: Readonly<Record<string, (sources: ConfigSources) => unknown>> = 
 };
 
 /** Returns the `synod` command of this workspace. */
-export function presentProgram(): Command {
+export async function presentProgram(): Promise<Command> {
   const program = new Command('synod');
-  for (const command of Object.values(COMMANDS).flatMap((group) => group())) program.addCommand(command);
+  for (const command of await loadCommands()) program.addCommand(command);
   return program;
 }
 

@@ -36,14 +36,14 @@ describe('the exports and their types', () => {
 });
 
 describe('the commands and flags', () => {
-  it('are those of the snapshot (SYNOD_UPDATE_SURFACE=1 writes it)', () => {
-    const present = [...commandsOf(presentProgram()), ...presentServiceFlags()];
+  it('are those of the snapshot (SYNOD_UPDATE_SURFACE=1 writes it)', async () => {
+    const present = [...commandsOf(await presentProgram()), ...presentServiceFlags()];
     updateIfAsked('commands', present);
     expect(changesOf(snapshotOf('commands'), present)).toEqual({ gone: [], added: [] });
   });
 
-  it('show a change of a command or a flag', () => {
-    const program = presentProgram();
+  it('show a change of a command or a flag', async () => {
+    const program = await presentProgram();
     const before = commandsOf(program);
     const kv = program.commands.find((command) => command.name() === 'kv');
     const [put, get] = kv?.commands ?? [];

@@ -1,5 +1,5 @@
 import protobuf from 'protobufjs';
-import { messageType, serviceType } from '../protobuf/schema';
+import { messageType, methodsOf } from '../protobuf/schema';
 
 const WIRE_TYPES: Readonly<Record<string, number>> = protobuf.types.basic;
 const LENGTH_DELIMITED = 2;
@@ -12,9 +12,7 @@ const LENGTH_DELIMITED = 2;
 export function exceedsEntries(path: string, request: Buffer, max: number): boolean {
   if (request.length <= max) return false;
   const [, service = '', name = ''] = path.split('/');
-  const method = serviceType(service).methods[name] as protobuf.Method;
-  method.resolve();
-  const type = messageType((method.resolvedRequestType as protobuf.Type).fullName.slice(1));
+  const type = messageType(methodsOf(service).get(name)!.requestType);
   const walk = new EntryWalk(protobuf.Reader.create(request), max);
   try {
     walk.message(type, request.length);

@@ -33,9 +33,18 @@ const converters = new Map<protobuf.Type, Converter>();
 export function converterOf(type: protobuf.Type): Converter {
   const known = converters.get(type);
   if (known !== undefined) return known;
-  // Register the converter before those of its fields, because a message may contain messages of its own type.
-  const converter = {} as Converter;
+  // The code is generated at the first message, because a process meets few of the types that a request may contain.
+  const converter: Converter = {
+    toObject(message, options) {
+      converter.toObject = generatedFor(type);
+      return converter.toObject(message, options);
+    },
+  };
   converters.set(type, converter);
+  return converter;
+}
+
+function generatedFor(type: protobuf.Type): Converter['toObject'] {
   const types = type.fieldsArray.map((field) => {
     const { resolvedType } = field.resolve();
     return resolvedType instanceof protobuf.Type ? converterOf(resolvedType) : resolvedType;
@@ -44,6 +53,5 @@ export function converterOf(type: protobuf.Type): Converter {
     newBuffer: { value: () => NO_BYTES },
     Long: { value: DecimalLong },
   }) as object;
-  converter.toObject = protobuf.converter.toObject(type)({ types, util }) as Converter['toObject'];
-  return converter;
+  return protobuf.converter.toObject(type)({ types, util }) as Converter['toObject'];
 }

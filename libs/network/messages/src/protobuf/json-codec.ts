@@ -1,6 +1,6 @@
 import protobuf from 'protobufjs';
 import { fieldNames } from './file-descriptors';
-import { messageType, serviceType } from './schema';
+import { messageType, methodsOf } from './schema';
 
 /** Maximum nesting of messages. protobufjs has the same limit. */
 const DEPTH_MAX = 100;
@@ -33,15 +33,13 @@ export function jsonCodecs(
   service: string,
   method: string,
 ): { readonly request: JsonCodec; readonly response: JsonCodec } {
-  const found = serviceType(service).get(method);
-  if (!(found instanceof protobuf.Method)) throw new Error(`${service} has no method ${method}`);
-  return { request: codec(found.requestType, service), response: codec(found.responseType, service) };
+  const found = methodsOf(service).get(method);
+  if (found === undefined) throw new Error(`${service} has no method ${method}`);
+  return { request: codec(found.requestType), response: codec(found.responseType) };
 }
 
-function codec(name: string, service: string): JsonCodec {
-  const type = messageType(
-    name.includes('.') ? name.replace(/^\./, '') : `${service.slice(0, service.lastIndexOf('.'))}.${name}`,
-  );
+function codec(name: string): JsonCodec {
+  const type = messageType(name);
   return {
     encode: (json) => type.encode(type.fromObject(messageFrom(type, parse(json), 0) ?? {})).finish() as Buffer,
     decode: (bytes) => JSON.stringify(jsonOf(type, type.decode(bytes))),

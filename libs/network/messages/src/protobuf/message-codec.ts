@@ -50,10 +50,19 @@ export function messageCodec<Name extends keyof MessageTypes>(
 ): MessageCodec<MessageTypes[Name]['input'], MessageTypes[Name]['output']> {
   let codec = codecs.get(name);
   if (codec === undefined) {
-    codec = createCodec(name);
+    codec = lazyCodec(name);
     codecs.set(name, codec);
   }
   return codec as MessageCodec<MessageTypes[Name]['input'], MessageTypes[Name]['output']>;
+}
+
+/** Returns a codec that builds its type at the first message. Most programs use only a few of the codecs that they hold. */
+function lazyCodec(name: string): MessageCodec<unknown, unknown> {
+  let codec: MessageCodec<unknown, unknown> | undefined;
+  return {
+    encode: (message) => (codec ??= createCodec(name)).encode(message),
+    decode: (bytes) => (codec ??= createCodec(name)).decode(bytes),
+  };
 }
 
 function createCodec(name: string): MessageCodec<unknown, unknown> {

@@ -2,7 +2,7 @@ import type { ServiceTypes } from '../gen/types';
 import type { MessageTypes } from '../gen/types';
 import { messageCodec, type MessageCodec } from './message-codec';
 import type { MessageShape, MethodShape } from './method-types';
-import { serviceType } from './schema';
+import { methodsOf } from './schema';
 
 /** Definition of a gRPC method. Compatible with `MethodDefinition` of grpc-js. */
 export interface MethodDefinition<Request extends MessageShape, Response extends MessageShape> {
@@ -39,27 +39,19 @@ export function serviceDefinition<Name extends ServiceName>(name: Name): Service
 
 function createDefinition(name: string): Record<string, MethodDefinition<MessageShape, MessageShape>> {
   return Object.fromEntries(
-    serviceType(name).methodsArray.map((method) => {
-      method.resolve();
-      const request = codecOf(method.resolvedRequestType);
-      const response = codecOf(method.resolvedResponseType);
+    Array.from(methodsOf(name), ([methodName, method]) => {
+      const request = messageCodec(method.requestType as keyof MessageTypes) as MessageCodec<unknown, unknown>;
+      const response = messageCodec(method.responseType as keyof MessageTypes) as MessageCodec<unknown, unknown>;
       const definition: MethodDefinition<MessageShape, MessageShape> = {
-        path: `/${name}/${method.name}`,
+        path: `/${name}/${methodName}`,
         requestStream: method.requestStream === true,
         responseStream: method.responseStream === true,
-        requestSerialize: (message) => request().encode(message),
-        requestDeserialize: (bytes) => request().decode(bytes),
-        responseSerialize: (message) => response().encode(message),
-        responseDeserialize: (bytes) => response().decode(bytes),
+        requestSerialize: (message) => request.encode(message),
+        requestDeserialize: (bytes) => request.decode(bytes),
+        responseSerialize: (message) => response.encode(message),
+        responseDeserialize: (bytes) => response.decode(bytes),
       };
-      return [method.name, definition];
+      return [methodName, definition];
     }),
   );
-}
-
-/** Returns a getter that creates the codec lazily, because most programs use only a few methods of a service. */
-function codecOf(type: { readonly fullName: string } | null): () => MessageCodec<unknown, unknown> {
-  if (type === null) throw new Error('a method of the schema has a type that is not in it');
-  let codec: MessageCodec<unknown, unknown> | undefined;
-  return () => (codec ??= messageCodec(type.fullName.slice(1) as keyof MessageTypes));
 }
