@@ -133,8 +133,8 @@ class Module {
       return `(${choicesOf(shape, type)
         .map((choice) => this.covers(choice.shape, choice.type, value))
         .join(' || ')})`;
-    const nested = partsOf(shape, type).flatMap(({ name, field, options: { of, absent } }) => {
-      const own = `${value}.${name}`;
+    const nested = partsOf(shape, type).flatMap(({ name, field, options: { of, absent, flat } }) => {
+      const own = flat ? value : `${value}.${name}`;
       if (of === undefined) return [];
       if (field === undefined) return this.covers(of, type, own);
       const test = this.covers(of, nestedType(field), own);
@@ -170,7 +170,7 @@ class Module {
       const parts = partsOf(shape, type).map(({ name, field, options }) =>
         field === undefined
           ? this.write(/** @type {Shape} */ (options.of), type, `${value}.${name}`)
-          : this.writeField(field, options, `${value}.${name}`),
+          : this.writeField(field, options, options.flat ? value : `${value}.${name}`),
       );
       return [...markers, ...parts].join('\n');
     }
@@ -275,6 +275,7 @@ class Module {
     const object = (without) => {
       const entries = properties.flatMap(([name, property]) => {
         if (property.is === 'rare' || name === without) return [];
+        if (property.is === 'field' && property.flat) return membersOf(/** @type {string} */ (values.get(name)));
         return `${name}: ${property.is === 'constant' ? JSON.stringify(property.value) : values.get(name)}`;
       });
       return `{ ${entries.join(', ')} }`;
@@ -375,10 +376,19 @@ function typeOf(shape, type) {
     if (property.is === 'of-batch') return `${name}: ${name === 'timeoutMs' ? 'number' : 'string'} | undefined`;
     if (property.is !== 'field') return `${name}: ${typeOf(property.is === 'inline' ? property.of : property, type)}`;
     const own = typeOfField(fieldOf(type, property.from ?? name), property);
+    if (property.flat) return membersOf(own);
     if (property.absent === 'omitted') return `${name}?: ${own}`;
     return `${name}: ${own}${property.absent === undefined ? '' : ' | undefined'}`;
   });
   return `{ ${properties.join('; ')} }`;
+}
+
+/**
+ * Returns the code of an object or of its type without the braces.
+ * @param {string} object
+ */
+function membersOf(object) {
+  return object.slice('{ '.length, -' }'.length);
 }
 
 /** @type {(field: Field, options: FieldOptions) => string} */
@@ -401,7 +411,7 @@ function testsOf(shape, type, value) {
     return Array.isArray(property.value) ? `${own}.length === 0` : `${own} === ${JSON.stringify(property.value)}`;
   });
   const present = partsOf(shape, type)
-    .filter(({ field, options }) => field?.partOf && options.absent === undefined)
+    .filter(({ field, options }) => field?.partOf && options.absent === undefined && !options.flat)
     .map(({ name }) => `${value}.${name} !== undefined`);
   const absent = properties.filter(([, { is }]) => is === 'rare').map(([name]) => `${value}.${name} === undefined`);
   // A string lacks every rare property too.

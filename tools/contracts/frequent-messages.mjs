@@ -1,7 +1,7 @@
 // @ts-check
 // Messages that get a fast path. fast-codecs.mjs takes their field numbers and types from protos/, and generates code that converts between
 // bytes and the services' own types without intermediate objects. All other messages take the general codecs.
-import { constant, field, inline, literal, message, ofBatch, oneof, rare, variants } from './shapes.mjs';
+import { constant, field, flat, inline, literal, message, ofBatch, oneof, rare, variants } from './shapes.mjs';
 
 /** @typedef {Record<string, import('./shapes.mjs').Property>} Properties */
 
@@ -27,6 +27,7 @@ const response = (members) => message({ id: plain, body: oneof(members) });
 
 // Transactions that read, put and delete keys.
 const txn = field({ of: message({ id: plain, anchor: plain }) });
+const writes = field({ of: message({ key: plain, value: nullable, by: rare, ttlMs: rare, deadline: rare }) });
 const work = {
   attempt: field({ of: message({ txn, attempt: plain, priority: plain }) }),
   reads: field({
@@ -37,7 +38,7 @@ const work = {
   }),
   ranges: constant([]),
   epochs: rare,
-  writes: field({ of: message({ key: plain, value: nullable, by: rare, ttlMs: rare, deadline: rare }) }),
+  writes,
 };
 const vote = { shard: plain, alone: plain, ...work };
 const decision = variants(
@@ -45,8 +46,15 @@ const decision = variants(
   message({ state: constant('aborted'), attempt: plain }, { state: 'STATE_ABORTED' }),
 );
 
-// Gets and plain puts.
+// Gets, plain puts, and the writes of records.
 const put = kind('put', { key: plain, value: field({ from: 'put' }), ttlMs: rare, deadline: rare });
+const conditional = kind('conditional', {
+  key: plain,
+  conditional: flat({ checks: field({ of: message({ key: plain, version: plain, live: rare }) }), writes }),
+  follows: rare,
+  ttlMs: rare,
+  deadline: rare,
+});
 const versions = [
   message({ value: nullable, version: plain, deadline: rare, claimed: rare }),
   message({ value: plain, version: plain, deadline: field({ absent: 'omitted' }), claimed: rare }),
@@ -90,7 +98,7 @@ export const FREQUENT_MESSAGES = {
           shard: plain,
           session: plain,
           sequence: plain,
-          mutations: field({ of: put }),
+          mutations: field({ of: variants(put, conditional) }),
           wait: plain,
           owner: rare,
         }),

@@ -8,6 +8,7 @@
  * @property {'number' | 'name' | 'list'} [as] `number` for a 64-bit integer below 2^53, `name` for a string that many messages repeat, `list`
  *   for repeated bytes that are copied into one buffer
  * @property {'undefined' | 'omitted'} [absent] state of the property if the field is absent; the default makes the field mandatory
+ * @property {true} [flat] mark of a nested message whose properties belong to the enclosing value
  *
  * @typedef {{ is: 'field' } & FieldOptions
  *   | { is: 'constant', value: string | number | boolean | readonly [] }
@@ -59,6 +60,12 @@ export const constant = (value) => ({ is: 'constant', value });
  * @type {(of: Shape) => Property}
  */
 export const inline = (of) => ({ is: 'inline', of });
+
+/**
+ * Returns a mandatory nested message that has no object of its own: its properties are those of the enclosing value.
+ * @type {(properties: Record<string, Property>) => Property}
+ */
+export const flat = (properties) => field({ of: message(properties), flat: true });
 
 /**
  * Property that a frequent value lacks.

@@ -44,13 +44,25 @@ const mostly = <A, B>(frequent: fc.Arbitrary<A>, rare: fc.Arbitrary<B>): fc.Arbi
   fc.oneof({ weight: 9, arbitrary: frequent }, { weight: 1, arbitrary: rare });
 
 const put = fc.record({ kind: kind('put'), key: bytes, value: mostly(bytes, fc.constant(undefined)) });
+const conditional = fc.record({
+  kind: kind('conditional'),
+  key: bytes,
+  checks: few(fc.record({ key: bytes, version: uint64 })),
+  writes: few(
+    mostly(
+      fc.record({ key: bytes, value: fc.option(bytes, { nil: undefined }) }),
+      fc.record({ key: bytes, value: bytes, ttlMs: uint32 }),
+    ),
+  ),
+});
 const mutation = mostly(
-  put,
+  fc.oneof(put, conditional),
   fc.oneof(
     fc.record({ kind: kind('put'), key: bytes, value: bytes, ttlMs: uint32 }),
     fc.record({ kind: kind('put'), key: bytes, value: bytes, deadline: uint64 }),
     fc.record({ kind: kind('increment'), key: bytes, by: fc.integer(), reportDeadline: fc.constant(true as const) }),
     fc.record({ kind: kind('delete-if-exists'), key: bytes }),
+    conditional.map((write) => ({ ...write, follows: true as const })),
   ),
 );
 const attested = fc.option(fc.constant(true as const), { nil: undefined });
@@ -198,7 +210,10 @@ it('the fast path reads the gets, puts and answers of a release that has only th
         shard: 1,
         session: 5n,
         sequence: 1,
-        mutations: [{ kind: 'put', key, value: key }],
+        mutations: [
+          { kind: 'put', key, value: key },
+          { kind: 'conditional', key, checks: [{ key, version: 0n }], writes: [{ key, value: undefined }] },
+        ],
         wait: false,
       },
     },
