@@ -11,6 +11,7 @@ import {
   isDefinitionKey,
   isOrderedKey,
 } from './rows/ordered-keys';
+import { indexOfRepeatedKey } from './rows/repeated-key';
 
 // Limits of the sharded store. A shard rejects larger requests. Clients and coordinators check the limits before they send a request, to
 // report the mistake early.
@@ -156,30 +157,35 @@ export function checkConditional(mutation: ConditionalWrite, field: string): voi
     prefix !== undefined && check.version === ANY_VERSION && isOrderedKey(check.key);
   if (!checks.every((check) => isInside(check) || isParent(check)) || !writes.every(isInside))
     throw invalid(`${field} needs keys of one collection, or with one hash tag`);
+  const [keyField, versionField] = [`${field}.checks.key`, `${field}.checks.version`];
   for (const check of checks) {
-    checkKey(check.key, `${field}.checks.key`);
-    checkTimestamp(check.version, `${field}.checks.version`);
+    checkKey(check.key, keyField);
+    checkTimestamp(check.version, versionField);
   }
-  checkDistinctKeys(writes, `${field}.writes`);
+  const [writesField, valueField] = [`${field}.writes`, `${field}.writes.value`];
+  checkDistinctKeys(writes, writesField);
   for (const write of writes) {
     if (write.by !== undefined) throw invalid(`${field}.writes has an increment, which needs a transaction`);
-    if (write.value !== undefined) checkValue(write.value, `${field}.writes.value`);
-    checkExpiry(write, `${field}.writes`);
+    if (write.value !== undefined) checkValue(write.value, valueField);
+    if (expires(write)) checkExpiry(write, writesField);
   }
-  checkOrderedWrites(checks, writes, `${field}.writes`);
+  checkOrderedWrites(checks, writes, writesField);
 }
 
 /** Enforces the invariants `writers-know-the-definition` and `dependents-expire-together`. */
 function checkOrderedWrites(reads: readonly ReadVersion[], writes: readonly Write[], field: string): void {
   let known: Buffer | undefined;
   let definitions: Set<string> | undefined;
-  for (const [index, write] of writes.entries()) {
-    if (!isOrderedKey(write.key)) continue;
+  // The definition is mostly the first read.
+  const isRead = (definition: Buffer): boolean =>
+    reads[0]?.key.equals(definition) === true ||
+    (definitions ??= definitionsIn(reads)).has(definition.toString('latin1'));
+  for (let index = 0; index < writes.length; index++) {
+    const write = writes[index] as Write;
     if (known === undefined || !startsWith(write.key, known)) {
+      if (!isOrderedKey(write.key)) continue;
       const definition = definitionKeyOf(write.key);
-      definitions ??= definitionsIn(reads);
-      if (definition === undefined || !definitions.has(definition.toString('latin1')))
-        throw reservedKey(write.key, `${field}[${index}].key`);
+      if (definition === undefined || !isRead(definition)) throw reservedKey(write.key, `${field}[${index}].key`);
       known = definition;
     }
     if (expires(write) && dependentsOf(write) === undefined)
@@ -318,13 +324,10 @@ function checkRanges(ranges: readonly ReadRange[]): void {
 }
 
 function checkDistinctKeys(items: readonly { readonly key: Buffer }[], field: string): void {
-  const seen = new Set<string>();
-  for (const [index, { key }] of items.entries()) {
-    checkKey(key, `${field}[${index}].key`);
-    const name = key.toString('latin1');
-    if (seen.has(name)) throw invalid(`${field}[${index}].key occurs twice`);
-    seen.add(name);
-  }
+  const misfit = items.findIndex(({ key }) => key.length === 0 || key.length > KEY_BYTES_MAX);
+  if (misfit >= 0) checkKey((items[misfit] as Write).key, `${field}[${misfit}].key`);
+  const repeated = indexOfRepeatedKey(items);
+  if (repeated >= 0) throw invalid(`${field}[${repeated}].key occurs twice`);
 }
 
 function invalid(message: string): SynodError {
