@@ -94,9 +94,9 @@ export class ShardClaims {
   }
 
   /** Returns the keys that plain writes must leave alone; undefined if there are none. */
-  among(keys: readonly Key[]): Key[] | undefined {
+  among(keys: Iterable<Key>): Key[] | undefined {
     if (this.queues.isEmpty) return undefined;
-    const claimed = new Set(keys.filter((key) => this.queues.obstacle(key) !== undefined));
+    const claimed = new Set([...keys].filter((key) => this.queues.obstacle(key) !== undefined));
     return claimed.size === 0 ? undefined : [...claimed];
   }
 

@@ -24,8 +24,8 @@ import type { WriteFlow } from './write-flow';
 
 /** Pending write. The pipeline assigns its timestamps before proposing it to the log. */
 export interface UnstampedWrite {
-  /** Keys that the write may change. */
-  readonly keys: readonly Key[];
+  /** Keys that the write may change. They are visited only if a read meets the write. */
+  readonly keys: Iterable<Key>;
   /** Whether the write may change keys that it cannot list. Every read of the shard then waits for it. */
   readonly latchesAllKeys?: true;
   readonly timestampCount: number;
@@ -248,7 +248,10 @@ class BatchLatch {
   constructor(readonly writes: readonly Queued[]) {}
 
   get keys(): ReadonlySet<Key> {
-    return (this.keySet ??= new Set(this.writes.flatMap(({ write }) => write.keys)));
+    if (this.keySet !== undefined) return this.keySet;
+    this.keySet = new Set();
+    for (const { write } of this.writes) for (const key of write.keys) this.keySet.add(key);
+    return this.keySet;
   }
 
   /** Reports whether the batch may change a key of a read. @param overlaps reports whether the read touches one of some keys */

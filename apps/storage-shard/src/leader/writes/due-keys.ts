@@ -75,9 +75,13 @@ export class DueKeys {
 
   /** Reports whether a key has a deadline at or below `ts`. Reads no row if the shard has no such deadline. */
   has(key: Buffer, ts: Timestamp): boolean {
-    const { rows } = this.state;
-    if (rows.keys.deadlines.lowerBound > ts || this.isDisputed(key)) return false;
-    return (rows.newestDeadline(key) ?? NEVER) <= ts;
+    if (!this.mayHaveAny(ts) || this.isDisputed(key)) return false;
+    return (this.state.rows.newestDeadline(key) ?? NEVER) <= ts;
+  }
+
+  /** Returns false only if no key has a deadline at or below `ts`. */
+  mayHaveAny(ts: Timestamp): boolean {
+    return this.state.rows.keys.deadlines.lowerBound <= ts;
   }
 
   /** Reports whether a key has a deadline, or gets one from an intent. */

@@ -59,12 +59,12 @@ export class ShardMutations {
     const mutations = beforeStaleRead(request.mutations);
     // The answer then has fewer results, and the client sends the other mutations again.
     if (mutations !== request.mutations) return this.waitAndRun({ ...request, mutations });
-    const keys = writesOf(request.mutations).map(({ key }) => keyText(key));
+    const keys = new WrittenKeys(request.mutations);
     if (!request.wait) return this.run(request, keys);
     const due = this.dueRecords(request, this.expiry.due.estimate());
-    if (due.length === 0) return this.runAfterLocks(request, keys);
+    if (due.length === 0) return this.runAfterLocks(request, [...keys]);
     // The deletion may be a transaction, which would yield to this write if the write had its place in the lock queue already.
-    return this.expiry.awaitDeletion(due, this.options.lockWaitUs).then(() => this.runAfterLocks(request, keys));
+    return this.expiry.awaitDeletion(due, this.options.lockWaitUs).then(() => this.runAfterLocks(request, [...keys]));
   }
 
   private runAfterLocks(request: Mutate, keys: readonly Key[]): Promise<AnswerTo<'mutate'>> {
@@ -75,7 +75,7 @@ export class ShardMutations {
     });
   }
 
-  private async run(request: Mutate, keys: readonly Key[]): Promise<AnswerTo<'mutate'>> {
+  private async run(request: Mutate, keys: Iterable<Key>): Promise<AnswerTo<'mutate'>> {
     const { mutations } = request;
     let bytes = 0;
     for (const mutation of mutations) bytes += mutationBytes(mutation);
@@ -101,11 +101,12 @@ export class ShardMutations {
 
   /** Returns the expired records whose versions a batch checks. */
   private dueRecords({ mutations }: MutationBatch, ts: Timestamp): Buffer[] {
+    if (!this.expiry.due.mayHaveAny(ts)) return [];
     return checkedKeysOf(mutations).filter((key) => isOrderedKey(key) && this.expiry.due.has(key, ts));
   }
 
   /** Returns the command for a batch that writes `keys`. */
-  commandOf(batch: MutationBatch, keys: readonly Key[], firstTs: Timestamp): ShardCommand {
+  commandOf(batch: MutationBatch, keys: Iterable<Key>, firstTs: Timestamp): ShardCommand {
     // A session from the future would still look new after the shard has removed it.
     if (batch.session >= firstTs) {
       throw new SynodError('invalid-argument', `session is ${batch.session}: the oracle has only reached ${firstTs}`);
@@ -119,6 +120,17 @@ export class ShardMutations {
       claimed = [...(claimed ?? []), ...due.map(keyText)];
     }
     return { kind: 'mutate', batch, firstTs, sessionExpiryTs: firstTs - this.retention, claimed };
+  }
+}
+
+/** Keys that a batch writes. Most batches meet neither a read nor a claim, so the keys become strings on demand. */
+class WrittenKeys implements Iterable<Key> {
+  constructor(private readonly mutations: readonly Mutation[]) {}
+
+  [Symbol.iterator](): Iterator<Key> {
+    return writesOf(this.mutations)
+      .map(({ key }) => keyText(key))
+      .values();
   }
 }
 
