@@ -1,4 +1,5 @@
 import path from 'node:path';
+import { setFlagsFromString } from 'node:v8';
 import { startConsensus } from '@synod/consensus';
 import {
   addressOf,
@@ -33,6 +34,11 @@ const START: Readonly<Record<Service, (context: ServiceContext) => Promise<Runni
 const READY_POLL_MS = 10;
 /** Time limit for stopping all services. After this time, the process exits. */
 const STOP_MS = 4_000;
+/**
+ * V8 starts a full garbage collection for each 64 MiB of new buffers, and a bulk write makes that many for 10,000 records. Each collection
+ * must trace the code and the state of all services. With these flags, the buffers may instead grow with the size of the heap.
+ */
+const HEAP_FLAGS = ['--external-memory-accounted-in-global-limit', '--heap-growing-percent=300'];
 
 export interface SingleProcessOptions {
   readonly plan: ClusterPlan;
@@ -53,6 +59,7 @@ export class SingleProcess implements ForegroundCluster {
 
   /** Starts the services without waiting for them to become ready. */
   async start(): Promise<void> {
+    for (const flag of HEAP_FLAGS) setFlagsFromString(flag);
     await prepareLogFolder(this.options.folder);
     this.starting = this.startServices();
   }
