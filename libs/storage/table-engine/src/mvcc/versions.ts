@@ -1,5 +1,4 @@
 import {
-  ByteWriter,
   type Entry,
   type PointReader,
   type PointSnapshot,
@@ -188,7 +187,13 @@ export class Versions {
     value: Uint8Array | undefined,
     deadline?: bigint,
   ): void {
-    const replaced = transaction.get(this.keys.newest(key).lend());
+    const refilled = this.drops.afterWriteOf(key);
+    if (refilled !== undefined) this.putDrops(transaction, refilled);
+    const stored = this.keys.newest(key).lend();
+    const replaced = transaction.get(stored);
+    // An insert of a small value needs no other store key.
+    if (replaced === undefined && value !== undefined && value.length <= INLINE_BYTES_MAX)
+      return transaction.put(stored, lendRow(timestamp, value, deadline));
     if (replaced !== undefined) {
       const version = replaced.readBigInt64BE();
       const drop = this.dropOf(key, replaced);
@@ -197,8 +202,6 @@ export class Versions {
       // Drops hide only newest rows. So the history gets the tombstone for which the drop has stood.
       if (drop !== undefined) transaction.put(this.keys.history(key, drop.ts).finish(), tombstoneRow(timestamp));
     }
-    const refilled = this.drops.afterWriteOf(key);
-    if (refilled !== undefined) this.putDrops(transaction, refilled);
     // The search for garbage reads only the history, and must find every deletion.
     if (value === undefined) this.putTwice(transaction, key, timestamp, value);
     else this.putNewest(transaction, key, timestamp, value, deadline);
@@ -613,7 +616,7 @@ export class Versions {
     })();
   }
 
-  /** Writes a version into the table of newest versions. Returns the version's row. */
+  /** Writes a version into the table of newest versions. Returns the version's row, as `lendRow` does. */
   private putNewest(
     transaction: PointTransaction,
     key: Uint8Array,
@@ -621,15 +624,9 @@ export class Versions {
     value: Uint8Array | undefined,
     deadline: bigint | undefined,
   ): Buffer {
-    const isSeparate = value !== undefined && value.length > INLINE_BYTES_MAX;
-    if (isSeparate) transaction.put(this.keys.value(key, timestamp).lend(), value);
-    const writer = new ByteWriter().int64(timestamp);
-    const flag = deadline === undefined ? 0 : HAS_DEADLINE;
-    if (value === undefined) writer.byte(TAG.deleted);
-    else if (isSeparate) writer.byte(TAG.separate | flag);
-    else writer.byte(TAG.inline | flag).raw(value);
-    if (deadline !== undefined) writer.int64(deadline);
-    const row = writer.finish();
+    if (value !== undefined && value.length > INLINE_BYTES_MAX)
+      transaction.put(this.keys.value(key, timestamp).lend(), value);
+    const row = lendRow(timestamp, value, deadline);
     transaction.put(this.keys.newest(key).lend(), row);
     return row;
   }
@@ -692,6 +689,30 @@ export class Versions {
   }
 }
 
+const rowBytes = Buffer.allocUnsafeSlow(HEADER_BYTES + INLINE_BYTES_MAX + TIMESTAMP_BYTES);
+const rowFields = new DataView(rowBytes.buffer, rowBytes.byteOffset);
+/** Views of `rowBytes`, by their length. */
+const lentRows: Buffer[] = [];
+
+/** Returns the row of a version, in a buffer that the next call reuses. A `ByteWriter` would overwrite the store key that it has lent. */
+function lendRow(timestamp: bigint, value: Uint8Array | undefined, deadline: bigint | undefined): Buffer {
+  const flag = deadline === undefined ? 0 : HAS_DEADLINE;
+  let length = HEADER_BYTES;
+  rowFields.setBigInt64(0, timestamp);
+  if (value === undefined) rowBytes[TIMESTAMP_BYTES] = TAG.deleted;
+  else if (value.length > INLINE_BYTES_MAX) rowBytes[TIMESTAMP_BYTES] = TAG.separate | flag;
+  else {
+    rowBytes[TIMESTAMP_BYTES] = TAG.inline | flag;
+    rowBytes.set(value, length);
+    length += value.length;
+  }
+  if (deadline !== undefined) {
+    rowFields.setBigInt64(length, deadline);
+    length += TIMESTAMP_BYTES;
+  }
+  return (lentRows[length] ??= rowBytes.subarray(0, length));
+}
+
 /** Returns the timestamp of the row from `start` to `end`. `readBigInt64BE` would allocate four bigints. */
 function timestampIn(bytes: Buffer, start: number, end: number): bigint {
   if (end - start < HEADER_BYTES) throw new RangeError('the row of a version is cut off');
@@ -700,7 +721,7 @@ function timestampIn(bytes: Buffer, start: number, end: number): bigint {
 }
 
 function tombstoneRow(timestamp: bigint): Buffer {
-  return new ByteWriter().int64(timestamp).byte(TAG.deleted).finish();
+  return Buffer.from(lendRow(timestamp, undefined, undefined));
 }
 
 function deletionTime(bytes: Buffer, start: number, end: number): bigint | undefined {
