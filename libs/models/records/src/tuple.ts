@@ -89,9 +89,15 @@ export function splitTuple(tuple: Packed, start = 0, countMax = Infinity): Packe
   return elements;
 }
 
+/** Length up to which a loop converts a text faster than two calls of `Buffer`. */
+const SHORT_TEXT_MAX = 48;
+
 /** Inverts every bit. Elements then sort in the opposite order, and a second call restores them. */
 export function inverted(text: Packed): Packed {
-  return packed(invert(unpacked(text)));
+  if (text.length > SHORT_TEXT_MAX) return packed(invert(unpacked(text)));
+  const codes = new Array<number>(text.length);
+  for (let at = 0; at < text.length; at++) codes[at] = text.charCodeAt(at) ^ 0xff;
+  return String.fromCharCode(...codes);
 }
 
 /** Returns the values of a tuple. */

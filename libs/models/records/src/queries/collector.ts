@@ -27,6 +27,8 @@ export class Collector {
   readonly sorted = { latest: 0, largest: 0 };
   private group = '';
   private bytes = 0;
+  /** Position of the last match that a sort in memory has kept. The call has no use for any match beyond it. */
+  private cutoff: Position | undefined;
   /** Latest match, if the goal needs only the last position. */
   private lastPassed: Entry | undefined;
   private readonly picker: FieldPicker;
@@ -88,6 +90,7 @@ export class Collector {
   private trim(): void {
     if (this.matches.length <= (this.goal.keep ?? Infinity)) return;
     sortMatches(this.matches, this.goal);
+    this.cutoff = this.matches.at(-1)?.position;
     this.bytes = this.matches.reduce((sum, match) => sum + sizeOf(match), 0);
   }
 
@@ -102,6 +105,8 @@ export class Collector {
     const position = sortedPosition(this.plan, record);
     if (after !== undefined && (reverse ? position >= after : position <= after)) return;
     this.count++;
+    const { cutoff } = this;
+    if (cutoff !== undefined && (reverse ? position < cutoff : position > cutoff)) return;
     this.push({ position, row: this.resultRow(entry, row, record) });
     if (this.matches.length > 2 * keep) this.trim();
   }
