@@ -228,4 +228,3 @@ export { ExactSum } from './totals/exact-sum';
 export { parseJson, survivesParsing } from './foreign-json';
 export { refuseOperators } from './update-operators';
 export { jsonSizeOf } from './json-size';
-export { rangeWith } from './conditions/ranges';

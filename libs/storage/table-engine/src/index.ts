@@ -16,9 +16,9 @@ export {
 } from './mvcc/versions';
 export { type Drop, Drops } from './mvcc/drops';
 export {
-  type PagePause,
-  storedPage,
   type StoredPageOptions,
+  storedPages,
+  type StoredReading,
   type StoredVersions,
   VersionCursor,
 } from './mvcc/stored-reads';

@@ -1,14 +1,16 @@
 import type { Lead, ScanRange } from '@synod/messages';
 import { type ByteRange, keyOfPlace, type Layout, type RowCursor, type ViewRange } from '@synod/records';
-import type { Work } from '@synod/runtime';
-import type { PagePause, StoredVersions } from '@synod/table-engine';
+import { compareBytes, partitionPoint, type Work } from '@synod/runtime';
+import type { StoredReading, StoredVersions } from '@synod/table-engine';
 import type { Key, Timestamp } from '@synod/two-phase-commit';
-import { keyText } from '../../state/rows/key-text';
+import { keyBytes, keyText } from '../../state/rows/key-text';
 import { snapshotExpired } from '../gc/gc-requests';
 import type { Term } from '../leadership';
 import type { Latch } from '../pipeline/write-pipeline';
 import type { RequestHost } from '../shard-host';
-import { keysIn, readPage } from './reads';
+import { keysIn, type RangeRead, readPage } from './reads';
+
+const NO_ROWS: StoredVersions = { entries: [], resume: undefined };
 
 /**
  * Reads of one step of a query, at the leader of one shard. They take the steps of `ShardReads`, but leave the rows in the store's memory.
@@ -27,18 +29,35 @@ export class StepReads {
   ) {}
 
   /**
-   * Reads a page of a range.
+   * Reads pages with one snapshot of the store, and one round of checks. A dispute between their ranges fails them too.
    * @param epoch number of the shard's splits that the caller knows of
    */
-  scan(range: PartedRange, limit: number, epoch: number, work: PausingWork): Promise<StoredVersions> {
+  async scan(wanted: readonly WantedPage[], epoch: number, work: PausingWork): Promise<StoredVersions[]> {
     const { host, readTs } = this;
-    const { start, end, reverse, keysOnly, parts, isRead } = range;
+    const [only, other] = wanted as [WantedPage, WantedPage?];
+    const range = other === undefined ? only : hullOf(wanted);
+    const { start, end } = range;
+    let pages: StoredVersions[] = [];
+    const isRead = (key: Key): boolean => {
+      const bytes = keyBytes(key);
+      return wanted.some((page, at) => covers(page, pages[at]?.resume, bytes));
+    };
     host.leadership.assertStill(this.term);
     const read = host.reads.range(start, end, readTs, undefined, epoch, isRead);
-    read.catchUp = () => this.awaitLatches((keys) => keysIn(keys, start, end, isRead).length > 0);
-    return readPage(new Map([[host.parts.shard, read]]), range, work, ([rows], slice) =>
-      rows.storedPage({ start, end, parts, timestamp: readTs, limit, reverse, keysOnly, slice }, work.pause),
-    ) as Promise<StoredVersions>;
+    const own: RangeRead = {
+      ...read,
+      catchUp: () => this.awaitLatches((keys) => keysIn(keys, start, end, isRead).length > 0),
+      begin: () => {
+        pages = [];
+        return read.begin();
+      },
+    };
+    await readPage(new Map([[host.parts.shard, own]]), range, work, async ([rows], slice) => {
+      pages = await rows.storedPages(wanted, { timestamp: readTs, slice, pause: work.pause });
+      return other === undefined ? (pages[0] as StoredVersions) : NO_ROWS;
+    });
+    // A shard that is known to be empty has read no page.
+    return pages.length > 0 ? pages : wanted.map(() => NO_ROWS);
   }
 
   async locate(layout: Layout, places: readonly ByteRange[]): Promise<RowCursor> {
@@ -67,15 +86,34 @@ export class StepReads {
 
 export interface PausingWork extends Work {
   /** Ends the slice if it is used up. */
-  readonly pause: PagePause;
+  readonly pause: StoredReading['pause'];
 }
 
-/** Range of which a page may read only some parts. */
-export interface PartedRange extends ViewRange {
-  /** Parts in the order of reading. */
+/** Page that a step asks for. */
+export interface WantedPage extends ViewRange {
+  readonly limit: number;
+  /** Parts of the range to read, in the order of reading; by default all of it. */
   readonly parts?: readonly ScanRange[];
-  /** Reports whether a key of the range lies in one of the parts. */
-  readonly isRead?: (key: Key) => boolean;
+}
+
+/** Returns the smallest range that holds some others. */
+export function hullOf(ranges: readonly ScanRange[]): ScanRange {
+  let { start, end } = ranges[0] as ScanRange;
+  for (const range of ranges) {
+    if (compareBytes(range.start, start) < 0) ({ start } = range);
+    if (compareBytes(range.end, end) > 0) ({ end } = range);
+  }
+  return { start, end };
+}
+
+/** Reports whether a write to a key may change a page that ends before `resume`. */
+export function covers(page: WantedPage, resume: Buffer | undefined, key: Buffer): boolean {
+  const { reverse, parts = [page] } = page;
+  if (resume !== undefined && (reverse ? compareBytes(key, resume) <= 0 : compareBytes(key, resume) >= 0)) return false;
+  const isPassed = ({ start, end }: ScanRange): boolean =>
+    reverse ? compareBytes(key, start) < 0 : compareBytes(key, end) >= 0;
+  const part = parts[partitionPoint(parts.length, (at) => isPassed(parts[at] as ScanRange))];
+  return part !== undefined && compareBytes(key, part.start) >= 0 && compareBytes(key, part.end) < 0;
 }
 
 /** State of a shard's leader at the arrival of a step. */

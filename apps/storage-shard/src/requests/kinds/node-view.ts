@@ -17,7 +17,6 @@ import {
   placeInKey,
   type RangeList,
   type RangesPage,
-  rangeWith,
   RECORDS,
   type RowCursor,
   type StepRecord,
@@ -40,12 +39,20 @@ import {
   type Work,
 } from '@synod/runtime';
 import { isCold, type StoredVersions } from '@synod/table-engine';
-import type { Key, ShardId } from '@synod/two-phase-commit';
+import type { ShardId } from '@synod/two-phase-commit';
 import type { ChosenSnapshot } from '../../leader/reads/chosen-snapshot';
 import { keysIn } from '../../leader/reads/reads';
-import { arrive, namesOf, type PausingWork, StepReads } from '../../leader/reads/step-reads';
+import {
+  arrive,
+  covers,
+  hullOf,
+  namesOf,
+  type PausingWork,
+  StepReads,
+  type WantedPage,
+} from '../../leader/reads/step-reads';
 import type { RequestHost } from '../../leader/shard-host';
-import { keyText } from '../../state/rows/key-text';
+import { keyBytes, keyText } from '../../state/rows/key-text';
 import type { RequestNode } from '../declaration';
 import { listAtNode } from './list';
 
@@ -53,10 +60,8 @@ import { listAtNode } from './list';
 const STEP_US = 30_000_000;
 /** Number of rows that a step lists at a time. Another node sends more, to save round trips. */
 const PAGE_ROWS = 1_000;
-/** A slice ends after this time, or after it has asked for this many rows. The start of a page costs as much as `rowsPerRange`, and a seek within it as much as `rowsPerPart`. */
-const SLICE = { us: 2_000, rows: 2_200, rowsPerRange: 100, rowsPerPart: 4 } as const;
-/** Number of seeks after which a page looks at the clock. */
-const PARTS_PER_LOOK = 4;
+/** A slice ends after this time, or after it has asked for this many rows. The start of a page costs as much as `rowsPerRange`, and a seek within it as much as `rowsPerSeek`. */
+const SLICE = { us: 2_000, rows: 2_200, rowsPerRange: 100, rowsPerSeek: 4 } as const;
 
 /** Surroundings of one step. */
 export interface StepScope {
@@ -84,6 +89,8 @@ export class NodeView implements StepView {
   private readonly clock: Clock;
   private sliceEndUs: number;
   private sliceRows = 0;
+  /** Pages of the addressed shard that the step has asked for in this turn. */
+  private due: { readonly wanted: WantedPage[]; readonly pages: Promise<StoredVersions[] | undefined> } | undefined;
 
   /**
    * @param home reads of the addressed shard
@@ -111,33 +118,17 @@ export class NodeView implements StepView {
     return page;
   }
 
-  async scanRanges({ ranges, reverse, keysOnly }: RangeList, wanted: number): Promise<RangesPage | undefined> {
-    const { host, layout } = this.scope;
-    // Scans of their own wait for the disk together.
-    if (isCold(host.stateMachine.rows.store)) return undefined;
+  async scanRanges({ ranges, reverse, keysOnly }: RangeList, limit: number): Promise<RangesPage | undefined> {
+    const { layout } = this.scope;
     const parts = ranges.map(({ start, end }) => ({ start: layout.keyAt(start), end: layout.keyAt(end) }));
-    const [first, last] = [parts[0], parts.at(-1)] as [ScanRange, ScanRange];
-    const { start, end } = reverse ? { start: last.start, end: first.end } : { start: first.start, end: last.end };
-    if (!this.isAtHome({ start, end })) return undefined;
-    const ascending = reverse ? ranges.toReversed() : ranges;
-    const isRead = (key: Key): boolean => rangeWith(ascending, key.slice(layout.prefix.length)) !== undefined;
-    const limit = Math.min(wanted, PAGE_ROWS);
-    host.load.recordRead(() => [first.start, last.start]);
-    let page: StoredVersions;
-    try {
-      const range = { start, end, reverse, keysOnly, parts, isRead };
-      page = await this.home.scan(range, limit, host.stateMachine.ownership.epoch, this.workFor(limit));
-    } catch (error) {
-      // The cause may lie between the ranges.
-      if (hasKind(error, 'wrong-shard') || hasKind(error, 'disputed')) return undefined;
-      throw error;
-    }
-    const { entries: rows, resume } = page;
-    if (this.chosen?.hasOpenWrites === true) {
-      const [from, to] = resume === undefined ? [start, end] : reverse ? [successor(resume), end] : [start, resume];
-      await this.chosen.check((written) => keysIn(written, from, to, isRead));
-    }
-    return { rows, resume };
+    const { start, end } = hullOf([parts[0], parts.at(-1)] as ScanRange[]);
+    const wanted = { start, end, parts, reverse, keysOnly, limit: Math.min(limit, PAGE_ROWS) };
+    const page = await this.pageAtHome(wanted);
+    if (page !== undefined && this.chosen?.hasOpenWrites === true)
+      await this.chosen.check((written) =>
+        keysIn(written, start, end, (key) => covers(wanted, page.resume, keyBytes(key))),
+      );
+    return page;
   }
 
   async locate(places: readonly ByteRange[]): Promise<RowCursor> {
@@ -202,22 +193,54 @@ export class NodeView implements StepView {
   private workFor(limit: number): PausingWork {
     return {
       slice: () => this.reserve(SLICE.rowsPerRange + limit),
-      pause: (part) => {
-        if (part === undefined) return this.pauseIfLate();
-        return part % PARTS_PER_LOOK === 0 ? this.reserve(PARTS_PER_LOOK * SLICE.rowsPerPart) : undefined;
-      },
+      pause: (seek) => (seek === undefined ? this.pauseIfLate() : this.reserve(SLICE.rowsPerSeek + seek)),
     };
   }
+
+  /**
+   * Reads a page at the addressed shard, along with the others that the step asks for in this turn: those of the runs of a merge, or of the
+   * parents of a relation. Returns undefined if the page must be read alone, from whichever shards have it.
+   */
+  private pageAtHome(page: WantedPage): Promise<Listed | undefined> | undefined {
+    const { host } = this.scope;
+    // Pages of their own wait for the disk together.
+    if (!this.isAtHome(page) || isCold(host.stateMachine.rows.store)) return undefined;
+    host.load.recordRead(() => [page.start, page.parts?.at(-1)?.start ?? page.start]);
+    if (this.due === undefined) {
+      const wanted: WantedPage[] = [];
+      this.due = { wanted, pages: Promise.resolve(wanted).then(this.readDue) };
+    }
+    const at = this.due.wanted.push(page) - 1;
+    return this.due.pages.then((pages) => pages && listedIn(pages[at] as StoredVersions));
+  }
+
+  private readonly readDue = async (wanted: readonly WantedPage[]): Promise<StoredVersions[] | undefined> => {
+    this.due = undefined;
+    // A split may have been applied since the first page was asked for.
+    if (!this.isAtHome(hullOf(wanted))) return undefined;
+    const { epoch } = this.scope.host.stateMachine.ownership;
+    try {
+      return await this.home.scan(wanted, epoch, this.workFor((wanted[0] as WantedPage).limit));
+    } catch (error) {
+      // The cause may lie between the ranges.
+      if (hasKind(error, 'wrong-shard') || hasKind(error, 'disputed')) return undefined;
+      throw error;
+    }
+  };
 
   private async firstRows({ start, end, reverse, keysOnly }: ViewRange, limit: number): Promise<StoredPage> {
     const { readTs } = this.home;
     for (;;) {
-      const { answer, beyond } = await this.scope.node.router.divider.inOrder(
-        { start, end, reverse },
-        this.options,
-        ({ shard, otherShards, epochs }) =>
-          this.list({ kind: 'list', shard, otherShards, epochs, start, end, limit, readTs, reverse, keysOnly }),
-      );
+      const own = await this.pageAtHome({ start, end, reverse, keysOnly, limit: Math.min(limit, PAGE_ROWS) });
+      const { answer, beyond } =
+        own !== undefined
+          ? { answer: own, beyond: undefined }
+          : await this.scope.node.router.divider.inOrder(
+              { start, end, reverse },
+              this.options,
+              ({ shard, otherShards, epochs }) =>
+                this.list({ kind: 'list', shard, otherShards, epochs, start, end, limit, readTs, reverse, keysOnly }),
+            );
       const { rows, resume } = answer;
       const rest: ScanRange | undefined =
         resume === undefined ? beyond : reverse ? { start, end: successor(resume) } : { start: resume, end };
@@ -230,8 +253,9 @@ export class NodeView implements StepView {
     const limit = Math.min(request.limit, PAGE_ROWS);
     if (request.otherShards.length > 0) return listedOf(await this.listSeveral(request, limit));
     const work = this.workFor(limit);
-    const page = await this.ifLedHere(request, (reads) => reads.scan(request, limit, request.epochs?.[0] ?? 0, work));
-    if (page !== undefined) return { rows: page.entries, resume: page.resume, skippedShards: [] };
+    const epoch = request.epochs?.[0] ?? 0;
+    const pages = await this.ifLedHere(request, (reads) => reads.scan([{ ...request, limit }], epoch, work));
+    if (pages !== undefined) return listedIn(pages[0] as StoredVersions);
     return listedOf(await this.send(request));
   }
 
@@ -320,6 +344,10 @@ export class NodeView implements StepView {
     const { term, latches } = await arrive(host, undefined);
     return new StepReads(host, term, this.home.readTs, latches);
   }
+}
+
+function listedIn({ entries, resume }: StoredVersions): Listed {
+  return { rows: entries, resume, skippedShards: [] };
 }
 
 function listedOf({ rows, resume, skippedShards }: ListResult): Listed {

@@ -244,9 +244,11 @@ describe('200 ranges of an index', () => {
   });
 
   it('share a few pages, which read no row between the ranges', async () => {
-    const storedPage = jest.spyOn(bench.host(0).stateMachine.rows, 'storedPage');
+    const storedPages = jest.spyOn(bench.host(0).stateMachine.rows, 'storedPages');
     expect(await stateOf(countMatches(scopeAt(bench.now()), things.plan(where, { index: 'byName' })))).toBe(203);
-    const pages = await Promise.all(storedPage.mock.results.map(({ value }) => value as Promise<StoredVersions>));
+    const pages = (
+      await Promise.all(storedPages.mock.results.map(({ value }) => value as Promise<StoredVersions[]>))
+    ).flat();
     expect(pages.length).toBeLessThanOrEqual(2);
     expect(pages.flatMap(({ entries }) => entries)).toHaveLength(203);
   });

@@ -7,10 +7,10 @@ import {
   type GarbagePage,
   mergedPage,
   type MergedPageOptions,
-  type PagePause,
   type ScanPage,
-  storedPage,
   type StoredPageOptions,
+  storedPages,
+  type StoredReading,
   type StoredVersions,
   type Version,
   VersionCursor,
@@ -346,9 +346,12 @@ export class ShardRowsReader extends ShardRows {
     return mergedPage(this.store, sources, { ...options, bytesMax: PAGE_BYTES_MAX });
   }
 
-  /** Returns a page whose rows stay in the memory of the store. */
-  storedPage(options: Omit<StoredPageOptions, 'bytesMax'>, pause: PagePause): Promise<StoredVersions> {
-    return storedPage(this.store, this.keys.versions, { bytesMax: PAGE_BYTES_MAX, ...options }, pause);
+  /** Returns pages whose rows stay in the memory of the store. */
+  storedPages(
+    wanted: readonly StoredPageOptions[],
+    reading: Omit<StoredReading, 'bytesMax'>,
+  ): Promise<StoredVersions[]> {
+    return storedPages(this.store, this.keys.versions, wanted, { bytesMax: PAGE_BYTES_MAX, ...reading });
   }
 
   cursorAt(ts: Timestamp, prefix: Buffer, suffixes: readonly StoredValue[]): VersionCursor {

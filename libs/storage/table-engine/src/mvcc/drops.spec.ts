@@ -9,7 +9,7 @@ import { TableStore } from '../tables/table-store';
 import { type Drop, Drops } from './drops';
 import { mergedPage } from './merged-page';
 import { SizeEstimate } from './size-estimate';
-import { storedPage, VersionCursor } from './stored-reads';
+import { storedPages, VersionCursor } from './stored-reads';
 import { type ScanEntry, Versions } from './versions';
 
 const bytes = (text: string): Buffer => Buffer.from(text, 'latin1');
@@ -47,11 +47,12 @@ class Bench {
     const { store, versions } = this;
     const options = { ...ALL, start, end, timestamp };
     const plain = ({ key, value, version, deadline }: ScanEntry) => ({ key, value, version, deadline });
+    const parts = ['a', 'c'].map((key) => ({ start: bytes(key), end: bytes(`${key}z`) }));
     const pages = [
       await versions.page(store, options),
       await mergedPage(store, [versions], options),
       await mergedPage(store, [versions], { ...options, reverse: true }),
-      await storedPage(store, versions, options, () => undefined),
+      ...(await storedPages(store, versions, [options, { ...options, parts }], { ...options, pause: () => undefined })),
     ];
     const suffixes = KEYS.map((key) => ({ bytes: bytes(key), start: 0, end: key.length }));
     const cursor = new VersionCursor(store, versions, timestamp, EMPTY, suffixes);

@@ -1,7 +1,7 @@
 import * as fc from 'fast-check';
 import { successor } from '@synod/runtime';
 import { RowBench } from '../testing/row-bench';
-import { storedPage, VersionCursor } from './stored-reads';
+import { type StoredPageOptions, storedPages, type StoredVersions, VersionCursor } from './stored-reads';
 import { type ScanEntry, Versions } from './versions';
 
 const PREFIX = Buffer.from('k/');
@@ -48,10 +48,21 @@ it('pages and cursors over stored rows equal a copy of the past', async () => {
         }
         const expected = KEYS.map((key) => textOf(past.get(key)));
 
+        const shared = { timestamp: timeOf(at), bytesMax: page.bytesMax, pause: () => undefined };
+        // An earlier page of the same snapshot must leave no trace in the next.
+        const read = async (options: StoredPageOptions) =>
+          (
+            await storedPages(
+              store,
+              versions,
+              [{ ...options, reverse: !options.reverse, parts: undefined }, options],
+              shared,
+            )
+          )[1] as StoredVersions;
         const listed: ScanEntry[] = [];
         for (let [start, end]: [Buffer, Buffer?] = [PREFIX]; ;) {
-          const options = { ...page, start, end, timestamp: timeOf(at), keysOnly: false };
-          const { entries, resume } = await storedPage(store, versions, options, () => undefined);
+          const options = { ...page, start, end, keysOnly: false };
+          const { entries, resume } = await read(options);
           expect(entries.length).toBeLessThanOrEqual(page.limit);
           expect(entries.slice(0, -1).reduce((sum, { size }) => sum + size, 0)).toBeLessThan(page.bytesMax);
           listed.push(...entries);
@@ -65,8 +76,8 @@ it('pages and cursors over stored rows equal a copy of the past', async () => {
         let parts = (page.reverse ? wanted.toReversed() : wanted).map((start) => ({ start, end: successor(start) }));
         const picked: ScanEntry[] = [];
         while (parts.length > 0) {
-          const options = { ...page, start: PREFIX, end: undefined, parts, timestamp: timeOf(at), keysOnly: false };
-          const { entries, resume } = await storedPage(store, versions, options, () => undefined);
+          const options = { ...page, start: PREFIX, end: undefined, parts, keysOnly: false };
+          const { entries, resume } = await read(options);
           picked.push(...entries);
           parts = resume === undefined ? [] : parts.slice(parts.findIndex(({ start }) => start.equals(resume)));
         }

@@ -14,34 +14,47 @@ const PREFETCH_ROWS = 128;
 /** Number of rows after which a cursor offers its keys again, if the store has declined them. These rows may show that the disk is cold. */
 const OFFER_ROWS = 16;
 
-export interface StoredPageOptions extends MergedPageOptions {
+export interface StoredPageOptions extends Pick<MergedPageOptions, 'start' | 'end' | 'limit' | 'reverse' | 'keysOnly'> {
   /** Parts of the range to read, in the order of reading; by default all of it. They must not overlap. */
   readonly parts?: readonly Pick<MergedPageOptions, 'start' | 'end'>[] | undefined;
 }
 
-/** Lets other work run if that is due. It is called after each large value, and before each further part, with the part's number. */
-export type PagePause = (part?: number) => Promise<void> | undefined;
+/** Settings that the pages of one snapshot share. */
+export interface StoredReading extends Pick<MergedPageOptions, 'timestamp' | 'bytesMax' | 'slice'> {
+  /**
+   * Returns a promise to let other work run. It is called after each large value, and before each seek but the first.
+   * @param seek number of further rows that the seek asks for
+   */
+  readonly pause: (seek?: number) => Promise<void> | undefined;
+}
 
 export interface StoredVersions extends ScanPage {
   readonly entries: readonly StoredVersion[];
 }
 
 /**
- * Returns one page of the keys that had a value at `timestamp`. Writes after this call do not change it. With `keysOnly`, a large value is
- * empty.
+ * Returns pages of the keys that had a value at a timestamp, from one snapshot of the store. Writes after this call do not change them. With
+ * `keysOnly`, a large value is empty.
  */
-export function storedPage(
+export function storedPages(
   store: PointStore,
   versions: Versions,
-  options: StoredPageOptions,
-  pause: PagePause,
-): Promise<StoredVersions> {
+  wanted: readonly StoredPageOptions[],
+  reading: StoredReading,
+): Promise<StoredVersions[]> {
   return withSnapshot(store, async (snapshot) => {
-    await options.slice;
-    const page = new PageReader(snapshot, versions, options, pause);
-    for (let wait; (wait = page.readUntilWait()) !== undefined;) await wait;
-    if (page.hasLargeValues && !options.keysOnly) await page.loadLargeValues();
-    return { entries: page.entries, resume: page.resume };
+    await reading.slice;
+    const time = wordsOf(reading.timestamp);
+    const pages: StoredVersions[] = [];
+    for (const options of wanted) {
+      const pause = pages.length === 0 ? undefined : reading.pause(options.limit);
+      if (pause !== undefined) await pause;
+      const page = new PageReader(snapshot, versions, options, reading, time);
+      for (let wait; (wait = page.readUntilWait()) !== undefined;) await wait;
+      if (page.hasLargeValues && !options.keysOnly) await page.loadLargeValues();
+      pages.push({ entries: page.entries, resume: page.resume });
+    }
+    return pages;
   });
 }
 
@@ -51,7 +64,6 @@ class PageReader {
   hasLargeValues = false;
   private rows: EntryCursor;
   private part = 0;
-  private readonly time: Words;
   private history: HistoryReader | undefined;
   private hasEnded = false;
   private bytes = 0;
@@ -61,10 +73,10 @@ class PageReader {
     private readonly snapshot: PointSnapshot,
     private readonly versions: Versions,
     private readonly options: StoredPageOptions,
-    private readonly pause: PagePause,
+    private readonly reading: StoredReading,
+    private readonly time: Words,
   ) {
     this.rows = this.open(options.parts?.[0] ?? options);
-    this.time = wordsOf(options.timestamp);
   }
 
   /** Returns a promise if it must wait; the caller then calls it again. */
@@ -82,7 +94,7 @@ class PageReader {
     const { entries, snapshot, versions } = this;
     let [bytes, fetched] = [0, 0];
     for (const [at, row] of entries.entries()) {
-      if (bytes >= this.options.bytesMax) {
+      if (bytes >= this.reading.bytesMax) {
         this.resume = row.key;
         entries.length = at;
         return;
@@ -94,7 +106,7 @@ class PageReader {
         }
         locateLargeValue(snapshot, versions, row);
         row.setValue({ bytes: copyOf(row.bytes, row.start, row.end), start: 0, end: row.end - row.start });
-        const wait = this.pause();
+        const wait = this.reading.pause();
         if (wait !== undefined) await wait;
       }
       bytes += row.size;
@@ -123,7 +135,8 @@ class PageReader {
   }
 
   private open({ start, end }: Pick<MergedPageOptions, 'start' | 'end'>): EntryCursor {
-    const { timestamp, reverse } = this.options;
+    const { timestamp } = this.reading;
+    const { reverse } = this.options;
     return cursorOver(this.versions.newestRows(this.snapshot, { start, end, timestamp, reverse }));
   }
 
@@ -132,12 +145,12 @@ class PageReader {
     this.hasEnded = part === undefined;
     if (part === undefined) return undefined;
     this.rows = this.open(part);
-    return this.pause(this.part);
+    return this.reading.pause(0);
   }
 
   private addEarlier(row: StoredVersion): Promise<void> | undefined {
     const { versions, snapshot, options } = this;
-    this.history ??= versions.historyAt(snapshot, options.timestamp, options.reverse ? -1 : 1);
+    this.history ??= versions.historyAt(snapshot, this.reading.timestamp, options.reverse ? -1 : 1);
     return versions.olderVersion(this.history, snapshot, row.key)?.then((earlier) => {
       this.visits += HISTORY_VISITS;
       row.revertTo(earlier);
@@ -148,7 +161,7 @@ class PageReader {
   private add(row: StoredVersion): void {
     if (row.tag === TAG.deleted) return;
     // A full page still looks for the next live key, so that the last page of a range is known to be the last.
-    if (this.entries.length >= this.options.limit || this.bytes >= this.options.bytesMax) return this.endAt(row);
+    if (this.entries.length >= this.options.limit || this.bytes >= this.reading.bytesMax) return this.endAt(row);
     this.entries.push(row);
     this.bytes += row.size;
     if (row.tag === TAG.separate) this.hasLargeValues = true;
