@@ -317,4 +317,37 @@ describe('a backup with collections', () => {
     ]);
     await expect(target.restore(folder)).rejects.toThrow('not empty');
   });
+
+  async function savedInOnePart(count: number): Promise<MemoryFolder> {
+    const names = ['c', 'd'].map(collectionPrefix);
+    const keys = Array.from({ length: count }, (_, at) => Buffer.concat([names[at % 2]!, Buffer.from(`r${at}`)]));
+    const folder = new MemoryFolder();
+    const writer = new PartWriter(folder, 1);
+    await writer.add([...keys, ...names].map((key) => ({ key, value: Buffer.from('saved') })));
+    await writeManifest(folder, { clusterId: 'c1', timestamp: 1n, parts: writer.parts });
+    return folder;
+  }
+
+  it('writes rows in any order as batches, and needs a transaction only for each definition', async () => {
+    const target = storeOf(1);
+    const [send, run] = [jest.spyOn(target.client.writes, 'send'), jest.spyOn(target.client.transactions, 'run')];
+    expect(await target.restore(await savedInOnePart(40))).toMatchObject({ written: 42, conflicting: 0 });
+    expect([send.mock.calls.length, run.mock.calls.length]).toEqual([2, 2]);
+  });
+
+  it('keeps a row that another client has written, and restores the rest of its batch', async () => {
+    const [folder, { cluster, client, restore }] = [await savedInOnePart(4), storeOf(1)];
+    const key = Buffer.concat([definition, Buffer.from('r0')]);
+    const send = client.writes.send.bind(client.writes);
+    jest.spyOn(client.writes, 'send').mockImplementationOnce(async (plan, call) => {
+      await client.transactions.run(async (tx) => {
+        await tx.get(definition);
+        tx.write({ key, value: Buffer.from('newer') });
+      });
+      return send(plan, call);
+    });
+    expect(await restore(folder)).toMatchObject({ written: 5, conflicting: 1 });
+    const { rows: found } = await cluster.time.until(client.kv.scan({ prefix: definition }));
+    expect(found.map(({ value }) => String(value))).toEqual(['saved', 'newer', 'saved']);
+  });
 });

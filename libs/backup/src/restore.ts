@@ -1,4 +1,4 @@
-import { isOrderedKey, TTL_MS_MAX } from '@synod/messages';
+import { isOrderedKey, TTL_MS_MAX, type Write } from '@synod/messages';
 import { LOGICAL_BITS } from '@synod/metadata';
 import { addCursorSecrets, type StoreClient } from '@synod/store-client';
 import type { Timestamp } from '@synod/two-phase-commit';
@@ -63,10 +63,15 @@ interface Target {
   readonly client: StoreClient;
   readonly collections: CollectionRows;
   readonly timestamp: Timestamp;
+  readonly counts: Restored;
 }
 
-/** Number of inserts in flight. The client combines them into batches. */
+/** Number of inserts of hashed keys in flight. The client combines them into batches. */
 const PARALLEL_INSERTS = 4_096;
+/** Number of rows of collections whose times to live count from one reading of the time. They are in flight together. */
+const DEFERRED_ROWS = 1_000;
+/** Deadline for a record that has expired since the backup. No query shows such a record, whatever the clock of the new cluster. */
+const LONG_AGO: Timestamp = 1n << LOGICAL_BITS;
 
 /**
  * Writes a backup into an empty store of any size. The keys get new versions. After an interruption, a second call continues the work.
@@ -104,7 +109,11 @@ export async function writeParts(
   const { timestamp, marker, parts, restoreRest } = source;
   const finishedParts = await marker.claim();
   const counts: Restored = { written: 0, earlier: 0, expired: 0, conflicting: 0 };
-  const target = { client, collections: new CollectionRows(client), timestamp };
+  const collections = new CollectionRows(client, ({ value, deadline }, found) => {
+    if (found === undefined) counts[deadline === LONG_AGO ? 'expired' : 'written']++;
+    else counts[value?.equals(found) === true ? 'written' : 'conflicting']++;
+  });
+  const target = { client, collections, timestamp, counts };
   let hasDeferred = false;
   let index = -1;
   for await (const { keyCount, fraction, read } of parts()) {
@@ -113,13 +122,10 @@ export async function writeParts(
       continue;
     }
     onProgress?.({ phase: 'restoring', fraction });
-    await inWorkers(await read(), Math.min(PARALLEL_INSERTS, keyCount), async (row) => {
-      if (isDeferred(row)) hasDeferred = true;
-      else counts[await restoreRow(target, row)]++;
-    });
+    if (await writePart(target, await read())) hasDeferred = true;
     await marker.advance(index + 1);
   }
-  if (hasDeferred || finishedParts > 0) await writeDeferred(target, source, finishedParts, counts);
+  if (hasDeferred || finishedParts > 0) await writeDeferred(target, source, finishedParts);
   await addCursorSecrets(client);
   // The marker stays until the end, so that the same command also continues this step.
   await restoreRest?.();
@@ -132,51 +138,61 @@ function isDeferred({ key, deadline }: SavedRow): boolean {
   return deadline !== undefined && isOrderedKey(key);
 }
 
+/** Writes the rows of a part, and reports whether it has left out deferred ones. */
+async function writePart(target: Target, rows: Iterable<SavedRow>): Promise<boolean> {
+  const { collections, counts } = target;
+  const ordered: Write[] = [];
+  const hashed: SavedRow[] = [];
+  let hasDeferred = false;
+  for (const row of rows) {
+    if (isDeferred(row)) hasDeferred = true;
+    else if (isOrderedKey(row.key)) ordered.push({ key: row.key, value: row.value });
+    else hashed.push(row);
+  }
+  await collections.insert(ordered);
+  // A conditional write takes only keys with one hash tag.
+  await inWorkers(hashed.values(), Math.min(PARALLEL_INSERTS, hashed.length), async (row) => {
+    counts[await restoreKey(target, row)]++;
+  });
+  return hasDeferred;
+}
+
 /** Reads all parts again, and writes their deferred rows. An interrupted restore repeats this step as a whole. */
-async function writeDeferred(
-  target: Target,
-  { parts }: Source,
-  finishedParts: number,
-  counts: Restored,
-): Promise<void> {
+async function writeDeferred(target: Target, { parts }: Source, finishedParts: number): Promise<void> {
+  const { client, collections, timestamp, counts } = target;
   let index = 0;
   for await (const { read } of parts()) {
     const rows = [...(await read())].filter(isDeferred);
     if (index++ < finishedParts) counts.earlier -= rows.length;
-    await inWorkers(rows.values(), Math.min(PARALLEL_INSERTS, rows.length), async (row) => {
-      counts[await restoreRow(target, row)]++;
-    });
+    for (let at = 0; at < rows.length; at += DEFERRED_ROWS) {
+      const { presentTs } = await readRestoreTime(client.timestamps, timestamp);
+      const writes = rows.slice(at, at + DEFERRED_ROWS).map(({ key, value, deadline }): Write => {
+        const ttlMs = remainingMs(deadline as Timestamp, presentTs);
+        // An expired row is written too, so that the shard deletes its dependents.
+        return ttlMs > 0 ? { key, value, ttlMs } : { key, value, deadline: LONG_AGO };
+      });
+      await collections.insert(writes);
+    }
   }
 }
 
-/** Returns the milliseconds left until a key expires, rounded up. Concurrent calls share one request to the timestamp oracle. */
-async function remainingMs({ timestamps }: StoreClient, timestamp: Timestamp, deadline: Timestamp): Promise<number> {
-  const { presentTs: present } = await readRestoreTime(timestamps, timestamp);
-  return Math.min(Number((deadline - present - 1n) >> LOGICAL_BITS) + 1, TTL_MS_MAX);
+/** Returns the milliseconds left until a key expires, rounded up. */
+function remainingMs(deadline: Timestamp, presentTs: Timestamp): number {
+  return Math.min(Number((deadline - presentTs - 1n) >> LOGICAL_BITS) + 1, TTL_MS_MAX);
 }
-
-/** Deadline for a record that has expired since the backup. No query shows such a record, whatever the clock of the new cluster. */
-const LONG_AGO: Timestamp = 1n << LOGICAL_BITS;
 
 /**
- * Writes a row only if its key does not exist. With a plain put, a delayed request from an interrupted restore could overwrite a newer
- * value.
+ * Writes a hashed key only if it does not exist. With a plain put, a delayed request from an interrupted restore could overwrite a newer
+ * value. Concurrent calls share one request to the timestamp oracle.
  */
-async function restoreRow(
-  { client, collections, timestamp }: Target,
-  { key, value, deadline }: SavedRow,
-): Promise<keyof Restored> {
-  const ttlMs = deadline === undefined ? undefined : await remainingMs(client, timestamp, deadline);
-  const hasExpired = ttlMs !== undefined && ttlMs <= 0;
-  if (isOrderedKey(key)) {
-    // An expired row is written too, so that the shard deletes its dependents.
-    const expiry = hasExpired ? { deadline: LONG_AGO } : { ttlMs };
-    if (await collections.insert({ key, value, ...expiry })) return hasExpired ? 'expired' : 'written';
-  } else {
-    if (hasExpired) return 'expired';
-    const { outcome } = await client.direct.mutate({ kind: 'compare-and-set', key, expected: undefined, value, ttlMs });
-    if (outcome === 'written') return outcome;
-  }
+async function restoreKey({ client, timestamp }: Target, { key, value, deadline }: SavedRow): Promise<keyof Restored> {
+  const ttlMs =
+    deadline === undefined
+      ? undefined
+      : remainingMs(deadline, (await readRestoreTime(client.timestamps, timestamp)).presentTs);
+  if (ttlMs !== undefined && ttlMs <= 0) return 'expired';
+  const { outcome } = await client.direct.mutate({ kind: 'compare-and-set', key, expected: undefined, value, ttlMs });
+  if (outcome === 'written') return outcome;
   const { value: found } = await client.direct.get(key);
   if (found === undefined && deadline !== undefined) return 'expired';
   return found?.equals(value) === true ? 'written' : 'conflicting';

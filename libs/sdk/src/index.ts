@@ -27,4 +27,4 @@ export { QUEUE_RANGES } from './queues/option-ranges';
 export type { TakenMessage } from './queues/remote/poll';
 export { RemoteQueues } from './queues/remote/remote-queues';
 export type { StoreTransaction } from './store/transactions';
-export { expiresAtOf, expiryOf, keyOf as storedKey } from './store/values';
+export { expiresAtOf, keyOf as storedKey } from './store/values';

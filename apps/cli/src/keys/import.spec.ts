@@ -1,8 +1,8 @@
-import type { Synod, Transaction } from '@synod/sdk';
 import { inMemory } from '@synod/sdk/testing';
 import type { ExistingOptions, Imported } from '../imports/existing';
 import { checkKeys, importKeys } from './import';
 import type { KeyLine } from './key-line';
+import type { ImportTarget } from './reserved-lines';
 
 /** Yields the lines of a text such as `a=1 b=2`. */
 async function* linesOf(text: string, expiresAt?: Date): AsyncGenerator<KeyLine> {
@@ -10,7 +10,7 @@ async function* linesOf(text: string, expiresAt?: Date): AsyncGenerator<KeyLine>
     yield { key: Buffer.from(key), value: Buffer.from(value), expiresAt };
 }
 
-async function run(synod: Pick<Synod, 'snapshot' | 'transaction'>, text: string, options: ExistingOptions = {}) {
+async function run(synod: ImportTarget, text: string, options: ExistingOptions = {}) {
   let counts: Imported | undefined;
   await checkKeys(synod, linesOf(text), options);
   await importKeys(synod, linesOf(text), { ...options, onProgress: (now) => (counts = now) });
@@ -51,18 +51,21 @@ it.each([
 );
 
 it(
-  'a key that another client writes just before the commit stays',
-  inMemory(async (client) => {
-    const [{ synod }, other] = [client, client.connect()];
-    const transaction = <T>(work: (tx: Transaction) => T) =>
-      synod.transaction(async (tx) => {
-        const result = await work(tx);
-        await other.kv.put('a', 'new');
-        return result;
-      });
-    await expect(run({ snapshot: synod.snapshot.bind(synod), transaction } as never, 'a=old')).rejects.toThrow(
-      '"a" exists',
-    );
+  'a key that another client writes after the check stays',
+  inMemory(async ({ synod }) => {
+    await checkKeys(synod, linesOf('a=old'), {});
+    await synod.kv.put('a', 'new');
+    await expect(importKeys(synod, linesOf('a=old'), { onProgress: () => undefined })).rejects.toThrow('"a" exists');
     expect(await synod.kv.get('a')).toBe('new');
+  }),
+);
+
+it(
+  'new keys need no transaction',
+  inMemory(async ({ synod }) => {
+    const transaction = jest.fn();
+    const target = { kv: synod.kv, snapshot: synod.snapshot.bind(synod), transaction };
+    expect(await run(target, 'a=1 b=2')).toMatchObject({ written: 2 });
+    expect(transaction).not.toHaveBeenCalled();
   }),
 );

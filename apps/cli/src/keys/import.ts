@@ -1,3 +1,4 @@
+import { allEnded } from '@synod/records';
 import { SynodError } from '@synod/runtime';
 import { type Snapshot, timeOf } from '@synod/sdk';
 import {
@@ -12,11 +13,11 @@ import type { KeyLine } from './key-line';
 import type { ImportTarget } from './reserved-lines';
 
 export interface ImportOptions extends ExistingOptions {
-  /** Receives the counts so far, after each transaction. */
+  /** Receives the counts so far, after each batch. */
   readonly onProgress: (counts: Imported) => void;
 }
 
-/** Size at which a transaction ends. One more line stays within the limits of a transaction. */
+/** Limits of the keys in flight. With one more line, they fit into a transaction. */
 const BATCH_KEYS = 2_000;
 const BATCH_BYTES = 2 << 20;
 
@@ -44,25 +45,48 @@ export async function checkKeys(
   return count;
 }
 
-/** Writes keys in the order of their lines, in several transactions. Skips the keys whose deadline has passed by the cluster's clock. */
+/**
+ * Writes keys in the order of their lines, in batches. A batch inserts its keys without reading them. Only the lines that remain need a
+ * transaction, which skips those whose deadline has passed by the cluster's clock.
+ */
 export async function importKeys(
   synod: ImportTarget,
   lines: AsyncIterable<KeyLine>,
   options: ImportOptions,
 ): Promise<void> {
   const counts = nothingImported();
+  const insert = async ({ key, value, expiresAt }: KeyLine): Promise<boolean> => {
+    if (expiresAt !== undefined && expiresAt.getTime() <= Date.now()) return false;
+    if (options.replace === true) await synod.kv.put(key, value, { expiresAt });
+    else if (!(await synod.kv.insert(key, value, { expiresAt }))) return false;
+    counts.written++;
+    return true;
+  };
   for await (const batch of batchesOf(lines)) {
-    const committed = await synod.transaction(async (tx) => {
-      const outcomes = await outcomesOf(tx, batch, options);
-      const differing = batch[outcomes.indexOf('differs')];
-      if (differing !== undefined) throw changeRefusal('key', nameOf(differing));
-      for (const [at, { key, value, expiresAt }] of batch.entries())
-        if (outcomes[at] === 'written') tx.put(key, value, { expiresAt });
-      return outcomes as (keyof Imported)[];
-    });
-    for (const outcome of committed) counts[outcome]++;
-    options.onProgress({ ...counts });
+    try {
+      const inserted = await allEnded(batch.map(insert));
+      const rest = batch.filter((_, at) => !inserted[at]);
+      if (rest.length > 0) for (const outcome of await writeCompared(synod, rest, options)) counts[outcome]++;
+    } finally {
+      options.onProgress({ ...counts });
+    }
   }
+}
+
+/** Compares lines with the stored keys, and writes the missing ones, all or none. */
+function writeCompared(
+  synod: ImportTarget,
+  lines: readonly KeyLine[],
+  options: ExistingOptions,
+): Promise<(keyof Imported)[]> {
+  return synod.transaction(async (tx) => {
+    const outcomes = await outcomesOf(tx, lines, options);
+    const differing = lines[outcomes.indexOf('differs')];
+    if (differing !== undefined) throw changeRefusal('key', nameOf(differing));
+    for (const [at, { key, value, expiresAt }] of lines.entries())
+      if (outcomes[at] === 'written') tx.put(key, value, { expiresAt });
+    return outcomes as (keyof Imported)[];
+  });
 }
 
 /** Returns the outcome that each line would have in a snapshot. */

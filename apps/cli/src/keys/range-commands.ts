@@ -19,7 +19,7 @@ import {
 } from '../imports/existing';
 import { withRangeProgress } from '../imports/range-progress';
 import { type EndpointOptions, withClient, withNamespace } from '../session';
-import { print, progressBar } from '../terminal';
+import { print, progressBar, withProgress } from '../terminal';
 import { countText } from '../units';
 import { checkKeys, importKeys } from './import';
 import { readKeyFile } from './key-file';
@@ -111,14 +111,20 @@ async function importFile(file: string, options: ImportOptions): Promise<void> {
   const prefix = Buffer.from(options.prefix ?? '');
   const { keys } = Namespace.of(options.namespace);
   const handle = await openForTwoReads(file);
-  async function* lines(): AsyncGenerator<KeyLine> {
-    for await (const line of readKeyFile(chunksOf(handle), options.encoding))
+  async function* lines(onShare?: (share: number) => void): AsyncGenerator<KeyLine> {
+    for await (const line of readKeyFile(chunksOf(handle, onShare), options.encoding))
       if (line.key.subarray(0, prefix.length).equals(prefix)) yield checkedLine(keys, line, options);
   }
   try {
     await withClient(options, async (client) => {
       const target = options.withQueues === true ? withQueueRows(client) : client;
-      const total = await checkKeys(target, lines(), options);
+      const total = await withProgress('checking', (update) =>
+        checkKeys(
+          target,
+          lines((share) => update(share, 'checking')),
+          options,
+        ),
+      );
       const bar = progressBar(process.stderr, 'importing');
       let counts = nothingImported();
       const onProgress = (now: Imported): void => {
@@ -163,10 +169,12 @@ export async function openForTwoReads(file: string): Promise<FileHandle> {
   }
 }
 
-async function* chunksOf(handle: FileHandle): AsyncGenerator<Buffer> {
+async function* chunksOf(handle: FileHandle, onShare?: (share: number) => void): AsyncGenerator<Buffer> {
+  const { size } = await handle.stat();
   for (let position = 0; ;) {
     const { buffer, bytesRead } = await handle.read({ buffer: Buffer.allocUnsafe(CHUNK_BYTES), position });
     if (bytesRead === 0) return;
+    onShare?.(position / size);
     position += bytesRead;
     yield buffer.subarray(0, bytesRead);
   }

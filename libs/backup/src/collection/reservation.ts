@@ -8,15 +8,12 @@ import {
   type Layout,
   NULL,
 } from '@synod/records';
-import { type StoreClient, writeConditionally } from '@synod/store-client';
+import { UNLIMITED } from '@synod/runtime';
+import { BatchWriter, type StoreClient, writeConditionally } from '@synod/store-client';
 import type { Timestamp } from '@synod/two-phase-commit';
-import { inWorkers } from '../workers';
 
-/** Limits of one conditional write. With one more row of the largest size, it stays below `CONDITIONAL_BYTES_MAX`. */
-const BATCH_ROWS = 1_000;
-const BATCH_BYTES = 512 << 10;
-/** Number of batches in flight. The writes of applications wait behind them. */
-const PARALLEL_BATCHES = 4;
+/** Number of keys of an unfinished restore that are listed at a time. */
+const ERASED_ROWS = 4_000;
 
 /**
  * Sole right to fill a collection. Its definition has the mark `restoring`, which keeps applications out. Each write checks the version of
@@ -53,15 +50,29 @@ export class Reservation {
    * Writes rows in any order.
    * @throws {SynodError} `failed-precondition` if the reservation is lost
    */
-  write(rows: readonly Write[]): Promise<void> {
+  async write(rows: readonly Write[]): Promise<void> {
     const { store, layout, version } = this;
     const checks = [{ key: layout.prefix, version }];
-    return inWorkers(this.batchesOf(rows), PARALLEL_BATCHES, async (writes) => {
+    const retry = async (writes: readonly Write[]): Promise<void> => {
       const { key } = writes[0] as Write;
       const { outcome } = await writeConditionally(store, { kind: 'conditional', key, checks, writes });
       if (outcome !== 'written')
         throw layout.error('failed-precondition', 'another restore has taken it over, or it was dropped meanwhile');
+    };
+    const batches = new BatchWriter<Write>(store.writes, {
+      nextCall: () => UNLIMITED,
+      written: () => undefined,
+      retry,
     });
+    // A batch whose rows lie on one shard needs no commit across shards.
+    for (const ofShard of Map.groupBy(rows, ({ key }) => store.routing.shardOf(key)).values()) {
+      for (const row of ofShard) {
+        const waiting = batches.add(row, { checks, writes: [row] });
+        if (waiting !== undefined) await waiting;
+      }
+      await batches.flush();
+    }
+    await batches.end();
   }
 
   /** Opens the collection to applications, and ends the reservation. */
@@ -71,24 +82,8 @@ export class Reservation {
 
   private async erase(): Promise<void> {
     const range = { start: this.layout.keyAt(NULL), end: this.layout.keyAt(HIGHEST) };
-    for await (const { rows } of this.store.pages(range, { limit: BATCH_ROWS * PARALLEL_BATCHES, keysOnly: true }))
+    for await (const { rows } of this.store.pages(range, { limit: ERASED_ROWS, keysOnly: true }))
       await this.write(rows.map(({ key }) => ({ key, value: undefined })));
-  }
-
-  /** Yields batches whose rows lie on one shard, so that they need no transaction. */
-  private *batchesOf(rows: readonly Write[]): Generator<Write[]> {
-    const open = new Map<number, { readonly writes: Write[]; bytes: number }>();
-    for (const row of rows) {
-      const shard = this.store.routing.shardOf(row.key);
-      const batch = open.get(shard) ?? { writes: [], bytes: 0 };
-      open.set(shard, batch);
-      batch.writes.push(row);
-      batch.bytes += bytesOf(row);
-      if (batch.writes.length < BATCH_ROWS && batch.bytes < BATCH_BYTES) continue;
-      open.delete(shard);
-      yield batch.writes;
-    }
-    for (const { writes } of open.values()) yield writes;
   }
 }
 

@@ -164,12 +164,18 @@ function parseChecked(text: string, name: string, digitsMax: number, field = '')
   if (text.length > VALUE_BYTES_MAX) checkValueCount(text, name);
   const parsed = parseJson(text, name);
   try {
-    checkTokens(text, field);
+    if (!isPrintedAs(parsed, text)) checkTokens(text, field);
   } catch (error) {
     // A string with millions of escapes overflows the stack of the regular expression.
     throw error instanceof RangeError ? new FieldError('', 'has a string that is too long') : error;
   }
   return revive(parsed, field, (tag, tagged, at) => untagChecked(tag, tagged, at, digitsMax));
+}
+
+/** Reports whether a value with few levels gives back its text, as most lines of programs do. Parsing has then dropped nothing. */
+function isPrintedAs(parsed: unknown, text: string): boolean {
+  const isSmall = text.length <= VALUE_BYTES_MAX && text.split(/[[{]/, DEPTH_MAX + 1).length <= DEPTH_MAX;
+  return isSmall && JSON.stringify(parsed) === text;
 }
 
 /** Refuses a text whose brackets and commas alone exceed a record. Its length proves nothing: spaces and escapes are not stored. */

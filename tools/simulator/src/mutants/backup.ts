@@ -22,8 +22,8 @@ export const BACKUP_MUTANTS: readonly Mutant[] = [
     area: 'backup',
     breaks: 'A restore records a part only after all its keys are written.',
     file: 'libs/backup/src/restore.ts',
-    find: 'await inWorkers(await read()',
-    replace: 'await marker.advance(index + 1); await inWorkers(await read()',
+    find: 'if (await writePart(',
+    replace: 'await marker.advance(index + 1); if (await writePart(',
   },
   {
     name: 'restore-keeps-old-sessions',

@@ -1,15 +1,12 @@
 // Compares the lines of a file with the stored records.
 import { isDeepStrictEqual } from 'node:util';
-import { parseStored, stringifyRecord } from '@synod/records';
-import type { Collection, SynodError } from '@synod/sdk';
+import type { Row } from '@synod/messages';
+import { jsonOf, type Layout, parseStored, stringifyRecord } from '@synod/records';
+import { expiresAtOf, type SynodError } from '@synod/sdk';
+import type { StoreClient } from '@synod/store-client';
 import { batchesOf } from '../../imports/batches';
 import { changeRefusal } from '../../imports/existing';
 import type { ImportLine } from './record-file';
-
-export type Records = Pick<ReturnType<Collection['in']>, 'getMany' | 'getEntry'>;
-
-/** Relation of a line to the stored record with its key. An expired line is skipped, whatever is stored. */
-export type Comparison = 'expired' | 'missing' | 'equal' | 'differs';
 
 interface CheckOptions {
   /** Time of the cluster. */
@@ -19,15 +16,22 @@ interface CheckOptions {
 
 /** @throws {SynodError} `already-exists` if a line differs from the stored record with its key */
 export async function checkChangesNothing(
-  collection: Records,
+  { direct }: StoreClient,
+  layout: Layout,
   lines: AsyncIterable<ImportLine>,
   { nowMs, onProgress }: CheckOptions,
 ): Promise<void> {
+  const differs = async (line: ImportLine): Promise<boolean> => {
+    if (isExpired(line, nowMs)) return false;
+    const key = layout.keyAt(line.draft.place);
+    const { value, deadline } = await direct.get(key);
+    return value !== undefined && !isStoredAs(line, { key, value, deadline });
+  };
   let [count, differing] = [0, 0];
   let first: ImportLine | undefined;
   for await (const batch of batchesOf(lines)) {
-    const comparisons = await compareBatch(collection, batch, nowMs);
-    const changes = batch.filter((_, at) => comparisons[at] === 'differs');
+    const differences = await Promise.all(batch.map(differs));
+    const changes = batch.filter((_, at) => differences[at]);
     first ??= changes[0];
     differing += changes.length;
     count += batch.length;
@@ -36,29 +40,11 @@ export async function checkChangesNothing(
   if (first !== undefined) throw refusalOf(first, differing);
 }
 
-/** Compares lines. One read finds the missing records. Only the others need a further read, for their deadlines. */
-export async function compareBatch(
-  collection: Records,
-  batch: readonly ImportLine[],
-  nowMs: number,
-): Promise<Comparison[]> {
-  const stored = await collection.getMany(batch.map((line) => line.key));
-  return Promise.all(
-    batch.map(async (line, at) => {
-      if (isExpired(line, nowMs)) return 'expired';
-      return stored[at] === undefined ? 'missing' : compareLine(collection, line);
-    }),
-  );
-}
-
 /** Compares the fields, in any order, and the deadline. */
-export async function compareLine(collection: Records, line: ImportLine): Promise<Comparison> {
-  const stored = await collection.getEntry(line.key);
-  if (stored === undefined) return 'missing';
-  const isEqual =
-    stored.expiresAt?.getTime() === line.expiresAt?.getTime() &&
-    isDeepStrictEqual(stored.record, parseStored(stringifyRecord(line.record)));
-  return isEqual ? 'equal' : 'differs';
+export function isStoredAs({ draft, expiresAt }: ImportLine, row: Omit<Row, 'version'>): boolean {
+  if (expiresAtOf(row.deadline)?.getTime() !== expiresAt?.getTime()) return false;
+  const json = jsonOf(row);
+  return json === draft.json || isDeepStrictEqual(parseStored(json), draft.record);
 }
 
 export function isExpired({ expiresAt }: ImportLine, nowMs: number): boolean {

@@ -1,10 +1,10 @@
 import { readFileSync } from 'node:fs';
 import type { FileHandle } from 'node:fs/promises';
 import path from 'node:path';
-import { Layout } from '@synod/records';
+import { Layout, stringifyRecord } from '@synod/records';
 import { type Client, type Collection, gte, ref } from '@synod/sdk';
 import { inMemory } from '@synod/sdk/testing';
-import { formatHeading, formatRecordLine } from '../export-lines';
+import { formatHeading, formatRecordLine, formatStoredLine } from '../export-lines';
 import { listText } from '../list-text';
 import { importFile, type ImportOptions } from './import';
 import { openInput } from './input-file';
@@ -37,6 +37,14 @@ async function exported(synod: Client, name: string): Promise<string> {
   for await (const entry of collection.find({}).entries()) text += formatRecordLine(entry);
   return text;
 }
+
+it.each([
+  { id: 1, at: new Date(5), zero: -0, $date: 'x' },
+  { id: 1, $expiresAt: 2, $$expiresAt: 3, nested: { $expiresAt: 4 } },
+])('the line from stored JSON is that of its record: %#', (record) => {
+  for (const expiresAt of [undefined, new Date(2e12)])
+    expect(formatStoredLine(stringifyRecord(record), expiresAt)).toBe(formatRecordLine({ record, expiresAt }));
+});
 
 it(
   'a broken rule is reported with its line, and nothing is written',

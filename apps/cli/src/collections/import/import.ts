@@ -5,7 +5,7 @@
 // Only stage 3 changes the cluster.
 import { storedDefinition } from '@synod/backup';
 import { checkName, Layout, parentMissing } from '@synod/records';
-import { type Client, declarationArgument, type Synod, SynodError, timeOf } from '@synod/sdk';
+import { type Client, declarationArgument, type StoredCollection, type Synod, SynodError, timeOf } from '@synod/sdk';
 import { UsageError } from '@synod/service-kit';
 import { batchesOf } from '../../imports/batches';
 import { type ExistingOptions, lineCount, refusesChanges, summaryOf } from '../../imports/existing';
@@ -73,9 +73,9 @@ function checkSource(name: string, source: string | undefined, { from }: ImportO
 }
 
 /** Refuses a file that differs from a stored record. */
-function compare(synod: Pick<Synod, 'collection' | 'snapshot'>, layout: Layout, checked: CheckedFile): Promise<void> {
+function compare(synod: Client, layout: Layout, checked: CheckedFile): Promise<void> {
   return withProgress('comparing', async (update) =>
-    checkChangesNothing(await synod.collection(layout.name, undefined, { raw: true }), checked.lines(), {
+    checkChangesNothing(synod.store, layout, checked.lines(), {
       nowMs: await reachedTime(synod),
       onProgress: (count) => update(count / checked.count, `${countText(count, 'record')} compared`),
     }),
@@ -124,13 +124,12 @@ function store(
       raw,
       onProgress: ({ index, visited }) => update(0, `building ${index}: ${countText(visited, 'record')}`),
     });
-    const counts = await writeRecords(collection, checked.lines(), {
+    const counts = await writeRecords(collection as StoredCollection, checked.lines(), {
       keepExisting,
       replace,
       nowMs: await reachedTime(synod),
       onProgress: (now) => update(lineCount(now) / checked.count, summaryOf(now, 'record')),
       waiting: new SelfReferences(layout, definition),
-      together: (work) => synod.transaction((tx) => work(collection.in(tx))),
     });
     return summaryOf(counts, 'record');
   });

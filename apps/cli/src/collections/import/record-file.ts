@@ -3,6 +3,7 @@ import type { FileRecord } from '@synod/engine';
 import {
   checkIndexPaths,
   type Definition,
+  type Draft,
   encodeDraft,
   type Fields,
   type Layout,
@@ -10,7 +11,6 @@ import {
   type Place,
   planWrite,
   ShapeNode,
-  stringifyRecord,
 } from '@synod/records';
 import { SynodError } from '@synod/runtime';
 import type { ExistingOptions } from '../../imports/existing';
@@ -38,7 +38,8 @@ export interface Destination {
 export interface ImportLine extends RecordLine, Omit<FileRecord, 'content'> {
   /** Key fields of the record. */
   readonly key: Fields;
-  /** Size of the stored record. */
+  readonly draft: Draft;
+  /** Size of the record's JSON. */
   readonly bytes: number;
 }
 
@@ -75,10 +76,10 @@ export async function checkRecordFile(
   /** Stored keys that the file has not had so far. */
   const foreign = new Set(storedKeys);
   let count = 0;
-  for await (const { record, expiresAt, place, share } of linesOf(file, destination, dialect, converter)) {
+  for await (const { record, draft, expiresAt, place, share } of linesOf(file, destination, dialect, converter)) {
     atPlace(place, () => {
-      if (file.format === 'csv') checkKeyCells(record, definition);
-      const key = checkWrite({ record, expiresAt }, destination, options);
+      checkWrite({ draft, expiresAt }, destination, options);
+      const key = draft.place;
       if (!seen.add(key)) throw invalid(`an earlier record has the same key ${layout.keyText(definition.key, key)}`);
       foreign.delete(key);
     });
@@ -119,17 +120,15 @@ function convertingShape(
   return typeof shape === 'object' && !isCopy ? ShapeNode.of(shape) : undefined;
 }
 
-/** Plans the write of a line, as the cluster's client will, and returns its encoded key. */
+/** Plans the write of a line, as the cluster's client will. */
 function checkWrite(
-  { record, expiresAt }: RecordLine,
+  { draft, expiresAt }: Pick<ImportLine, 'draft' | 'expiresAt'>,
   { layout, definition }: Destination,
   { raw = false }: FileOptions,
-): Place {
-  const draft = encodeDraft(layout, definition, record);
+): void {
   const writer = { hasSchema: false, hasDerive: false, isRaw: raw };
   const expiry = expiresAt === undefined ? {} : { ttlMs: 1 };
   planWrite({ layout, writer }, definition, draft.place, undefined, { draft, expiry });
-  return draft.place;
 }
 
 async function* linesOf(
@@ -142,8 +141,10 @@ async function* linesOf(
     yield atPlace(place, () => {
       const fields = typeof content === 'string' ? parseFields(content, dialect) : content;
       const { record, expiresAt } = recordLineOf(converter.convert(file.typed(fields)));
+      if (file.format === 'csv') checkKeyCells(record, definition);
+      const draft = encodeDraft(layout, definition, record);
       const key = Object.fromEntries(definition.key.map((field) => [field, record[field]]));
-      return { record, key, expiresAt, place, share, bytes: layout.recordValue(stringifyRecord(record), []).length };
+      return { record, key, draft, expiresAt, place, share, bytes: Buffer.byteLength(draft.json) };
     });
   }
 }

@@ -23,6 +23,11 @@ export class SelfReferences {
     this.references = definition.references?.filter(({ collection }) => collection === layout.name) ?? [];
   }
 
+  /** Whether the collection refers to itself. */
+  get isPossible(): boolean {
+    return this.references.length > 0;
+  }
+
   /** Reports whether a later record of the file may mend the error of a write. */
   canWait(error: unknown): boolean {
     const { reason, rule } = error instanceof SynodError ? error.details : {};

@@ -1,5 +1,5 @@
-import { type Fields, Layout } from '@synod/records';
-import type { Collection } from '@synod/sdk';
+import { encodeDraft, type Fields, Layout } from '@synod/records';
+import type { Collection, StoredCollection } from '@synod/sdk';
 import { inMemory } from '@synod/sdk/testing';
 import type { ExistingOptions } from '../../imports/existing';
 import { checkChangesNothing } from './existing-records';
@@ -9,27 +9,29 @@ import { writeRecords } from './writes';
 
 const STORED = { id: 1, cents: 900, at: new Date(5), tags: [{ a: 1n, b: Buffer.from('x') }] };
 const OLDER = { ...STORED, cents: 100 };
+const LAYOUT = new Layout('things');
 const OPTIONS = { nowMs: 10, onProgress: () => undefined };
 
 async function* linesOf(records: readonly Fields[], expiresAt?: Date): AsyncGenerator<ImportLine> {
-  for (const [at, record] of records.entries())
-    yield { record, key: { id: record['id'] }, expiresAt, place: `line ${at + 1}`, share: 0, bytes: 1 };
+  for (const [at, record] of records.entries()) {
+    const draft = encodeDraft(LAYOUT, { key: ['id'], indexes: [] }, record);
+    yield { record, draft, key: { id: record['id'] }, expiresAt, place: `line ${at + 1}`, share: 0, bytes: 1 };
+  }
 }
 
 const write = (things: Collection, records: Fields[], options: ExistingOptions = {}) =>
-  writeRecords(things, linesOf(records), {
+  writeRecords(things as StoredCollection, linesOf(records), {
     ...OPTIONS,
     ...options,
-    waiting: new SelfReferences(new Layout('things'), { key: ['id'] }),
-    together: (work) => work(things),
+    waiting: new SelfReferences(LAYOUT, { key: ['id'] }),
   });
 
 it(
   'the check names the first record that differs, and counts the others',
   inMemory(async (client) => {
-    const things = await client.things({}, [STORED, { id: 2 }, { id: 3 }]);
+    await client.things({}, [STORED, { id: 2 }, { id: 3 }]);
     const lines = linesOf([{ id: 4 }, OLDER, { id: 2 }, { id: 3, n: null }]);
-    await expect(checkChangesNothing(things, lines, OPTIONS)).rejects.toThrow(
+    await expect(checkChangesNothing(client.synod.store, LAYOUT, lines, OPTIONS)).rejects.toThrow(
       /the record \{"id":1\} of line 2 exists .*, and so does 1 more record;/,
     );
   }),
@@ -38,9 +40,13 @@ it(
 it(
   'another deadline is a difference, unless the line has expired',
   inMemory(async (client) => {
-    const things = await client.things({}, [STORED]);
-    await expect(checkChangesNothing(things, linesOf([STORED], new Date(11)), OPTIONS)).rejects.toThrow('deadline');
-    await expect(checkChangesNothing(things, linesOf([OLDER], new Date(10)), OPTIONS)).resolves.toBeUndefined();
+    await client.things({}, [STORED]);
+    await expect(
+      checkChangesNothing(client.synod.store, LAYOUT, linesOf([STORED], new Date(11)), OPTIONS),
+    ).rejects.toThrow('deadline');
+    await expect(
+      checkChangesNothing(client.synod.store, LAYOUT, linesOf([OLDER], new Date(10)), OPTIONS),
+    ).resolves.toBeUndefined();
   }),
 );
 
@@ -73,12 +79,36 @@ it.each([
 ])('a record that another writer adds after the comparison stays: %#', (record, options, end) =>
   inMemory(async (client) => {
     const things = await client.things();
-    const racing = {
-      getMany: (keys: Fields[]) => things.getMany(keys).finally(() => things.put(STORED)),
-      getEntry: things.getEntry.bind(things),
-      insert: things.insert.bind(things),
-    };
-    expect(await write(racing as unknown as Collection, [record], options).catch(String)).toEqual(end);
+    await checkChangesNothing(client.synod.store, LAYOUT, linesOf([record]), OPTIONS);
+    await things.put(STORED);
+    expect(await write(things, [record], options).catch(String)).toEqual(end);
     expect(await things.get({ id: 1 })).toEqual(STORED);
   })(),
+);
+
+const numbered = (count: number): Fields[] => Array.from({ length: count }, (_, id) => ({ id, n: id }));
+const UNIQUE = { indexes: { byN: { fields: ['n'], unique: true } } } as const;
+
+it.each([
+  ['new records need none', [], {}, 0],
+  ['a stored record needs one for its batch', [{ id: 300, n: -1 }], { replace: true }, 1],
+])('transactions: %s', (_, stored, options, count) =>
+  inMemory(async (client) => {
+    const things = await client.things(UNIQUE, stored);
+    const run = jest.spyOn(client.synod.store.transactions, 'run');
+    expect(await write(things, numbered(600), options)).toMatchObject({ written: 600 });
+    expect(run).toHaveBeenCalledTimes(count);
+    expect(await things.check()).toEqual({ records: 600, entries: 600, problems: [] });
+  })(),
+);
+
+it(
+  'a unique value that an earlier batch has taken is reported with its line, and the count is exact',
+  inMemory(async (client) => {
+    const things = await client.things(UNIQUE);
+    const message = await write(things, numbered(600).with(400, { id: 400, n: 7 })).catch(String);
+    const count = await things.find({}).count();
+    expect(message).toMatch(new RegExp(`line 401: .*unique index byN.*; ${count} records written`));
+    expect(await things.get({ id: 400 })).toBeUndefined();
+  }),
 );

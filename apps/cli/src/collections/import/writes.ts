@@ -1,15 +1,18 @@
+// The lines of an import pass up to three steps. Most end in the first.
+//   1. batch        one conditional write, which assumes that none of its records exists
+//   2. transaction  after a mismatch, compares the lines of that batch with the stored records, and writes the others
+//   3. single       if the transaction is refused, each line gets its own, which shows the line to blame
+import type { Row } from '@synod/messages';
 import { isBrokenRule, stringifyRecord } from '@synod/records';
-import { type Collection, SynodError } from '@synod/sdk';
-import { batchesOf } from '../../imports/batches';
+import { type BulkInserts, type StoredCollection, SynodError } from '@synod/sdk';
 import { type ExistingOptions, type Imported, nothingImported, summaryOf } from '../../imports/existing';
 import { countText } from '../../units';
-import { compareBatch, compareLine, type Comparison, isExpired, type Records, refusalOf } from './existing-records';
+import { isExpired, isStoredAs, refusalOf } from './existing-records';
 import type { ImportLine } from './record-file';
 import type { SelfReferences } from './self-references';
 
-type Target = Records & Pick<Collection, 'insert' | 'put'>;
+type Target = Pick<StoredCollection, 'bulkInserts'>;
 type Outcome = keyof Imported | 'differs';
-type End = PromiseSettledResult<Outcome>;
 
 interface WriteOptions extends ExistingOptions {
   /** Time of the cluster. Records that have expired by then are skipped. */
@@ -17,9 +20,15 @@ interface WriteOptions extends ExistingOptions {
   readonly onProgress: (counts: Imported) => void;
   /** Lines that come before their parents. */
   readonly waiting: SelfReferences;
-  /** Runs writes in one transaction, which checks references at its end. */
-  readonly together: <T>(work: (target: Target) => Promise<T>) => Promise<T>;
 }
+
+/** Kinds of errors that one line can cause for its whole batch. */
+const OF_ONE_LINE: readonly SynodError['kind'][] = [
+  'already-exists',
+  'invalid-argument',
+  'failed-precondition',
+  'conflict',
+];
 
 /** Writes records in batches. An error says how many were written. */
 export async function writeRecords(
@@ -27,96 +36,132 @@ export async function writeRecords(
   lines: AsyncIterable<ImportLine>,
   options: WriteOptions,
 ): Promise<Imported> {
-  const { waiting } = options;
-  const counts = nothingImported();
-  /** Writes lines, and then their descendants that have waited. */
-  const writeAll = async (first: AsyncIterable<ImportLine> | Iterable<ImportLine>): Promise<void> => {
-    for await (const batch of batchesOf(first)) {
-      for (let round = batch; round.length > 0;) {
-        const released: ImportLine[][] = [];
-        for await (const part of batchesOf(round))
-          released.push(settle(part, await writeBatch(collection, part, options), counts, options));
-        round = released.flat();
-      }
-    }
-  };
+  const writer = new LineWriter(collection, options);
   try {
-    await writeAll(lines);
-    for (let circle = waiting.takeCircle(); circle.length > 0; circle = waiting.takeCircle())
-      await writeAll(settle(circle, await writeCircle(circle, options), counts, options));
+    await writer.writeAll(lines);
   } catch (cause) {
-    const state = `${summaryOf(counts, 'record')}, and it is safe to import again`;
+    const state = `${summaryOf(writer.counts, 'record')}, and it is safe to import again`;
     throw new Error(`${(cause as Error).message}; ${state}`, { cause });
   }
-  return counts;
+  return writer.counts;
 }
 
-/** Counts the ends of a batch's writes, and throws the first error. Returns the waiting lines whose parents are now stored. */
-function settle(
-  batch: readonly ImportLine[],
-  ends: readonly End[],
-  counts: Imported,
-  { waiting, onProgress }: WriteOptions,
-): ImportLine[] {
-  for (const end of ends) if (end.status === 'fulfilled' && end.value !== 'differs') counts[end.value]++;
-  for (const [at, end] of ends.entries()) {
-    const line = batch[at] as ImportLine;
-    if (end.status === 'fulfilled') {
-      if (end.value === 'differs') throw refusalOf(line);
-    } else if (waiting.canWait(end.reason)) {
-      waiting.add(line);
-    } else {
-      // The error of a rule names its record already.
-      const record = isBrokenRule(end.reason) ? '' : ` (at the record ${stringifyRecord(line.key)})`;
-      throw new Error(`${line.place}: ${(end.reason as Error).message}${record}`);
-    }
-  }
-  onProgress(counts);
-  return batch.flatMap((line, at) => (ends[at]?.status === 'fulfilled' ? waiting.takeChildren(line) : []));
-}
+class LineWriter {
+  readonly counts = nothingImported();
+  private readonly batches: BulkInserts<ImportLine>;
+  /** Lines that have waited for a parent that is now stored. */
+  private readonly released: ImportLine[] = [];
 
-async function writeBatch(collection: Target, batch: readonly ImportLine[], options: WriteOptions): Promise<End[]> {
-  if (options.replace === true) return Promise.allSettled(batch.map((line) => replace(collection, line, options)));
-  const comparisons = await compareBatch(collection, batch, options.nowMs);
-  return Promise.allSettled(batch.map((line, at) => add(collection, line, comparisons[at] as Comparison, options)));
-}
-
-/** Writes records that refer to each other, all or none. */
-async function writeCircle(circle: readonly ImportLine[], options: WriteOptions): Promise<End[]> {
-  try {
-    return await options.together(async (target) => {
-      const ends = await writeBatch(target, circle, options);
-      for (const end of ends) if (end.status === 'rejected') throw end.reason;
-      return ends;
+  constructor(
+    collection: Target,
+    private readonly options: WriteOptions,
+  ) {
+    this.batches = collection.bulkInserts<ImportLine>({
+      // A child must begin to wait before a later batch stores its parent.
+      isOrdered: options.waiting.isPossible,
+      written: (lines) => {
+        for (const line of lines) this.note(line, 'written');
+        options.onProgress(this.counts);
+      },
+      retry: (lines) => this.retry(lines),
     });
-  } catch (cause) {
-    const others = countText(circle.length - 1, 'ancestor');
-    throw new Error(`${circle[0]?.place}, in one transaction with ${others}: ${(cause as Error).message}`, { cause });
   }
-}
 
-async function replace(collection: Target, line: ImportLine, { nowMs }: WriteOptions): Promise<keyof Imported> {
-  if (isExpired(line, nowMs)) return 'expired';
-  await collection.put(line.record, { expiresAt: line.expiresAt });
-  return 'written';
-}
-
-/** Inserts a record that was missing. If another writer was faster, compares the line with that writer's record. */
-async function add(
-  collection: Target,
-  line: ImportLine,
-  first: Comparison,
-  { keepExisting }: WriteOptions,
-): Promise<Outcome> {
-  let comparison = first;
-  while (comparison === 'missing') {
+  /** Returns or throws only when no batch is in flight, so that the counts are final. */
+  async writeAll(lines: AsyncIterable<ImportLine>): Promise<void> {
+    const { waiting } = this.options;
     try {
-      await collection.insert(line.record, { expiresAt: line.expiresAt });
-      return 'written';
-    } catch (error) {
-      if (!(error instanceof SynodError) || error.details.reason !== 'record-exists') throw error;
+      for await (const line of lines) {
+        await this.add(line);
+        if (this.released.length > 0) await this.addReleased();
+      }
+      await this.drain();
+      for (let circle = waiting.takeCircle(); circle.length > 0; circle = waiting.takeCircle()) {
+        await this.writeCircle(circle);
+        await this.drain();
+      }
+    } finally {
+      await this.batches.settle();
     }
-    comparison = await compareLine(collection, line);
   }
-  return keepExisting === true && comparison !== 'expired' ? 'kept' : comparison;
+
+  private add(line: ImportLine): Promise<void> | undefined {
+    if (!isExpired(line, this.options.nowMs)) return this.batches.insert(line);
+    this.note(line, 'expired');
+    return undefined;
+  }
+
+  private async addReleased(): Promise<void> {
+    for (const line of this.released.splice(0)) await this.add(line);
+  }
+
+  /** Writes the lines so far, and then their descendants that have waited. */
+  private async drain(): Promise<void> {
+    do {
+      await this.addReleased();
+      await this.batches.end();
+    } while (this.released.length > 0);
+  }
+
+  private async retry(lines: readonly ImportLine[]): Promise<void> {
+    let ends: PromiseSettledResult<Outcome>[];
+    try {
+      ends = (await this.transact(lines)).map((value) => ({ status: 'fulfilled', value }));
+    } catch (error) {
+      if (!(error instanceof SynodError) || !OF_ONE_LINE.includes(error.kind)) throw error;
+      ends = await Promise.allSettled(lines.map(async (line) => (await this.transact([line]))[0] as Outcome));
+    }
+    this.settle(lines, ends);
+  }
+
+  /** Writes records that refer to each other, all or none. */
+  private async writeCircle(circle: readonly ImportLine[]): Promise<void> {
+    const outcomes = await this.transact(circle).catch((cause: unknown) => {
+      const others = countText(circle.length - 1, 'ancestor');
+      throw new Error(`${circle[0]?.place}, in one transaction with ${others}: ${(cause as Error).message}`, { cause });
+    });
+    this.settle(
+      circle,
+      outcomes.map((value) => ({ status: 'fulfilled', value })),
+    );
+  }
+
+  private transact(lines: readonly ImportLine[]): Promise<Outcome[]> {
+    const { replace, keepExisting } = this.options;
+    return this.batches.transact(lines, (line, row: Row | undefined): Outcome => {
+      if (row === undefined || replace === true) return 'written';
+      if (keepExisting === true) return 'kept';
+      return isStoredAs(line, row) ? 'equal' : 'differs';
+    });
+  }
+
+  /** Counts the ends of a batch's lines, and throws the first error. */
+  private settle(lines: readonly ImportLine[], ends: readonly PromiseSettledResult<Outcome>[]): void {
+    const { waiting, onProgress } = this.options;
+    const failures: unknown[] = [];
+    const stored: [ImportLine, keyof Imported][] = [];
+    for (const [at, end] of ends.entries()) {
+      const line = lines[at] as ImportLine;
+      if (end.status === 'rejected') {
+        if (waiting.canWait(end.reason)) waiting.add(line);
+        else failures.push(errorAt(line, end.reason));
+      } else if (end.value === 'differs') failures.push(refusalOf(line));
+      else stored.push([line, end.value]);
+    }
+    // All children of the batch wait by now, so a parent in the same batch releases them.
+    for (const [line, outcome] of stored) this.note(line, outcome);
+    if (failures.length > 0) throw failures[0];
+    onProgress(this.counts);
+  }
+
+  private note(line: ImportLine, outcome: keyof Imported): void {
+    this.counts[outcome]++;
+    for (const child of this.options.waiting.takeChildren(line)) this.released.push(child);
+  }
+}
+
+function errorAt({ place, key }: ImportLine, error: unknown): Error {
+  // The error of a rule names its record already.
+  const record = isBrokenRule(error) ? '' : ` (at the record ${stringifyRecord(key)})`;
+  return new Error(`${place}: ${(error as Error).message}${record}`);
 }

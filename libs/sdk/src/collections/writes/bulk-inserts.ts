@@ -1,22 +1,23 @@
-import { encodeDraft, type PlannedWrite, plannedWrite } from '@synod/records';
+import type { Expiry, Row } from '@synod/messages';
+import { type Draft, type Edit, type PlannedWrite, plannedWrite } from '@synod/records';
 import { SynodError, UNLIMITED } from '@synod/runtime';
-import { type BatchTask, BatchWriter } from '@synod/store-client';
+import { type BatchTask, BatchWriter, type BufferedTransaction, TransactionRows } from '@synod/store-client';
 import { expiryOf } from '../../store/values';
 import type { Context } from '../context';
 import { beginSteps } from '../options';
 
 /** Record to import. */
 export interface NewRecord {
-  readonly record: unknown;
+  readonly draft: Draft;
   readonly expiresAt?: Date | undefined;
   /** Size of its text. */
   readonly bytes: number;
 }
 
 /** Functions that learn the outcome of each batch. `retry` gets the batches in which a record exists, or breaks a rule. */
-export type InsertTask<Item> = Pick<BatchTask<Item>, 'written' | 'retry'>;
+export type InsertTask<Item> = Pick<BatchTask<Item>, 'written' | 'retry' | 'isOrdered'>;
 
-/** Writes any number of records in batches that assume their absence. Await each call before the next. */
+/** Writes any number of records in batches that assume their absence. Runs neither a schema nor `derive`. Await each call before the next. */
 export class BulkInserts<Item extends NewRecord> extends BatchWriter<Item> {
   constructor(
     private readonly context: Context,
@@ -32,19 +33,45 @@ export class BulkInserts<Item extends NewRecord> extends BatchWriter<Item> {
     return item.expiresAt === undefined || futureTimes.isRecent ? add() : futureTimes.refresh(UNLIMITED).then(add);
   }
 
-  private planOf({ record, expiresAt }: Item): PlannedWrite | undefined {
+  /**
+   * Runs one transaction that judges different records by their stored rows, and writes those whose outcome is `written`.
+   * @returns the outcome of each record
+   */
+  async transact<Outcome>(
+    items: readonly Item[],
+    judge: (item: Item, row: Row | undefined) => Outcome | 'written',
+  ): Promise<(Outcome | 'written')[]> {
     const { context } = this;
-    // The application's code runs in `retry`. The commands that import have none.
-    if (context.schema !== undefined || context.derive !== undefined) return undefined;
+    const work = async (tx: BufferedTransaction): Promise<(Outcome | 'written')[]> => {
+      const outcomes: (Outcome | 'written')[] = [];
+      const edits = items.map((item, at): Edit => ({
+        place: item.draft.place,
+        decide: (row) => {
+          outcomes[at] = judge(item, row);
+          return outcomes[at] === 'written' ? { draft: item.draft, expiry: this.expiryOf(item, tx) } : undefined;
+        },
+      }));
+      await new TransactionRows(context, tx).editAll(edits);
+      return outcomes;
+    };
+    return (await context.store.transactions.run(work)).value;
+  }
+
+  private planOf(item: Item): PlannedWrite | undefined {
+    const { draft } = item;
     try {
-      const expiry = expiresAt === undefined ? {} : expiryOf({ expiresAt });
-      if (expiry.deadline !== undefined) context.store.futureTimes.checkDeadline(expiry.deadline);
-      const draft = encodeDraft(context.layout, context.declared, record);
-      return plannedWrite(context, draft.place, undefined, { draft, expiry });
+      return plannedWrite(this.context, draft.place, undefined, { draft, expiry: this.expiryOf(item) });
     } catch (error) {
       // `retry` meets the error again, and knows which record to blame.
       if (error instanceof SynodError) return undefined;
       throw error;
     }
+  }
+
+  private expiryOf({ expiresAt }: Item, tx?: BufferedTransaction): Expiry {
+    if (expiresAt === undefined) return {};
+    const expiry = expiryOf({ expiresAt });
+    this.context.store.futureTimes.checkDeadline(expiry.deadline, tx);
+    return expiry;
   }
 }
