@@ -34,6 +34,7 @@ export type { ChangeBatch, KeyChange, KeyWatch, KeyWatchOptions, WatchedKeys } f
 export type {
   AnyRecord,
   BuildOptions,
+  BuildProgress,
   BulkOptions,
   BulkProgress,
   DryRunOptions,
@@ -51,6 +52,7 @@ export type {
   IndexDeclaration,
   IndexDeclarations,
   LiteralHint,
+  ProgressForecast,
   Query,
   QueryWrites,
   RecordChange,

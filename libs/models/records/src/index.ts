@@ -166,7 +166,13 @@ export {
   type StoredRow,
   storedRowOf,
 } from './step-view';
-export { CollectionReader, type OpenCollection, readDefinitions, type Writer } from './collection-reader';
+export {
+  CollectionReader,
+  type KnownDefinition,
+  type OpenCollection,
+  readDefinitions,
+  type Writer,
+} from './collection-reader';
 export { newCursorSecret } from './queries/cursor-seal';
 export { type FoundPage, PAGE_RECORDS, type PageRequest, readFirst, readPage } from './queries/page';
 export { countMatches, Execution, explainQuery, type QueryScope, rehearse, WASTE } from './queries/execution';
@@ -206,6 +212,7 @@ export {
   type Edit,
   conditionalOf,
   type PlannedWrite,
+  plannedEntries,
   plannedWrite,
   mutationOf,
   planEntries,

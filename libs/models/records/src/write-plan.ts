@@ -9,7 +9,7 @@ import {
 } from '@synod/messages';
 import { SynodError } from '@synod/runtime';
 import { ANY_VERSION } from '@synod/two-phase-commit';
-import type { OpenCollection } from './collection-reader';
+import type { KnownDefinition, OpenCollection } from './collection-reader';
 import { matchesAsIndexed } from './conditions/condition';
 import { topNamesOf } from './conditions/unclear-paths';
 import type { RowView } from './row-view';
@@ -236,26 +236,51 @@ export async function planEntries(
   const unique: [IndexEntry, Place][] = [];
   for (const row of rows) {
     try {
-      const { key, deadline } = row;
-      const place = layout.placeOf(key);
-      const record = recordOf(row);
-      checkIndexWork(layout, indexes, record, row.value.length);
-      const entries = layout.entriesOf(index, place, record);
-      checkIndexPaths(layout, index, record);
-      for (const entry of entries) {
-        writes.push({ key: layout.keyAt(entry.place), value: unpacked(entry.value) });
-        if (entry.isUnique) unique.push([entry, place]);
-      }
-      if (deadline === undefined) continue;
-      // The new entries must expire with their record.
-      const dependents = new Set([...layout.dependentsOf(row), ...entries.map((entry) => entry.place)]);
-      writes.push({ key, value: layout.recordValue(jsonOf(row), [...dependents]), deadline });
+      const built = entriesToBuild(layout, indexes, index, row);
+      writes.push(...built.writes);
+      for (const entry of built.taken) unique.push([entry, layout.placeOf(row.key)]);
     } catch (error) {
       throw atRecord(collection, row, error);
     }
   }
   await checkUnique(collection, tx, index, unique);
   return writes;
+}
+
+/** Plans the same for one record, and assumes that its unique entries are missing. Returns undefined if the index refuses the record. */
+export function plannedEntries(
+  { layout }: OpenCollection,
+  { definition, version }: KnownDefinition,
+  index: Index,
+  row: Row,
+): PlannedWrite | undefined {
+  try {
+    const { writes, taken } = entriesToBuild(layout, definition.indexes, index, row);
+    const checks = [
+      { key: layout.prefix, version },
+      { key: row.key, version: row.version },
+    ];
+    for (const { place } of taken) checks.push({ key: layout.keyAt(place), version: 0n });
+    return { checks, writes };
+  } catch (error) {
+    if (isInvalid(error)) return undefined;
+    throw error;
+  }
+}
+
+function entriesToBuild(layout: Layout, indexes: readonly Index[], index: Index, row: Row): Omit<RowPlan, 'doubtful'> {
+  const { key, deadline } = row;
+  const record = recordOf(row);
+  checkIndexWork(layout, indexes, record, row.value.length);
+  const entries = layout.entriesOf(index, layout.placeOf(key), record);
+  checkIndexPaths(layout, index, record);
+  const writes: Write[] = entries.map(({ place, value }) => ({ key: layout.keyAt(place), value: unpacked(value) }));
+  const taken = entries.filter(({ isUnique }) => isUnique);
+  if (deadline === undefined) return { writes, taken };
+  // The new entries must expire with their record.
+  const dependents = new Set([...layout.dependentsOf(row), ...entries.map((entry) => entry.place)]);
+  writes.push({ key, value: layout.recordValue(jsonOf(row), [...dependents]), deadline });
+  return { writes, taken };
 }
 
 async function checkUnique(

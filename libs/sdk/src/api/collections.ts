@@ -131,7 +131,7 @@ export interface CollectionDeclaration<
 /** Options of a call that builds indexes and rules. `timeoutMs` limits each batch, not the whole call. */
 export interface BuildOptions extends CallOptions {
   /** Function to call after each batch, with the name of the index or rule, and the number of records so far. */
-  readonly onProgress?: ((progress: { readonly index: string; readonly visited: number }) => void) | undefined;
+  readonly onProgress?: ((progress: BuildProgress) => void) | undefined;
 }
 
 /** Options of `Synod.collection` without a declaration. */
@@ -275,8 +275,23 @@ export interface RecordQuery<T, Options = unknown, Whole = T> extends AsyncItera
   toArray(options?: Pick<RecordPageOptions, 'reverse'> & Options): Promise<T[]>;
 }
 
+/** Fields of a report to `onProgress` that look ahead. A result has none of them. */
+export interface ProgressForecast {
+  /** Number of records to visit in all. Absent while they are being counted, and for a query that filters with `scan`. */
+  readonly total?: number;
+  /** Estimate of the time that is left, by the speed so far. Absent without `total`, and in the first report of unfinished work. */
+  readonly remainingMs?: number;
+}
+
+/** Progress of the build of an index or a rule. A reference passes through the records up to four times, and counts anew each time. */
+export interface BuildProgress extends ProgressForecast {
+  /** Name of the index or rule. */
+  readonly index: string;
+  readonly visited: number;
+}
+
 /** Progress of a change of many records. It includes earlier calls with the same `id`. */
-export interface BulkProgress {
+export interface BulkProgress extends ProgressForecast {
   readonly visited: number;
   readonly changed: number;
   /** Mark of a call that has done nothing, because the work of its `id` had ended before. The counts are then those of that work. */
@@ -295,7 +310,7 @@ export interface BulkOptions extends CallOptions {
 
 /** Options of `updateMany` and `migrate`. */
 export interface UpdateManyOptions extends BulkOptions {
-  /** Maximum number of calls of `change` that run at once; by default those of a whole batch, 250. */
+  /** Maximum number of calls of `change` that run at once; by default, and at most, those of a whole batch: 250. */
   readonly concurrency?: number | undefined;
   /** Whether to write nothing, and report what the call would change and refuse. */
   readonly dryRun?: boolean | undefined;
@@ -322,7 +337,7 @@ export interface Query<T, Input = T, Whole = T> extends RecordQuery<T, CallOptio
     change: Partial<Input> | ((record: Whole) => Input | undefined | Promise<Input | undefined>),
     options: DryRunOptions,
   ): Promise<DryRun<Whole>>;
-  /** Updates the records that match at the start, and still match at their turn. Each batch is a transaction. */
+  /** Updates the records that match at the start, and still match at their turn. Each batch is atomic. */
   updateMany(
     change: Partial<Input> | ((record: Whole) => Input | undefined | Promise<Input | undefined>),
     options?: UpdateManyOptions,

@@ -8,9 +8,9 @@ export class WriteBatch {
   private readonly writes = new Map<string, Write>();
   private isPlanned = true;
 
-  /** Whether the batch has nothing to check, and nothing to write. */
+  /** Whether the batch is planned, and writes nothing. */
   get isEmpty(): boolean {
-    return this.isPlanned && this.checks.size + this.writes.size === 0;
+    return this.isPlanned && this.writes.size === 0;
   }
 
   /** Reports whether a further plan keeps the batch within the keys of a transaction, as which it may commit across shards. */

@@ -12,7 +12,7 @@ export const RULE_MUTANTS: readonly Mutant[] = [
     breaks: 'A conditional write checks that the parents of its record exist.',
     file: WRITE_PLAN,
     find: 'if (parent.key) checks.push(',
-    replace: 'if (parent.key === key) checks.push(',
+    replace: 'if (parent.key === layout.prefix) checks.push(',
   },
   {
     name: 'missing-parent-passes-at-apply',

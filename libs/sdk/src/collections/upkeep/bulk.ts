@@ -11,12 +11,13 @@ import {
   matches,
   type Place,
   type Plan,
+  plannedWrite,
   type Query,
   progressPlace,
   recordOf,
 } from '@synod/records';
 import { type Call, SynodError, waitFor } from '@synod/runtime';
-import type { TransactionRows } from '@synod/store-client';
+import { BATCH, type TransactionRows } from '@synod/store-client';
 import type { BulkOptions, BulkProgress, UpdateManyOptions } from '../../api/collections';
 import type { DryRun } from '../../api/dry-runs';
 import { bytesOf, checkInteger, checkText } from '../../arguments';
@@ -28,10 +29,11 @@ import { argumentOf, updatedDraft } from '../writes/draft';
 import { checkErasesNothing, checkLeavesNoDoubt } from '../writes/erasures';
 import { type Decide, Decisions } from './decisions';
 import { isRefusal, Rehearsal } from './dry-run';
-import { Sweep, type SweepTask } from './sweep';
+import { Sweep } from './sweep/sweep';
+import type { Counts, SweepTask } from './sweep/task';
 import { refuseSelected } from '../writes/selected-writes';
 
-type BulkTask = Omit<SweepTask, 'progressAt' | 'isRefusal' | 'onProgress'>;
+type BulkTask = Omit<SweepTask, 'progressAt' | 'isRefusal' | 'onCounts' | 'onProgress'>;
 
 const OPTIONS = ['id', 'onProgress', 'all'];
 const ID_BYTES_MAX = 200;
@@ -78,13 +80,19 @@ export async function updateMany(
   const nextCall = beginSteps(context, options, [...OPTIONS, 'concurrency', 'dryRun']);
   const { concurrency = Infinity } = options;
   if (concurrency !== Infinity) checkInteger(concurrency, 'concurrency', 1);
-  const decisions = new Decisions(context, decide, concurrency);
+  const decisions = new Decisions(context, decide, Math.min(concurrency, BATCH.records));
   const task: BulkTask = {
     query,
     visitsOnce: true,
     fields: isPlain(given) ? Object.keys(given).sort() : undefined,
     async prepare(rows) {
       return rows[await decisions.prepare(rows, Math.min(BATCH_US, Math.ceil(nextCall().timeoutUs / 4)))];
+    },
+    forget: (rows) => decisions.forget(rows),
+    plan(row) {
+      const outcome = decisions.outcomeOf(row);
+      if (typeof outcome === 'object') return plannedWrite(context, context.layout.placeOf(row.key), row, outcome);
+      return outcome === 'unchanged' ? outcome : undefined;
     },
     visit: (tx, rows) => editEach(context, tx, rows, (row) => decisions.resultOf(row)),
   };
@@ -95,7 +103,13 @@ export async function updateMany(
 }
 
 export function deleteMany(context: Context, query: Query, options: BulkOptions = {}): Promise<BulkProgress> {
-  const task: BulkTask = { query, visit: (tx, rows, _definition, plan) => deleteBatch(context, tx, rows, plan) };
+  const task: BulkTask = {
+    query,
+    // A conditional write cannot check that a range has no children.
+    needsTransactions: ({ referrers }) => referrers !== undefined,
+    plan: (row) => plannedWrite(context, context.layout.placeOf(row.key), row, { draft: undefined }),
+    visit: (tx, rows, _definition, plan) => deleteBatch(context, tx, rows, plan),
+  };
   return editMany(context, task, beginSteps(context, options, OPTIONS), options);
 }
 
@@ -144,16 +158,17 @@ async function dryRun(
   nextCall: () => Call,
   options: BulkOptions,
 ): Promise<DryRun> {
-  const sweep = new Sweep(context, { ...task, progressAt: progressAtOf(context, options) }, nextCall);
+  const { onProgress } = options;
+  const sweep = new Sweep(context, { ...task, progressAt: progressAtOf(context, options), onProgress }, nextCall);
   return inSnapshot(context, nextCall, async (view) => {
     const rehearsal = new Rehearsal(context, view, (row) => decisions.resultOf(row));
     const isDone = await sweep.preview(view, async (listed) => {
       for (let rows = listed; rows.length > 0;) {
         const count = await waitFor(context.waits, nextCall(), decisions.prepare(rows, BATCH_US), 'the function');
         await rehearsal.visit(rows.slice(0, count));
+        decisions.forget(rows.slice(0, count));
         rows = rows.slice(count);
-        const { visited, changed } = rehearsal.result;
-        options.onProgress?.({ visited, changed });
+        sweep.report(rehearsal.result);
       }
     });
     return { ...rehearsal.result, ...(isDone && { alreadyDone: true }) };
@@ -182,12 +197,10 @@ async function editMany(
 ): Promise<BulkProgress> {
   const progressAt = progressAtOf(context, options);
   let changed = 0;
-  const report = (progress: BulkProgress): void => {
-    ({ changed } = progress);
-    options.onProgress?.(progress);
-  };
+  const onCounts = (counts: Counts): void => void ({ changed } = counts);
+  const { onProgress } = options;
   try {
-    return await new Sweep(context, { ...task, progressAt, isRefusal, onProgress: report }, nextCall).run();
+    return await new Sweep(context, { ...task, progressAt, isRefusal, onCounts, onProgress }, nextCall).run();
   } catch (error) {
     if (!(error instanceof SynodError) || changed === 0) throw error;
     // Most kinds would invite a repeat, because they promise that nothing has happened.

@@ -1,6 +1,5 @@
 import type { Row } from '@synod/messages';
 import { packed, type Replacement } from '@synod/records';
-import type { Cancel } from '@synod/runtime';
 import type { Written } from '../../outside-writes';
 import type { Context } from '../context';
 
@@ -11,19 +10,21 @@ interface Decision extends Written {
   readonly row: Row;
   /** Undefined until the call has begun. */
   result?: ReturnType<Decide>;
-  isDone?: true;
+  /** Undefined until the call has ended. */
+  outcome?: Replacement | 'unchanged' | 'failed';
 }
 
 /**
- * Calls of the function `change` of a bulk update. They outlast the transaction of a batch: a batch commits the records that are ready, and
- * the other calls go on. A call is repeated only if its record has changed.
+ * Calls of the function `change` of a bulk update. They outlast a batch: a batch commits the records that are ready, and the other calls
+ * go on. A call is repeated only if its record has changed.
  */
 export class Decisions {
-  private known = new Map<string, Decision>();
+  private readonly known = new Map<string, Decision>();
   private waiting: Decision[] = [];
   private running = 0;
-  private onDone: (() => void) | undefined;
-  private cancelTimer: Cancel | undefined;
+  /** Functions to call when a call has ended: one for the batch that is planned, and one for the batch that is tried again. */
+  private readonly listeners = new Set<() => void>();
+  private isStopped = false;
 
   constructor(
     private readonly context: Context,
@@ -33,25 +34,28 @@ export class Decisions {
 
   /** Waits until all rows are decided, or until `patienceUs` has passed and the first is. Returns the number of leading rows that are. */
   async prepare(rows: readonly Row[], patienceUs: number): Promise<number> {
-    this.stop();
     const decisions = rows.map((row) => this.decisionFor(row));
-    this.known = new Map(decisions.map((decision) => [packed(decision.row.key), decision]));
-    this.waiting = decisions.filter(({ result }) => result === undefined);
-    let [count, needed] = [0, rows.length];
-    await new Promise<void>((resolve) => {
-      const check = (): void => {
-        while (decisions[count]?.isDone) count++;
-        if (count >= needed) resolve();
-      };
-      this.onDone = check;
-      this.cancelTimer = this.context.waits.timers.after(patienceUs, () => {
-        needed = 1;
-        check();
-      });
-      this.startSome();
+    // These rows go first: if others wait, those belong to a later batch.
+    const own = new Set(decisions.filter(({ result }) => result === undefined));
+    this.waiting = [...own, ...this.waiting.filter((other) => !own.has(other) && this.isKnown(other))];
+    let count = 0;
+    let needed = rows.length;
+    const ready = Promise.withResolvers<void>();
+    const check = (): void => {
+      while (decisions[count]?.outcome !== undefined) count++;
+      if (count >= needed || this.isStopped) ready.resolve();
+    };
+    const cancelTimer = this.context.waits.timers.after(patienceUs, () => {
+      needed = 1;
       check();
     });
-    this.cancelTimer?.();
+    this.listeners.add(check);
+    this.startSome();
+    check();
+    await ready.promise;
+    this.listeners.delete(check);
+    cancelTimer();
+    if (this.isStopped) throw this.context.layout.error('unavailable', 'the bulk change has ended');
     return count;
   }
 
@@ -60,34 +64,54 @@ export class Decisions {
     return this.known.get(packed(row.key))?.result;
   }
 
+  /** Returns the same without a promise. */
+  outcomeOf(row: Row): Decision['outcome'] {
+    return this.known.get(packed(row.key))?.outcome;
+  }
+
+  forget(rows: readonly Row[]): void {
+    for (const { key } of rows) this.known.delete(packed(key));
+  }
+
   /** Starts no further call. */
   stop(): void {
-    this.waiting = [];
-    this.onDone = undefined;
-    this.cancelTimer?.();
+    this.isStopped = true;
+    for (const listener of this.listeners) listener();
+  }
+
+  private isKnown(decision: Decision): boolean {
+    return this.known.get(packed(decision.row.key)) === decision;
   }
 
   private decisionFor(row: Row): Decision {
-    const known = this.known.get(packed(row.key));
+    const name = packed(row.key);
+    const known = this.known.get(name);
     if (known?.row.version === row.version) return known;
-    if (known?.keys.some((key) => key.equals(row.key)) !== true) return { row, keys: [] };
+    if (known?.keys.some((key) => key.equals(row.key)) === true) throw this.ownWriteError(row);
+    const decision = { row, keys: [] };
+    this.known.set(name, decision);
+    return decision;
+  }
+
+  private ownWriteError(row: Row): Error {
     const { layout, declared } = this.context;
     const record = layout.keyText(declared.key, layout.placeOf(row.key));
     const problem = `the function of a bulk change has written the record ${record} itself, and would do so again`;
-    throw layout.error('failed-precondition', `${problem}; return the new record instead. Its writes so far stay`);
+    return layout.error('failed-precondition', `${problem}; return the new record instead. Its writes so far stay`);
   }
 
   private startSome(): void {
+    if (this.isStopped || this.waiting.length === 0) return;
     for (const decision of this.waiting.splice(0, this.concurrency - this.running)) {
-      const end = (): void => {
-        decision.isDone = true;
+      const end = (outcome: Decision['outcome'] = 'unchanged'): void => {
+        decision.outcome = outcome;
         this.running--;
-        this.onDone?.();
+        for (const listener of this.listeners) listener();
         this.startSome();
       };
       this.running++;
       decision.result = this.context.outside.during(decision, () => this.decide(decision.row));
-      decision.result.then(end, end);
+      decision.result.then(end, () => end('failed'));
     }
   }
 }

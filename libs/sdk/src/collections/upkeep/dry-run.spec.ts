@@ -20,7 +20,7 @@ it(
     expect(result).toMatchObject({ visited: 600, changed: 300, refused: 0, refusals: [] });
     expect(result.samples).toHaveLength(5);
     expect(result.samples[1]).toEqual({ before: { id: 2, n: 2, twice: 4 }, after: { id: 2, n: 1_002, twice: 2_004 } });
-    expect(onProgress).toHaveBeenLastCalledWith({ visited: 600, changed: 300 });
+    expect(onProgress).toHaveBeenLastCalledWith({ visited: 600, changed: 300, total: 600, remainingMs: 0 });
     expect(commits).toBeGreaterThan(0);
     expect([await all(things), commitsOf(client).length]).toEqual([before, commits]);
     expect(await things.migrate(raise, { id: 'raise' })).toEqual({ visited: 600, changed: 600 });

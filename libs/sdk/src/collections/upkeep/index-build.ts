@@ -13,6 +13,7 @@ import {
   isHiddenIndex,
   isOutdated,
   planEntries,
+  plannedEntries,
   withReadyIndex,
 } from '@synod/records';
 import { type Call, SynodError } from '@synod/runtime';
@@ -21,7 +22,8 @@ import { type Context, hasKind } from '../context';
 import { newestRow } from '../writes/single-write';
 import { changeDefinition } from './definitions';
 import { removePart } from './drops';
-import { Sweep, type SweepTask } from './sweep';
+import { Sweep } from './sweep/sweep';
+import type { SweepTask } from './sweep/task';
 
 /** Builds the declared indexes that are not ready. An index that the records do not fit is dropped. */
 export async function buildIndexes(
@@ -58,20 +60,27 @@ export async function buildIndex(
   nextCall: () => Call,
   onProgress: BuildOptions['onProgress'],
 ): Promise<void> {
+  const declared = JSON.stringify(asDeclared(index));
+  const storedIn = (definition: Definition | undefined): Index | undefined =>
+    definition?.dropping
+      ? undefined
+      : definition?.indexes.find((other) => other.id === index.id && JSON.stringify(asDeclared(other)) === declared);
   function checkExists(definition: Definition | undefined): asserts definition is Definition {
-    const isSame = (other: Index): boolean =>
-      other.id === index.id && JSON.stringify(asDeclared(other)) === JSON.stringify(asDeclared(index));
-    if (definition === undefined || definition.dropping || !definition.indexes.some(isSame))
-      throw vanished(context, index.name);
+    if (storedIn(definition) === undefined) throw vanished(context, index.name);
   }
+  const storedIndexes = new WeakMap<Definition, Index | undefined>();
   const task: SweepTask = {
     query: ALL_RECORDS,
     progressAt: indexPlace(index.id),
-    onProgress: ({ visited }) => onProgress?.({ index: index.name, visited }),
+    onProgress: onProgress && (({ changed: _, ...progress }) => onProgress({ index: index.name, ...progress })),
+    plan(row) {
+      const { known } = context.reader;
+      const stored = known && storedIndexes.getOrInsertComputed(known.definition, storedIn);
+      return stored && plannedEntries(context, known, stored, row);
+    },
     async visit(tx, rows, definition) {
       checkExists(definition);
-      const stored = definition.indexes.find(({ id }) => id === index.id) as Index;
-      tx.write(await planEntries(context, tx, stored, rows));
+      tx.write(await planEntries(context, tx, storedIn(definition) as Index, rows));
       return rows.length;
     },
   };

@@ -5,6 +5,7 @@
 // Any process that declares the rule continues the build, and several may do so at once.
 import type { Row } from '@synod/messages';
 import {
+  ALL_RECORDS,
   type Check,
   childSources,
   CollectionReader,
@@ -14,6 +15,7 @@ import {
   isOutdated,
   keyIndexOf,
   PART_LISTS,
+  planOf,
   readyChildSource,
   type Reference,
   type RuleTest,
@@ -28,6 +30,7 @@ import { newestRow } from '../writes/single-write';
 import { changeDefinition } from './definitions';
 import { removePart } from './drops';
 import { buildIndex, buildIndexes } from './index-build';
+import { Forecast } from './sweep/forecast';
 
 type RuleKind = 'check' | 'reference';
 type Rule = Check | Reference;
@@ -125,7 +128,9 @@ class RuleBuild {
   /** Tests the records of a new snapshot. */
   private search(collection: Context, testFor: (definition: Definition) => RuleTest): Promise<string | undefined> {
     const { store, layout, reader, pageRows } = collection;
-    const onProgress = (visited: number): void => this.onProgress?.({ index: this.name, visited });
+    const forecast = new Forecast(collection.waits.clock);
+    const onProgress = (visited: number): void =>
+      this.onProgress?.({ index: this.name, visited, ...forecast.at(visited) });
     // A transaction that reads an expired record has it deleted, and runs again.
     const testExpired = async (expired: readonly Row[]): Promise<Row[]> => {
       const { value } = await store.transactions.run(
@@ -141,10 +146,10 @@ class RuleBuild {
     };
     return inSnapshot(collection, this.nextCall, async (view) => {
       const definition = await reader.definition(view);
-      return findViolations(
-        { layout, key: definition.key, view, pageRows, onProgress, testExpired },
-        testFor(definition),
-      );
+      const search = (): Promise<string | undefined> =>
+        findViolations({ layout, key: definition.key, view, pageRows, onProgress, testExpired }, testFor(definition));
+      if (this.onProgress === undefined) return search();
+      return forecast.during({ view, layout }, planOf(layout, definition, ALL_RECORDS), { visited: 0 }, search);
     });
   }
 
