@@ -86,7 +86,7 @@ it(
 );
 
 it(
-  '90 texts with a word index commit together across shards, and a bulk change takes them in halves',
+  '90 texts with a word index commit together across shards, and a bulk change keeps each batch within 10,000 rows',
   onCluster(async ({ synod }) => {
     const posts = await synod.collection('posts', POSTS);
     await synod.transaction(async (tx) => {
@@ -96,7 +96,7 @@ it(
     expect([await posts.find({}).count(), (await posts.check()).problems]).toEqual([90, []]);
     const steps: number[] = [];
     await posts.find({}).deleteMany({ all: true, onProgress: ({ changed }) => void steps.push(changed) });
-    expect(steps).toEqual([45, 90]);
+    expect(steps).toEqual([81, 90]);
   }),
 );
 
