@@ -45,6 +45,8 @@ it.each([true, false])('an error after the acknowledgement is raised unless onEr
 it.each([
   ['no options', {}, 1, ['put', 'compare-and-set', 'compare-and-set']],
   ['an id', { id: 'a' }, 1, ['conditional', 'compare-and-set', 'conditional']],
+  ['an id and replace', { id: 'a', replace: true }, 1, ['compare-and-set', 'conditional']],
+  ['a result', { resultTtlMs: 1_000 }, 1, ['compare-and-set', 'conditional']],
   ['large data', {}, 'x'.repeat(5_000), ['compare-and-set', 'conditional']],
   ['a group', { group: 'g' }, 1, ['compare-and-set']],
 ])('a message with %s commits each transition as one write where it can', async (_, options, data, kinds) => {

@@ -181,7 +181,7 @@ export class Producer {
     const dueAtMs = isDelayed ? dueTime(start, nowMs) : (this.latestMs = Math.max(this.latestMs, nowMs));
     // The write assumes that the queue does not know the id.
     const absent = readsOf(request).map((key) => ({ key: Buffer.from(key), value: undefined, version: 0n }));
-    return planOf(enqueueOf(request, nowMs, dueAtMs, { sole: true }), absent);
+    return planOf(enqueueOf(request, nowMs, dueAtMs), absent);
   }
 
   /** Writes messages in their order, after one round of reads for all of them. Returns the number that were no duplicates. */
@@ -252,18 +252,12 @@ function policyOf({
   return { attemptsMax, backoffMs, priority, limitKey, resultTtlMs };
 }
 
-/** @param marks further fields for the row of a message with an id */
-function enqueueOf(
-  request: Request,
-  nowMs: number,
-  dueAtMs = dueTime(request.start, nowMs),
-  marks?: Pick<Row, 'sole'>,
-): Steps<boolean> {
+function enqueueOf(request: Request, nowMs: number, dueAtMs = dueTime(request.start, nowMs)): Steps<boolean> {
   const { keys, uid, tag, id, idTtlMs, replace, group, policy, data } = request;
   const row = { id: id ?? uid, name: uid + tag, enqueuedAtMs: nowMs, attempts: 0, group, ...policy, data };
   if (id === undefined) return transitions.enqueue(keys, row, dueAtMs);
   const ttlMs = Math.min(dueAtMs - nowMs, DELAY_MS_MAX) + idTtlMs;
-  return transitions.enqueue(keys, { ...row, indexed: true, ...marks }, dueAtMs, { ttlMs, replace });
+  return transitions.enqueue(keys, { ...row, indexed: true }, dueAtMs, { ttlMs, replace });
 }
 
 function readsOf({ keys, id, group }: Request): string[] {

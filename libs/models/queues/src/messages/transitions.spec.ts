@@ -138,7 +138,7 @@ it.each<[Failure, string, Partial<Row>]>([
   [{ kind: 'given-back', next: LATER }, keys.dueAt(57, 'a'), { attempts: 0 }],
   [DEAD, keys.deadAt(NOW_MS, 'a'), { attempts: 1, error: 'e' }],
 ])('the failure %j moves the message and its place', (failure, key, fields) => {
-  const queue = new Queue(aRow('a', { indexed: true, sole: true }));
+  const queue = new Queue(aRow('a', { indexed: true }));
   queue.run(transitions.fail(keys, queue.take(), failure));
   expect([...queue.rows.keys()].sort()).toEqual([key, keys.id('a'), keys.place('a')]);
   expect(queue.first(key).row).toEqual({ format: 1, ...aRow('a', { indexed: true, ...fields }) });
@@ -178,11 +178,19 @@ it('a start in the past overtakes no message', () => {
 });
 
 it('the place of a sole message is known without a read, until the message moves', () => {
-  const queue = new Queue(aRow('a', { indexed: true, sole: true }));
+  const queue = new Queue(aRow('a', { indexed: true }));
   const { version } = queue.first();
   expect(knownPlace(keys, queue.first())).toEqual([{ ...queue.rows.get(keys.place('a')), version }]);
   queue.run(transitions.fail(keys, queue.take(), DEAD));
   expect(knownPlace(keys, queue.first(keys.dead))).toEqual([]);
+});
+
+it('a message is not sole while an earlier one has its id', () => {
+  const row = aRow('a', { indexed: true });
+  const queue = new Queue(row);
+  queue.run(transitions.fail(keys, queue.take(), DEAD));
+  queue.run(transitions.enqueue(keys, { ...row, name: 'b' }, 2, { ...ID, replace: true }));
+  expect(knownPlace(keys, queue.first())).toEqual([]);
 });
 
 it('the place of an id follows its latest message, and lasts until all its messages are gone', () => {

@@ -80,10 +80,12 @@ export function* enqueue(
     yield put(keys.id(row.id), INDEXED, id.ttlMs);
     if (row.resultTtlMs !== undefined) yield erase(keys.result(row.id));
   }
+  // A message of a group may move before it runs, and its acknowledgement is a transaction anyway.
+  const isSole = row.indexed && row.group === undefined && (yield* placeOf(keys, row)) === undefined;
   if (row.indexed) yield* addPlace(keys, row);
   const isLarge = row.data !== undefined && !isInline(row.data);
   if (isLarge) yield put(keys.data(row.name), row.data);
-  yield* append(keys, isLarge ? { ...row, data: undefined } : row, dueAtMs);
+  yield* append(keys, { ...row, sole: isSole || undefined, data: isLarge ? undefined : row.data }, dueAtMs);
   return true;
 }
 
