@@ -1,4 +1,5 @@
-import { encodeRow, QueueKeys } from '@synod/queues';
+import type { Mutation } from '@synod/messages';
+import { decodeRow, encodeRow, QueueKeys, type Row } from '@synod/queues';
 import { aQueue } from '../testing/memory-queues';
 
 it('a worker runs waiting and new messages in their order, and none runs again', async () => {
@@ -59,6 +60,76 @@ it('a worker that closes at once leaves no lease and counts no attempt, at which
     await pass();
     expect((await peek()).filter(({ attempts }) => attempts > 0)).toEqual([]);
   }
+});
+
+describe('an acknowledgement and the next lease', () => {
+  /** Returns a queue with a backlog of numbers on one shard, and the batches of writes that follow. */
+  async function aBacklog() {
+    const queue = aQueue();
+    const { client, synod, settle } = queue;
+    await settle(synod.transaction(async (tx) => [...Array(12).keys()].forEach((n) => tx.enqueue('mail', n))));
+    const nameOf = (mutation: Mutation): string[] => {
+      if (mutation.kind !== 'compare-and-set' || mutation.expected === undefined) return [];
+      const { data, lease } = decodeRow({ value: mutation.expected.toString() }) as Row;
+      return [`${lease === undefined ? 'lease' : 'acknowledge'} ${data}`];
+    };
+    const batches = (): string[] =>
+      client.requests.flatMap((request) =>
+        request?.kind === 'mutate' ? request.mutations.flatMap(nameOf).join() : [],
+      );
+    return { ...queue, batches };
+  }
+
+  it('share a request, but the last acknowledgement waits for no message', async () => {
+    const { queues, pass, batches, peek } = await aBacklog();
+    queues.work('mail', () => undefined);
+    await pass(200);
+    expect(batches().slice(-3)).toEqual(['acknowledge 9,lease 10', 'acknowledge 10,lease 11', 'acknowledge 11']);
+    expect(await peek()).toEqual([]);
+  });
+
+  it('have their own outcomes if the next message is gone', async () => {
+    const { synod, queues, pass, batches, peek } = await aBacklog();
+    const next = (await peek())[9]!;
+    const ran: unknown[] = [];
+    queues.work('mail', ({ data }) => ran.push(data) && data === 8 && queues.cancel('mail', next.id));
+    await pass();
+    expect(batches()).toContain('acknowledge 8,lease 9');
+    expect(ran).toEqual([0, 1, 2, 3, 4, 5, 6, 7, 8, 10, 11]);
+    expect(synod.metrics().queues['mail']).toMatchObject({ acknowledged: 11, leasesLost: 0 });
+  });
+
+  it('do not both happen in a worker that closes', async () => {
+    const { queues, pass, batches } = await aBacklog();
+    const worker = queues.work('mail', ({ data }) => void (data === 8 && worker.close()));
+    await pass();
+    expect(batches().slice(-2)).toEqual(['acknowledge 7,lease 8', 'acknowledge 8']);
+  });
+
+  it('cost the next message no attempt if the worker closes meanwhile', async () => {
+    const { time, queues, pass, batches, peek } = await aBacklog();
+    const worker = queues.work('mail', ({ data }) => void (data === 8 && time.after(1, () => void worker.close())));
+    await pass();
+    expect(batches()).toContain('acknowledge 8,lease 9');
+    expect(await peek()).toMatchObject([9, 10, 11].map((data) => ({ data, state: 'waiting', attempts: 0 })));
+  });
+});
+
+// Invariant `leases-fit-the-slots`.
+it('a worker with one slot leases at most one message beside an acknowledgement that waits', async () => {
+  const { client, synod, queues, settle, pass } = aQueue();
+  await settle(
+    synod.transaction(async (tx) => [...Array(12).keys()].forEach((n) => tx.enqueue('mail', n, { group: `g${n}` }))),
+  );
+  // The acknowledgement of a group's message is a transaction, and a lease is none.
+  const { network } = client.cluster;
+  const { fate } = network;
+  network.fate = (way) =>
+    (way.message as { body?: { kind?: string } }).body?.kind?.startsWith('commit') ? 'lost' : fate(way);
+  const ran: unknown[] = [];
+  queues.work('mail', ({ data }) => ran.push(data));
+  await pass(500);
+  expect(ran).toEqual([0, 1]);
 });
 
 it('two workers start a burst roughly in order after a quiet stretch', async () => {

@@ -33,7 +33,13 @@ export class QueueWorker implements Worker {
   /** Attempts from the request for their lease to their acknowledgement, by token. */
   private readonly attempts = new Map<string, Attempt>();
   private readonly tasks = new Set<Promise<void>>();
-  /** Number of used slots. A message frees its slot before its acknowledgement, which then shares a batch with the next lease. */
+  /**
+   * Number of used slots. A message takes its slot before its lease, and frees it in the turn in which it sends its acknowledgement. That
+   * write then shares a batch with the next lease, but each has its own outcome.
+   *
+   * Invariant `leases-fit-the-slots`: for each slot, a worker leases at most one message whose handler has not ended, and two in all. A
+   * crash costs each of them an attempt.
+   */
   private busy = 0;
   private readonly origin: string;
   private taken = 0;

@@ -167,4 +167,49 @@ export const QUEUE_MUTANTS: readonly Mutant[] = [
     find: 'this.lease, kept)',
     replace: 'this.lease)',
   },
+  {
+    name: 'worker-leases-ahead',
+    area: 'queues',
+    breaks: 'A worker leases the next message only when a handler has ended.',
+    file: `${QUEUES}/worker.ts`,
+    find: 'if (!(await attempt.take())) return;',
+    replace:
+      'const earlier = [...this.tasks];\n      if (!(await attempt.take())) return;\n      if (this.settings.concurrency === 1) await Promise.all([freeSlot(), ...earlier]);',
+  },
+  {
+    name: 'acknowledgements-pile-up',
+    area: 'queues',
+    breaks: 'A worker stops leasing while its acknowledgements are unanswered.',
+    file: `${QUEUES}/worker.ts`,
+    find: 'Math.min(concurrency - this.busy, 2 * concurrency - this.tasks.size)',
+    replace: 'concurrency - this.busy',
+    test: {
+      file: `${QUEUES}/worker.spec.ts`,
+      title: 'a worker with one slot leases at most one message beside an acknowledgement that waits',
+    },
+  },
+  {
+    name: 'closing-worker-starts-a-handler',
+    area: 'queues',
+    breaks: 'A worker that closes gives back the message that it has just leased.',
+    file: `${QUEUES}/worker.ts`,
+    find: 'if (this.closing.signal.aborted) return await attempt.release();',
+    replace: '',
+    test: {
+      file: `${QUEUES}/worker.spec.ts`,
+      title: 'cost the next message no attempt if the worker closes meanwhile',
+    },
+  },
+  {
+    name: 'message-with-older-twin-is-sole',
+    area: 'queues',
+    breaks: 'An acknowledgement assumes the place of an id only if no earlier message has that id.',
+    file: TRANSITIONS,
+    find: ' && (yield* placeOf(keys, row)) === undefined;',
+    replace: ';',
+    test: {
+      file: 'libs/models/queues/src/messages/transitions.spec.ts',
+      title: 'a message is not sole while an earlier one has its id',
+    },
+  },
 ];

@@ -10,6 +10,7 @@ import { SimulatedCluster } from '../simulated-cluster';
 import { LIMITED, Limits } from './limits';
 import { LONE, LoneRuns } from './lone-runs';
 import { type Data, Messages, QUEUE, WORK } from './messages';
+import { ONE_SLOT, OneSlot } from './one-slot';
 import { Ticks, TICKS } from './ticks';
 
 const SECOND_US = 1_000_000;
@@ -27,6 +28,7 @@ export const QUEUE_STATES = [
   'dead-after-lapses',
   'dead-letter-retried',
   'duplicate-dropped',
+  'lease-before-acknowledgement',
   'message-cancelled',
   'purged-from-group',
   'queue-beyond-memory',
@@ -51,6 +53,8 @@ class QueuesArea {
   private readonly messages: Messages;
   /** Further workload of every third seed. */
   private readonly limits: Limits | undefined;
+  /** Further workload of another third of the seeds. */
+  private readonly oneSlot: OneSlot | undefined;
   private readonly ticks = new Ticks();
   private readonly loneRuns = new LoneRuns();
   private readonly run: SeedRun<Application>;
@@ -75,6 +79,7 @@ class QueuesArea {
     const dispatchBudget = { itemBytes: 0, valueBytes: 1_000, rowsMin: 3 };
     if (memory === 'scarce') this.cluster.prepareStorage = (given) => Promise.resolve({ ...given, dispatchBudget });
     this.limits = seed % 3 === 1 ? new Limits(world, memory) : undefined;
+    this.oneSlot = seed % 3 === 2 ? new OneSlot(world) : undefined;
     const client = { role: 'client' } as const;
     this.producers = PRODUCERS.map((name) => world.addNode(name, (ports) => this.application(name, ports), client));
     this.workers = WORKERS.map((name) =>
@@ -89,6 +94,7 @@ class QueuesArea {
         this.ticks,
         this.loneRuns,
         ...(this.limits ? [this.limits] : []),
+        ...(this.oneSlot ? [this.oneSlot] : []),
         ...splitsOf(this.cluster, options.splits),
       ],
       thinkUsMax: 500_000,
@@ -137,7 +143,7 @@ class QueuesArea {
 
   /** Starts the workers of a process. */
   private work(app: Application): Application {
-    const { world, messages, ticks, limits } = this;
+    const { world, messages, ticks, limits, oneSlot } = this;
     const { queues } = app.synod;
     const onError = (error: unknown, message: unknown): void => {
       if (error instanceof SynodError && error.message.includes('lease')) world.probes.sometimes('queue-lease-lost');
@@ -159,6 +165,14 @@ class QueuesArea {
     queues.work(LONE, { ...WORK, attemptsMax: Infinity, onError }, () => this.loneRuns.handle(app));
     if (limits)
       queues.work(LIMITED, { ...WORK, attemptsMax: Infinity, onError }, (message) => limits.handle(app, message));
+    if (oneSlot) {
+      const noteError = (error: unknown, message: unknown): void => {
+        if (message === undefined) oneSlot.workerFailed();
+        onError(error, message);
+      };
+      const options = { ...WORK, concurrency: 1, attemptsMax: Infinity, onError: noteError };
+      queues.work(ONE_SLOT, options, (message) => oneSlot.handle(app, message));
+    }
     return app;
   }
 

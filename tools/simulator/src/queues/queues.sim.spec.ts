@@ -371,6 +371,28 @@ describe('a worker', () => {
     expect(bench.requests.get('take')).toBe(2);
   });
 
+  it.each([
+    { handlerMs: 0, options: () => ({}), writesMax: 205 },
+    { handlerMs: 20, options: () => ({}), writesMax: 205 },
+    // Each id has its own hash tag, so most pairs of writes go to two shards.
+    { handlerMs: 0, options: (n: number) => ({ id: `m${n}` }), writesMax: 380 },
+    { handlerMs: 0, options: () => ({ resultTtlMs: 60_000 }), writesMax: 380 },
+  ])('with one slot sends one write for each message and shard, and reads no message (%#)', async (load) => {
+    const { handlerMs, options, writesMax } = load;
+    const numbers = [...Array(200).keys()];
+    const seen: unknown[] = [];
+    app.queues.work('q', ({ data }) => seen.push(data) && handlerMs > 0 && sleep(app, handlerMs));
+    await bench.pass(100);
+    await bench.settle(other.transaction(async (tx) => numbers.forEach((n) => tx.enqueue('q', n, options(n)))));
+    bench.requests.clear();
+    await bench.until(() => app.metrics().queues['q']?.acknowledged === numbers.length);
+    expect(seen).toEqual(numbers);
+    const { mutate, take, ...others } = Object.fromEntries(bench.requests);
+    expect(mutate).toBeLessThanOrEqual(writesMax);
+    expect(take).toBeLessThanOrEqual(numbers.length / 4);
+    expect(Object.keys(others)).not.toContainEqual(expect.stringMatching(/get|read|list|commit/));
+  });
+
   it('among fifty costs no more requests for a lone message than one alone', async () => {
     const requestsWith = async (workers: number): Promise<number> => {
       const queue = `of ${workers}`;
