@@ -125,7 +125,7 @@ export async function writeParts(
     if (await writePart(target, await read())) hasDeferred = true;
     await marker.advance(index + 1);
   }
-  if (hasDeferred || finishedParts > 0) await writeDeferred(target, source, finishedParts);
+  if (hasDeferred || finishedParts > 0) await writeDeferred(target, source, finishedParts, onProgress);
   await addCursorSecrets(client);
   // The marker stays until the end, so that the same command also continues this step.
   await restoreRest?.();
@@ -158,10 +158,16 @@ async function writePart(target: Target, rows: Iterable<SavedRow>): Promise<bool
 }
 
 /** Reads all parts again, and writes their deferred rows. An interrupted restore repeats this step as a whole. */
-async function writeDeferred(target: Target, { parts }: Source, finishedParts: number): Promise<void> {
+async function writeDeferred(
+  target: Target,
+  { parts }: Source,
+  finishedParts: number,
+  onProgress: OnProgress | undefined,
+): Promise<void> {
   const { client, collections, timestamp, counts } = target;
   let index = 0;
-  for await (const { read } of parts()) {
+  for await (const { fraction, read } of parts()) {
+    onProgress?.({ phase: 'restoring records that expire', fraction });
     const rows = [...(await read())].filter(isDeferred);
     if (index++ < finishedParts) counts.earlier -= rows.length;
     for (let at = 0; at < rows.length; at += DEFERRED_ROWS) {

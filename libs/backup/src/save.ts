@@ -131,6 +131,7 @@ async function copyShards(
   });
   pieces.sort((a, b) => a.id - b.id);
   let copiedBytes = 0;
+  let fraction = 0;
   await inWorkers(pieces.values(), PARALLEL_SHARDS, async (shard, hasFailed) => {
     for await (const rows of pagesOf(client, shard.id, shard.range, readTs)) {
       if (hasFailed()) return;
@@ -140,7 +141,8 @@ async function copyShards(
       // An estimate leaves out recent writes. A piece that has outgrown it probably has another page.
       shard.leftBytes = Math.max(bytes, shard.leftBytes - bytes);
       const totalBytes = pieces.reduce((sum, { leftBytes }) => sum + leftBytes, copiedBytes);
-      onProgress?.({ phase: 'saving', fraction: copiedBytes / Math.max(1, totalBytes) });
+      fraction = Math.max(fraction, copiedBytes / Math.max(1, totalBytes));
+      onProgress?.({ phase: 'saving', fraction });
     }
     shard.leftBytes = 0;
   });

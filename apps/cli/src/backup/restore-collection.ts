@@ -20,6 +20,7 @@ import {
 import { type ErrorKind, SynodError } from '@synod/runtime';
 import { type Client, declarationArgument } from '@synod/sdk';
 import { batchesOf } from '../imports/batches';
+import { showingBuilds } from '../imports/build-progress';
 import { findOrphans, forCopy, withReferences } from '../imports/orphans';
 import { SeenKeys } from '../imports/seen-keys';
 import { print, timeText, withBar } from './folder';
@@ -94,9 +95,7 @@ export async function restoreWithRules(
     const declaration = declarationArgument({ key: definition.key, version: definition.version, indexes: [], ...part });
     try {
       await withProgress(`building ${what}`, (update) =>
-        synod.collection(to.name, declaration, {
-          onProgress: ({ visited }) => update(0, `building ${what}: ${countText(visited, 'record')}`),
-        }),
+        synod.collection(to.name, declaration, { onProgress: showingBuilds(update) }),
       );
       report(`Built ${what}${done}.`);
     } catch (error) {

@@ -48,3 +48,14 @@ it('work that begins again gets a new estimate', () => {
     ]),
   ).toEqual([undefined, undefined, 9_000]);
 });
+
+it('a second phase that also begins at zero gets a new estimate', () => {
+  expect(
+    estimates(100, [
+      [0, 0],
+      [60, 100],
+      [60, 0],
+      [61, 10],
+    ]),
+  ).toEqual([undefined, 0, undefined, 9_000]);
+});

@@ -8,6 +8,7 @@ import { checkName, Layout, parentMissing } from '@synod/records';
 import { type Client, declarationArgument, type StoredCollection, type Synod, SynodError, timeOf } from '@synod/sdk';
 import { UsageError } from '@synod/service-kit';
 import { batchesOf } from '../../imports/batches';
+import { showingBuilds } from '../../imports/build-progress';
 import { type ExistingOptions, lineCount, refusesChanges, summaryOf } from '../../imports/existing';
 import { findOrphans } from '../../imports/orphans';
 import { openForTwoReads } from '../../keys/range-commands';
@@ -122,7 +123,7 @@ function store(
     const { declaration } = declaringOf(layout, await storedDefinition(synod.store, layout), heading, options);
     const collection = await synod.collection(layout.name, declarationArgument(declaration), {
       raw,
-      onProgress: ({ index, visited }) => update(0, `building ${index}: ${countText(visited, 'record')}`),
+      onProgress: showingBuilds(update),
     });
     const counts = await writeRecords(collection as StoredCollection, checked.lines(), {
       keepExisting,
