@@ -21,6 +21,7 @@ import { LIVE_QUERY_MUTANTS } from './live-queries';
 import type { Mutant } from './mutant';
 import { OVERLOAD_MUTANTS } from './overload';
 import { QUEUE_MUTANTS } from './queues';
+import { RANGE_DROP_MUTANTS } from './range-drops';
 import { RELATION_MUTANTS } from './relations';
 import { RULE_MUTANTS } from './rules';
 import { SDK_MUTANTS } from './sdk';
@@ -58,6 +59,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...SPANS_MUTANTS,
   ...SPLITS_MUTANTS,
   ...SHARD_CONTENTS_MUTANTS,
+  ...RANGE_DROP_MUTANTS,
   ...FORGETTING_MUTANTS,
   ...JOBS_MUTANTS,
   ...PIPELINE_MUTANTS,

@@ -3,7 +3,8 @@ import { SynodError } from '@synod/runtime';
 import type { Timestamp } from '@synod/two-phase-commit';
 import { changedRows } from '../../maintenance/splits/parent-rows';
 import { decodeCommand, encodeCommand, type ShardCommand } from '../../state/commands';
-import { DISPUTE_ROW } from '../../state/disputes/dispute';
+import { Dispute, DISPUTE_ROW, Subjects } from '../../state/disputes/dispute';
+import { keySubject } from '../../state/disputes/subject';
 import { ROWS } from '../../state/rows/shard-rows';
 import { prefixOf } from '../../state/shard-groups';
 import {
@@ -228,6 +229,22 @@ it('a dispute stops a drop of its key, and keeps an earlier drop until the settl
   await bench.propose(0, { kind: 'forget-drops', throughTs: ts });
   await bench.propose(0, { kind: 'overwrite', rows: [{ key: DISPUTE_ROW, value: undefined }] });
   expect(await keysAt()).toEqual(['x']);
+});
+
+it('a drop outlasts a dispute that has kept one of its rows from the collector', async () => {
+  await write({ '0/a': 'v' });
+  await raiseTo((await drop())!);
+  const { leadership, collector } = bench.host(0);
+  const propose = leadership.propose.bind(leadership);
+  jest.spyOn(leadership, 'propose').mockImplementationOnce(async (command) => {
+    const value = new Dispute(0, new Subjects([keySubject('0/a')])).encode();
+    await propose({ kind: 'overwrite', rows: [{ key: DISPUTE_ROW, value }] });
+    const result = await propose(command);
+    await propose({ kind: 'overwrite', rows: [{ key: DISPUTE_ROW, value: undefined }] });
+    return result;
+  });
+  await bench.time.until(collector.collect(false));
+  expect([dropsOf().length, await keysAt()]).toEqual([1, []]);
 });
 
 it('the child of a split inherits the drops, which its parent keeps until then', async () => {

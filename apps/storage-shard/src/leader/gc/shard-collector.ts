@@ -71,6 +71,8 @@ export class ShardCollector {
     const ripe = versions.drops.all.filter(({ ts }) => ts <= rows.safePoint);
     if (ripe.length === 0 || !mayForgetDrops) return;
     const { replacements } = memory;
+    // A dispute keeps its rows from their removal, and its settlement may write rows behind the search.
+    const mayHaveLeftRows = (): boolean => memory.replacements !== replacements;
     let hasSearched = false;
     for (const drop of ripe) {
       for await (const hidden of versions.droppedRows(rows.store, drop, WORK.command / WORK.dropped)) {
@@ -80,13 +82,12 @@ export class ShardCollector {
           await this.collectVersions(term, runningCount);
           hasSearched = true;
         }
-        // A dispute may have kept some rows from their removal.
-        if (memory.replacements !== replacements) return;
+        if (mayHaveLeftRows()) return;
         await this.removeVersions(term, hidden, runningCount);
       }
     }
     this.leadership.assertStill(term);
-    if (memory.replacements !== replacements) return;
+    if (mayHaveLeftRows()) return;
     await this.leadership.propose({ kind: 'forget-drops', throughTs: (ripe.at(-1) as Drop).ts });
     this.ports.probes.sometimes('drop-freed');
   }

@@ -52,6 +52,17 @@ it('the parts of all shards add up, and a full namespace takes only deletions', 
   expect(await write(1, 'more', 1)).toMatchObject({ record: { state: 'committed' } });
 });
 
+it('a full namespace takes a drop, and then has room again', async () => {
+  const { cluster, write, becomes, pass, fill } = await aCluster();
+  await fill();
+  await pass(PROMISED_US);
+  const written = await write(0, 'last', undefined, 'other');
+  const upTo = (written as { record: { commitTs: bigint } }).record.commitTs;
+  const [start, end] = [Buffer.from('\0synod/n/shop/'), Buffer.from('\0synod/n/shop0')];
+  await cluster.ask({ kind: 'drop-range', shard: 0, start, end, upTo });
+  await becomes(false);
+});
+
 it('overwrites of one key never fill a quota', async () => {
   const { cluster, write, pass } = await aCluster();
   for (let round = 0; round < 20; round++) {
