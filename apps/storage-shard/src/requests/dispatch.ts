@@ -1,4 +1,4 @@
-import { mutationBytes, type StorageRequest, type Mutation, type Write } from '@synod/messages';
+import { isBulkWrite, mutationBytes, type StorageRequest, type Mutation, type Write } from '@synod/messages';
 import { type Demand, KEY_COST_BYTES, URGENT, type Work } from '@synod/runtime';
 import type { Audience, Permit } from '@synod/access';
 import type { ShardHost } from '../leader/shard-host';
@@ -16,7 +16,7 @@ export function demandOf(request: StorageRequest): Demand | undefined {
   let bytes = (keys.reads?.(request).length ?? 0) * KEY_COST_BYTES;
   for (const write of keys.writes?.(request) ?? [])
     bytes += KEY_COST_BYTES + ('kind' in write ? mutationBytes(write) : (write.value?.length ?? 0));
-  return { lane: cost, bytes };
+  return { lane: cost, bytes, isBulk: request.kind === 'mutate' && request.mutations.some(isBulkWrite) };
 }
 
 /** Adds a refused request to the load of its shard. In an overload, the node that copes best would otherwise look like the busiest. */

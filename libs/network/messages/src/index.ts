@@ -32,6 +32,7 @@ export {
   type MutationBatch,
   addsData,
   checkedKeysOf,
+  isBulkWrite,
   writesOf,
   mutationBytes,
   type MutationResult,

@@ -8,6 +8,8 @@ export interface Demand {
   readonly lane: Lane;
   /** Size of the request's data, plus `KEY_COST_BYTES` for each key. */
   readonly bytes: number;
+  /** Whether the request writes many records at once; see `BulkRests`. */
+  readonly isBulk?: boolean;
 }
 
 /** Work for one key besides copying its bytes, expressed in bytes. */

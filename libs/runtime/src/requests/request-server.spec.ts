@@ -1,6 +1,7 @@
 import type { SynodError } from '../errors';
 import { silentLog } from '../telemetry/log';
 import { Scheduler } from '../overload/scheduler';
+import type { Demand } from '../overload/task';
 import type { RequestProtocol } from './request-protocol';
 import { serveRequests } from './request-server';
 import { RequestStream } from './request-stream';
@@ -19,6 +20,8 @@ function connected() {
     isStuck: false,
     server: undefined as ConnectionHandler<unknown> | undefined,
     uploadUs: 0,
+    demand: { lane: 'long', bytes: 0 } as Demand,
+    sliceUs: 0,
   };
   let accept: (connection: Connection<unknown>) => ConnectionHandler<unknown>;
   const endOf = (other: () => ConnectionHandler<unknown>, isLossy = () => false): Connection<unknown> => ({
@@ -52,7 +55,7 @@ function connected() {
   const schedule = {
     scheduler: new Scheduler(ports),
     clock: time,
-    demandOf: () => ({ lane: 'long', bytes: 0 }) as const,
+    demandOf: () => seen.demand,
   };
   const serverTimers = { set: 0, fired: 0 };
   const timers = {
@@ -71,18 +74,20 @@ function connected() {
       for (let count = 0; count < slices; count++) {
         await work.slice();
         seen.slices++;
+        time.nowUs += seen.sliceUs;
       }
       return { kind: 'done' };
     },
     { inflightMax: 10, schedule, isStuck: () => seen.isStuck },
   );
   const stream = new RequestStream(ports, protocol, 'server:1');
+  const another = () => new RequestStream(ports, protocol, 'server:1');
   const ask = (...args: Parameters<typeof stream.request>) =>
     stream
       .request(...args)
       .catch((error: SynodError) => error)
       .then(({ kind }) => ({ kind, atUs: time.nowUs }));
-  return { time, seen, stream, ask, serverTimers, scheduler: schedule.scheduler };
+  return { time, seen, stream, ask, serverTimers, scheduler: schedule.scheduler, another };
 }
 
 it.each(['deadline', 'abort', 'disconnection'])('a server stops the work of a request after its %s', async (end) => {
@@ -205,4 +210,51 @@ it('the requests of a busy connection share their heartbeat timers', async () =>
   const { time, ask, serverTimers } = connected();
   for (let count = 0; count < 20; count++) await Promise.all([ask(0, { timeoutUs: 1e6 }), time.pass(50_000)]);
   expect(serverTimers.set).toBeLessThanOrEqual(6);
+});
+
+describe('the answer to a bulk write', () => {
+  const GET: Demand = { lane: 'read', bytes: 0 };
+  const BULK: Demand = { lane: 'write', bytes: 1 << 20, isBulk: true };
+
+  function aNode() {
+    const { time, seen, stream, another, scheduler } = connected();
+    /** Returns the time, in whole milliseconds, for which the answer to a request waits after its work. */
+    const restMs = async (demand: Demand, { from = stream, workUs = 2_000, timeoutUs = 10e6 } = {}) => {
+      Object.assign(seen, { demand, sliceUs: workUs });
+      const endUs = time.nowUs + workUs;
+      let answeredUs: number | undefined;
+      void from.request(1, { timeoutUs }).then(() => (answeredUs = time.nowUs));
+      for (let count = 0; count < 4; count++) await time.turn();
+      expect(scheduler.windowIfFull('write')).toBeUndefined();
+      for (; answeredUs === undefined; time.nowUs += 250) await time.turn();
+      return Math.floor((answeredUs - endUs) / 1_000);
+    };
+    return { time, restMs, other: { from: another() } };
+  }
+
+  it('waits three times as long as its work, for a second after a get of another connection', async () => {
+    const { time, restMs, other } = aNode();
+    await restMs(GET, other);
+    await restMs(GET);
+    expect(await restMs(BULK)).toBe(6);
+    expect(await restMs({ ...BULK, isBulk: false })).toBe(0);
+    await time.pass(1e6);
+    expect(await restMs(BULK)).toBe(0);
+  });
+
+  it('does not wait for its own connection, or for the long work of others', async () => {
+    const { restMs, other } = aNode();
+    await restMs(GET);
+    await restMs(BULK, other);
+    await restMs({ lane: 'long', bytes: 0 }, other);
+    expect(await restMs(BULK)).toBe(0);
+  });
+
+  it("waits within limits of its size and of its caller's time, and leaves its lane free", async () => {
+    const { restMs, other } = aNode();
+    await restMs(GET, other);
+    expect(await restMs(BULK, { workUs: 50_000 })).toBe(26);
+    expect(await restMs({ ...BULK, bytes: 8 << 20 }, { workUs: 50_000 })).toBe(100);
+    expect(await restMs(BULK, { workUs: 20_000, timeoutUs: 100_000 })).toBe(10);
+  });
 });

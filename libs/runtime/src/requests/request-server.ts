@@ -3,6 +3,7 @@ import type { Cancel, Clock, Timers } from '../time/clock';
 import { SynodError } from '../errors';
 import { checkGreeting } from '../network/greeting';
 import { verifiedOrigin } from '../network/origin';
+import { BulkRests } from '../overload/bulk-rests';
 import type { Scheduler, Starter } from '../overload/scheduler';
 import { type Demand, exceedsShare, type Lane, SHED, type Task, URGENT, type Work } from '../overload/task';
 import { LARGE_WRITE_BYTES } from '../overload/write-credit';
@@ -98,6 +99,7 @@ interface Server<Req, Res> extends ServerOptions<Req, Res> {
   readonly protocol: RequestProtocol<Req, Res>;
   readonly handle: Handler<Req, Res>;
   readonly sendsHeartbeats: boolean;
+  readonly rests: BulkRests;
   inflight: number;
   /** Number of connections with an unanswered large write. */
   largeWriters: number;
@@ -118,6 +120,7 @@ export function serveRequests<Req, Res extends { readonly kind: string }>(
     protocol,
     handle,
     sendsHeartbeats,
+    rests: new BulkRests(),
     inflight: 0,
     largeWriters: 0,
   };
@@ -163,6 +166,7 @@ class ServedConnection<Req, Res extends { readonly kind: string }> implements Co
     if (!this.isSigning && server.sendsHeartbeats) this.signLater();
     const task = schedule && demand && new RequestTask(this, schedule, request, demand, arrivedUs);
     this.open.set(request.id, task);
+    if (task !== undefined) server.rests.arrived(task, arrivedUs);
     if (task?.isLargeWrite === true) this.countLargeWrite(1);
     if (task === undefined) void this.run(request, arrivedUs, undefined);
     else schedule?.scheduler.admit(task, task);
@@ -191,6 +195,9 @@ class ServedConnection<Req, Res extends { readonly kind: string }> implements Co
     } finally {
       task?.finish();
     }
+    const { rests, ports } = this.server;
+    const restUs = task?.isBulk === true ? rests.restUs(task, arrivedUs, ports.clock.monotonicUs()) : 0;
+    if (restUs > 0) await new Promise<void>((resolve) => ports.timers.after(restUs, resolve));
     this.answer(request, arrivedUs, body);
   }
 
@@ -324,6 +331,7 @@ class RequestTask<Req, Res extends { readonly kind: string }> implements Task, S
   readonly patienceUs: number;
   readonly timeoutUs: number;
   readonly isLargeWrite: boolean;
+  readonly isBulk: boolean;
   deadlineUs: number;
   slicedUs = 0;
 
@@ -339,6 +347,7 @@ class RequestTask<Req, Res extends { readonly kind: string }> implements Task, S
     this.lane = demand.lane;
     this.bytes = demand.bytes;
     this.isLargeWrite = demand.lane === 'write' && demand.bytes >= LARGE_WRITE_BYTES;
+    this.isBulk = demand.isBulk === true;
     // A request may wait twice: for its start, and for a slice.
     this.patienceUs = Math.min(PATIENCE_US_MAX, timeoutUs / 3);
     this.deadlineUs = arrivedUs + timeoutUs;

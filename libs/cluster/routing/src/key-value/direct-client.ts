@@ -1,4 +1,5 @@
 import {
+  isBulkWrite,
   isRefusedAlone,
   namespaceNameOf,
   checkHashedKey,
@@ -14,7 +15,7 @@ import {
 import { type Call, type Delivery, originOfBatch, orWithin, SynodError, UNLIMITED } from '@synod/runtime';
 import type { ShardId, Timestamp } from '@synod/two-phase-commit';
 import type { ClientPorts } from '../ports';
-import { type Batch, type Deferred, ShardBatcher } from '../pipeline/batch/shard-batcher';
+import { type Batch, type BatchKind, type Deferred, ShardBatcher } from '../pipeline/batch/shard-batcher';
 import type { ShardRouter } from '../pipeline/shard-router';
 import { shardOfMutation } from '../pipeline/divide/footprint-parts';
 import { isSuccessor, withoutOrphans } from './successors';
@@ -52,6 +53,8 @@ export const MUTATE_TIMEOUT_US = 30_000_000;
 export class DirectClient {
   private readonly gets: ShardBatcher<Buffer, VersionedValue>;
   private readonly mutations: ShardBatcher<Mutation, Mutated>;
+  /** A node may delay its answers to bulk writes, so they have queues of their own. */
+  private readonly bulkWrites: ShardBatcher<Mutation, Mutated>;
   private readonly increments: ShardBatcher<RecordIncrement, Incremented>;
   /** Sessions that have no batch in flight, by shard. */
   private readonly idleSessions = new Map<ShardId, Session[]>();
@@ -64,11 +67,13 @@ export class DirectClient {
     private readonly timestamps: TimestampClient,
   ) {
     this.gets = new ShardBatcher(ports, router, { send: (batch) => this.sendGets(batch) });
-    this.mutations = new ShardBatcher<Mutation, Mutated>(ports, router, {
+    const mutations: BatchKind<Mutation, Mutated> = {
       send: (batch) => (batch.operations.some(isSuccessor) ? this.sendChains(batch) : this.sendMutations(batch)),
       place: (mutation) => shardOfMutation(router.routing.map, mutation) ?? SPREAD,
       isRefusedAlone,
-    });
+    };
+    this.mutations = new ShardBatcher(ports, router, mutations);
+    this.bulkWrites = new ShardBatcher(ports, router, mutations);
     this.increments = new ShardBatcher<RecordIncrement, Incremented>(ports, router, {
       send: (batch) => this.sendIncrements(batch),
       isRefusedAlone: ({ key }, { namespace }) => namespace === undefined || namespaceNameOf(key) === namespace,
@@ -90,7 +95,8 @@ export class DirectClient {
     // The shard would reject the whole batch.
     if (mutation.kind !== 'conditional') checkHashedKey(mutation.key, 'the key');
     this.ports.onWrites?.(mutation.kind === 'conditional' ? mutation.writes : [mutation]);
-    const result = await this.mutations.run(mutation.key, mutation, mutationBytes(mutation), call);
+    const batcher = isBulkWrite(mutation) ? this.bulkWrites : this.mutations;
+    const result = await batcher.run(mutation.key, mutation, mutationBytes(mutation), call);
     if (result.outcome === 'written' || result.outcome === 'mismatch' || result.outcome === 'spread') return result;
     const name = JSON.stringify(mutation.key.toString());
     throw new SynodError('failed-precondition', `the value of ${name} ${reasonOf(mutation, result)}; it is unchanged`);

@@ -99,6 +99,14 @@ export function addsData(write: Mutation | Write): boolean {
   return write.value !== undefined && (write.value.length > UPKEEP_BYTES_MAX || !isUpkeepKey(write.key));
 }
 
+/** Number of checks from which a conditional write is bulk work. Each record has one. A single record may have many more writes. */
+const BULK_CHECKS_MIN = 64;
+
+/** Reports whether a mutation writes many records at once. Such a write yields to the short requests of others. */
+export function isBulkWrite(mutation: Mutation): boolean {
+  return mutation.kind === 'conditional' && mutation.checks.length >= BULK_CHECKS_MIN;
+}
+
 /** Returns the total size of a mutation's key and values, in bytes. */
 export function mutationBytes(mutation: Mutation): number {
   if (mutation.kind === 'conditional') {
