@@ -44,11 +44,13 @@ export class Follower {
   async run(changed: () => void): Promise<void> {
     const { backlog, parts } = this;
     try {
-      for await (const { changes, ts } of this.watch.batches) {
+      for await (const { changes, ts, partial } of this.watch.batches) {
         backlog.advance(timeOf(ts));
         this.positionAtUs = parts.ports.clock.monotonicUs();
         if (this.position === 0n) await parts.store.holds.during(ts, () => this.load(ts));
         else for (const change of changes) this.apply(change);
+        // In the middle of a drop, a page at `ts` would bring deleted rows back.
+        if (partial) continue;
         for (const range of RANGES) if (backlog.windows[range].wantsPage) await this.extend(range, ts);
         this.position = ts;
         this.isAwaited = false;

@@ -2,6 +2,7 @@
 export { StoreClient, type ClusterStatus, type ScanPage } from './store-client';
 export type { UnwritableShard } from './write-check';
 export { coversAllKeys, deleteKeys, deleteRange } from './range-deletion';
+export { dropRange } from './range-drop';
 
 // Transactions.
 export { Committer } from './transactions/committer';
@@ -20,6 +21,7 @@ export { formatHandle, OutcomeUnknownError, parseHandle } from './transactions/o
 export { writeConditionally, Writes } from './writes';
 
 // Watches.
+export { isDropped, isInDrop, scopeOf } from './watches/dropped-keys';
 export { type OpenWatch, StoreWatches, type WatchOptions } from './watches/store-watches';
 
 // Reads and writes of collections.

@@ -140,7 +140,7 @@ export class ShardHost {
     this.load = new ShardLoad(ports.clock, options.loadPeriodUs);
     state.memory.listener = {
       written: (key, ts) => parts.watches.written(shard, key, ts, leadership.leads),
-      dropped: () => parts.watches.replaced(shard, state.highestTs),
+      dropped: (drop) => parts.watches.dropped(drop, drop.ts, leadership.leads),
       replaced: () => parts.watches.replaced(shard, state.highestTs),
     };
   }

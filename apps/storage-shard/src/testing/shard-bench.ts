@@ -133,6 +133,7 @@ export class ShardBench {
         recentGets: { answered: 0, redirected: 0 },
         watches: {
           written: () => undefined,
+          dropped: () => undefined,
           replaced: () => undefined,
           elected: () => undefined,
           awaitsAny: () => false,

@@ -91,7 +91,16 @@ export { type AnswerTo, declarationOf, type RequestOf, STORAGE_REQUESTS, commitB
 export type { NewestValue, StorageRequest, StorageResponse } from './storage/storage';
 export { SAFE_POINT_SHARD, type GcReport, type GcTarget } from './storage/storage';
 export type { ListRequest, ListResult } from './storage/list';
-export type { Change, ChangesRequest, ChangesResult, Notice, Subscription, WatchedKeys } from './storage/watch';
+export type {
+  Change,
+  ChangesRequest,
+  ChangesResult,
+  DroppedKeys,
+  Notice,
+  ShardDrop,
+  Subscription,
+  WatchedKeys,
+} from './storage/watch';
 export { checkWatchedKeys, noticeProtocol, watchedRange, withPacked } from './storage/watch';
 export { checkClaims, type Claim, CLAIM_LEASE_MS_MAX, type Claimant, type ClaimRequest } from './storage/claim';
 export { HOLD_MS_MAX, POLL_US, TAKE_COUNT_MAX } from './requests/dispatch';
@@ -159,7 +168,7 @@ export { WireWriter } from './protobuf/wire-writer';
 export type { DisputedRow, DisputePage, RowHolder, RowVariant, Ruling, StoredRows } from './storage/dispute';
 export { confirms, type Lead, type ShardLead, type Attestation } from './storage/attestation';
 export { ALL_KEYS, cursorAfter, keyOfCursor, type ListOrder } from './ranges/cursor';
-export { bounded, contains, rangeAfter, type ScanRange } from './ranges/scan-range';
+export { bounded, contains, overlapOf, rangeAfter, type ScanRange } from './ranges/scan-range';
 export { workerSessionProtocol } from './protocols/worker-session';
 export { decodeStatusDetails, encodeStatusDetails, type ErrorInfo } from './protobuf/status-details';
 export {

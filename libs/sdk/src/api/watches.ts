@@ -45,7 +45,7 @@ export interface ChangeBatch {
   readonly cursor: string;
   /** Timestamp up to which all commits are reported. Unless `partial` is true, the changes so far give the state at this timestamp. */
   readonly timestamp: bigint;
-  /** Whether more pages of the snapshot follow. The last page comes even if it is empty. */
+  /** Whether more pages follow, of the snapshot or of the deletions of a drop. The last page comes even if it is empty. */
   readonly partial: boolean;
 }
 

@@ -1,4 +1,11 @@
-import { type Change, type ChangesResult, STORAGE_REQUESTS, type WatchedKeys } from '@synod/messages';
+import {
+  type Change,
+  type ChangesResult,
+  type ShardDrop,
+  type Span,
+  STORAGE_REQUESTS,
+  type WatchedKeys,
+} from '@synod/messages';
 import type { Covered, Part, ShardRouter } from '@synod/routing';
 import { type Call, compareBytes } from '@synod/runtime';
 import type { ShardId, Timestamp } from '@synod/two-phase-commit';
@@ -41,7 +48,7 @@ export class MergedChanges {
     this.progress = this.progress.filter(({ completeTs }) => completeTs !== position);
     for (const { part, answer } of answers) {
       this.progress.push({ part, completeTs: answer.completeTs });
-      this.waiting = this.waiting.concat(answer.changes);
+      this.waiting = this.waiting.concat(answer.changes, answer.drops?.map((drop) => changeOf(drop, part)) ?? []);
     }
     const reached = this.progress.reduce((a, b) => (b.completeTs < a.completeTs ? b : a)).completeTs;
     const filling = this.waiting.sort(inCommitOrder)[fullAt(this.waiting)]?.version ?? reached;
@@ -49,6 +56,11 @@ export class MergedChanges {
     const count = this.waiting.findLastIndex(({ version }) => version <= this.position) + 1;
     return this.waiting.splice(0, count);
   }
+}
+
+/** The shard has answered for the epoch that it has in the part's map, so that map has its span. */
+function changeOf({ shard, version, ...range }: ShardDrop, { map }: Part): Change {
+  return { key: range.start, value: undefined, version, dropped: { ...range, span: map.spanOf(shard) as Span } };
 }
 
 /** Returns the index of the change that fills a batch; -1 if all changes together do not. */

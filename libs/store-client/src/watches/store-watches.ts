@@ -1,14 +1,16 @@
-import { type Change, rangeAfter, type ScanRange, type WatchedKeys, watchedRange } from '@synod/messages';
+import { type Change, rangeAfter, type Row, type ScanRange, type WatchedKeys, watchedRange } from '@synod/messages';
 import {
   type ClientPorts,
   MergedScan,
   readTimestamp,
+  type ScanLimits,
   type ShardRouter,
   type SnapshotHolds,
   type TimestampClient,
 } from '@synod/routing';
 import { Backoff, type Call, callWithin, onAbort, SynodError, UNLIMITED } from '@synod/runtime';
 import type { ShardId, Timestamp } from '@synod/two-phase-commit';
+import { isDropped, scopeOf } from './dropped-keys';
 import { EqualWatches } from './equal-watches';
 import { fullAt, startRecording } from './merged-changes';
 import { Notices } from './notices';
@@ -27,12 +29,14 @@ export interface WatchOptions {
   readonly signal?: AbortSignal | undefined;
   /** Time limit for each wait for the cluster. By default, only the start has one. */
   readonly timeoutUs?: number | undefined;
-  /** Maximum number of rows in a batch of the snapshot. */
+  /** Maximum number of rows in a batch of the snapshot, or of a drop. */
   readonly pageRows?: number | undefined;
-  /** Ranges that the snapshot leaves out; see `KeyPrefix.hidden`. The caller filters the later changes, which equal watches share. */
+  /** Ranges that the snapshot and drops leave out; see `KeyPrefix.hidden`. The caller filters the later changes, which equal watches share. */
   readonly hidden?: readonly ScanRange[] | undefined;
   /** Roots whose changes to report; by default those that a list of the keys reads. */
   readonly roots?: readonly ShardId[] | undefined;
+  /** Form in which to report a drop: by default as the deletion of each key, in pages; or as one change with `dropped`. */
+  readonly drops?: 'deletions' | 'ranges' | undefined;
 }
 
 export interface WatchBatch {
@@ -40,7 +44,7 @@ export interface WatchBatch {
   readonly cursor: string;
   /** Timestamp up to which all commits are reported, or that of the unfinished snapshot. */
   readonly ts: Timestamp;
-  /** Whether more rows of the snapshot follow. */
+  /** Whether more rows of the snapshot follow, or more deletions of a drop. */
   readonly partial: boolean;
 }
 
@@ -173,16 +177,25 @@ class Watch {
   }
 
   private async *snapshot({ ts, lastKey: first, cursors }: Start): AsyncGenerator<WatchBatch, void> {
+    const limits = { keysOnly: this.options.keysOnly, readTs: ts };
+    for await (const { rows, lastKey, more } of this.pages(watchedRange(this.keys), first, limits))
+      yield { changes: rows, cursor: cursors.format({ ts, lastKey: more ? lastKey : undefined }), ts, partial: more };
+  }
+
+  /** Yields the rows of a range that follow the key `first`, in pages that fit into a batch. */
+  private async *pages(
+    whole: ScanRange,
+    first: Buffer | undefined,
+    limits: Pick<ScanLimits, 'keysOnly' | 'readTs' | 'roots'>,
+  ): AsyncGenerator<{ readonly rows: Row[]; readonly lastKey: Buffer | undefined; readonly more: boolean }, void> {
     const { router } = this.parts;
-    const { keysOnly, hidden, pageRows: limit = PAGE_ROWS } = this.options;
-    const whole = watchedRange(this.keys);
+    const { hidden, pageRows: limit = PAGE_ROWS } = this.options;
     let scan: MergedScan | undefined;
     for (let lastKey = first, partial = true; partial && !this.hasEnded();) {
       const rest = lastKey === undefined ? whole : rangeAfter(whole, lastKey, { reverse: false });
       const { rows, more } = await this.persist(async (call) => {
         // A scan that has failed may have lost rows.
-        const used =
-          scan ?? new MergedScan(router, rest, { limit, pageBytes: PAGE_BYTES, keysOnly, hidden, readTs: ts });
+        const used = scan ?? new MergedScan(router, rest, { limit, pageBytes: PAGE_BYTES, hidden, ...limits });
         scan = undefined;
         const page = await used.nextPage(call);
         scan = used;
@@ -191,8 +204,54 @@ class Watch {
       do {
         const changes = rows.splice(0, fullAt(rows) + 1 || rows.length);
         [lastKey, partial] = [changes.at(-1)?.key ?? lastKey, more || rows.length > 0];
-        yield { changes, cursor: cursors.format({ ts, lastKey: partial ? lastKey : undefined }), ts, partial };
+        yield { rows: changes, lastKey, more: partial };
       } while (rows.length > 0 && !this.hasEnded());
+    }
+  }
+
+  /**
+   * Yields the changes up to the last drop among them, with deletions in the place of each drop.
+   * @returns the changes after that drop
+   */
+  private async *throughDrops(start: Start, changes: readonly Change[]): AsyncGenerator<WatchBatch, readonly Change[]> {
+    let rest = changes;
+    for (let drop; (drop = rest.find(({ dropped }) => dropped !== undefined)) !== undefined && !this.hasEnded();) {
+      const { version } = drop;
+      const earlier = rest.filter((change) => change.version < version);
+      if (earlier.length > 0) yield wholeBatch(start, earlier, version - 1n);
+      yield* this.deletions(
+        start,
+        version,
+        rest.filter((change) => change.version === version),
+      );
+      rest = rest.filter((change) => change.version > version);
+    }
+    return rest;
+  }
+
+  /**
+   * Yields the deletions of the drops in one commit. The shards name no keys, so the watch lists them in the snapshot just before the
+   * commit, as fast as its caller reads.
+   */
+  private async *deletions(
+    start: Start,
+    version: Timestamp,
+    commit: readonly Change[],
+  ): AsyncGenerator<WatchBatch, void> {
+    const drops = commit.flatMap(({ dropped }) => dropped ?? []);
+    const { range, roots } = scopeOf(this.parts.router.routing.map, drops);
+    const ts = version - 1n;
+    const first = ts === start.ts ? start.lastDroppedKey : undefined;
+    let hasBegun = first !== undefined;
+    for await (const { rows, lastKey, more } of this.pages(range, first, { keysOnly: true, readTs: ts, roots })) {
+      const changes: Change[] = rows
+        .filter((row) => drops.some((drop) => isDropped(drop, row)))
+        .map(({ key }) => ({ key, value: undefined, version }));
+      if (!more) changes.push(...commit.filter(({ dropped }) => dropped === undefined));
+      hasBegun ||= changes.length > 0;
+      if (!more && hasBegun) yield wholeBatch(start, changes, version);
+      else if (changes.length > 0)
+        yield { changes, cursor: start.cursors.format({ ts, lastDroppedKey: lastKey }), ts, partial: true };
     }
   }
 
@@ -205,11 +264,8 @@ class Watch {
     caughtUp: () => void,
   ): AsyncGenerator<WatchBatch, void> {
     const { timestamps } = this.parts;
-    const { progress = false } = this.options;
-    const batchOf = (changes: readonly Change[]): WatchBatch => {
-      const ts = reader.position;
-      return { changes, cursor: start.cursors.format({ ts }), ts, partial: false };
-    };
+    const { progress = false, drops = 'deletions' } = this.options;
+    const batchOf = (changes: readonly Change[]): WatchBatch => wholeBatch(start, changes, reader.position);
     let throughTs = start.nowTs;
     let owesBatch = progress && !start.hasSnapshot;
     // The hold of a long snapshot must last until the changes since then are read.
@@ -217,7 +273,8 @@ class Watch {
     while (!this.hasEnded()) {
       if (reader.position < throughTs) {
         const before = reader.position;
-        const changes = await this.persist((call) => reads.next(reader, throughTs, call));
+        let changes = await this.persist((call) => reads.next(reader, throughTs, call));
+        if (drops === 'deletions') changes = yield* this.throughDrops(start, changes);
         if (reader.position === before)
           await new Backoff(this.parts.router.waits).pause({ ...UNLIMITED, signal: this.options.signal });
         if (changes.length === 0 || this.hasEnded()) continue;
@@ -270,6 +327,10 @@ class Watch {
   private hasEnded(): boolean {
     return this.options.signal?.aborted === true || this.parts.router.closed.aborted;
   }
+}
+
+function wholeBatch({ cursors }: Start, changes: readonly Change[], ts: Timestamp): WatchBatch {
+  return { changes, cursor: cursors.format({ ts }), ts, partial: false };
 }
 
 function expired(cause: SynodError): SynodError {

@@ -8,10 +8,14 @@ export interface WatchPosition {
   readonly ts: Timestamp;
   /** Last reported key of an unfinished snapshot. */
   readonly lastKey?: Buffer | undefined;
+  /** Last reported key of an unfinished drop, whose version is `ts + 1`. */
+  readonly lastDroppedKey?: Buffer | undefined;
 }
 
 /** Number of the format. It differs from that of a list's cursor. */
 const FORMAT = 2;
+/** Number of the format in the middle of a drop. The layout is the same. */
+const FORMAT_IN_DROP = 3;
 const AT = { cluster: 1, keys: 5, ts: 9, lastKey: 17 } as const;
 const CHECKSUM_BYTES = 4;
 
@@ -28,8 +32,9 @@ export class WatchCursors {
     this.keys = crc32(new ByteWriter().byte(Number(isPrefix)).raw(key).finish());
   }
 
-  format({ ts, lastKey = Buffer.alloc(0) }: WatchPosition): string {
-    const body = new ByteWriter().byte(FORMAT).uint32(this.cluster).uint32(this.keys).int64(ts).raw(lastKey).finish();
+  format({ ts, lastDroppedKey, lastKey = lastDroppedKey ?? Buffer.alloc(0) }: WatchPosition): string {
+    const format = lastDroppedKey === undefined ? FORMAT : FORMAT_IN_DROP;
+    const body = new ByteWriter().byte(format).uint32(this.cluster).uint32(this.keys).int64(ts).raw(lastKey).finish();
     return new ByteWriter().raw(body).uint32(crc32(body)).finish().toString('base64url');
   }
 
@@ -38,13 +43,15 @@ export class WatchCursors {
     const bytes = Buffer.from(cursor, 'base64url');
     const body = bytes.subarray(0, -CHECKSUM_BYTES);
     const isWhole = body.length >= AT.lastKey && crc32(body) === bytes.readUInt32BE(body.length);
-    if (!isWhole || body[0] !== FORMAT || bytes.toString('base64url') !== cursor)
+    if (!isWhole || (body[0] !== FORMAT && body[0] !== FORMAT_IN_DROP) || bytes.toString('base64url') !== cursor)
       throw refused('is not the cursor of a watch: pass the cursor of a batch unchanged');
     if (body.readUInt32BE(AT.cluster) !== this.cluster)
       throw refused('belongs to another cluster, or to this one before a restore: begin again with a snapshot');
     if (body.readUInt32BE(AT.keys) !== this.keys) throw refused('belongs to a watch of another key or prefix');
     const lastKey = body.subarray(AT.lastKey);
-    return { ts: body.readBigInt64BE(AT.ts), lastKey: lastKey.length > 0 ? lastKey : undefined };
+    const ts = body.readBigInt64BE(AT.ts);
+    if (body[0] === FORMAT_IN_DROP) return { ts, lastDroppedKey: lastKey };
+    return { ts, lastKey: lastKey.length > 0 ? lastKey : undefined };
   }
 }
 

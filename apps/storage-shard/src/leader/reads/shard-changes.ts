@@ -1,4 +1,4 @@
-import type { Change } from '@synod/messages';
+import { type Change, overlapOf, type ScanRange, type ShardDrop } from '@synod/messages';
 import { type Probes, SynodError } from '@synod/runtime';
 import type { Key, Lock, ShardId, Timestamp } from '@synod/two-phase-commit';
 import type { Gate } from '../gate/gate';
@@ -16,6 +16,7 @@ export interface Bounds {
 /** Interface from a replica to the watches of its node. */
 export interface WatchHooks {
   written(shard: ShardId, key: Uint8Array, ts: Timestamp, leads: boolean): void;
+  dropped(range: ScanRange, ts: Timestamp, leads: boolean): void;
   /** Called when the replica's rows have changed without `written`. */
   replaced(shard: ShardId, highestTs: Timestamp): void;
   /** Called when the replica has become the leader. */
@@ -59,6 +60,14 @@ export class ShardChanges {
   owns({ key }: ChangeId): boolean {
     const { ownership } = this.state;
     return ownership.row === undefined || ownership.owns(keyBytes(key));
+  }
+
+  /** Returns the drops in `(afterTs, throughTs]`, cut to a range. They need no log: the shard keeps each until the safe point passes it. */
+  drops(range: ScanRange, afterTs: Timestamp, throughTs: Timestamp): ShardDrop[] {
+    return this.state.rows.keys.versions.drops.all.flatMap((drop) => {
+      const overlap = afterTs < drop.ts && drop.ts <= throughTs ? overlapOf(drop, range) : undefined;
+      return overlap === undefined ? [] : { ...overlap, upTo: drop.upTo, version: drop.ts, shard: this.shard };
+    });
   }
 
   /** Returns the change that a log names. */

@@ -1,6 +1,6 @@
-import type { WatchedKeys } from '@synod/messages';
+import { overlapOf, type ScanRange, type WatchedKeys, watchedRange } from '@synod/messages';
 import type { Key, ShardId, Timestamp } from '@synod/two-phase-commit';
-import { keyText } from '../../state/rows/key-text';
+import { keyBytes, keyText } from '../../state/rows/key-text';
 import { ChangeLog } from '../../leader/reads/change-log';
 
 /** Watch that waits at this node. */
@@ -111,6 +111,15 @@ export class Feeds {
       if (leads) this.checkSoon(feed);
     }
     if (this.bytes > this.bytesMax) this.shrink();
+  }
+
+  /** Wakes the watches whose keys a drop may have deleted. */
+  dropped(range: ScanRange, ts: Timestamp, leads: boolean): void {
+    for (const feed of this.all()) {
+      if (overlapOf(range, watchedRange({ key: keyBytes(feed.key), isPrefix: feed.isPrefix })) === undefined) continue;
+      if (ts > feed.latestTs) feed.latestTs = ts;
+      if (leads) this.checkSoon(feed);
+    }
   }
 
   /** Forgets the changes of a shard whose rows were replaced without its log, as by a snapshot. */

@@ -5,6 +5,7 @@ import {
   checkTimestamp,
   checkWatchedKeys,
   isJobRowKey,
+  type ScanRange,
   type ShardLead,
   watchedRange,
   withPacked,
@@ -87,6 +88,10 @@ export class NodeWatches implements WatchHooks {
   written(shard: ShardId, key: Uint8Array, ts: Timestamp, leads: boolean): void {
     if (!this.feeds.isEmpty)
       this.feeds.written(shard, keyText(Buffer.isBuffer(key) ? key : Buffer.from(key)), ts, leads);
+  }
+
+  dropped(range: ScanRange, ts: Timestamp, leads: boolean): void {
+    this.feeds.dropped(range, ts, leads);
   }
 
   replaced(shard: ShardId, highestTs: Timestamp): void {
@@ -195,7 +200,8 @@ export class NodeWatches implements WatchHooks {
       if (isJobRowKey(keys.key) || !isJobRowKey(change.key)) changes.push(change);
     }
     this.sentChanges += changes.length;
-    return { changes, completeTs: later(afterTs, completeTs) };
+    const drops = parts.flatMap(({ source }) => source.drops(watchedRange(keys), afterTs, completeTs));
+    return { changes, ...(drops.length > 0 && { drops }), completeTs: later(afterTs, completeTs) };
   }
 }
 

@@ -22,6 +22,13 @@ export function contains({ start, end }: ScanRange, key: Buffer): boolean {
   return key.compare(start) >= 0 && (end.length === 0 || key.compare(end) < 0);
 }
 
+/** Returns the keys that two ranges share; undefined if there are none. */
+export function overlapOf(a: ScanRange, b: ScanRange): ScanRange | undefined {
+  const start = a.start.compare(b.start) > 0 ? a.start : b.start;
+  const end = b.end.length === 0 || (a.end.length > 0 && a.end.compare(b.end) < 0) ? a.end : b.end;
+  return end.length === 0 || start.compare(end) < 0 ? { start, end } : undefined;
+}
+
 const FIRST_KEY = Buffer.of(0);
 const AFTER_LAST_KEY = Buffer.alloc(KEY_BYTES_MAX + 1, 0xff);
 

@@ -4,7 +4,8 @@ import { leadsFromWire, leadsToWire, type ShardLead } from './attestation';
 import type { storageV1 } from '../gen/types';
 import { checkKey, KEY_BYTES_MAX } from '../limits';
 import { messageCodec } from '../protobuf/message-codec';
-import type { Epochs } from '../ranges/span';
+import type { ScanRange } from '../ranges/scan-range';
+import type { Epochs, Span } from '../ranges/span';
 import { wireInt64 } from '../protobuf/wire-int64';
 
 /** Keys of a watch: one key, or all keys that begin with `key`. */
@@ -13,13 +14,28 @@ export interface WatchedKeys {
   readonly isPrefix: boolean;
 }
 
-/** Committed write of one key. */
+/** Keys that one drop has deleted: those of the range that lie in `span`, unless they were written after `upTo`. */
+export interface DroppedKeys extends ScanRange {
+  /** Span of the shard. Each shard drops its keys at a timestamp of its own. */
+  readonly span: Span;
+  readonly upTo: Timestamp;
+}
+
+/** Drop as a node reports it, cut to the range of the watch. */
+export interface ShardDrop extends Omit<DroppedKeys, 'span'> {
+  readonly shard: ShardId;
+  readonly version: Timestamp;
+}
+
+/** Committed write of one key, or the drop of many. */
 export interface Change {
   readonly key: Buffer;
   /** New value; undefined if the key was deleted or has expired. */
   readonly value: Buffer | undefined;
   readonly version: Timestamp;
   readonly deadline?: Timestamp | undefined;
+  /** Keys of a drop; `key` is then their start. Only a watch that asks for drops as ranges yields such a change. */
+  readonly dropped?: DroppedKeys;
   /** Encoding of the other fields, if many answers contain this change. */
   readonly packed?: Buffer;
 }
@@ -42,6 +58,8 @@ export interface ChangesRequest extends Epochs {
 export interface ChangesResult {
   /** All changes of the shards in `(afterTs, completeTs]`, oldest first. */
   readonly changes: readonly Change[];
+  /** All drops in the same time; absent if there are none. */
+  readonly drops?: readonly ShardDrop[] | undefined;
   /** Timestamp up to which the answer is complete. If `throughTs` is 0, the timestamp after which the node has recorded all changes. */
   readonly completeTs: Timestamp;
   /** Shards that the node has not read, because it does not lead them. */
@@ -89,12 +107,18 @@ export function changesFromWire(message: storageV1.ChangesRequest__Output): Chan
   return { shard, otherShards, keys: { key, isPrefix }, ...span, keysOnly, attested: message.attested || undefined };
 }
 
-export function changedToWire({ changes, completeTs, skippedShards, leads }: ChangesResult): storageV1.ChangesResult {
+/** Byte after the key and version of a packed change. */
+const [DELETION, PUT, DROP] = [0, 1, 2];
+
+export function changedToWire(result: ChangesResult): storageV1.ChangesResult {
+  const { changes, drops = [], completeTs, skippedShards, leads } = result;
   const to = new ByteWriter();
   for (const change of changes) {
     if (change.packed === undefined) pack(to, change);
     else to.raw(change.packed);
   }
+  for (const { start, version, end, upTo, shard } of drops)
+    to.blob(start).int64(version).byte(DROP).blob(end).int64(upTo).varint(shard);
   return {
     changes: to.finish(),
     completeTs: wireInt64(completeTs),
@@ -109,19 +133,23 @@ export function withPacked(change: Change): Change {
 
 function pack(to: ByteWriter, { key, value, version, deadline = 0n }: Change): ByteWriter {
   to.blob(key).int64(version);
-  return value === undefined ? to.byte(0) : to.byte(1).blob(value).int64(deadline);
+  return value === undefined ? to.byte(DELETION) : to.byte(PUT).blob(value).int64(deadline);
 }
 
 export function changedFromWire(message: storageV1.ChangesResult__Output): ChangesResult {
   const from = new ByteReader(message.changes, 'changes of a watch');
   const changes: Change[] = [];
+  const drops: ShardDrop[] = [];
   while (!from.isAtEnd) {
-    const [key, version] = [from.blob(), from.int64()];
-    if (from.byte() === 0) changes.push({ key, value: undefined, version });
+    const [key, version, kind] = [from.blob(), from.int64(), from.byte()];
+    if (kind === DELETION) changes.push({ key, value: undefined, version });
+    else if (kind === DROP)
+      drops.push({ start: key, version, end: from.blob(), upTo: from.int64(), shard: from.varint() });
     else changes.push({ key, value: from.blob(), version, deadline: from.int64() || undefined });
   }
   return {
     changes,
+    ...(drops.length > 0 && { drops }),
     completeTs: BigInt(message.completeTs),
     skippedShards: message.skippedShards,
     ...leadsFromWire(message.leads),

@@ -63,11 +63,12 @@ export class LastingWatch {
 
   private async follow(): Promise<void> {
     const { store, waits } = this.parts;
-    this.watch = store.watches.open(this.keys, { signal: this.life.signal, progress: true });
+    this.watch = store.watches.open(this.keys, { signal: this.life.signal, progress: true, drops: 'ranges' });
     let isFirst = true;
     for await (const { changes, ts } of this.watch.batches) {
       this.busySinceUs = waits.clock.monotonicUs();
-      if (isFirst) this.handler.skipped(ts);
+      // After a drop, it is cheaper to read the results again than to hear of each record.
+      if (isFirst || changes.some(({ dropped }) => dropped !== undefined)) this.handler.skipped(ts);
       else if (changes.length > 0) await this.handler.changed(changes, this.position);
       isFirst = false;
       this.busySinceUs = Infinity;
