@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { fuzz, JSON_TOKENS, ofKind } from '@synod/harness';
 import { sha256 } from './files';
-import { encodeChanges, fileOf, readSegment, writeSegment } from './catalog/segment';
+import { changePage, fileOf, readSegment, writeSegment } from './catalog/segment';
 import { MANIFEST_FILE, writeManifest } from './manifest';
 import { PartWriter, readPart } from './part';
 import { writeSnapshot } from './snapshot-file';
@@ -31,7 +31,7 @@ beforeAll(async () => {
     manifests.push(saved.contentsOf(MANIFEST_FILE));
   }
   const deletion = { key: Buffer.from('a'), value: undefined, version: 14n };
-  await writeSegment(saved, 'c', SEGMENT, [encodeChanges([...ROWS, deletion])]);
+  await writeSegment(saved, 'c', SEGMENT, [changePage([...ROWS, deletion])]);
 });
 
 function folderWith(name: string, bytes: Buffer): MemoryFolder {

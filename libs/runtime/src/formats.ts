@@ -79,8 +79,8 @@ export const FORMATS = {
   firstSnapshot: 1,
   /** Manifest and parts of a backup. 2: with a snapshot of the coordination service. 3: with rows of collections. */
   backup: 3,
-  /** Segment with the store's changes, in the folder of `synod backup follow`. */
-  backupChanges: 1,
+  /** Segment with the store's changes, in the folder of `synod backup follow`. 2: has a drop of a range. Any other keeps format 1. */
+  backupChanges: 2,
   /** Field `cut` of a manifest, and the changes in the segments of the coordination service. Release 0.5.0 ignores both. */
   backupCoordination: 1,
   /** Record of a backup's last restorable moment, in the cluster's metadata. */
@@ -118,6 +118,7 @@ export const FORMATS = {
 /** Oldest number that this program still reads, for each format that it reads in more than one version. */
 export const OLDEST_FORMATS = {
   backup: 1,
+  backupChanges: 1,
   collectionRows: 1,
   collectionExport: 1,
   jobOutput: 1,

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import type { Change } from '@synod/messages';
-import { ByteReader, ByteWriter, FORMATS } from '@synod/runtime';
+import { ByteReader, ByteWriter, FORMATS, OLDEST_FORMATS } from '@synod/runtime';
 import type { Timestamp } from '@synod/two-phase-commit';
 import { type BackupFolder, BadFile, type ListedFile, readFile } from '../files';
 import { CHANGES, sortable, ticksOf } from './names';
@@ -22,6 +22,8 @@ export const SPAN_MAX = ticksOf(3_600_000);
 const NAME = /^changes-(\d{19})-(\d{19})$/;
 const SHA256_BYTES = 32;
 const NO_DEADLINE = 0n;
+/** Byte after the version and key of a change. */
+const [DELETION, PUT, DROP] = [0, 1, 2];
 
 export function fileOf({ afterTs, throughTs }: Segment): string {
   return `${CHANGES}${sortable(afterTs)}-${sortable(throughTs)}`;
@@ -38,23 +40,34 @@ export function segmentsIn(files: readonly ListedFile[]): ListedSegment[] {
   return segments.toSorted((a, b) => Number(a.afterTs - b.afterTs || b.throughTs - a.throughTs));
 }
 
+/** Encoded changes, with the lowest format of a segment that can hold them. */
+export interface ChangePage {
+  readonly bytes: Buffer;
+  readonly format: number;
+}
+
+export function changePage(changes: readonly Change[]): ChangePage {
+  const hasDrop = changes.some(({ dropped }) => dropped !== undefined);
+  return { bytes: encodeChanges(changes), format: (hasDrop ? FORMATS : OLDEST_FORMATS).backupChanges };
+}
+
 /**
  * Writes a segment atomically and durably.
- * @param pages results of `encodeChanges`, in commit order
+ * @param pages changes in commit order
  */
 export async function writeSegment(
   folder: BackupFolder,
   clusterId: string,
   segment: Segment,
-  pages: readonly Buffer[],
+  pages: readonly ChangePage[],
 ): Promise<void> {
   const header = new ByteWriter()
-    .varint(FORMATS.backupChanges)
+    .varint(pages.reduce<number>((highest, { format }) => Math.max(highest, format), OLDEST_FORMATS.backupChanges))
     .blob(Buffer.from(clusterId))
     .int64(segment.afterTs)
     .int64(segment.throughTs)
     .finish();
-  const body = Buffer.concat([header, ...pages]);
+  const body = Buffer.concat([header, ...pages.map(({ bytes }) => bytes)]);
   await folder.write(fileOf(segment), Buffer.concat([body, checksumOf(body)]));
 }
 
@@ -69,7 +82,7 @@ export async function readSegment(
   if (!checksumOf(body).equals(bytes.subarray(-SHA256_BYTES))) throw new BadFile(file, 'has a wrong checksum');
   const from = new ByteReader(body, file);
   const format = from.varint();
-  if (format !== FORMATS.backupChanges)
+  if (format < OLDEST_FORMATS.backupChanges || format > FORMATS.backupChanges)
     throw new BadFile(file, `has format ${format}; use the release that wrote it`, 'failed-precondition');
   const clusterId = from.blob().toString();
   const written = fileOf({ afterTs: from.int64(), throughTs: from.int64() });
@@ -77,12 +90,16 @@ export async function readSegment(
   return { clusterId, decode: () => decodeChanges(from) };
 }
 
+/** A drop is stored without its `upTo`: it deletes all earlier versions of its keys. See `withPlainDrops`. */
 export function encodeChanges(changes: readonly Change[]): Buffer {
   const to = new ByteWriter();
-  for (const { version, key, value, deadline = NO_DEADLINE } of changes) {
+  for (const { version, key, value, deadline = NO_DEADLINE, dropped } of changes) {
     to.int64(version).blob(key);
-    if (value === undefined) to.byte(0);
-    else to.byte(1).blob(value).int64(deadline);
+    if (dropped !== undefined) {
+      const { end, span } = dropped;
+      to.byte(DROP).blob(end).blob(Buffer.from(span.start, 'latin1')).blob(Buffer.from(span.end, 'latin1'));
+    } else if (value === undefined) to.byte(DELETION);
+    else to.byte(PUT).blob(value).int64(deadline);
   }
   return to.finish();
 }
@@ -90,8 +107,14 @@ export function encodeChanges(changes: readonly Change[]): Buffer {
 export function decodeChanges(from: ByteReader): Change[] {
   const changes: Change[] = [];
   while (!from.isAtEnd) {
-    const [version, key] = [from.int64(), from.blob()];
-    const [value, deadline] = from.byte() === 0 ? [undefined, NO_DEADLINE] : [from.blob(), from.int64()];
+    const [version, key, kind] = [from.int64(), from.blob(), from.byte()];
+    if (kind === DROP) {
+      const end = from.blob();
+      const span = { start: from.blob().toString('latin1'), end: from.blob().toString('latin1') };
+      changes.push({ version, key, value: undefined, dropped: { start: key, end, span, upTo: version - 1n } });
+      continue;
+    }
+    const [value, deadline] = kind === DELETION ? [undefined, NO_DEADLINE] : [from.blob(), from.int64()];
     changes.push({ version, key, value, deadline: deadline === NO_DEADLINE ? undefined : deadline });
   }
   return changes;

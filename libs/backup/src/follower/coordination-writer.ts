@@ -5,7 +5,7 @@ import type { Catalog, Full } from '../catalog/catalog';
 import { readChanges } from '../catalog/changes';
 import { fromSegment, noteLeap, toSegment } from '../catalog/coordination-segments';
 import { COORDINATION } from '../catalog/names';
-import { encodeChanges, writeSegment } from '../catalog/segment';
+import { changePage, writeSegment } from '../catalog/segment';
 import { type BackupFolder, withPrefix } from '../files';
 import type { Manifest } from '../manifest';
 import type { FollowContext } from './options';
@@ -91,7 +91,7 @@ export class CoordinationWriter {
     const span = { afterTs: saved.ts, throughTs: cut.ts };
     const isLeap = changes[0]?.change.kind === 'leap';
     if (isLeap) await noteLeap(this.folder, span);
-    await writeSegment(this.folder, this.context.clusterId, span, [encodeChanges(toSegment(changes, cut))]);
+    await writeSegment(this.folder, this.context.clusterId, span, [changePage(toSegment(changes, cut))]);
     this.saved = cut;
     if (isLeap) this.context.report({ kind: 'leap', ...span });
     return true;

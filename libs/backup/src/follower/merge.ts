@@ -3,7 +3,8 @@ import type { Catalog } from '../catalog/catalog';
 import { readChanges } from '../catalog/changes';
 import { CHANGES, namesBetween, SLICE_NAMES } from '../catalog/names';
 import {
-  encodeChanges,
+  type ChangePage,
+  changePage,
   fileOf,
   type ListedSegment,
   readSegment,
@@ -93,10 +94,10 @@ async function merge(
 ): Promise<void> {
   const { folder } = catalog;
   const { afterTs, throughTs: untilTs } = group;
-  const pages: Buffer[] = [];
+  const pages: ChangePage[] = [];
   const wanted = { clusterId, afterTs, untilTs, segments: catalog.link(group.segments, afterTs) };
   const reachedTs = await readChanges(catalog, wanted, (changes) => {
-    pages.push(encodeChanges(changes));
+    pages.push(changePage(changes));
   });
   if (reachedTs < untilTs) return;
   const merged = fileOf(group);

@@ -2,10 +2,11 @@ import type { SnapshotHold } from '@synod/routing';
 import { ByteReader, type Cancel, onAbort, SynodError, UNLIMITED } from '@synod/runtime';
 import type { Timestamp } from '@synod/two-phase-commit';
 import { ticksOf } from '../catalog/names';
-import { decodeChanges, encodeChanges, SEGMENT_BYTES, SPAN_MAX, writeSegment } from '../catalog/segment';
+import { type ChangePage, changePage, decodeChanges, SEGMENT_BYTES, SPAN_MAX, writeSegment } from '../catalog/segment';
 import type { BackupFolder } from '../files';
 import type { CoordinationWriter } from './coordination-writer';
 import type { FollowContext } from './options';
+import { withPlainDrops } from './plain-drops';
 
 /** Span of a segment without changes. It proves that nothing happened, which a missing file could not. */
 const IDLE_SEGMENT_MS = 60_000;
@@ -95,8 +96,14 @@ export class SegmentWriter {
   private async writeSegments(signal: AbortSignal): Promise<void> {
     const { client, ports, intervalMs } = this.context;
     const { roots, hasOrderedSpan } = client.routing.map;
-    const watch = client.watches.open(ALL_KEYS, { after: this.savedTs, progress: true, roots, signal });
-    let [pages, bytes] = [[] as Buffer[], 0];
+    const watch = client.watches.open(ALL_KEYS, {
+      after: this.savedTs,
+      progress: true,
+      roots,
+      signal,
+      drops: 'ranges',
+    });
+    let [pages, bytes] = [[] as ChangePage[], 0];
     // A full backup waits for the first cut of the coordination service.
     let isDue = this.coordination !== undefined && this.coordination.savedTs === undefined;
     const tick = (): void => {
@@ -114,16 +121,18 @@ export class SegmentWriter {
       client.timestamps.next().then(stopAt, () => this.watching?.abort());
     });
     try {
-      for await (const { changes, ts } of watch.batches) {
+      for await (const { changes: reported, ts } of watch.batches) {
         // The watch lacks a shard that was founded since its start. The next watch reads this batch again.
         if (!hasOrderedSpan && (await this.mayHaveSpan(signal))) break;
+        const changes = await withPlainDrops(client, reported, signal);
+        if (changes === undefined) break;
         // The first batch of a watch in the present is empty, and gives its starting point.
         if (this.savedTs === undefined) this.unbrokenSinceTs = ts;
         const afterTs = this.savedTs ?? this.advanceTo(ts);
         this.readTs = ts;
-        const page = encodeChanges(changes);
+        const page = changePage(changes);
         pages.push(page);
-        bytes += page.length;
+        bytes += page.bytes.length;
         const isLast = stopTs !== undefined && ts >= stopTs;
         if (stopTs !== undefined) watch.askForProgress();
         if (!isLast && !isDue && bytes < SEGMENT_BYTES) continue;
@@ -154,15 +163,17 @@ export class SegmentWriter {
     });
   }
 
-  private async saveWhole(fromTs: Timestamp, untilTs: Timestamp, pages: readonly Buffer[]): Promise<void> {
+  private async saveWhole(fromTs: Timestamp, untilTs: Timestamp, pages: readonly ChangePage[]): Promise<void> {
     await this.coordination?.save(untilTs, 'write');
     await this.save(fromTs, untilTs, pages);
   }
 
   /** Writes one segment; after a long outage, one for each `SPAN_MAX`. */
-  private async save(fromTs: Timestamp, untilTs: Timestamp, pages: readonly Buffer[]): Promise<void> {
+  private async save(fromTs: Timestamp, untilTs: Timestamp, pages: readonly ChangePage[]): Promise<void> {
     const all =
-      untilTs - fromTs > SPAN_MAX ? decodeChanges(new ByteReader(Buffer.concat(pages), 'changes')) : undefined;
+      untilTs - fromTs > SPAN_MAX
+        ? decodeChanges(new ByteReader(Buffer.concat(pages.map(({ bytes }) => bytes)), 'changes'))
+        : undefined;
     for (let afterTs = fromTs; afterTs < untilTs; afterTs += SPAN_MAX) {
       const throughTs = afterTs + SPAN_MAX < untilTs ? afterTs + SPAN_MAX : untilTs;
       const share = all?.filter(({ version }) => version > afterTs && version <= throughTs);
@@ -170,7 +181,7 @@ export class SegmentWriter {
         this.folder,
         this.context.clusterId,
         { afterTs, throughTs },
-        share ? [encodeChanges(share)] : pages,
+        share ? [changePage(share)] : pages,
       );
       this.advanceTo(throughTs);
     }

@@ -1,13 +1,14 @@
 import { createHash } from 'node:crypto';
-import type { Change } from '@synod/messages';
-import { crc32 } from '@synod/runtime';
+import type { Change, DroppedKeys } from '@synod/messages';
+import { ByteReader, crc32 } from '@synod/runtime';
 import type { Full } from '../catalog/catalog';
-import { encodeChanges } from '../catalog/segment';
+import { decodeChanges, encodeChanges } from '../catalog/segment';
 import { totalsOf } from '../manifest';
 import { readRows, type SavedRow } from '../part';
 import type { OnProgress } from '../progress';
 import { MARKER_KEY } from '../restore-marker';
 import { fetchParts, type Scratch, Spool } from '../scratch';
+import { DroppedRanges } from './dropped-ranges';
 
 /** Rows that a restore writes together. */
 export interface RowPage {
@@ -44,7 +45,9 @@ interface Writes {
 /** Share of the rows whose changed keys fit in memory together. */
 interface Bucket {
   readonly saved: Writes;
+  /** Changes that no drop has undone. */
   readonly changes: Writes;
+  readonly dropped: DroppedRanges;
 }
 
 const BUCKET_BYTES = 32 << 20;
@@ -62,6 +65,7 @@ const MARKER = Buffer.from(MARKER_KEY);
 export class RowJoin {
   /** Changes of consecutive spans of time, oldest first. */
   private readonly spans: Spool[] = [];
+  private readonly dropped = new DroppedRanges();
   private readonly hash = createHash('sha256');
   private keyBytes = 0;
   private changeCount = 0;
@@ -74,7 +78,11 @@ export class RowJoin {
     const spool = new Spool(scratch);
     this.spans.unshift(spool);
     return (all) => {
-      const changes = all.filter(({ key }) => !key.equals(MARKER) && only(key));
+      const drops = encodeChanges(all.filter(({ dropped }) => dropped !== undefined));
+      this.hash.update(drops);
+      // The keys of a decoded change are views, which would keep the whole segment in memory.
+      for (const { dropped } of decodeChanges(new ByteReader(drops, 'drops'))) this.dropped.add(dropped as DroppedKeys);
+      const changes = all.filter(({ key, dropped }) => dropped === undefined && !key.equals(MARKER) && only(key));
       for (const { key } of changes) this.keyBytes += KEY_BYTES + key.length;
       this.changeCount += changes.length;
       const page = encodeChanges(changes);
@@ -89,7 +97,11 @@ export class RowJoin {
     const count = Math.max(1, Math.ceil(this.keyBytes / bucketBytes));
     const { buckets: saved, rowCount } = await this.readSaved(full, count);
     const changes = await this.splitChanges(count);
-    const buckets = saved.map((rows, index) => ({ saved: rows, changes: changes[index] as Writes }));
+    const buckets = saved.map((rows, index) => ({
+      saved: rows,
+      changes: changes[index] as Writes,
+      dropped: this.dropped,
+    }));
     const digest = this.hash.update(`${count} ${PAGE_BYTES} ${ROW_BYTES}`).digest('hex').slice(0, 16);
     return { digest, pages: () => pagesOf(buckets, rowCount + this.changeCount) };
   }
@@ -103,9 +115,10 @@ export class RowJoin {
   }
 
   private async splitChanges(count: number): Promise<readonly Writes[]> {
-    const { spans } = this;
+    const { spans, dropped } = this;
     async function* pages(): AsyncGenerator<Change[]> {
-      for (const span of spans) yield* span.pages();
+      for (const span of spans)
+        for await (const page of span.pages()) yield page.filter(({ key, version }) => !dropped.hides(key, version));
     }
     if (count === 1) return [{ pages }];
     const { buckets } = await split(pages(), count, { scratch: this.options.scratch });
@@ -166,13 +179,16 @@ async function* pagesOf(buckets: readonly Bucket[], writeCount: number): AsyncGe
 }
 
 /** Yields the last write of each key. Only the changed keys stay in memory, not their values. */
-async function* join({ saved, changes }: Bucket): AsyncGenerator<{ latest: Write[]; readCount: number }> {
+async function* join({ saved, changes, dropped }: Bucket): AsyncGenerator<{ latest: Write[]; readCount: number }> {
   const lastPositions = new Map<string, number>();
   let position = 0;
   for await (const page of changes.pages())
     for (const { key } of page) lastPositions.set(key.toString('latin1'), position++);
   for await (const page of saved.pages())
-    yield { latest: page.filter(({ key }) => !lastPositions.has(key.toString('latin1'))), readCount: page.length };
+    yield {
+      latest: page.filter(({ key }) => !lastPositions.has(key.toString('latin1')) && !dropped.hides(key, 0n)),
+      readCount: page.length,
+    };
   position = 0;
   for await (const page of changes.pages()) {
     const latest = page.filter(({ key }, index) => lastPositions.get(key.toString('latin1')) === position + index);

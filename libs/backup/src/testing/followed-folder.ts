@@ -1,6 +1,7 @@
+import type { Change } from '@synod/messages';
 import { Catalog } from '../catalog/catalog';
 import { fullPrefix } from '../catalog/names';
-import { encodeChanges, fileOf, writeSegment } from '../catalog/segment';
+import { changePage, fileOf, writeSegment } from '../catalog/segment';
 import { wholeCoverage } from '../catalog/windows';
 import { withPrefix } from '../files';
 import { writeManifest } from '../manifest';
@@ -44,7 +45,12 @@ export class FollowedFolder {
     return prefix;
   }
 
-  async segment(after: number, through: number, commits: Record<number, Writes> = {}): Promise<string> {
+  async segment(
+    after: number,
+    through: number,
+    commits: Record<number, Writes> = {},
+    drops: readonly Change[] = [],
+  ): Promise<string> {
     const changes = Object.entries(commits).flatMap(([ts, writes]) =>
       Object.entries(writes).map(([key, value]) => ({
         key: Buffer.from(key),
@@ -53,7 +59,9 @@ export class FollowedFolder {
       })),
     );
     const span = { afterTs: BigInt(after), throughTs: BigInt(through) };
-    await writeSegment(this.memory, this.clusterId, span, [encodeChanges(changes)]);
+    await writeSegment(this.memory, this.clusterId, span, [
+      changePage([...drops, ...changes].sort((a, b) => Number(a.version - b.version))),
+    ]);
     return fileOf(span);
   }
 

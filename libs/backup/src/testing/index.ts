@@ -3,5 +3,5 @@ export { MemoryDisk } from './memory-disk';
 export { MemoryFolder } from './memory-folder';
 // The formats, for building an old or large folder without a cluster.
 export { fullPrefix, ticksOf } from '../catalog/names';
-export { encodeChanges, fileOf, segmentsIn, writeSegment } from '../catalog/segment';
+export { changePage, fileOf, segmentsIn, writeSegment } from '../catalog/segment';
 export { withPrefix } from '../files';

@@ -1,15 +1,7 @@
 // Followed folders as a follower leaves them with its defaults, if it may not merge.
 import { randomBytes } from 'node:crypto';
 import { type BackupFolder, DiskFolder, saveRows } from '@synod/backup';
-import {
-  encodeChanges,
-  fileOf,
-  fullPrefix,
-  MemoryDisk,
-  ticksOf,
-  withPrefix,
-  writeSegment,
-} from '@synod/backup/testing';
+import { changePage, fileOf, fullPrefix, MemoryDisk, ticksOf, withPrefix, writeSegment } from '@synod/backup/testing';
 import type { Objects } from './bucket';
 
 export interface Followed extends Objects {
@@ -77,9 +69,7 @@ async function writeFull(folder: BackupFolder, timestamp: bigint, pageCount: num
 
 function writeChanges(folder: BackupFolder, fullTs: bigint, index: number, rows: Rows): Promise<void> {
   const span = spanOf(fullTs, index);
-  return writeSegment(folder, CLUSTER_ID, span, [
-    encodeChanges(rows.map((row) => ({ ...row, version: span.throughTs }))),
-  ]);
+  return writeSegment(folder, CLUSTER_ID, span, [changePage(rows.map((row) => ({ ...row, version: span.throughTs })))]);
 }
 
 function spanOf(fullTs: bigint, index: number): { afterTs: bigint; throughTs: bigint } {

@@ -94,8 +94,8 @@ export const BACKUP_MUTANTS: readonly Mutant[] = [
     area: 'follow',
     breaks: 'A merged segment keeps every change, so that no moment is lost.',
     file: 'libs/backup/src/follower/merge.ts',
-    find: 'encodeChanges(changes)',
-    replace: 'encodeChanges([...new Map(changes.map((each) => [String(each.key), each])).values()])',
+    find: 'changePage(changes)',
+    replace: 'changePage([...new Map(changes.map((each) => [String(each.key), each])).values()])',
   },
   {
     name: 'merge-hides-a-gap',
