@@ -1,17 +1,19 @@
 // A drop has four steps. If it is interrupted, the fence stays, and a repeat does all steps again.
 //   1. fence    storage nodes and members refuse all writes but deletions, and masters refuse new jobs
-//   2. empty    deletes collections and keys until a pass finds none, because a write can arrive before its leader learns of the fence
+//   2. empty    drops collections, then keys, until a pass finds none, because a write can arrive before its leader learns of the fence
 //   3. finish   deletes the coordination keys
 //   4. lift     the name can be used again
-import { serviceDefinition } from '@synod/messages';
+import { serviceDefinition, watchedRange } from '@synod/messages';
 import { jobKeys, prefixRange } from '@synod/metadata';
+import { scanShards } from '@synod/routing';
 import { prefixEnd, SynodError, UNLIMITED } from '@synod/runtime';
+import { dropRange, type OpenWatch } from '@synod/store-client';
 import type { Client } from './client';
 
 export interface Dropped {
   readonly collections: number;
-  /** Number of keys in the store, with the rows of queues and schedules. */
-  readonly keys: number;
+  /** Whether the store had keys, or rows of queues and schedules. A drop does not visit them, so it cannot count them. */
+  readonly hadKeys: boolean;
   readonly coordinationKeys: number;
   /** Whether an earlier drop had left its fence. */
   readonly wasFenced: boolean;
@@ -19,6 +21,8 @@ export interface Dropped {
 
 /** Number of coordination keys that one request deletes. A larger deletion would hold up the members, and flood their watchers. */
 const COORDINATION_PAGE_KEYS = 1_000;
+/** Time limit for each wait of the watch that finds late writes. */
+const WATCH_TIMEOUT_US = 30_000_000;
 /** Maximum number of passes. The second is empty, unless a storage node is cut off from the coordination service. */
 const PASSES_MAX = 20;
 
@@ -44,12 +48,13 @@ export async function dropNamespace(client: Client, dropCollection: (name: strin
     });
   }
   try {
-    const deleted = await emptyStore(client, dropCollection);
+    const collections = await dropCollections(client, dropCollection);
+    const hadKeys = await dropKeys(client);
     // A master may have checked the fence before it was raised, and accepted the job only after the check above.
     await checkNoJob(client, 'the drop is unfinished');
     const coordinationKeys = await deleteCoordinationKeys(client);
     await lift();
-    return { ...deleted, coordinationKeys, wasFenced };
+    return { collections, hadKeys, coordinationKeys, wasFenced };
   } catch (cause) {
     if (!(cause instanceof SynodError)) throw cause;
     const advice = `the namespace refuses writes until you run "synod namespace drop ${namespace.name}" again`;
@@ -109,23 +114,60 @@ async function isWithoutJobs({ etcd }: Client): Promise<boolean> {
   }
 }
 
-async function emptyStore(
-  client: Client,
-  dropCollection: (name: string) => Promise<void>,
-): Promise<Pick<Dropped, 'collections' | 'keys'>> {
-  const total = { collections: 0, keys: 0 };
+/** Returns the number of dropped collections. */
+async function dropCollections(client: Client, dropCollection: (name: string) => Promise<void>): Promise<number> {
+  let count = 0;
   for (let pass = 0; pass < PASSES_MAX; pass++) {
     const collections = await client.collections();
+    if (collections.length === 0) return count;
     // A collection with referrers cannot be dropped, and collections may refer to each other in a circle.
     for (const { name, references = [] } of collections)
       for (const reference of references) await (await client.collection(name)).dropReference(reference.name);
     for (const { name } of collections) await dropCollection(name);
-    const keys = await client.stored.kv.deleteRange(client.namespace.keys.bytes);
-    if (collections.length + keys === 0) return total;
-    total.collections += collections.length;
-    total.keys += keys;
+    count += collections.length;
   }
-  throw new SynodError('unavailable', 'a storage node has not learned of the fence; see "synod doctor"');
+  throw fenceUnknown();
+}
+
+/** Reports whether there were keys. A watch finds the writes that pass the fence, because a second list would visit all dropped keys. */
+async function dropKeys({ store, namespace }: Client): Promise<boolean> {
+  const keys = { key: namespace.keys.bytes, isPrefix: true };
+  const range = watchedRange(keys);
+  const watch = store.watches.open(keys, {
+    keysOnly: true,
+    progress: true,
+    drops: 'ranges',
+    timeoutUs: WATCH_TIMEOUT_US,
+  });
+  try {
+    let { ts: upTo } = await readThrough(watch, 0n);
+    const { rows } = await scanShards(store.router, range, { limit: 1, keysOnly: true, readTs: upTo });
+    if (rows.length === 0) return false;
+    for (let pass = 0; pass < PASSES_MAX; pass++) {
+      await dropRange(store, range, upTo);
+      const { ts, hasPuts } = await readThrough(watch, await store.timestamps.nextFor(UNLIMITED));
+      if (!hasPuts) return true;
+      upTo = ts;
+    }
+  } finally {
+    await watch.batches.return();
+  }
+  throw fenceUnknown();
+}
+
+function fenceUnknown(): SynodError {
+  return new SynodError('unavailable', 'a storage node has not learned of the fence; see "synod doctor"');
+}
+
+/** Reads a watch at least up to a timestamp. Returns its new position, and whether it has met a write that is no deletion. */
+async function readThrough(watch: OpenWatch, throughTs: bigint): Promise<{ ts: bigint; hasPuts: boolean }> {
+  for (let hasPuts = false; ;) {
+    watch.askForProgress();
+    const { done, value: batch } = await watch.batches.next();
+    if (done === true) throw new SynodError('unavailable', 'the client is closed');
+    hasPuts ||= batch.changes.some(({ value }) => value !== undefined);
+    if (batch.ts >= throughTs) return { ts: batch.ts, hasPuts };
+  }
 }
 
 async function deleteCoordinationKeys({ namespace, etcd }: Client): Promise<number> {

@@ -37,14 +37,14 @@ function drop(name: string, options: EndpointOptions & { readonly yes?: boolean 
       await checkDroppable(synod);
       await confirm(`Drop the namespace ${name} with all its data?`, 'nothing was dropped');
     }
-    const { collections, keys, coordinationKeys, wasFenced } = await dropNamespace(synod, (collection) =>
+    const { collections, hadKeys, coordinationKeys, wasFenced } = await dropNamespace(synod, (collection) =>
       dropStored(synod, collection),
     );
-    if (collections + keys + coordinationKeys === 0 && !wasFenced)
+    if (collections + coordinationKeys === 0 && !hadKeys && !wasFenced)
       throw new SynodError('not-found', `the namespace ${name} holds nothing; see "${SYNOD} namespace list"`);
     const counts = [
       countText(collections, 'collection'),
-      countText(keys, 'key'),
+      hadKeys ? 'all keys' : 'no keys',
       countText(coordinationKeys, 'coordination key'),
     ];
     process.stdout.write(`Dropped the namespace ${name}: ${counts.join(', ')}.\n`);

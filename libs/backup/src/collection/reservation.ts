@@ -9,11 +9,8 @@ import {
   NULL,
 } from '@synod/records';
 import { UNLIMITED } from '@synod/runtime';
-import { BatchWriter, type StoreClient, writeConditionally } from '@synod/store-client';
+import { BatchWriter, dropRange, type StoreClient, writeConditionally } from '@synod/store-client';
 import type { Timestamp } from '@synod/two-phase-commit';
-
-/** Number of keys of an unfinished restore that are listed at a time. */
-const ERASED_ROWS = 4_000;
 
 /**
  * Sole right to fill a collection. Its definition has the mark `restoring`, which keeps applications out. Each write checks the version of
@@ -41,9 +38,9 @@ export class Reservation {
       tx.write({ key, value: encodeDefinition({ ...definition, restoring: true }) });
       return stored !== undefined;
     });
-    const reservation = new Reservation(store, layout, ts, tookOver);
-    await reservation.erase();
-    return reservation;
+    // The drop ends below the new definition, because this restore writes under it.
+    if (tookOver) await dropRange(store, { start: layout.keyAt(NULL), end: layout.keyAt(HIGHEST) }, ts - 1n);
+    return new Reservation(store, layout, ts, tookOver);
   }
 
   /**
@@ -78,12 +75,6 @@ export class Reservation {
   /** Opens the collection to applications, and ends the reservation. */
   publish(definition: Definition): Promise<void> {
     return this.write([{ key: this.layout.prefix, value: encodeDefinition(definition) }]);
-  }
-
-  private async erase(): Promise<void> {
-    const range = { start: this.layout.keyAt(NULL), end: this.layout.keyAt(HIGHEST) };
-    for await (const { rows } of this.store.pages(range, { limit: ERASED_ROWS, keysOnly: true }))
-      await this.write(rows.map(({ key }) => ({ key, value: undefined })));
   }
 }
 

@@ -1,3 +1,4 @@
+import type { Row } from '@synod/messages';
 import {
   asDropping,
   decodeDefinition,
@@ -9,7 +10,6 @@ import {
   NULL,
   PART_LISTS,
   type PartKind,
-  type Place,
   type Reference,
   removeReference,
   siblingOf,
@@ -18,7 +18,7 @@ import {
   withoutPart,
 } from '@synod/records';
 import type { Call } from '@synod/runtime';
-import { writeConditionally } from '@synod/store-client';
+import { dropRange, writeConditionally } from '@synod/store-client';
 import type { Context } from '../context';
 import { newestRow } from '../writes/single-write';
 import { changeDefinitions, storesRules } from './definitions';
@@ -33,7 +33,7 @@ export interface Removal {
   readonly cause: 'dropped' | 'failed';
 }
 
-/** Removes an index or a rule from the definition, and reports whether it was there. Then deletes the entries that nothing needs any more. */
+/** Removes an index or a rule from the definition, and reports whether it was there. Then drops the entries that nothing needs any more. */
 export async function removePart(context: Context, removal: Removal, nextCall: () => Call): Promise<boolean> {
   const { layout, reader } = context;
   const { name } = layout;
@@ -58,11 +58,11 @@ export async function removePart(context: Context, removal: Removal, nextCall: (
     else all.set(name, withChildIndexes(name, withoutPart(all.get(name) as Definition, kind, part.id), 'building'));
   });
   reader.definitionIn(row);
-  if (kind !== 'check') await eraseEntries(context, [...new Set([name, ...parents])], nextCall);
+  if (kind !== 'check') await dropEntries(context, [...new Set([name, ...parents])], nextCall);
   return existed;
 }
 
-/** Stops all writers, deletes the rows, and at last the definition. */
+/** Stops all writers, drops the rows, and at last deletes the definition. */
 export async function dropCollection(context: Context, nextCall: () => Call): Promise<void> {
   const { store, layout } = context;
   const { name, prefix: key } = layout;
@@ -80,15 +80,16 @@ export async function dropCollection(context: Context, nextCall: () => Call): Pr
     all.set(name, asDropping(stored));
   });
   if (marked === undefined) return;
-  await eraseEntries(context, [...new Set(parents)], nextCall);
-  await erase(context, layout, NULL, HIGHEST, ({ dropping }) => dropping === true, nextCall);
-  // If the version differs, another process has finished the drop.
-  const checks = [{ key, version: marked.version }];
-  await writeConditionally(
-    store,
-    { kind: 'conditional', key, checks, writes: [{ key, value: undefined }] },
-    nextCall(),
-  );
+  await dropEntries(context, [...new Set(parents)], nextCall);
+  const rows = { start: layout.keyAt(NULL), end: layout.keyAt(HIGHEST) };
+  for (let row: Row | undefined = marked; row !== undefined && decodeDefinition(name, row.value).dropping;) {
+    await dropRange(store, rows, row.version, nextCall);
+    const [checks, writes] = [[{ key, version: row.version }], [{ key, value: undefined }]];
+    const { outcome } = await writeConditionally(store, { kind: 'conditional', key, checks, writes }, nextCall());
+    if (outcome === 'written') return;
+    // Another process has finished the drop, or has only changed the definition, as `dropIndex` does.
+    row = await newestRow(context, key, nextCall());
+  }
 }
 
 function checkHasNoReferrers(layout: Layout, { referrers = [] }: Definition): void {
@@ -101,46 +102,26 @@ function checkHasNoReferrers(layout: Layout, { referrers = [] }: Definition): vo
   );
 }
 
-/** Deletes the entries of all indexes that were ever removed from some collections. */
-async function eraseEntries(context: Context, collections: readonly string[], nextCall: () => Call): Promise<void> {
+/** Drops the entries of all indexes that were ever removed from some collections. An earlier call may have ended before this step. */
+async function dropEntries(context: Context, collections: readonly string[], nextCall: () => Call): Promise<void> {
   for (const name of collections) {
     const layout = siblingOf(context.layout, name);
     const row = await newestRow(context, layout.prefix, nextCall());
     if (row === undefined) continue;
-    const definition = decodeDefinition(name, row.value);
-    const { checks = [], references = [], nextId } = definition;
-    const ruleIds = new Set([...checks, ...references].map(({ id }) => id));
-    for (let id = 1; id < nextId; id++) {
-      const isUnused = ({ indexes }: Definition): boolean => indexes.every((index) => index.id !== id);
-      if (isUnused(definition) && !ruleIds.has(id))
-        await erase(context, layout, indexPlace(id), indexPlace(id + 1), isUnused, nextCall);
+    for (const [first, end] of removedIndexIds(decodeDefinition(name, row.value))) {
+      const range = { start: layout.keyAt(indexPlace(first)), end: layout.keyAt(indexPlace(end)) };
+      await dropRange(context.store, range, row.version, nextCall);
     }
   }
 }
 
-/** Deletes a range of rows, for as long as the definition says that nobody uses them. The collection may be declared anew meanwhile. */
-async function erase(
-  context: Context,
-  layout: Layout,
-  from: Place,
-  to: Place,
-  isUnused: (definition: Definition) => boolean,
-  nextCall: () => Call,
-): Promise<void> {
-  const { store, pageRows: limit } = context;
-  const range = { start: layout.keyAt(from), end: layout.keyAt(to) };
-  for await (const { rows } of store.pages(range, { limit, keysOnly: true, nextCall })) {
-    const writes = rows.map(({ key }) => ({ key, value: undefined }));
-    while (writes[0] !== undefined) {
-      const row = await newestRow(context, layout.prefix, nextCall());
-      if (row === undefined || !isUnused(decodeDefinition(layout.name, row.value))) return;
-      const checks = [{ key: row.key, version: row.version }];
-      const { outcome } = await writeConditionally(
-        store,
-        { kind: 'conditional', key: writes[0].key, checks, writes },
-        nextCall(),
-      );
-      if (outcome === 'written') break;
-    }
+/** Yields the runs of ids between the present indexes, each without its end. Skips runs in which every id belongs to a rule. */
+function* removedIndexIds({ indexes, checks = [], references = [], nextId }: Definition): Generator<[number, number]> {
+  const ruleIds = [...checks, ...references].map(({ id }) => id);
+  let first = 1;
+  for (const end of [...indexes.map(({ id }) => id).sort((a, b) => a - b), nextId]) {
+    const ruleCount = ruleIds.filter((id) => first <= id && id < end).length;
+    if (end - first > ruleCount) yield [first, end];
+    first = end + 1;
   }
 }
