@@ -6,6 +6,7 @@ import { COLLECTION_STATES, runCollectionsSeed, runIncrementsSeed, runRulesSeed 
 import { INCREMENT_STATES } from './collections/counter-users';
 import { runConsensusSeed } from './consensus/consensus-area';
 import { CONTENTION_STATES, contentionScenario } from './contention/contention-scenario';
+import { DROP_STATES, runDropsSeed } from './drops/drops-area';
 import { FORGETTING_STATES, forgettingScenario } from './forgetting/forgetting-scenario';
 import { elasticScenario } from './elastic/elastic-scenario';
 import { CLUSTER_STATES, CONSENSUS_STATES, ELASTIC_STATES, STORE_STATES } from './rare-states';
@@ -55,6 +56,7 @@ export type AreaName =
   | 'collections'
   | 'increments'
   | 'rules'
+  | 'drops'
   | 'queues'
   | 'sdk';
 
@@ -67,6 +69,7 @@ export type Size = (typeof SIZES)[number];
  * A campaign is expected to reach every rare state, and to catch every mutant that has no directed test.
  */
 export const SEEDS: Readonly<Record<AreaName, Readonly<Record<Size, number>>>> = {
+  drops: { few: 1, gate: 8, many: 32, campaign: 500 },
   rules: { few: 1, gate: 10, many: 32, campaign: 500 },
   links: { few: 1, gate: SMALL_CASES, many: SMALL_CASES, campaign: 6 * SMALL_CASES },
   lasting: { few: 1, gate: 12, many: 60, campaign: 1_000 },
@@ -186,6 +189,7 @@ export const AREAS: Readonly<Record<AreaName, Area>> = {
   jobs: { runSeed: runJobsSeed, rareStates: JOBS_STATES, rareStatesFromSeeds: 1000 },
   collections: { runSeed: runCollectionsSeed, rareStates: COLLECTION_STATES, rareStatesFromSeeds: 20 },
   increments: { runSeed: runIncrementsSeed, rareStates: INCREMENT_STATES, rareStatesFromSeeds: 20 },
+  drops: { runSeed: runDropsSeed, rareStates: DROP_STATES, rareStatesFromSeeds: 32 },
   rules: { runSeed: runRulesSeed, rareStates: RULE_STATES, rareStatesFromSeeds: 32 },
   queues: { runSeed: runQueuesSeed, rareStates: QUEUE_STATES, rareStatesFromSeeds: 20 },
   sdk: { runSeed: runSdkSeed, rareStates: SDK_STATES, rareStatesFromSeeds: 200 },

@@ -357,7 +357,7 @@ export class SimulatedCluster {
     const transport = withRequestFaults(ports, () => this.turbulent);
     this.admin ??= new StoreAdmin(this.coordination(ports, 'service'));
     const { users } = this;
-    const connectAs = (user: string, over = transport): Client =>
+    const connectAs = (user: string, over = transport, namespace?: string): Client =>
       createClient(
         {
           ...ports,
@@ -367,12 +367,19 @@ export class SimulatedCluster {
           process: PROCESS,
           zone: this.zoneOf(name),
         },
-        { endpoints: this.consensusAddresses, etcd: coordination, pageRows: PAGE_ROWS, warn: () => undefined },
+        {
+          endpoints: this.consensusAddresses,
+          etcd: coordination,
+          pageRows: PAGE_ROWS,
+          namespace,
+          warn: () => undefined,
+        },
       );
     const client = connectAs('root', users?.tapped(transport));
     const security = users && { users, connectAs };
     return {
       client,
+      connectTo: (namespace) => connectAs('root', transport, namespace),
       clock: ports.clock,
       security,
       coordination,

@@ -33,7 +33,8 @@ export class StoreSamples implements Workload {
     return [];
   }
 
-  private async read({ client }: ClientHost, at: bigint | undefined): Promise<Row[]> {
+  /** Takes a sample at a timestamp, by default in the present. */
+  async read({ client }: ClientHost, at: bigint | undefined): Promise<Row[]> {
     const rows: Row[] = [];
     let ts = 0n;
     for await (const page of client.store.pages(rangeOf({}), { limit: 1_000, readTs: at })) {

@@ -7,6 +7,7 @@ import { QUERY_MUTANTS } from './queries';
 import { INCREMENT_MUTANTS } from './increments';
 import { CONSENSUS_MUTANTS } from './consensus';
 import { CONTENTION_MUTANTS } from './contention';
+import { DROP_MUTANTS } from './drops';
 import { ELASTIC_MUTANTS } from './elastic';
 import { FORGETTING_MUTANTS } from './forgetting';
 import { HEALING_MUTANTS } from './healing';
@@ -73,6 +74,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...RULE_MUTANTS,
   ...SHARED_WRITE_MUTANTS,
   ...LIVE_QUERY_MUTANTS,
+  ...DROP_MUTANTS,
 ];
 
 /** Mutant of each area that many seeds catch. The gate plants these, to show that the area's checks are alive. */
@@ -99,6 +101,7 @@ export const EASY_MUTANTS: Readonly<Record<AreaName, string>> = {
   sdk: 'youngest-key-holds',
   collections: 'unique-value-is-not-checked',
   rules: 'restrict-skips-its-range',
+  drops: 'watch-misses-a-drop',
   increments: 'increment-trusts-its-guess',
   queues: 'duplicate-is-enqueued',
   jobs: 'reduce-before-all-maps',

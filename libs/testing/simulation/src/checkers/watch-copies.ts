@@ -54,12 +54,14 @@ export class WatchCopy {
   add({ changes, cursor, timestamp, partial }: ShownBatch, nowUs: number): void {
     this.start ??= { ts: timestamp, atUs: nowUs };
     if (timestamp < this.timestamp) this.misordered(`goes back from ${this.timestamp} to ${timestamp}`);
+    // In the middle of a drop, the cursor stands just before the drop's commit.
+    const lastTs = partial && this.hasSnapshot ? timestamp + 1n : timestamp;
     for (const change of changes) {
       const { key, value, version } = change;
       const isInPlace = this.hasSnapshot
         ? version > this.timestamp && version >= (this.changes.at(-1)?.version ?? 0n)
         : timestamp === this.start.ts && !this.rows.has(key);
-      if (!isInPlace || version > timestamp || !this.covers(key))
+      if (!isInPlace || version > lastTs || !this.covers(key))
         this.misordered(`shows ${textOf(change)} between the cursors at ${this.timestamp} and ${timestamp}`);
       if (this.hasSnapshot) this.changes.push({ key, value, version });
       if (value === undefined) this.rows.delete(key);
