@@ -194,7 +194,7 @@ export type UniqueValues<T, K extends readonly string[], I> =
 export interface RecordPageOptions {
   /** Maximum number of records; 100 by default, at most 10,000. */
   readonly limit?: number | undefined;
-  /** Number of records to pass before the page; at most 10,000. They are read too, so a cursor is faster. */
+  /** Number of records to pass before the page; at most 10,000. Each costs a step in an index, so a cursor is faster. */
   readonly skip?: number | undefined;
   readonly reverse?: boolean | undefined;
   /** `cursor` of the previous page of the same query and direction; undefined, null or empty for the first page. */

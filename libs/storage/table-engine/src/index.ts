@@ -26,3 +26,4 @@ export { isCold, prefetchNewest } from './mvcc/value-prefetch';
 export type { Piece } from './mvcc/pieces';
 export { mergedPage, type MergedPageOptions } from './mvcc/merged-page';
 export { type CountedKey, type KeySpan, SizeEstimate } from './mvcc/size-estimate';
+export type { Part, Parts } from './mvcc/parts-cursor';

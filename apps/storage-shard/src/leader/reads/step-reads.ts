@@ -1,7 +1,7 @@
 import type { Lead, ScanRange } from '@synod/messages';
 import { type ByteRange, keyOfPlace, type Layout, type RowCursor, type ViewRange } from '@synod/records';
 import { compareBytes, partitionPoint, type Work } from '@synod/runtime';
-import type { StoredReading, StoredVersions } from '@synod/table-engine';
+import type { Part, Parts, StoredReading, StoredVersions } from '@synod/table-engine';
 import type { Key, Timestamp } from '@synod/two-phase-commit';
 import { keyBytes, keyText } from '../../state/rows/key-text';
 import { snapshotExpired } from '../gc/gc-requests';
@@ -92,8 +92,8 @@ export interface PausingWork extends Work {
 /** Page that a step asks for. */
 export interface WantedPage extends ViewRange {
   readonly limit: number;
-  /** Parts of the range to read, in the order of reading; by default all of it. */
-  readonly parts?: readonly ScanRange[];
+  /** Parts of the range to read; by default all of it. */
+  readonly parts?: Parts;
 }
 
 /** Returns the smallest range that holds some others. */
@@ -107,13 +107,15 @@ export function hullOf(ranges: readonly ScanRange[]): ScanRange {
 }
 
 /** Reports whether a write to a key may change a page that ends before `resume`. */
-export function covers(page: WantedPage, resume: Buffer | undefined, key: Buffer): boolean {
-  const { reverse, parts = [page] } = page;
+export function covers({ start, end, reverse, parts }: WantedPage, resume: Buffer | undefined, key: Buffer): boolean {
+  if (compareBytes(key, start) < 0 || compareBytes(key, end) >= 0) return false;
   if (resume !== undefined && (reverse ? compareBytes(key, resume) <= 0 : compareBytes(key, resume) >= 0)) return false;
-  const isPassed = ({ start, end }: ScanRange): boolean =>
-    reverse ? compareBytes(key, start) < 0 : compareBytes(key, end) >= 0;
-  const part = parts[partitionPoint(parts.length, (at) => isPassed(parts[at] as ScanRange))];
-  return part !== undefined && compareBytes(key, part.start) >= 0 && compareBytes(key, part.end) < 0;
+  if (parts === undefined) return true;
+  const { prefix, list } = parts;
+  const place = key.toString('latin1', prefix.length);
+  const isPassed = (part: Part): boolean => (reverse ? place < part.start : place >= part.end);
+  const part = list[partitionPoint(list.length, (at) => isPassed(list[at] as Part))] as Part;
+  return part.start <= place && place < part.end;
 }
 
 /** State of a shard's leader at the arrival of a step. */

@@ -38,7 +38,7 @@ import {
   tooLarge,
   type Work,
 } from '@synod/runtime';
-import { isCold, type StoredVersions } from '@synod/table-engine';
+import { isCold, type Part, type StoredVersions } from '@synod/table-engine';
 import type { ShardId } from '@synod/two-phase-commit';
 import type { ChosenSnapshot } from '../../leader/reads/chosen-snapshot';
 import { keysIn } from '../../leader/reads/reads';
@@ -120,8 +120,11 @@ export class NodeView implements StepView {
 
   async scanRanges({ ranges, reverse, keysOnly }: RangeList, limit: number): Promise<RangesPage | undefined> {
     const { layout } = this.scope;
-    const parts = ranges.map(({ start, end }) => ({ start: layout.keyAt(start), end: layout.keyAt(end) }));
-    const { start, end } = hullOf([parts[0], parts.at(-1)] as ScanRange[]);
+    const ends = [ranges[0], ranges.at(-1)] as Part[];
+    const { start, end } = hullOf(
+      ends.map((range) => ({ start: layout.keyAt(range.start), end: layout.keyAt(range.end) })),
+    );
+    const parts = { prefix: layout.prefix, list: ranges };
     const wanted = { start, end, parts, reverse, keysOnly, limit: Math.min(limit, PAGE_ROWS) };
     const page = await this.pageAtHome(wanted);
     if (page !== undefined && this.chosen?.hasOpenWrites === true)
@@ -205,7 +208,7 @@ export class NodeView implements StepView {
     const { host } = this.scope;
     // Pages of their own wait for the disk together.
     if (!this.isAtHome(page) || isCold(host.stateMachine.rows.store)) return undefined;
-    host.load.recordRead(() => [page.start, page.parts?.at(-1)?.start ?? page.start]);
+    host.load.recordRead(() => [page.start]);
     if (this.due === undefined) {
       const wanted: WantedPage[] = [];
       this.due = { wanted, pages: Promise.resolve(wanted).then(this.readDue) };

@@ -5,7 +5,14 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { Permit } from '@synod/access';
 import { EXPIRED_VISIBLE_MS, ORDERED_SPAN, type RequestOf } from '@synod/messages';
 import { countMatches, type Fields, readPage, recordOf } from '@synod/records';
-import { decodeResult, encodeStep, ArrayCollection } from '@synod/records/testing';
+import {
+  ArrayCollection,
+  decodeResult,
+  decodeResults,
+  encodeElement,
+  encodeLinks,
+  encodeStep,
+} from '@synod/records/testing';
 import { openDisk, systemTimers, URGENT, type Work } from '@synod/runtime';
 import { SlowDisk } from '@synod/runtime/testing';
 import { sizesWithCache, type StoredVersions, TableStore } from '@synod/table-engine';
@@ -18,9 +25,9 @@ import type { RequestNode } from '../declaration';
 import { query } from './query';
 
 const SETTLE_US = 20_000;
-const INDEXES = { byName: { fields: ['name'], unique: true } };
+const INDEXES = { byName: { fields: ['name'], unique: true }, byGroup: ['group'] };
 const things = new ArrayCollection(INDEXES);
-const thing = (id: number, text: string) => ({ id, name: `n${id}`, text });
+const thing = (id: number, text: string) => ({ id, name: `n${id}`, group: id, text });
 const keyOf = (id: number) => things.layout.keyAt(things.layout.recordPlace(['id'], { id }));
 
 /** Every writer checks the definition. */
@@ -243,7 +250,7 @@ describe('200 ranges of an index', () => {
     await bench.ask({ ...onePhaseOf(0, { txn: 'more' }), reads, writes });
   });
 
-  it('share a few pages, which read no row between the ranges', async () => {
+  it('share a few pages, which return no row between the ranges', async () => {
     const storedPages = jest.spyOn(bench.host(0).stateMachine.rows, 'storedPages');
     expect(await stateOf(countMatches(scopeAt(bench.now()), things.plan(where, { index: 'byName' })))).toBe(203);
     const pages = (
@@ -251,6 +258,20 @@ describe('200 ranges of an index', () => {
     ).flat();
     expect(pages.length).toBeLessThanOrEqual(2);
     expect(pages.flatMap(({ entries }) => entries)).toHaveLength(203);
+  });
+
+  it('share a few snapshots of the store if each belongs to a parent of a relation', async () => {
+    const storedPages = jest.spyOn(bench.host(0).stateMachine.rows, 'storedPages');
+    const links = Array.from({ length: 200 }, (_, at) => [[encodeElement(100 + 2 * at, 'group')]]);
+    const step = encodeStep({ query: things.plan({}).query, choice: things.plan({ group: 1 }).choice }, undefined, {
+      goal: { output: 'count', reverse: false },
+      limits: { wanted: 10, rejectedMax: 10_000 },
+      mark: undefined,
+      links: encodeLinks(['group'], links),
+    });
+    const { result } = await bench.time.until(Promise.resolve(runAtLeader(step, URGENT, { readTs: bench.now() })));
+    expect(decodeResults(result).map((each) => each?.count)).toEqual(links.map(() => 1));
+    expect(storedPages.mock.calls.length).toBeLessThan(20);
   });
 });
 

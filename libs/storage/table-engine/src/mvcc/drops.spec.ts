@@ -47,7 +47,7 @@ class Bench {
     const { store, versions } = this;
     const options = { ...ALL, start, end, timestamp };
     const plain = ({ key, value, version, deadline }: ScanEntry) => ({ key, value, version, deadline });
-    const parts = ['a', 'c'].map((key) => ({ start: bytes(key), end: bytes(`${key}z`) }));
+    const parts = { prefix: EMPTY, list: ['a', 'c'].map((key) => ({ start: key, end: `${key}z` })) };
     const pages = [
       await versions.page(store, options),
       await mergedPage(store, [versions], options),

@@ -1,5 +1,4 @@
 import * as fc from 'fast-check';
-import { successor } from '@synod/runtime';
 import { RowBench } from '../testing/row-bench';
 import { type StoredPageOptions, storedPages, type StoredVersions, VersionCursor } from './stored-reads';
 import { type ScanEntry, Versions } from './versions';
@@ -20,8 +19,8 @@ const reading = fc.record({
   limit: fc.integer({ min: 1, max: 30 }),
   bytesMax: fc.constantFrom(1, 2_000, 1 << 20),
   reverse: fc.boolean(),
-  /** One bit for each pair of keys that a page over parts reads. */
-  chosen: fc.nat(4_095),
+  /** Numbers of the keys that a page over parts reads. */
+  chosen: fc.array(fc.nat(KEYS.length - 1)),
 });
 
 const bench = new RowBench();
@@ -72,14 +71,17 @@ it('pages and cursors over stored rows equal a copy of the past', async () => {
         }
         expect((page.reverse ? listed.reverse() : listed).map(textOf)).toEqual(expected.filter(Boolean));
 
-        const wanted = KEYS.filter((_, index) => (chosen >> (index >> 1)) % 2 === 1);
-        let parts = (page.reverse ? wanted.toReversed() : wanted).map((start) => ({ start, end: successor(start) }));
+        const wanted = KEYS.filter((_, index) => chosen.includes(index));
+        const suffixOf = (key: Buffer): string => key.toString('latin1', PREFIX.length);
+        let list = (page.reverse ? wanted.toReversed() : wanted)
+          .map(suffixOf)
+          .map((start) => ({ start, end: `${start}\0` }));
         const picked: ScanEntry[] = [];
-        while (parts.length > 0) {
-          const options = { ...page, start: PREFIX, end: undefined, parts, keysOnly: false };
+        while (list.length > 0) {
+          const options = { ...page, start: PREFIX, end: undefined, parts: { prefix: PREFIX, list }, keysOnly: false };
           const { entries, resume } = await read(options);
           picked.push(...entries);
-          parts = resume === undefined ? [] : parts.slice(parts.findIndex(({ start }) => start.equals(resume)));
+          list = resume === undefined ? [] : list.slice(list.findIndex(({ start }) => start === suffixOf(resume)));
         }
         expect((page.reverse ? picked.reverse() : picked).map(textOf)).toEqual(
           wanted.map((key) => textOf(past.get(key))).filter(Boolean),
@@ -99,3 +101,29 @@ it('pages and cursors over stored rows equal a copy of the past', async () => {
     ),
   );
 });
+
+it.each([false, true])(
+  'a page over parts steps over short gaps, and seeks over long ones (reverse: %s)',
+  async (reverse) => {
+    await bench.reopen();
+    const { store } = bench;
+    const versions = new Versions(Buffer.from('gaps/'));
+    const name = (number: number): string => String(1_000 + number);
+    store.transaction((to) => {
+      for (let number = 0; number < 1_000; number++) versions.put(to, Buffer.from(`k/${name(number)}`), 1n, PREFIX);
+    });
+    const starts = [0, 3, 6, 9, 500, 503, 990];
+    const list = starts.map((start) => ({ start: name(start), end: name(start + 2) }));
+    const parts = { prefix: PREFIX, list: reverse ? list.toReversed() : list };
+    const seeks = jest.spyOn(versions, 'newestRows');
+    const options = { start: PREFIX, end: undefined, parts, limit: 100, reverse, keysOnly: false };
+    const [page] = await storedPages(store, versions, [options], {
+      timestamp: 1n,
+      bytesMax: 1 << 20,
+      pause: () => undefined,
+    });
+    const expected = starts.flatMap((start) => [`k/${name(start)}`, `k/${name(start + 1)}`]);
+    expect(page?.entries.map(({ key }) => key.toString())).toEqual(reverse ? expected.reverse() : expected);
+    expect(seeks).toHaveBeenCalledTimes(3);
+  },
+);

@@ -5,6 +5,7 @@ import { copyBytes, copyOf, noValue } from '../tables/record';
 import type { Drops } from './drops';
 import type { HistoryReader } from './history-reader';
 import type { MergedPageOptions } from './merged-page';
+import { type Parts, PartsCursor, type RowPosition } from './parts-cursor';
 import { StoredVersion, type Words, wordsOf } from './stored-version';
 import { missingValue, TAG } from './version-row';
 import { HISTORY_VISITS, type ScanPage, type Versions, VISITS_MAX } from './versions';
@@ -15,8 +16,8 @@ const PREFETCH_ROWS = 128;
 const OFFER_ROWS = 16;
 
 export interface StoredPageOptions extends Pick<MergedPageOptions, 'start' | 'end' | 'limit' | 'reverse' | 'keysOnly'> {
-  /** Parts of the range to read, in the order of reading; by default all of it. They must not overlap. */
-  readonly parts?: readonly Pick<MergedPageOptions, 'start' | 'end'>[] | undefined;
+  /** Parts of the range to read; by default all of it. */
+  readonly parts?: Parts | undefined;
 }
 
 /** Settings that the pages of one snapshot share. */
@@ -62,8 +63,7 @@ class PageReader {
   readonly entries: StoredVersion[] = [];
   resume: Buffer | undefined;
   hasLargeValues = false;
-  private rows: EntryCursor;
-  private part = 0;
+  private readonly rows: RowPosition;
   private history: HistoryReader | undefined;
   private hasEnded = false;
   private bytes = 0;
@@ -76,7 +76,13 @@ class PageReader {
     private readonly reading: StoredReading,
     private readonly time: Words,
   ) {
-    this.rows = this.open(options.parts?.[0] ?? options);
+    const { parts, reverse } = options;
+    const open = ({ start, end }: Pick<StoredPageOptions, 'start' | 'end'>): EntryCursor =>
+      cursorOver(versions.newestRows(snapshot, { start, end, timestamp: reading.timestamp, reverse }));
+    this.rows =
+      parts === undefined
+        ? open(options)
+        : new PartsCursor(parts, { reverse, keyOffset: versions.keys.keyOffset, open, pause: () => reading.pause(0) });
   }
 
   /** Returns a promise if it must wait; the caller then calls it again. */
@@ -118,7 +124,8 @@ class PageReader {
   }
 
   private visit(hasRow: boolean): Promise<void> | undefined {
-    if (!hasRow) return this.nextPart();
+    this.hasEnded = !hasRow;
+    if (!hasRow) return undefined;
     const { bytes, keyStart, valueStart, valueEnd } = this.rows;
     const row = new StoredVersion(
       bytes,
@@ -132,20 +139,6 @@ class PageReader {
     else if (row.isAfter(this.time)) return this.addEarlier(row);
     else this.add(row);
     return undefined;
-  }
-
-  private open({ start, end }: Pick<MergedPageOptions, 'start' | 'end'>): EntryCursor {
-    const { timestamp } = this.reading;
-    const { reverse } = this.options;
-    return cursorOver(this.versions.newestRows(this.snapshot, { start, end, timestamp, reverse }));
-  }
-
-  private nextPart(): Promise<void> | undefined {
-    const part = this.options.parts?.[++this.part];
-    this.hasEnded = part === undefined;
-    if (part === undefined) return undefined;
-    this.rows = this.open(part);
-    return this.reading.pause(0);
   }
 
   private addEarlier(row: StoredVersion): Promise<void> | undefined {
