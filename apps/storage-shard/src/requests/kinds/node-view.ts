@@ -207,7 +207,7 @@ export class NodeView implements StepView {
   private pageAtHome(page: WantedPage): Promise<Listed | undefined> | undefined {
     const { host } = this.scope;
     // Pages of their own wait for the disk together.
-    if (!this.isAtHome(page) || isCold(host.stateMachine.rows.store)) return undefined;
+    if (!this.isAtHome(page) || host.rows.read({}, ({ rows }) => isCold(rows.store))) return undefined;
     host.load.recordRead(() => [page.start]);
     if (this.due === undefined) {
       const wanted: WantedPage[] = [];
