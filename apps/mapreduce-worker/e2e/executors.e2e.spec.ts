@@ -3,7 +3,14 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { DEFAULT_SETTINGS, type JobSettings, type MapOrder, prepareProgram } from '@synod/engine';
+import {
+  DEFAULT_SETTINGS,
+  type JobSettings,
+  type MapOrder,
+  prepareProgram,
+  prepareQuery,
+  settingsFor,
+} from '@synod/engine';
 import { builtProgram, eventually, isAlive, seen } from '@synod/harness';
 import { silentLog, systemClock, systemTimers } from '@synod/runtime';
 import type { AttemptEnd, TaskOrder } from '../src/pool/assignment';
@@ -63,7 +70,7 @@ function open(change: Partial<ExecutorPoolOptions> = {}): void {
   pool = new ExecutorPool({ clock: systemClock, timers: systemTimers, log: silentLog }, { ...options, ...change });
 }
 
-interface Options extends Partial<Pick<MapOrder, 'attempt' | 'program' | 'token' | 'split'>> {
+interface Options extends Partial<Pick<MapOrder, 'attempt' | 'program' | 'token' | 'split' | 'settings' | 'source'>> {
   readonly job?: string;
   readonly careful?: boolean;
   readonly limits?: JobSettings['limits'];
@@ -213,6 +220,53 @@ describe('the pool of executors', () => {
     expect(processes.filter(isAlive)).toHaveLength(acts.length);
     pool.release('a');
     await eventually('all processes of the job to end', () => !processes.some(isAlive));
+  });
+});
+
+describe('an executor that has run a query', () => {
+  let cases = 0;
+  const executors = (): string[] => readdirSync(file(`queries${cases}`));
+
+  beforeEach(() => {
+    // A map task only looks whether DuckDB is installed.
+    mkdirSync(file('packages/@duckdb'), { recursive: true });
+    writeFileSync(file('packages/@duckdb/node-api.js'), '');
+    open({ scratch: file(`queries${++cases}`), environment: { NODE_PATH: file('packages') } });
+  });
+
+  /** Runs the map task of a query. */
+  async function query(job: string, { limits, ...options }: Options = {}): Promise<void> {
+    const tables = new Map([['lines', { files: ['/lines'], format: 'text' }]]);
+    const given = { text: 'FROM lines', tables, values: new Map(), output: { folder: '/rows' }, isPrinted: false };
+    const { bundle, stages = [] } = prepareQuery(given, limits);
+    writeFileSync(file('query.json'), bundle);
+    const [source = ''] = Object.keys(stages[0]!.inputs);
+    const settings = settingsFor(stages[0]!.settings, source);
+    const program = { kind: 'query', path: file('query.json') } as const;
+    expect(await run(['fine'], { job, program, settings, source, ...options })).toMatchObject({ kind: 'finished' });
+  }
+
+  it('stays for the next query, but runs no code of a user', async () => {
+    await query('a');
+    pool.release('a');
+    await eventually('a spare beside the first executor', () => executors().length === 2);
+    await run(['fine'], { job: 'b' });
+    // Job b keeps the spare. So the next job needs a new executor, and a query needs none.
+    await run(['fine'], { job: 'c' });
+    const before = executors();
+    expect(before).toHaveLength(3);
+    await query('d');
+    expect(executors()).toEqual(before);
+  });
+
+  it.each<[string, Options]>([
+    ['has seen a token', { token: 'job:secret' }],
+    ['holds more than half of its limit', { limits: { memoryMb: 130 } }],
+  ])('ends with its job if it %s', async (_, options) => {
+    await query('a', options);
+    const [first = ''] = executors();
+    pool.release('a');
+    await eventually('the executor to end', () => !executors().includes(first));
   });
 });
 

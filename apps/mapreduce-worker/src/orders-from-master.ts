@@ -1,5 +1,6 @@
 import {
   type BuiltInName,
+  type JobSettings,
   type OutputOrder,
   parseSettings,
   type ProgramOrder,
@@ -16,7 +17,7 @@ export type Task = mapreduceV1.RunMap__Output | mapreduceV1.RunReduce__Output;
 
 /** Files on this worker that an attempt reads and writes. */
 interface TaskFiles {
-  /** User program. Undefined for a built-in program. */
+  /** User program or query. Undefined for a built-in program. */
   readonly bundle: string | undefined;
   readonly runFile: string;
   readonly outputs: MapOutputs;
@@ -32,10 +33,11 @@ const BUILT_IN_NAMES: Partial<Record<mapreduceV1.BuiltInProgram__Output, BuiltIn
 /** Converts a task from the master into the instruction (`TaskOrder`) that is sent to an executor. */
 export function orderOf(task: Task, { bundle, runFile, outputs }: TaskFiles): TaskOrder {
   const program = required(task.program, 'program');
+  const given = parseSettings(program.settings);
   const common = {
     attempt: task.attempt,
-    program: programOrder(program, bundle),
-    settings: parseSettings(program.settings),
+    program: programOrder(program, given, bundle),
+    settings: given,
     folders: program.folders ?? undefined,
     skip: task.skip,
     token: program.token === '' ? undefined : program.token,
@@ -57,8 +59,12 @@ export function orderOf(task: Task, { bundle, runFile, outputs }: TaskFiles): Ta
   return { ...common, ...input, kind: 'map', lookupTs: BigInt(task.lookupTs) || undefined, output };
 }
 
-function programOrder({ builtIn }: mapreduceV1.JobProgram__Output, bundle: string | undefined): ProgramOrder {
-  if (bundle !== undefined) return { kind: 'user', path: bundle };
+function programOrder(
+  { builtIn }: mapreduceV1.JobProgram__Output,
+  { singleQuery }: JobSettings,
+  bundle: string | undefined,
+): ProgramOrder {
+  if (bundle !== undefined) return { kind: singleQuery === undefined ? 'user' : 'query', path: bundle };
   const name = builtIn && BUILT_IN_NAMES[builtIn];
   if (name !== undefined) return { kind: 'built-in', name };
   throw new SynodError('unimplemented', "this worker does not know the program; upgrade it to the master's release");

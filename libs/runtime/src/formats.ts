@@ -105,6 +105,8 @@ export const FORMATS = {
   resultKeys: 1,
   /** Settings of the stages of a pipeline, and the rows that pass from one stage to the next. 2: rows may have decimals and times. */
   pipelineStages: 2,
+  /** Query of `synod sql`, which takes the place of a pipeline's bundle. Its stages need `pipelineStages` 2. */
+  singleQuery: 1,
   /** Values between `map` and `reduce`. 2: a value may end with a mark of its type. */
   shuffledValues: 2,
   /** Entries of a pipeline in the journal of the masters. */

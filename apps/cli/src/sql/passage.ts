@@ -8,8 +8,7 @@ import { type Client, type JobStatus, resultsOf } from '@synod/sdk';
 import { UsageError } from '@synod/service-kit';
 import { wholeLines } from '../jobs/job-results';
 import { SYNOD } from '../terminal';
-import type { QueryOutput } from './query-program';
-import { placeOf } from './sql-arguments';
+import { placeOf, type QueryOutput } from './sql-arguments';
 
 /** Default place. Unlike a folder, the store can be reached from every machine. */
 export const VIA = 'store:synod-sql/';

@@ -6,6 +6,19 @@ import { UsageError } from '@synod/service-kit';
 export type TableInput = { readonly collection: string } | { readonly store: string } | { readonly files: string[] };
 export type Value = string | number | bigint | Decimal | boolean | null;
 
+/** Argument of a pipeline's `write`. */
+export type QueryOutput =
+  | { readonly collection: string; readonly dropFields?: true; readonly raw?: true }
+  | { readonly store: string }
+  | FolderOutput;
+
+interface FolderOutput {
+  readonly folder: string;
+  readonly format: 'jsonl' | 'csv' | 'parquet' | 'text';
+  readonly partitionBy?: readonly string[];
+  readonly escapeFormulas?: false;
+}
+
 const NUMBER = /^-?(0|[1-9]\d*)(\.\d+)?([eE][+-]?\d+)?$/;
 const PLACES = ['files', 'collection', 'store'];
 

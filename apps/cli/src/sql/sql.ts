@@ -1,4 +1,5 @@
 import { Command, Option } from 'commander';
+import { prepareQuery } from '@synod/engine';
 import { SynodError, UNLIMITED } from '@synod/runtime';
 import { type Client, type JobStatus, lastOf } from '@synod/sdk';
 import { UsageError } from '@synod/service-kit';
@@ -8,9 +9,8 @@ import { type EndpointOptions, withClient, withNamespace } from '../session';
 import { print, withProgress } from '../terminal';
 import { parseSize } from '../units';
 import { fetchRows, newPassage, removeRows, VIA } from './passage';
-import { type QueryOutput, queryProgram } from './query-program';
 import { rowText } from './row-text';
-import { placeOf, tablesOf, valuesOf } from './sql-arguments';
+import { placeOf, type QueryOutput, tablesOf, valuesOf } from './sql-arguments';
 
 interface Options extends EndpointOptions {
   readonly table?: readonly string[];
@@ -75,15 +75,10 @@ export function sqlCommand(): Command {
 async function run(text: string, options: Options): Promise<void> {
   const { table = [], read, param = [], memory, merge, replace } = options;
   const output = outputOf(options);
-  const memoryMb = memory === undefined ? undefined : Math.ceil(memory / 2 ** 20);
-  const program = await queryProgram({
-    text,
-    tables: tablesOf(table, read),
-    values: valuesOf(param),
-    output,
-    memoryMb,
-    isPrinted: options.output === undefined,
-  });
+  const program = prepareQuery(
+    { text, tables: tablesOf(table, read), values: valuesOf(param), output, isPrinted: options.output === undefined },
+    memory === undefined ? {} : { memoryMb: Math.ceil(memory / 2 ** 20) },
+  );
   if (options.output !== undefined) {
     const job = await withClient(options, (client) =>
       untilSignal(async (signal) => endOf(client, await client.masters.submit({ program, merge, replace }), signal)),

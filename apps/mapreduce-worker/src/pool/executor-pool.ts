@@ -3,7 +3,7 @@ import type { Cancel } from '@synod/runtime';
 import { type Assignment, type AttemptEnd, machineFault, STOPPED } from './assignment';
 import type { ProcessOptions } from './executor-process';
 import { type Limits, limitsOf, type WorkerLimits } from './limits';
-import { type AttemptProgress, type PoolPorts, SupervisedExecutor } from './supervised-executor';
+import { type AttemptProgress, type PoolPorts, QUERIES, SupervisedExecutor } from './supervised-executor';
 
 export interface ExecutorPoolOptions extends ProcessOptions, WorkerLimits {
   /** Maximum number of attempts that run at once. */
@@ -76,9 +76,12 @@ export class ExecutorPool {
     this.dequeue((waiting) => waiting.job === job);
     const used = [...this.executors].filter((executor) => executor.serves(job));
     if (used.length === 0) return;
-    for (const executor of used) executor.kill();
+    for (const executor of used) executor.release();
+    const endedCount = used.filter(({ idle }) => !idle).length;
+    // An executor that stays takes only queries, so other jobs still need a spare.
+    if (endedCount === 0 && this.idle.some(({ owner }) => owner === undefined)) return;
     this.cancelSpare();
-    this.cancelSpare = this.ports.timers.after(SPARE_DELAY_US, () => this.startSpares(used.length));
+    this.cancelSpare = this.ports.timers.after(SPARE_DELAY_US, () => this.startSpares(Math.max(1, endedCount)));
   }
 
   /** Kills all executors, and waits until they have ended. */
@@ -118,8 +121,11 @@ export class ExecutorPool {
   private async execute(assignment: Assignment, limits: Limits): Promise<AttemptEnd> {
     const fitting = this.idle.filter((executor) => executor.fits(limits)).reverse();
     // A careful attempt avoids the job's used executors. A leak of earlier tasks would be blamed on an innocent record.
-    const used = assignment.careful ? undefined : fitting.find(({ owner }) => owner === assignment.job);
-    const executor = used ?? fitting.find(({ owner }) => owner === undefined) ?? this.start(limits);
+    const ownedBy = (wanted: SupervisedExecutor['owner']): SupervisedExecutor | undefined =>
+      fitting.find(({ owner }) => owner === wanted);
+    const kept = assignment.order.program.kind === 'query' ? ownedBy(QUERIES) : undefined;
+    const used = assignment.careful ? undefined : (ownedBy(assignment.job) ?? kept);
+    const executor = used ?? ownedBy(undefined) ?? this.start(limits);
     this.executors.delete(executor);
     this.executors.add(executor);
     const ended = executor.run(assignment, limits);
@@ -140,7 +146,8 @@ export class ExecutorPool {
 
   /** Starts spare executors to replace those of a finished job, so that the next job need not wait for a process to start. */
   private startSpares(count: number): void {
-    const missing = Math.min(count, this.options.slots - this.busy - this.idle.length);
+    const others = this.idle.filter(({ takesOnlyQueries }) => !takesOnlyQueries);
+    const missing = Math.min(count, this.options.slots - this.busy - others.length);
     try {
       for (let started = 0; started < missing && this.freeMb > 0; started++) this.start(limitsOf({}, this.options));
     } catch (error) {

@@ -34,6 +34,14 @@ const START_SECONDS_MAX = 60;
 const IDLE_CHECK_US = 200_000;
 /** Memory of an executor that has not run a task yet. */
 const FRESH_MB = 64;
+/**
+ * Memory up to which an executor stays for further queries. DuckDB does not return all that it has used, and the rest would count against
+ * the limit of the next query.
+ */
+const KEPT = { mbMax: 256, partOfLimit: 1 / 2 };
+
+/** Owner of an executor that waits for the query of any job. No other program gets it, because its memory holds the remains of queries. */
+export const QUERIES = Symbol('queries');
 
 /**
  * Executor that runs one attempt at a time under a `Supervisor`. After a failed attempt, the executor's process is killed, because the
@@ -44,7 +52,9 @@ export class SupervisedExecutor {
    * The only job that may use this executor. Executors are not shared, because a second job could see the first job's token and any state
    * left by its user code.
    */
-  owner: JobId | undefined;
+  owner: JobId | typeof QUERIES | undefined;
+  /** Whether the process has run user code or has seen a token. It then ends with its job. */
+  private isTainted = false;
   private phase: 'starting' | 'ready' | 'dead' = 'starting';
   private running: Running | undefined;
   /**
@@ -78,6 +88,10 @@ export class SupervisedExecutor {
     return this.phase !== 'dead' && this.running === undefined;
   }
 
+  get takesOnlyQueries(): boolean {
+    return this.owner !== undefined && !this.isTainted;
+  }
+
   /** Progress of the current attempt, if there is one. */
   get progress(): AttemptProgress | undefined {
     return this.running?.progress;
@@ -101,7 +115,8 @@ export class SupervisedExecutor {
   /** Runs an attempt on an idle executor. Never rejects. */
   run(assignment: Assignment, limits: Limits): Promise<AttemptEnd> {
     const { attempt, program, token, output } = assignment.order;
-    if (program.kind === 'user' || token !== undefined) this.owner = assignment.job;
+    if (program.kind === 'user' || token !== undefined) this.isTainted = true;
+    if (this.isTainted || program.kind === 'query') this.owner = assignment.job;
     this.print = assignment.print;
     this.cancelIdleCheck();
     const supervisor = new Supervisor(this.ports, assignment, limits, {
@@ -118,6 +133,18 @@ export class SupervisedExecutor {
     return new Promise((resolve) => {
       this.running = { assignment, supervisor, resolve, progress: { attempt, records: 0, fraction: 0 } };
       if (this.phase === 'ready') this.begin(this.running);
+    });
+  }
+
+  /** Ends the work for a job. The process stays only if it is idle, has run nothing of the job but its query, and is still small. */
+  release(): void {
+    if (this.isTainted || !this.idle) return this.kill();
+    this.cancelIdleCheck();
+    this.print = () => undefined;
+    void this.measure().then((bytes) => {
+      if (!this.idle) return;
+      if (bytes > Math.min(KEPT.mbMax, KEPT.partOfLimit * this.size.memoryMb) * MB) this.kill();
+      else this.owner = QUERIES;
     });
   }
 

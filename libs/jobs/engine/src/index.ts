@@ -63,4 +63,5 @@ export {
   type PreparedProgram,
   BUNDLE_BYTES_MAX,
   prepareProgram,
+  prepareQuery,
 } from './bundle/prepare-program';

@@ -7,11 +7,13 @@ import type { BadRecord, Failure } from './failure';
 
 export type BuiltInName = 'wordcount' | 'index' | 'grep' | 'sort';
 
-/** Program that an attempt runs: a built-in program or a user program. */
+/** Program that an attempt runs: a built-in program, a user program or a query. */
 export type ProgramOrder =
   | { readonly kind: 'built-in'; readonly name: BuiltInName }
   /** Path of the program bundle, which the worker has already fetched and checked. */
-  | { readonly kind: 'user'; readonly path: string };
+  | { readonly kind: 'user'; readonly path: string }
+  /** Path of the query that the built-in pipeline runs. The file is only read as data. */
+  | { readonly kind: 'query'; readonly path: string };
 
 /** Part of an input file. A range of a CSV file starts at a row. A range of a gzip file is the whole file. */
 export interface FileRange {

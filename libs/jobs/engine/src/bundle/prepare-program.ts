@@ -1,5 +1,7 @@
 import path from 'node:path';
-import { SynodError } from '@synod/runtime';
+import { FORMATS, SynodError } from '@synod/runtime';
+import type { JobLimits } from '../api/job';
+import type { Pipeline } from '../api/pipeline';
 import {
   aTime,
   checkedPipeline,
@@ -9,8 +11,10 @@ import {
   stepsOf,
 } from '../pipeline/plan/definition';
 import { planStages, type StageDescription } from '../pipeline/plan/planner';
+import { encodeQuery, queryBuild, type SingleQuery } from '../pipeline/plan/single-query';
 import { refuseUnusedSteps } from '../pipeline/plan/unused-steps';
-import { paramTexts, paramValues } from '../settings/params';
+import { type ParamTexts, paramTexts, paramValues } from '../settings/params';
+import type { JobSettings } from '../settings/settings';
 import { describeJob, type JobDescription } from '../settings/definition';
 import { bundleProgram } from './bundle';
 import { loadInThread } from './loader';
@@ -81,12 +85,33 @@ async function describePipeline(
   const texts = paramTexts(params, given);
   aTime(time, 'time');
   const { calls } = await loadInThread(bundle, timeoutMs, { params: paramValues(params, texts), time });
-  const steps = stepsOf({ ...pipeline, build: replayOf(calls) }, texts, time.getTime());
+  return planPipeline({ ...pipeline, build: replayOf(calls) }, texts, time);
+}
+
+/**
+ * Plans the built-in pipeline that runs one query.
+ * @throws {SynodError} `invalid-argument` if a table, a value, the output or a limit is invalid
+ */
+export function prepareQuery(query: SingleQuery, limits: JobLimits = {}): PreparedProgram {
+  const bundle = encodeQuery(query);
+  const pipeline = checkedPipeline({ limits, build: queryBuild(bundle) });
+  return { name: 'sql', bundle, ...planPipeline(pipeline, {}, new Date(), { singleQuery: FORMATS.singleQuery }) };
+}
+
+/** @param marks further settings of all stages */
+function planPipeline(
+  pipeline: Pipeline,
+  texts: ParamTexts,
+  time: Date,
+  marks: Partial<JobSettings> = {},
+): Omit<PreparedProgram, 'name' | 'bundle'> {
+  const steps = stepsOf(pipeline, texts, time.getTime());
   refuseUnusedSteps(steps, pipeline);
-  const timeZone = process.env['TZ'] ?? Intl.DateTimeFormat().resolvedOptions().timeZone;
+  // `Intl` knows the zone too, but its first use takes 30 ms.
+  const timeZone = process.env['TZ'] ?? Temporal.Now.timeZoneId();
   return {
     settings: pipelineSettings(pipeline),
-    params,
-    stages: planStages(steps, { ...sharedSettings(pipeline), timeZone }, time.getTime()),
+    params: pipeline.params ?? {},
+    stages: planStages(steps, { ...sharedSettings(pipeline), ...marks, timeZone }, time.getTime()),
   };
 }

@@ -53,6 +53,8 @@ export interface JobSettings extends Reading {
   readonly timeZone?: string;
   /** Work of the job, if the job is a stage of a pipeline. */
   readonly stage?: StageSettings;
+  /** Format of the job's bundle, if that is not code but the query of the built-in pipeline in `single-query.ts`. */
+  readonly singleQuery?: number;
   /** True if the job has no reducer, so that map tasks write the results. */
   readonly mapOnly: boolean;
   /** True if `mapBatch` emits whole columns for a built-in reducer. Such a job gets larger batches and tasks of Parquet. */
@@ -140,6 +142,7 @@ export const SETTING_RULES: Readonly<Record<keyof JobSettings, Rule>> = {
   valueFormat: rule(`the format ${FORMATS.shuffledValues}`, (it) => it === FORMATS.shuffledValues),
   timeZone: aString,
   stage: aStage,
+  singleQuery: rule(`the format ${FORMATS.singleQuery}`, (it) => it === FORMATS.singleQuery),
   mapOnly: aBoolean,
   foldsColumns: aBoolean,
   asynchronous: aBoolean,

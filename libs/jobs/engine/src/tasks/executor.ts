@@ -5,6 +5,7 @@ import { type ErrorKind, SynodError } from '@synod/runtime';
 import type { JobLimits } from '../api/job';
 import { type PackedFile, sideFilesIn } from '../user/packed-files';
 import { isPipeline } from '../pipeline/plan/definition';
+import { queryBuild } from '../pipeline/plan/single-query';
 import { pipelineProgram } from '../pipeline/stage/stage-program';
 import { builtInProgram } from '../programs/built-in-programs';
 import type { Program } from '../programs/program';
@@ -48,6 +49,7 @@ export class Executor {
   private programOf({ program, settings }: Order): Program {
     if (program.kind === 'built-in') return builtInProgram(program.name, settings);
     const { path } = program;
+    if (program.kind === 'query') return pipelineProgram({ build: queryBuild(readFileSync(path)) }, settings);
     if (this.packed?.path !== path)
       this.packed = { path, files: settings.sideFiles === true ? sideFilesIn(readFileSync(path)) : [] };
     const exported = loadBundle(path);

@@ -26,7 +26,7 @@ export const STEPS_MAX = 2_000;
  * alone cannot show the columns: there may be no row, and an object lists the names that are numbers first. The name has a dot, so it is no
  * parameter.
  */
-const PRINTED_VALUE = 'synod.printed';
+export const PRINTED_VALUE = 'synod.printed';
 
 /** Step without the fields that `Graph.add` fills in. */
 type NewStep = { [S in Step as S['kind']]: Omit<S, 'id' | 'from' | 'origin' | 'unusedGroups'> }[Step['kind']];
