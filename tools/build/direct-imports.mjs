@@ -27,11 +27,16 @@ export const directImports = {
     };
 
     /** Returns imports with as many lines as the statement, so that stack traces keep their lines. @type {(statement: string[], file: string) => string} */
-    const rewritten = ([text, list = '', source = ''], file) => {
-      const imports = valuesIn(list).map(([imported, local]) => {
-        const { name, from } = follow({ name: imported, from: source }, file);
-        return `import { ${name} as ${local} } from ${JSON.stringify(from)};`;
-      });
+    const rewritten = ([text = '', list = '', source = ''], file) => {
+      const values = valuesIn(list).map(([name, local]) => ({ ...follow({ name, from: source }, file), local }));
+      // Each statement becomes a call in the bundle, so the names of one file share a statement.
+      const imports = Array.from(
+        Map.groupBy(values, ({ from }) => from),
+        ([from, some]) => {
+          const names = some.map(({ name, local }) => `${name} as ${local}`);
+          return `import { ${names.join()} } from ${JSON.stringify(from)};`;
+        },
+      );
       return imports.join('') + text.replaceAll(/[^\n]/g, '');
     };
 
