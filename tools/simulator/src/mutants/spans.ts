@@ -47,8 +47,8 @@ export const SPANS_MUTANTS: readonly Mutant[] = [
     area: 'backup',
     breaks: 'A backup has the rows of the ordered shard.',
     file: 'libs/backup/src/save.ts',
-    find: 'map.roots.flatMap(',
-    replace: 'map.shards.slice(0, map.hashedCount).flatMap(',
+    find: 'map.roots.values()',
+    replace: 'map.shards.slice(0, map.hashedCount).values()',
   },
   {
     name: 'follower-misses-the-founding',
