@@ -58,6 +58,8 @@ export const FORMATS = {
   wordRule: 1,
   /** Prefixes of the keys and collections of a namespace, which clients write. Another layout would get other prefixes. */
   namespaceKeys: 1,
+  /** Cursor of a watch, which applications keep. It begins at 2. 3: stands in the middle of a drop. Any other keeps format 2. */
+  watchCursor: 3,
   /** Cursor of a list, which applications keep. 2: stays valid when a bound moves. A list without bounds keeps format 1. */
   listCursor: 2,
   /**
@@ -128,6 +130,7 @@ export const OLDEST_FORMATS = {
   pipelineStages: 1,
   queryCursor: 1,
   table: 1,
+  watchCursor: 2,
 } as const;
 
 /**

@@ -1,5 +1,5 @@
 import type { Change, DroppedKeys, Row } from '@synod/messages';
-import { MergedScan } from '@synod/routing';
+import { MergedScan, type ScanLimits } from '@synod/routing';
 import { UNLIMITED } from '@synod/runtime';
 import { isDropped, isInDrop, scopeOf, type StoreClient } from '@synod/store-client';
 import type { Timestamp } from '@synod/two-phase-commit';
@@ -18,9 +18,9 @@ export async function withPlainDrops(
   changes: readonly Change[],
   signal: AbortSignal,
 ): Promise<Change[] | undefined> {
-  async function* rowsAt(drop: DroppedKeys, readTs: Timestamp): AsyncGenerator<Row> {
+  async function* rowsAt(drop: DroppedKeys, limits: Pick<ScanLimits, 'readTs' | 'keysOnly'>): AsyncGenerator<Row> {
     const { range, roots } = scopeOf(client.routing.map, [drop]);
-    const scan = new MergedScan(client.router, range, { limit: PAGE_ROWS, readTs, roots });
+    const scan = new MergedScan(client.router, range, { limit: PAGE_ROWS, roots, ...limits });
     for (let more = true; more;) {
       const page = await scan.nextPage({ ...UNLIMITED, signal });
       yield* page.rows.filter(({ key }) => isInDrop(drop, key));
@@ -28,7 +28,8 @@ export async function withPlainDrops(
     }
   }
   const deletesAny = async (drop: DroppedKeys, version: Timestamp): Promise<boolean> => {
-    for await (const row of rowsAt(drop, version - 1n)) if (isDropped(drop, row)) return true;
+    for await (const row of rowsAt(drop, { readTs: version - 1n, keysOnly: true }))
+      if (isDropped(drop, row)) return true;
     return false;
   };
   const plain: Change[] = [];
@@ -38,7 +39,7 @@ export async function withPlainDrops(
       if (dropped === undefined) plain.push(change);
       else if (await deletesAny(dropped, version)) {
         plain.push(change);
-        for await (const row of rowsAt(dropped, version)) plain.push({ ...row, version });
+        for await (const row of rowsAt(dropped, { readTs: version })) plain.push({ ...row, version });
       }
     }
   } catch (error) {

@@ -3,7 +3,11 @@ import { ByteWriter, crc32 } from '@synod/runtime';
 import { WatchCursors } from './watch-cursor';
 
 const cursors = new WatchCursors('cluster', { key: Buffer.from('user/'), isPrefix: true });
-const texts = [cursors.format({ ts: 2n ** 58n }), cursors.format({ ts: 7n, lastKey: Buffer.from('user/grace') })];
+const texts = [
+  cursors.format({ ts: 2n ** 58n }),
+  cursors.format({ ts: 7n, lastKey: Buffer.from('user/grace') }),
+  cursors.format({ ts: 7n, lastDroppedKey: Buffer.from('user/ada') }),
+];
 const reformat = (text: Buffer): string => cursors.format(cursors.parse(text.toString()));
 const isOwnError = ofKind('invalid-argument');
 

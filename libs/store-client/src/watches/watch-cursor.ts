@@ -1,5 +1,5 @@
 import type { WatchedKeys } from '@synod/messages';
-import { ByteWriter, crc32, SynodError } from '@synod/runtime';
+import { ByteWriter, crc32, FORMATS, OLDEST_FORMATS, SynodError } from '@synod/runtime';
 import type { Timestamp } from '@synod/two-phase-commit';
 
 /** Progress of a watch. */
@@ -12,10 +12,8 @@ export interface WatchPosition {
   readonly lastDroppedKey?: Buffer | undefined;
 }
 
-/** Number of the format. It differs from that of a list's cursor. */
-const FORMAT = 2;
-/** Number of the format in the middle of a drop. The layout is the same. */
-const FORMAT_IN_DROP = 3;
+/** Numbers of the usual format, and of that in the middle of a drop. Both have one layout. */
+const [FORMAT, FORMAT_IN_DROP] = [OLDEST_FORMATS.watchCursor, FORMATS.watchCursor];
 const AT = { cluster: 1, keys: 5, ts: 9, lastKey: 17 } as const;
 const CHECKSUM_BYTES = 4;
 
