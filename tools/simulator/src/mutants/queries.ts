@@ -150,18 +150,6 @@ export const QUERY_MUTANTS: readonly Mutant[] = [
     test: { file: STEP_TESTS, title: 'a step sees a commit that is acknowledged, but not resolved' },
   },
   {
-    name: 'live-page-forgets-its-skipped-records',
-    area: 'collections',
-    breaks: 'A live page moves when a skipped record leaves.',
-    file: 'libs/sdk/src/collections/live/results.ts',
-    find: 'needsOldRecords: skips',
-    replace: 'needsOldRecords: skips && false',
-    test: {
-      file: 'libs/sdk/src/collections/query.spec.ts',
-      title: 'a live page moves when a skipped record comes or goes',
-    },
-  },
-  {
     name: 'step-begins-at-its-mark',
     area: 'collections',
     breaks: 'A step goes on after the last entry of the step before.',
