@@ -5,6 +5,7 @@ export {
   isPlain,
   isTag,
   parseRecord,
+  parseRecordLine,
   parseStored,
   parseTagged,
   parseWholeRecord,

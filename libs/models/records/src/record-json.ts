@@ -12,6 +12,8 @@ export type Fields = Record<string, unknown>;
 
 const TAG = /^\$+(date|bigint|bytes|buffer)$/;
 const TAG_START = /\{\s*"\$(?:date|bigint|bytes|buffer)"/y;
+/** Valid time as `toISOString` prints it. Matching is much faster than printing. */
+const PRINTED_DATE = /^\d{4}-\d\d-\d\dT(?!24)\d\d:\d\d:\d\d\.\d{3}Z$/;
 /** Number of nested arrays and objects in a record, a message or a result, at every door. */
 export const DEPTH_MAX = 100;
 /** Depth of JSON without tags. No node parses such a value, so the limit only protects the stack. */
@@ -138,12 +140,18 @@ export function parseWithTags(text: string, convert: Untag): Fields {
  * @throws {SynodError} `invalid-argument` if the text is no JSON object, or if a value would change
  */
 export function parseRecord(text: string, name = 'the record'): Fields {
-  return recordIn(parseChecked(text, name, REQUEST_DIGITS_MAX), name);
+  return recordIn(parseChecked(text, name, REQUEST_DIGITS_MAX).value, name);
 }
 
 /** Parses as `parseRecord` does, but takes every bigint that a stored record can hold. Too slow for the requests of a node. */
 export function parseWholeRecord(text: string): Fields {
-  return recordIn(parseChecked(text, 'the record', VALUE_BYTES_MAX), 'the record');
+  return parseRecordLine(text).record;
+}
+
+/** Parses as `parseWholeRecord` does. `isExact` says that `stringifyRecord` gives this very text, as it does for the lines of an export. */
+export function parseRecordLine(text: string): { readonly record: Fields; readonly isExact: boolean } {
+  const { value, isExact } = parseChecked(text, 'the record', VALUE_BYTES_MAX);
+  return { record: recordIn(value, 'the record'), isExact };
 }
 
 /**
@@ -151,7 +159,7 @@ export function parseWholeRecord(text: string): Fields {
  * @param field name of the value in an error
  */
 export function parseTagged(text: string, field: string): unknown {
-  return parseChecked(text, field, REQUEST_DIGITS_MAX, field);
+  return parseChecked(text, field, REQUEST_DIGITS_MAX, field).value;
 }
 
 function recordIn(value: unknown, name: string): Fields {
@@ -160,16 +168,23 @@ function recordIn(value: unknown, name: string): Fields {
 }
 
 /** @param field field that an error names for the value itself */
-function parseChecked(text: string, name: string, digitsMax: number, field = ''): unknown {
+function parseChecked(text: string, name: string, digitsMax: number, field = ''): { value: unknown; isExact: boolean } {
   if (text.length > VALUE_BYTES_MAX) checkValueCount(text, name);
   const parsed = parseJson(text, name);
+  let isExact = isPrintedAs(parsed, text);
   try {
-    if (!isPrintedAs(parsed, text)) checkTokens(text, field);
+    if (!isExact) checkTokens(text, field);
   } catch (error) {
     // A string with millions of escapes overflows the stack of the regular expression.
     throw error instanceof RangeError ? new FieldError('', 'has a string that is too long') : error;
   }
-  return revive(parsed, field, (tag, tagged, at) => untagChecked(tag, tagged, at, digitsMax));
+  const value = revive(parsed, field, (tag, tagged, at) => {
+    const untagged = untagChecked(tag, tagged, at, digitsMax);
+    isExact &&=
+      tag === '$date' ? PRINTED_DATE.test(tagged[tag] as string) : stringifyValue(untagged) === JSON.stringify(tagged);
+    return untagged;
+  });
+  return { value, isExact };
 }
 
 /** Reports whether a value with few levels gives back its text, as most lines of programs do. Parsing has then dropped nothing. */

@@ -35,6 +35,8 @@ export class Converter {
   readonly unseen: Set<string>;
   /** Whether a value has become a bigint. No value of an export does, because its bigints have a tag. */
   hasMadeBigint = false;
+  /** Number of conversions so far. Each change of a value counts. */
+  conversionCount = 0;
   private readonly counts = new Map<string, number>();
 
   constructor(private readonly rules: ConversionRules) {
@@ -139,6 +141,7 @@ export class Converter {
   }
 
   private count(field: string, conversion: string): void {
+    this.conversionCount++;
     const named = `${JSON.stringify(field)}: ${conversion}`;
     const line = this.counts.size < NAMED_LINES_MAX || this.counts.has(named) ? named : `other fields: ${conversion}`;
     this.counts.set(line, (this.counts.get(line) ?? 0) + 1);

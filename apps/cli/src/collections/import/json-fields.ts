@@ -1,6 +1,6 @@
 // Parses the JSON of a file without rounding. A long number passes the parser of records as a string.
 import { randomUUID } from 'node:crypto';
-import { type Fields, fitsNumber, isPlain, JSON_TOKENS, parseWholeRecord } from '@synod/records';
+import { type Fields, fitsNumber, isPlain, JSON_TOKENS, parseRecordLine, parseWholeRecord } from '@synod/records';
 import { SynodError } from '@synod/runtime';
 import { Literal } from './literal';
 
@@ -14,16 +14,21 @@ const UNUSUAL = /[:,[]\s*-?(?:[\d.]{16}|[\d.]+[eE])|"\$date"\s*:\s*[{\d-]/;
 
 /** Returns the fields of a JSON object. A number that needs a decision is a `Literal`. */
 export function parseFields(json: string, dialect: Dialect): Fields {
+  return parseLine(json, dialect).record;
+}
+
+/** Parses as `parseFields` does, and reports whether the text is the stored form of the fields. */
+export function parseLine(json: string, dialect: Dialect): ReturnType<typeof parseRecordLine> {
   if (json.startsWith('[') || json === '{')
     throw new SynodError('invalid-argument', 'write one JSON object on each line, or one array of objects');
-  if (!UNUSUAL.test(json) || !isJson(json)) return parseWholeRecord(json);
+  if (!UNUSUAL.test(json) || !isJson(json)) return parseRecordLine(json);
   const marked = json.replace(JSON_TOKENS, (token: string, text?: string, colon?: string, at: number = 0) => {
     if (/^[\d-]/.test(token)) return isLongInteger(token) || !fitsNumber(token) ? `"${MARK}${token}"` : token;
     // With a second dollar sign, `parseWholeRecord` leaves the object to the reader of Extended JSON.
     const isWrapper = text === '"$date"' && colon !== undefined && json[at + token.length] !== '"';
     return isWrapper && dialect === 'extended' ? '"$$date":' : token;
   });
-  return unmarked(parseWholeRecord(marked), dialect) as Fields;
+  return { record: unmarked(parseWholeRecord(marked), dialect) as Fields, isExact: false };
 }
 
 export function isJson(text: string): boolean {

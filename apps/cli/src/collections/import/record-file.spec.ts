@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import * as fc from 'fast-check';
+import { stringifyRecord } from '@synod/records';
 import { formatHeading, formatRecordLine } from '../export-lines';
 import { readFile } from './testing/read-file';
 
@@ -124,4 +125,21 @@ it.each([
 
 it('keys that a conversion makes equal are refused', async () => {
   await expect(readFile('id,a\n7,x\n007,y', '--types id:number')).rejects.toThrow(/line 3: .*same key/);
+});
+
+it.each([
+  ['{"id":1,"at":{"$date":"2030-01-31T12:00:00.000Z"},"$$date":[{"$bigint":"7"}]}', ''],
+  ['{"id":1,"at":{"$date":"2030-01-31T24:00:00.000Z"}}', ''],
+  ['{"id":1,"at":{"$date":"2030-01-31T12:00:00Z"}}', ''],
+  ['{"id":1,"b":{"$bigint":"07"}}', ''],
+  ['{"id":1,"b":{"$bytes":"AQI"}}', ''],
+  ['{"id":1,"2":0}', ''],
+  ['{"id":1,"a":1.0}', ''],
+  ['{"id":1,"$$expiresAt":1}', ''],
+  ['{"id":1,"a":["7"]}', '--types a:number'],
+  ['{"id":1,"a":"NULL"}', '--null NULL'],
+  ['{"id":{"$oid":"0123456789abcdef01234567"}}', '--extended-json'],
+])('the line %s is stored as the text of its record', async (text, flags) => {
+  const [line] = (await readFile(text, flags)).lines;
+  expect(line?.draft.json).toBe(stringifyRecord(line?.record));
 });

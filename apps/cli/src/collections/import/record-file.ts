@@ -20,7 +20,7 @@ import { type ConversionRules, Converter } from './converter';
 import { WRAPPER } from './extended-json';
 import { IndexedTypes } from './indexed-types';
 import { atPlace, type InputFile } from './input-file';
-import { type Dialect, parseFields } from './json-fields';
+import { type Dialect, parseLine } from './json-fields';
 import { fieldError } from './literal';
 import { checkTypesNamed, type FileOptions } from './options';
 
@@ -139,10 +139,15 @@ async function* linesOf(
 ): AsyncGenerator<ImportLine> {
   for await (const { place, content, share } of file.read()) {
     yield atPlace(place, () => {
-      const fields = typeof content === 'string' ? parseFields(content, dialect) : content;
-      const { record, expiresAt } = recordLineOf(converter.convert(file.typed(fields)));
+      const parsed = typeof content === 'string' ? parseLine(content, dialect) : { record: content, isExact: false };
+      const countBefore = converter.conversionCount;
+      const { record, expiresAt } = recordLineOf(converter.convert(file.typed(parsed.record)));
       if (file.format === 'csv') checkKeyCells(record, definition);
-      const draft = encodeDraft(layout, definition, record);
+      // The line of an export is the JSON to store.
+      const isUnchanged = parsed.isExact && record === parsed.record && converter.conversionCount === countBefore;
+      const draft = isUnchanged
+        ? { place: layout.recordPlace(definition.key, record), json: content as string, record }
+        : encodeDraft(layout, definition, record);
       const key = Object.fromEntries(definition.key.map((field) => [field, record[field]]));
       return { record, key, draft, expiresAt, place, share, bytes: Buffer.byteLength(draft.json) };
     });
