@@ -1,7 +1,6 @@
 import { hashKey } from './bloom-filter';
 import {
   compareKey,
-  compareRecords,
   type Cursor,
   HEADER_BYTES,
   isRemoval,
@@ -49,6 +48,8 @@ const HEAD = 0;
  */
 export class SkipList {
   private records: Buffer;
+  /** View of `records` that reads four bytes at a time. */
+  private words: DataView;
   private cells: Int32Array;
   private cellCount = NEXT + LEVELS;
   /** Nodes by the hash of their key, with linear probing. At least half of the slots are free, and hold `HEAD`. */
@@ -69,6 +70,7 @@ export class SkipList {
     this.slots = new Int32Array(2 ** Math.ceil(Math.log2(Math.max(256, 2.5 * expectedKeys))));
     this.cells = new Int32Array(Math.max(256, (NEXT + 2) * expectedKeys));
     this.records = Buffer.allocUnsafeSlow(Math.max(4 << 10, Math.ceil(1.5 * expectedBytes)));
+    this.words = new DataView(this.records.buffer, this.records.byteOffset);
   }
 
   get memoryBytes(): number {
@@ -259,11 +261,30 @@ export class SkipList {
     return low;
   }
 
-  private precedes(next: number, node: number): boolean {
+  /** @param common number of leading bytes that are known to be equal */
+  private precedes(next: number, node: number, common = 0): boolean {
+    if (next === HEAD) return false;
     const { records, cells } = this;
-    return (
-      next !== HEAD && compareRecords(records, cells[next + KEY] as number, records, cells[node + KEY] as number) < 0
-    );
+    const a = cells[next + KEY] as number;
+    const b = cells[node + KEY] as number;
+    const lengthA = keyLength(records, a);
+    const lengthB = keyLength(records, b);
+    const limit = Math.min(lengthA, lengthB);
+    const equal = this.equalBytes(a, b, common, limit);
+    if (equal === limit) return lengthA < lengthB;
+    return (records[a + HEADER_BYTES + equal] as number) < (records[b + HEADER_BYTES + equal] as number);
+  }
+
+  /** Returns the length of the prefix that the keys of two records share. It is at least `known`, and at most `limit`. */
+  private equalBytes(a: number, b: number, known: number, limit: number): number {
+    const { records, words } = this;
+    const end = a + HEADER_BYTES + limit;
+    const distance = b - a;
+    let at = a + HEADER_BYTES + known;
+    // The keys of a collection share dozens of bytes.
+    while (at + 4 <= end && words.getInt32(at, true) === words.getInt32(at + distance, true)) at += 4;
+    while (at < end && records[at] === records[at + distance]) at++;
+    return at - a - HEADER_BYTES;
   }
 
   /**
@@ -299,25 +320,12 @@ export class SkipList {
 
   /** Sorts like `sort`, by insertion. */
   private sortFew(from: number, to: number, common: number): void {
-    const { unsorted, cells, records } = this;
+    const { unsorted } = this;
     for (let index = from + 1; index < to; index++) {
       const node = unsorted[index] as number;
-      const a = cells[node + KEY] as number;
-      const lengthA = (records[a] as number) | ((records[a + 1] as number) << 8);
       let place = index;
-      for (; place > from; place--) {
-        const b = cells[(unsorted[place - 1] as number) + KEY] as number;
-        const lengthB = (records[b] as number) | ((records[b + 1] as number) << 8);
-        let order = 0;
-        for (
-          let i = HEADER_BYTES + common, end = HEADER_BYTES + Math.min(lengthA, lengthB);
-          order === 0 && i < end;
-          i++
-        )
-          order = (records[a + i] as number) - (records[b + i] as number);
-        if ((order || lengthA - lengthB) > 0) break;
+      for (; place > from && this.precedes(node, unsorted[place - 1] as number, common); place--)
         unsorted[place] = unsorted[place - 1] as number;
-      }
       unsorted[place] = node;
     }
   }
@@ -329,9 +337,7 @@ export class SkipList {
     let shared = keyLength(records, first);
     for (let index = to - 1; index > from && shared > known; index--) {
       const at = cells[(unsorted[index] as number) + KEY] as number;
-      const limit = Math.min(shared, (records[at] as number) | ((records[at + 1] as number) << 8));
-      shared = known;
-      while (shared < limit && records[at + HEADER_BYTES + shared] === records[first + HEADER_BYTES + shared]) shared++;
+      shared = this.equalBytes(first, at, known, Math.min(shared, keyLength(records, at)));
     }
     return shared;
   }
@@ -353,6 +359,7 @@ export class SkipList {
     const grown = Buffer.allocUnsafeSlow(Math.max(size, 2 * this.records.length));
     this.records.copy(grown, 0, 0, this.mark);
     this.records = grown;
+    this.words = new DataView(grown.buffer, grown.byteOffset);
   }
 }
 
