@@ -262,13 +262,9 @@ function conversionName(test: Test): string {
 export function valuesTest(compared: ComparedField, values: readonly unknown[]): Condition {
   if (values.length === 0) return NOTHING;
   const { field, ignoreCase } = compared;
-  const byElement = new Map<Packed, unknown>();
-  for (const value of values) byElement.set(elementOf(compared, value), value);
+  const byElement = new Map(values.map((value) => [elementOf(compared, value), value]));
   const elements = [...byElement.keys()].sort();
-  const sorted = elements.map((element) => byElement.get(element));
-  const list = sorted.every((value) => typeof value === 'string')
-    ? JSON.stringify(sorted).slice(1, -1)
-    : sorted.map((value) => stringifyValue(value)).join(',');
+  const list = elements.map((element) => stringifyValue(byElement.get(element))).join(',');
   const operator = elements.length === 1 ? `"$equals":${list}` : `"$oneOf":[${list}]`;
   const json = elements.length === 1 && !ignoreCase ? list : operatorJson(compared, operator);
   return { kind: 'values', field, ignoreCase, json, ranges: elements.map(pointAt) };
