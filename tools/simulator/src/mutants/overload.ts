@@ -19,6 +19,18 @@ export const OVERLOAD_MUTANTS: readonly Mutant[] = [
     replace: '',
   },
   {
+    name: 'bulk-write-never-rests',
+    area: 'overload',
+    breaks: 'A bulk write yields to the short requests of other connections.',
+    file: 'libs/runtime/src/requests/request-server.ts',
+    find: 'if (restUs > 0) await',
+    replace: 'if (false) await',
+    test: {
+      file: 'libs/runtime/src/requests/request-server.spec.ts',
+      title: 'waits three times as long as its work, for a second after a get of another connection',
+    },
+  },
+  {
     name: 'equal-watches-read-alone',
     area: 'overload',
     breaks: 'The equal watches of a client share their reads.',
