@@ -121,7 +121,7 @@ class Module {
 
   /** @type {(name: string, shape: Shape, type: Type) => string} */
   coversFunction(name, shape, type) {
-    return `function ${name}(value: any): boolean {\nreturn ${this.covers(shape, type, 'value')};\n}`;
+    return testFunction(name, this.covers(shape, type, 'value'));
   }
 
   /**
@@ -137,10 +137,10 @@ class Module {
       const own = flat ? value : `${value}.${name}`;
       if (of === undefined) return [];
       if (field === undefined) return this.covers(of, type, own);
-      const test = this.covers(of, nestedType(field), own);
+      const test = this.covers(of, nestedType(field), field.repeated ? 'value' : own);
       if (test === 'true') return [];
       if (!field.repeated) return absent === undefined ? test : `(${own} === undefined || ${test})`;
-      return `${own}.every(${this.helper('covers', (name) => this.coversFunction(name, of, nestedType(field)))})`;
+      return `${own}.every(${this.helper('covers', (name) => testFunction(name, test))})`;
     });
     const tests = [...testsOf(shape, type, value), ...nested];
     return tests.length === 0 ? 'true' : tests.join(' && ');
@@ -381,6 +381,11 @@ function typeOf(shape, type) {
     return `${name}: ${own}${property.absent === undefined ? '' : ' | undefined'}`;
   });
   return `{ ${properties.join('; ')} }`;
+}
+
+/** @type {(name: string, test: string) => string} */
+function testFunction(name, test) {
+  return `function ${name}(value: any): boolean {\nreturn ${test};\n}`;
 }
 
 /**
