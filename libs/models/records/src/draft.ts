@@ -5,6 +5,7 @@ import type { Declaration } from './definition';
 import { FieldError, naming } from './field-error';
 import type { Layout, Place } from './layout';
 import { type Fields, isPlain, parseStored, stringifyNewRecord } from './record-json';
+import { simpleCopyOf, stringifySimple } from './simple-record';
 import { refuseOperators } from './update-operators';
 
 /** Checked record, ready to be written. It shares nothing with the caller, who could otherwise change it before its entries are computed. */
@@ -24,10 +25,11 @@ export interface Change {
 const OPERATOR_OR_PATH = /^\$|\./;
 
 export function encodeDraft(layout: Layout, declared: Declaration, value: unknown): Draft {
-  const json = naming(layout.name, () => stringifyNewRecord(value));
+  const copy = simpleCopyOf(value);
+  const json = copy ? stringifySimple(copy) : naming(layout.name, () => stringifyNewRecord(value));
   // An oversized record is refused before it is parsed, and before its entries are planned.
   if (json.length > VALUE_BYTES_MAX) layout.recordValue(json, []);
-  const record = parseStored(json);
+  const record = copy ?? parseStored(json);
   return { place: layout.recordPlace(declared.key, record), json, record };
 }
 

@@ -56,6 +56,8 @@ export const RECORDS: Place = 'r';
 export const ENTRIES: Place = ENTRY_MARK;
 /** Maximum number of words of one record in one index. A write that replaces them all must fit into a transaction. */
 const WORDS_MAX = 4_000;
+/** Encoding of an empty list of dependents. */
+const NO_DEPENDENTS = '\0';
 
 /** Returns the place with which all rows of an index begin. */
 export function indexPlace(id: number): Place {
@@ -231,7 +233,10 @@ export class Layout {
       const limit = `one that expires may have ${TRANSACTION_KEYS_MAX}`;
       throw this.error('invalid-argument', `the record has ${dependents.length} index entries: ${limit}`);
     }
-    const value = Buffer.concat([encodeDependents(dependents.map((place) => this.keyAt(place))), Buffer.from(json)]);
+    const value =
+      dependents.length === 0
+        ? Buffer.from(NO_DEPENDENTS + json)
+        : Buffer.concat([encodeDependents(dependents.map((place) => this.keyAt(place))), Buffer.from(json)]);
     if (value.length <= VALUE_BYTES_MAX) return value;
     const parts = dependents.length === 0 ? '' : ' with the index entries that expire with it';
     throw this.error('invalid-argument', `the record has ${value.length} bytes${parts}: at most ${VALUE_BYTES_MAX}`, {

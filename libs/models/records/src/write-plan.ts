@@ -26,11 +26,16 @@ import { packed, unpacked } from './tuple';
 
 const DUPLICATES_NAMED = 10;
 
+/** Fields of a record on which its entries in an index depend. */
+const indexedNames = new WeakMap<Index, readonly string[]>();
+
 /** New state of a record. */
 export interface Replacement {
   /** Undefined deletes the record. */
   readonly draft: Draft | undefined;
   readonly expiry?: Expiry;
+  /** Record of the row that is replaced, if the caller has parsed it, and has let nobody change it. */
+  readonly stored?: Fields;
 }
 
 /** Write of one record, as a function of its present row. */
@@ -76,7 +81,7 @@ export function planWrite(
 ): WritePlan {
   const { layout } = collection;
   const { draft, expiry = {} } = replacement;
-  const before = row && recordOf(row);
+  const before = row && (replacement.stored ?? recordOf(row));
   if (draft) {
     checkShape(collection, definition, draft, before);
     enforceChecks(layout, definition, draft);
@@ -103,7 +108,7 @@ export function planRows(
   // An expiring record lists all its entries.
   const indexes =
     before && draft && !expires(expiry)
-      ? definition.indexes.filter((index) => !keepsWords(index, before, draft.record))
+      ? definition.indexes.filter((index) => !keepsEntries(index, before, draft.record))
       : definition.indexes;
   const stale = new Map<Place, IndexEntry>();
   for (const index of indexes)
@@ -117,8 +122,8 @@ export function planRows(
   const taken: IndexEntry[] = [];
   const doubtful: IndexEntry[] = [];
   for (const entry of entries) {
-    const former = stale.get(entry.place);
-    stale.delete(entry.place);
+    const former = stale.size === 0 ? undefined : stale.get(entry.place);
+    if (former !== undefined) stale.delete(entry.place);
     // A build adds the entries that do not change, so an abandoned one does not block the updates of a duplicate. But an expiring record
     // must own each entry that is deleted with it.
     if (former?.value === entry.value && !expires(expiry)) continue;
@@ -134,18 +139,23 @@ export function planRows(
   return { writes, taken, doubtful };
 }
 
-/** Reports whether a write leaves the entries of a word index as they are. A counter beside a long text then splits no words. */
-function keepsWords(index: Index, before: Fields, after: Fields): boolean {
-  if (index.words === undefined) return false;
-  const isSame = (name: string): boolean =>
-    before[name] === after[name] ||
-    (typeof before[name] === 'object' &&
-      typeof after[name] === 'object' &&
-      stringifyValue(before[name]) === stringifyValue(after[name]));
+/** Reports whether a write leaves the entries of an index as they are. A counter beside a long text then splits no words. */
+function keepsEntries(index: Index, before: Fields, after: Fields): boolean {
+  // The stored record may not fit an index that is being built. The write must then fail.
+  if (index.words === undefined && index.state !== 'ready') return false;
   return (
-    matchesAsIndexed(whereOf(index), before) === matchesAsIndexed(whereOf(index), after) &&
-    [...index.fields, ...index.words].flatMap(topNamesOf).every(isSame)
+    indexedNames.getOrInsertComputed(index, namesOf).every((name) => isSameValue(before[name], after[name])) &&
+    (index.where === undefined || matchesAsIndexed(whereOf(index), before) === matchesAsIndexed(whereOf(index), after))
   );
+}
+
+function namesOf({ fields, words = [] }: Index): string[] {
+  return [...fields, ...words].flatMap(topNamesOf);
+}
+
+function isSameValue(a: unknown, b: unknown): boolean {
+  if (typeof a !== 'object' || typeof b !== 'object') return a === b;
+  return a instanceof Date && b instanceof Date ? a.getTime() === b.getTime() : stringifyValue(a) === stringifyValue(b);
 }
 
 /** Returns the entries that a stored record can have. A record that does not fit a new index has none, and can still be mended. */

@@ -34,8 +34,8 @@ export const BATCH = { records: 250, bytes: 512 << 10 } as const;
 const IN_FLIGHT = { batches: 4, bytes: 2 << 20 } as const;
 
 /**
- * Writes many records of one collection. Each batch is atomic, unless `retry` divides it. A batch waits for the earlier ones that write a
- * row which it checks. After an error no further batch is sent, and each call throws that error once all batches have ended.
+ * Writes many records of one collection. Each batch is atomic, unless `retry` divides it. A batch waits for the earlier ones that check one of
+ * its rows, other than the definition. After an error no further batch is sent, and each call throws that error once all batches have ended.
  * Await each call before the next, and end with `end`.
  */
 export class BatchWriter<Item> {

@@ -70,6 +70,8 @@ export async function cascade(parts: CascadeParts, first: DeletedParents): Promi
   let firstChanged: Children | undefined;
   try {
     for (const parents of levels) {
+      // Deletions commute, so the references of one level share their round trips.
+      const deletions: Promise<DeletedParents[]>[] = [];
       for (const children of await referencesTo(parts.view(), parents)) {
         const { onDelete } = children.reference;
         const takesAlong =
@@ -80,10 +82,15 @@ export async function cascade(parts: CascadeParts, first: DeletedParents): Promi
         const deletion = (row: Row): Replacement | undefined =>
           takesAlong?.(row) === true || onDelete === 'cascade' ? { draft: undefined } : undefined;
         if (onDelete === 'setNull') toClear.push(children);
-        else levels.push(...(await editChildren(parts, children, deletion)));
+        else deletions.push(editChildren(parts, children, deletion));
       }
+      levels.push(...(await allEnded(deletions)).flat());
     }
-    for (const children of toClear) await editChildren(parts, children, (row) => cleared(children, row));
+    // Two references of one collection may share a field, so they take turns.
+    const clearAll = async (references: readonly Children[]): Promise<void> => {
+      for (const children of references) await editChildren(parts, children, (row) => cleared(children, row));
+    };
+    await allEnded([...Map.groupBy(toClear, ({ collection }) => collection.layout.name).values()].map(clearAll));
   } catch (error) {
     const explained = withCause(firstChanged === undefined ? error : withAdvice(error, firstChanged), first);
     parts.checks.fail(explained);

@@ -2,6 +2,10 @@ import type { Mutant } from './mutant';
 
 const COLLECTIONS = 'libs/sdk/src/collections';
 const WRITE_PLAN = 'libs/models/records/src/write-plan.ts';
+const BATCHES = `${COLLECTIONS}/upkeep/sweep/batches.ts`;
+const BATCH_TESTS = `${COLLECTIONS}/upkeep/sweep/batches.spec.ts`;
+const WRITER = 'libs/store-client/src/collections/batch-writer.ts';
+const WRITER_TESTS = 'libs/store-client/src/collections/batch-writer.spec.ts';
 
 export const COLLECTION_MUTANTS: readonly Mutant[] = [
   {
@@ -97,8 +101,68 @@ export const COLLECTION_MUTANTS: readonly Mutant[] = [
     name: 'batch-ignores-stored-progress',
     area: 'collections',
     breaks: 'Of two processes with the same migration, one commits each batch.',
-    file: `${COLLECTIONS}/upkeep/sweep/batches.ts`,
+    file: BATCHES,
     find: 'stored?.after === this.progress.after && ',
     replace: '',
+  },
+  {
+    name: 'planned-batch-skips-the-progress-row',
+    area: 'collections',
+    breaks: 'A planned batch commits only over the progress that its process has stored.',
+    file: BATCHES,
+    find: '{ key, version: this.progressVersion },',
+    replace: '',
+    test: { file: BATCH_TESTS, title: 'a batch does not commit over the progress of another process' },
+  },
+  {
+    name: 'unchanged-record-is-not-checked',
+    area: 'collections',
+    breaks: 'A batch passes over a record only in the version that its function has seen.',
+    file: BATCHES,
+    find: 'checks: [{ key: row.key, version: row.version }], writes: []',
+    replace: 'checks: [], writes: []',
+    test: { file: BATCH_TESTS, title: 'a record that was left unchanged is visited again after a concurrent write' },
+  },
+  {
+    name: 'ordered-batches-overlap',
+    area: 'collections',
+    breaks: 'A sweep sends a batch only after the one before it has ended.',
+    file: WRITER,
+    find: 'this.task.isOrdered === true || ',
+    replace: '',
+    test: { file: WRITER_TESTS, title: 'an ordered writer has one batch in flight' },
+  },
+  {
+    name: 'batch-overtakes-its-parent',
+    area: 'collections',
+    breaks: 'A batch waits for an earlier one that writes a row which it checks.',
+    file: WRITER,
+    find: ' || batch.plan.dependsOn(earlier.plan)',
+    replace: '',
+    test: { file: WRITER_TESTS, title: 'a batch waits for an earlier one that inserts its parent' },
+  },
+  {
+    name: 'built-entry-ignores-the-version',
+    area: 'collections',
+    breaks: 'A build writes the entries of a record only in the version that it has read.',
+    file: WRITE_PLAN,
+    find: '{ key: row.key, version: row.version },',
+    replace: '',
+    test: {
+      file: 'libs/models/records/src/write-plan.spec.ts',
+      title: 'the planned entries of a build check the definition, the record and each unique value',
+    },
+  },
+  {
+    name: 'built-entry-takes-a-unique-value',
+    area: 'collections',
+    breaks: 'A build takes a unique entry only if it is free.',
+    file: WRITE_PLAN,
+    find: 'for (const { place } of taken) checks',
+    replace: 'for (const { place } of taken.slice(0, 0)) checks',
+    test: {
+      file: 'libs/models/records/src/write-plan.spec.ts',
+      title: 'the planned entries of a build check the definition, the record and each unique value',
+    },
   },
 ];

@@ -75,8 +75,8 @@ export const RULE_MUTANTS: readonly Mutant[] = [
     area: 'rules',
     breaks: 'The children of a deleted parent lose its key.',
     file: CASCADE,
-    find: 'for (const children of toClear) await',
-    replace: 'for (const children of toClear.slice(0, 0)) await',
+    find: 'for (const children of references) await',
+    replace: 'for (const children of references.slice(0, 0)) await',
   },
   {
     name: 'set-null-deletes',

@@ -49,10 +49,11 @@ export function bulkDecision(context: Context, query: Query, { apply, isAllUndef
       'all fields of the change are undefined: pass their values, or a function that returns the record without them',
     );
   return async (row) => {
-    const argument = await argumentOf(context, row);
+    const stored = recordOf(row);
+    const argument = await argumentOf(context, row, stored);
     const record = await apply(argument);
     if (record === undefined) {
-      if (isSame(argument, recordOf(row))) return undefined;
+      if (isSame(argument, stored)) return undefined;
       throw layout.error(
         'invalid-argument',
         'the function has changed its argument, but did not return it: return the new record',
@@ -61,12 +62,11 @@ export function bulkDecision(context: Context, query: Query, { apply, isAllUndef
     refuseIncluded(context, record);
     const draft = await updatedDraft(context, row, record);
     refuseSelected(context, 'function', record, row, draft);
-    const stored = recordOf(row);
     checkErasesNothing(context, stored, record, draft);
-    if (query === ALL_RECORDS) await checkLeavesNoDoubt(context, row, record, draft);
+    if (query === ALL_RECORDS && context.schema) await checkLeavesNoDoubt(context, row, record, draft);
     // A schema may change only the order of the fields.
     const isUnchanged = context.schema ? isSame(draft.record, stored) : draft.json === jsonOf(row);
-    return isUnchanged ? undefined : { draft, expiry: { deadline: row.deadline } };
+    return isUnchanged ? undefined : { draft, expiry: { deadline: row.deadline }, stored };
   };
 }
 

@@ -1,5 +1,15 @@
 import type { Row } from '@synod/messages';
-import { allEnded, type Draft, encodeDraft, FieldError, type Fields, isPlain, naming, recordOf } from '@synod/records';
+import {
+  allEnded,
+  type Draft,
+  encodeDraft,
+  FieldError,
+  type Fields,
+  isPlain,
+  naming,
+  recordOf,
+  simpleCopyOf,
+} from '@synod/records';
 import { SynodError } from '@synod/runtime';
 import { carryOverOf, covers, markIfUnfit } from '../../schema/carry-over';
 import { fieldText, hasCycle, isSame, type Path, withValues } from '../../schema/paths';
@@ -43,10 +53,13 @@ export function draftOver(context: Context, draft: Draft, row: Row | undefined):
   });
 }
 
-/** Returns the record of a row for the function of an update. */
-export async function argumentOf(context: Context, row: Row): Promise<Fields> {
+/**
+ * Returns the record of a row for the function of an update.
+ * @param stored the record, if the caller has parsed it. A copy costs less than a second parse.
+ */
+export async function argumentOf(context: Context, row: Row, stored?: Fields): Promise<Fields> {
   const schemas = schemasOf(context);
-  const record = recordOf(row);
+  const record = simpleCopyOf(stored) ?? recordOf(row);
   if (schemas !== undefined) await markIfUnfit(schemas, { record, row });
   return record;
 }
@@ -104,7 +117,18 @@ export function draftsOf(context: Context, records: readonly unknown[]): Promise
 
 /** Returns the draft of the record that a change has made of a row. */
 export async function updatedDraft(context: Context, row: Row, given: unknown): Promise<DerivedDraft> {
-  const { layout, derive, declared } = context;
+  const { layout, schema, derive, declared } = context;
+  const draft =
+    schema === undefined && derive === undefined
+      ? encodeDraft(layout, declared, given)
+      : await checkedUpdateDraft(context, row, given);
+  if (draft.place === layout.placeOf(row.key)) return draft;
+  const advice = 'delete the record and insert a new one, in a transaction';
+  throw layout.error('invalid-argument', `an update cannot change the key (${declared.key.join(', ')}); ${advice}`);
+}
+
+function checkedUpdateDraft(context: Context, row: Row, given: unknown): Promise<DerivedDraft> {
+  const { layout, derive } = context;
   const check = async (record: unknown): Promise<Draft> => {
     let result: Trial;
     try {
@@ -114,10 +138,7 @@ export async function updatedDraft(context: Context, row: Row, given: unknown): 
     }
     return encoded(context, result);
   };
-  const draft = await (derive === undefined ? check(given) : derivedDraft(context, derive, { given, row }, check));
-  if (draft.place === layout.placeOf(row.key)) return draft;
-  const advice = 'delete the record and insert a new one, in a transaction';
-  throw layout.error('invalid-argument', `an update cannot change the key (${declared.key.join(', ')}); ${advice}`);
+  return derive === undefined ? check(given) : derivedDraft(context, derive, { given, row }, check);
 }
 
 /** Returns the record to store, or the schema's refusal. */

@@ -23,10 +23,15 @@ export function checkErasesNothing(context: Context, stored: Fields, result: unk
 function undefinedFieldsIn(value: unknown, stored: unknown, path: Path): Path[] {
   if (stored === undefined || stored === null) return [];
   if (value === undefined) return [path];
+  const found: Path[] = [];
+  const descend = (step: string | number, item: unknown): void => {
+    if (item !== undefined && typeof item !== 'object') return;
+    for (const field of undefinedFieldsIn(item, childOf(stored, step), [...path, step])) found.push(field);
+  };
   if (Array.isArray(value) && Array.isArray(stored) && value.length === stored.length)
-    return value.flatMap((element, at) => undefinedFieldsIn(element, stored[at], [...path, at]));
-  if (!isPlain(value)) return [];
-  return Object.keys(value).flatMap((name) => undefinedFieldsIn(value[name], childOf(stored, name), [...path, name]));
+    value.forEach((element, at) => descend(at, element));
+  else if (isPlain(value)) for (const name of Object.keys(value)) descend(name, value[name]);
+  return found;
 }
 
 /**
