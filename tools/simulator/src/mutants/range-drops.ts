@@ -14,7 +14,7 @@ const MODEL = engineTest('a store with drops reads, and ends with the same rows,
 export const RANGE_DROP_MUTANTS: readonly Mutant[] = [
   {
     name: 'drop-takes-no-latch',
-    area: 'forgetting',
+    area: 'drops',
     breaks: 'A read waits for a drop that has asked for its timestamp.',
     file: 'apps/storage-shard/src/leader/pipeline/write-pipeline.ts',
     find: 'this.hasAllKeys || overlaps',
@@ -23,7 +23,7 @@ export const RANGE_DROP_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'drop-ignores-locks',
-    area: 'forgetting',
+    area: 'drops',
     breaks: 'A drop waits for the prepared transactions in its range.',
     file: 'apps/storage-shard/src/state/drop-range.ts',
     find: 'lockWithin(locks, command) !== undefined',
@@ -32,7 +32,7 @@ export const RANGE_DROP_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'drop-ignores-range-locks',
-    area: 'forgetting',
+    area: 'drops',
     breaks: 'A drop waits for a transaction that has scanned its range.',
     file: 'apps/storage-shard/src/state/drop-range.ts',
     find: 'start < span.end && span.start < end',
@@ -41,7 +41,7 @@ export const RANGE_DROP_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'late-drop-hides-new-keys',
-    area: 'forgetting',
+    area: 'drops',
     breaks: 'A drop leaves the keys that were written after its `upTo`.',
     file: 'apps/storage-shard/src/state/drop-range.ts',
     find: 'hasNoWriters ? ts - 1n : command.upTo',
@@ -50,7 +50,7 @@ export const RANGE_DROP_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'late-drop-ignores-the-definition',
-    area: 'forgetting',
+    area: 'drops',
     breaks: 'A drop hides all rows only under the definition that its sender knows.',
     file: 'apps/storage-shard/src/state/drop-range.ts',
     find: ' && rows.newestVersion(keyText(definition)) <= command.upTo',
@@ -59,7 +59,7 @@ export const RANGE_DROP_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'drop-ignores-the-epoch',
-    area: 'forgetting',
+    area: 'drops',
     breaks: 'A shard refuses a drop whose sender does not know of its split.',
     file: 'apps/storage-shard/src/state/shard-state-machine.ts',
     find: 'command.epoch !== this.ownership.epoch',
@@ -68,7 +68,7 @@ export const RANGE_DROP_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'restart-loses-drops',
-    area: 'forgetting',
+    area: 'drops',
     breaks: 'A replica loads its drops at its start.',
     file: 'apps/storage-shard/src/state/shard-state-machine.ts',
     find: 'this.keys.versions.loadDrops(store);',
@@ -79,7 +79,7 @@ export const RANGE_DROP_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'child-inherits-no-drops',
-    area: 'forgetting',
+    area: 'drops',
     breaks: 'The child of a split gets the drops with the rows that they hide.',
     file: 'apps/storage-shard/src/maintenance/splits/parent-rows.ts',
     find: 'isLast && drops !== undefined',
@@ -88,7 +88,7 @@ export const RANGE_DROP_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'parent-forgets-drops-early',
-    area: 'forgetting',
+    area: 'drops',
     breaks: 'A parent keeps its drops until the child has them.',
     file: 'apps/storage-shard/src/state/shard-state-machine.ts',
     find: " && (this.ownership.split?.phase ?? 'copying') === 'copying'",
@@ -97,7 +97,7 @@ export const RANGE_DROP_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'drop-freed-before-its-history',
-    area: 'forgetting',
+    area: 'drops',
     breaks: 'The older versions of a dropped key go before its newest row.',
     file: 'apps/storage-shard/src/leader/gc/shard-collector.ts',
     find: 'hidden.length > 0 && !hasSearched',
@@ -106,7 +106,7 @@ export const RANGE_DROP_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'drop-forgotten-after-a-dispute',
-    area: 'forgetting',
+    area: 'drops',
     breaks: 'A drop stays while a dispute may have kept one of its rows.',
     file: 'apps/storage-shard/src/leader/gc/shard-collector.ts',
     find: 'memory.replacements !== replacements',
@@ -115,7 +115,7 @@ export const RANGE_DROP_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'drop-leaves-the-quota-full',
-    area: 'forgetting',
+    area: 'drops',
     breaks: 'A drop makes its shard measure the quotas again.',
     file: 'apps/storage-shard/src/maintenance/usage/quota-meter.ts',
     find: ' + memory.dropCount',
@@ -127,7 +127,7 @@ export const RANGE_DROP_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'refilled-drop-stays-vacant',
-    area: 'forgetting',
+    area: 'drops',
     breaks: 'Reads stop jumping over a dropped range once it is written again.',
     file: 'libs/storage/table-engine/src/mvcc/versions.ts',
     find: 'if (refilled !== undefined) this.putDrops(transaction, refilled);',
@@ -136,7 +136,7 @@ export const RANGE_DROP_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'rewritten-key-loses-its-drop',
-    area: 'forgetting',
+    area: 'drops',
     breaks: 'A write over a dropped key leaves the tombstone of the drop.',
     file: 'libs/storage/table-engine/src/mvcc/versions.ts',
     find: 'if (drop !== undefined) transaction.put(',
@@ -145,7 +145,7 @@ export const RANGE_DROP_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'drop-hides-the-past',
-    area: 'forgetting',
+    area: 'drops',
     breaks: 'A snapshot below a drop keeps its keys.',
     file: 'libs/storage/table-engine/src/mvcc/versions.ts',
     find: ' || drop.ts > (timestamp ?? drop.ts)',
@@ -154,7 +154,7 @@ export const RANGE_DROP_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'drop-is-no-phantom',
-    area: 'forgetting',
+    area: 'drops',
     breaks: 'A drop counts as a change of the range that a transaction has scanned.',
     file: 'libs/storage/table-engine/src/mvcc/versions.ts',
     find: 'this.dropOf(key, row, drops)?.ts ?? ',
@@ -163,7 +163,7 @@ export const RANGE_DROP_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'old-snapshot-loses-its-drops',
-    area: 'forgetting',
+    area: 'drops',
     breaks: 'A page that has waited uses the drops of its snapshot.',
     file: 'libs/storage/table-engine/src/mvcc/versions.ts',
     find: 'if (!this.hasForgottenDrops) return this.drops;',
@@ -174,7 +174,7 @@ export const RANGE_DROP_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'freeing-removes-a-new-value',
-    area: 'forgetting',
+    area: 'drops',
     breaks: 'Freeing a drop leaves a key that was written since the search.',
     file: 'libs/storage/table-engine/src/mvcc/versions.ts',
     find: 'if (row?.readBigInt64BE() !== version) return;',

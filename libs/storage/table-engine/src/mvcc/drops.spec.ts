@@ -197,7 +197,11 @@ it('a read passes no row of a vacant drop, and those of a refilled drop only onc
     const vacant = await read(2n);
     bench.put('b11000', 3n, 'new');
     const [first, second, old] = [await read(3n), await read(3n), await read(1n)];
-    expect([vacant.keys, first.keys, second.keys]).toEqual([['a', 'c'], ...Array(2).fill(['a', 'b11000', 'c'])]);
+    expect([vacant.keys, first.keys, second.keys]).toEqual([
+      ['a', 'c'],
+      ['a', 'b11000', 'c'],
+      ['a', 'b11000', 'c'],
+    ]);
     expect(vacant.searches).toBeLessThan(10);
     expect(first.searches).toBeGreaterThan(2_999);
     expect(second.searches).toBeLessThan(300);
