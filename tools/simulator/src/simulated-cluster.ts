@@ -5,7 +5,7 @@ import { stateDigest } from '@synod/groups/testing';
 import type { NodePorts, SimNode, World } from '@synod/simulation';
 import { TableStore } from '@synod/table-engine';
 import { type StoreReader, type Tracer } from '@synod/runtime';
-import { type Client, createClient } from '@synod/sdk';
+import { type Client, type ClientOptions, createClient } from '@synod/sdk';
 import { Passwords } from '../../../apps/consensus/src/auth/passwords';
 import type { MaintenanceOptions } from '../../../apps/consensus/src/coordination-host';
 import { ClusterPlanner } from '../../../apps/consensus/src/leader/cluster-planner';
@@ -357,7 +357,7 @@ export class SimulatedCluster {
     const transport = withRequestFaults(ports, () => this.turbulent);
     this.admin ??= new StoreAdmin(this.coordination(ports, 'service'));
     const { users } = this;
-    const connectAs = (user: string, over = transport, namespace?: string): Client =>
+    const connectAs = (user: string, over = transport, own: Partial<ClientOptions> = { etcd: coordination }): Client =>
       createClient(
         {
           ...ports,
@@ -369,17 +369,16 @@ export class SimulatedCluster {
         },
         {
           endpoints: this.consensusAddresses,
-          etcd: coordination,
           pageRows: PAGE_ROWS,
-          namespace,
           warn: () => undefined,
+          ...own,
         },
       );
     const client = connectAs('root', users?.tapped(transport));
     const security = users && { users, connectAs };
     return {
       client,
-      connectTo: (namespace) => connectAs('root', transport, namespace),
+      connectTo: (namespace) => connectAs('root', transport, { namespace }),
       clock: ports.clock,
       security,
       coordination,

@@ -16,6 +16,8 @@ const DROPPERS = 2;
 const DROP_PAUSE_US_MAX = 4_000_000;
 /** Time after which the other dropper joins a drop. */
 const JOIN_US_MAX = 60_000;
+/** Time after which a dropper crashes. */
+const CRASH_US_MAX = 40_000;
 
 /** Fills a collection or a namespace and reads it, while two clients drop it, at times together. */
 export class Droppers implements Workload {
@@ -88,13 +90,24 @@ export class Droppers implements Workload {
     drops.push(drop);
     while (drop.endUs === Infinity) {
       try {
-        await this.target.drop(host);
+        await this.attemptDrop(host);
         drop.endUs = world.now;
       } catch (error) {
         endOfFailure(error);
         world.probes.sometimes('drop-repeated');
         await pause(host, 200_000);
       }
+    }
+  }
+
+  /** Makes one attempt. Some lose their client in the middle, as if its process had crashed. */
+  private async attemptDrop(host: ClientHost): Promise<void> {
+    const client = this.target.connect(host);
+    if (host.random.below(2) === 0) void pause(host, CRASH_US_MAX).then(() => client.close());
+    try {
+      await this.target.drop(client);
+    } finally {
+      await client.close();
     }
   }
 

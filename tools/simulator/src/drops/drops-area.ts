@@ -19,6 +19,7 @@ import { DroppedCollection, DroppedNamespace } from './targets';
 export const DROP_STATES = [
   'drops-overlapped',
   'drop-repeated',
+  'drop-freed',
   'watch-resumed-in-drop',
   'watch-expired',
   'watch-read-history',
@@ -140,7 +141,7 @@ class DropsArea {
       const { currentTs } = this.promised;
       const restoredCount = await this.promised.check(
         this.folder(),
-        samples.filter(({ ts }) => ts <= currentTs),
+        samples.filter(({ ts }) => 0n < ts && ts <= currentTs),
       );
       if (restoredCount < RESTORED_MIN)
         throw new Broken('liveness', 'moments-are-restorable', `only ${restoredCount} moments`);

@@ -4,7 +4,7 @@ import { asDropping, decodeDefinition, encodeDefinition, Layout } from '@synod/r
 import { QueueKeys } from '@synod/queues';
 import { rangeOf } from '@synod/routing';
 import { OLDEST_STORE_VERSION, STORE_VERSION } from '@synod/runtime';
-import type { Client } from '@synod/sdk';
+import { type Client, dropNamespace } from '@synod/sdk';
 import { dropRange } from '@synod/store-client';
 import { onCluster, type TestProcess } from '../collections/quiet-cluster';
 
@@ -157,4 +157,29 @@ it(
     await worker.close();
     expect(handled).toEqual(['new']);
   }),
+);
+
+it(
+  'the drop of a namespace deletes a key that has passed the fence, and lists the dropped keys no more',
+  onCluster(
+    async ({ cluster }) => {
+      const staging = cluster.clients[0]?.host?.connectTo?.('staging') as Client;
+      await Promise.all(upTo(30).map((id) => staging.kv.put(`k/${id}`, 'old')));
+      // No node learns of this fence.
+      jest.spyOn(staging.etcd, 'write').mockResolvedValue({ wasFenced: false });
+      const { router } = staging.store;
+      const send = router.send.bind(router);
+      const kinds: string[] = [];
+      let late: Promise<unknown> | undefined;
+      jest.spyOn(router, 'send').mockImplementation(async (request, options) => {
+        if (request.kind === 'drop-range') await (late ??= staging.kv.put('late', ''));
+        if (late !== undefined) kinds.push(request.kind);
+        return send(request, options);
+      });
+      expect(await dropNamespace(staging, () => Promise.resolve())).toMatchObject({ hadKeys: true });
+      expect(kinds).not.toContain('list');
+      expect(await staging.kv.entries('').toArray()).toEqual([]);
+    },
+    { clients: 1 },
+  ),
 );

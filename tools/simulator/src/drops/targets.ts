@@ -13,7 +13,9 @@ export interface Target {
   readonly prefix: Buffer;
   put(host: ClientHost, key: string, value: string, ttlMs: number | undefined): Promise<unknown>;
   read(host: ClientHost): Promise<Map<string, string>>;
-  drop(host: ClientHost): Promise<unknown>;
+  /** Opens a client for one attempt to drop. */
+  connect(host: ClientHost): Client;
+  drop(client: Client): Promise<unknown>;
 }
 
 const THINGS = {
@@ -45,7 +47,11 @@ export class DroppedCollection implements Target {
     }
   }
 
-  drop({ client }: ClientHost): Promise<void> {
+  connect(host: ClientHost): Client {
+    return host.connectTo?.(undefined) as Client;
+  }
+
+  drop(client: Client): Promise<void> {
     return dropIfExists(client, this.name);
   }
 
@@ -102,13 +108,16 @@ export class DroppedNamespace implements Target {
     return new Map(entries.map(({ key, value }) => [key, value]));
   }
 
-  drop(host: ClientHost): Promise<unknown> {
-    const client = this.clientOf(host);
+  connect(host: ClientHost): Client {
+    return host.connectTo?.(this.name) as Client;
+  }
+
+  drop(client: Client): Promise<unknown> {
     return dropNamespace(client, (name) => dropIfExists(client, name));
   }
 
   private clientOf(host: ClientHost): Client {
-    return this.clients.getOrInsertComputed(host, () => host.connectTo?.(this.name) as Client);
+    return this.clients.getOrInsertComputed(host, () => this.connect(host));
   }
 }
 

@@ -16,8 +16,8 @@ export interface CoordinationClient {
 export interface ClientHost extends CoordinationClient {
   readonly coordination: Coordination;
   readonly client: Client;
-  /** Opens another client, which works in a namespace. Absent on a real cluster. */
-  readonly connectTo?: (namespace: string) => Client;
+  /** Opens another client, which has connections of its own. Absent on a real cluster. */
+  readonly connectTo?: (namespace: string | undefined) => Client;
   readonly clock: Clock;
   /** Simulated users, if the cluster is secure. In that case, `client` connects as the root user. */
   readonly security?: { readonly users: SimulatedUsers; connectAs(user: string): Client } | undefined;
