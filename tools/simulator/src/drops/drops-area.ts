@@ -24,6 +24,7 @@ export const DROP_STATES = [
   'watch-expired',
   'watch-read-history',
   'late-copy-sent',
+  'drop-freed',
   'digests-equal',
   'paxos.snapshot-installed',
 ];
