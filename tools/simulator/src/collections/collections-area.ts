@@ -26,6 +26,7 @@ const USERS = { items: ItemUsers, counters: CounterUsers, rules: RuleUsers };
 
 export const COLLECTION_STATES = [
   'build-met-duplicates',
+  'bulk-changed',
   'filter-compared',
   'index-built',
   'index-half-built',

@@ -73,6 +73,7 @@ export class ItemUsers implements Workload<Application> {
     try {
       if (client < 2) await this.deploy(app);
       else if (client < 4) await this.migrate(app, this.interruption(app)).then(() => app.sleep(1_000_000));
+      else if (app.random.below(12) === 0) await this.changeMany(app);
       else await this.write(app);
     } catch (error) {
       if (!(error instanceof SynodError) || error.kind === 'invalid-argument') throw error;
@@ -161,6 +162,31 @@ export class ItemUsers implements Workload<Application> {
     this.outcomes.set(name, outcome.kind === 'yes' && outcome.value === false ? 'no' : outcome.kind);
     if (outcome.kind === 'no' && outcome.error.kind === 'already-exists' && outcome.error.details.index === 'byCode')
       this.world.probes.sometimes('old-release-kept-new-index');
+  }
+
+  /** Updates or deletes the items of a group. The new addresses may be taken, also by another item of the same batch. */
+  private async changeMany(app: Application): Promise<void> {
+    const { random } = app;
+    const name = `u${++this.writeCount}`;
+    const { group, tags } = drawFields(app);
+    const query = this.itemsOf(app).find({ group, id: gte(random.below(2) * LASTING_IDS) }, { index: 'byGroup' });
+    const addresses = random.below(3) === 0 ? IDS : Infinity;
+    const change = (item: Item): Item => ({
+      ...item,
+      tags,
+      email: `${name}.${(item.id * item.id) % addresses}@example.com`,
+      log: [...item.log, name],
+    });
+    const options = { ...this.interruption(app), ...(random.below(2) === 0 && { id: name }) };
+    const doomed = this.itemsOf(app).find({ group, id: gte(IDS - LASTING_IDS) }, { index: 'byGroup' });
+    try {
+      const { changed } = await (random.below(4) === 0
+        ? doomed.deleteMany(options)
+        : query.updateMany(change, options));
+      if (changed > 1) this.world.probes.sometimes('bulk-changed');
+    } catch (error) {
+      if (!(error instanceof SynodError) || error.kind !== 'already-exists') throw error;
+    }
   }
 
   /** Inserts an item as the last step of a transaction. */

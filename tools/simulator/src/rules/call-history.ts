@@ -7,7 +7,7 @@ import type { SynodError } from '@synod/runtime';
 import type { World } from '@synod/simulation';
 import { Broken } from '../broken';
 import type { Outcome } from '../sdk/application';
-import { type Changes, effectOf, obstaclesOf, type State, type Work } from './model';
+import { type Changes, effectOf, obstaclesOf, type State, type Work, type Write } from './model';
 import type { Commit } from './rule-replay';
 import { CHECKS, nameOf, REFERENCES } from './tracker';
 
@@ -16,6 +16,8 @@ interface Call {
   readonly name: string;
   /** Absent for a declaration. */
   readonly work: Work | undefined;
+  /** Whether the work is one record of a bulk change, which may have ended before that record. */
+  readonly isOptional?: true;
   readonly startUs: number;
   /** Position of the last commit that the replay had at the start. */
   readonly replayed: number;
@@ -52,6 +54,23 @@ export class CallHistory {
     return outcome;
   }
 
+  /**
+   * Records a bulk change as one call for each record. The change of a record is atomic, and must be exact by itself.
+   * @param writes changes that do not depend on each other, by the name of each
+   */
+  async recordEach<T>(writes: ReadonlyMap<string, Write>, run: () => Promise<Outcome<T>>): Promise<Outcome<T>> {
+    const [startUs, replayed] = [this.world.now, this.commits.length - 1];
+    const ended = await run();
+    // The records before a refused one stay changed.
+    const isPartial = ended.kind === 'no' && refusalOf(ended.error) !== undefined;
+    const outcome: Outcome<unknown> = isPartial ? { kind: 'yes', value: undefined } : ended;
+    for (const [name, write] of writes) {
+      const work = { way: 'alone', writes: [write] } as const;
+      this.calls.set(name, { name, work, isOptional: true, startUs, replayed, endUs: this.world.now, outcome });
+    }
+    return ended;
+  }
+
   check(): void {
     const unexplained = this.commits.map(({ changes }) => new Map(changes));
     const landmarks = this.landmarks();
@@ -69,6 +88,7 @@ export class CallHistory {
         if (changes.size > 0) this.noteCascade(work, changes);
         hasCommit ||= changes.size > 0;
       }
+      if (call.isOptional) continue;
       if (outcome.kind === 'yes' && !hasCommit && !states.some((state) => changesNothing(state, work))) lost.push(call);
     }
     for (const [at, changes] of unexplained.entries()) this.checkExpired(at, changes);

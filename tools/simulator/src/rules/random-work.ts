@@ -57,6 +57,21 @@ export class RandomWork {
     ];
   }
 
+  /** Returns deletions or updates of some records of one collection, for a bulk change. Each has a name of its own. */
+  bulk(): Map<string, Write> {
+    const isDeletion = this.oneIn(3);
+    const table = this.pick<Table>(isDeletion ? ['tasks', 'notes', 'labels'] : ['tasks', 'notes']);
+    const writes = new Map<string, Write>();
+    for (let count = isDeletion ? 3 : 5; count > 0; count--) {
+      const stored = keyOf(table, this.stored(table) ?? this.item(table));
+      const by = `${this.by}.${stored['id']}`;
+      const fields = Object.entries(this.item(table)).filter(([field]) => field !== 'expires' && this.oneIn(3));
+      const update: Write = { kind: 'update', table, items: [{ ...Object.fromEntries(fields), ...stored, by }] };
+      writes.set(by, isDeletion ? deletionOf(table, stored) : update);
+    }
+    return writes;
+  }
+
   private write(): Write {
     const table = this.pick(TABLE_SHARES);
     const item = this.item(table);

@@ -1,5 +1,5 @@
 import { SynodError } from '@synod/runtime';
-import type { CallOptions, Collection } from '@synod/sdk';
+import { type CallOptions, type Collection, oneOf } from '@synod/sdk';
 import type { World } from '@synod/simulation';
 import { Broken } from '../broken';
 import type { Application, Outcome } from '../sdk/application';
@@ -39,6 +39,7 @@ const CROWD_FIRST_ID = 100;
 const TTL_MS_MAX = 1_000;
 
 export const RULE_STATES = [
+  'bulk-changed',
   'cascade-deleted',
   'cascade-had-pages',
   'cascade-set-null',
@@ -101,6 +102,7 @@ export class RuleUsers implements Workload<Application> {
     if (kind === 0) await Promise.all([1, 2, 3].map(() => this.call(app, (draws) => draws.linkOf(id))));
     else if (kind === 1) await this.race(app);
     else await this.call(app, (draws) => draws.any());
+    if (random.below(8) === 0) await this.changeMany(app);
     if (random.below(20) === 0 && this.replay.last.items.has(`teams/${CROWDED_TEAM}`))
       await this.call(app, () => ({ way: 'alone', writes: [deletionOf('teams', { id: CROWDED_TEAM })] }));
   }
@@ -139,6 +141,27 @@ export class RuleUsers implements Workload<Application> {
     const other = this.apps()[app.random.below(this.apps().length)] as Application;
     const later = other.sleep(1 + app.random.below(20_000));
     await Promise.all([this.call(app, () => deletion), later.then(() => this.call(other, () => child, name))]);
+  }
+
+  /** Calls `deleteMany`, or a migration that changes some records. */
+  private async changeMany(app: Application): Promise<void> {
+    const name = `b${++this.callCount}`;
+    const writes = new RandomWork(app.random, this.replay.last, name).bulk();
+    const [{ kind, table }] = [...writes.values()] as [Write];
+    const items = new Map<unknown, Item>(writes.values().map(({ items: [item] }) => [item['id'], item]));
+    const change = (stored: Record<string, unknown>): Record<string, unknown> | undefined =>
+      items.has(stored['id']) ? { ...stored, ...items.get(stored['id']) } : undefined;
+    const collection = this.handlesOf(app)[table];
+    const options = { ...this.interruption(app), ...(app.random.below(2) === 0 && { id: name }) };
+    const outcome = await this.history.recordEach(writes, () =>
+      outcomeOf(
+        kind === 'delete'
+          ? collection.find({ id: oneOf([...items.keys()] as number[]) }).deleteMany(options)
+          : collection.migrate(change, options),
+      ),
+    );
+    if (outcome.kind === 'yes' && outcome.value.changed > 1) this.world.probes.sometimes('bulk-changed');
+    this.note(outcome);
   }
 
   private async call(
@@ -243,7 +266,7 @@ export class RuleUsers implements Workload<Application> {
     else await this.call(app, () => ({ way: 'transaction', writes, concurrentCount: crowd.length }));
   }
 
-  /** Returns options that sometimes end a build between two pages, as the death of its process would. */
+  /** Returns options that sometimes end a build or a bulk change between two pages, as the death of its process would. */
   private interruption({ random }: Application): CallOptions & { onProgress: () => void } {
     const aborter = new AbortController();
     const onProgress = (): void => {
