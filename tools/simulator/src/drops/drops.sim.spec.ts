@@ -104,12 +104,12 @@ it(
     const { synod, other } = process;
     await fill(synod, 12);
     const things = await other.collection('things');
-    const { cursor: first } = (await things.watch({}, { progress: true })[Symbol.asyncIterator]().next()).value;
+    const startTs = await other.store.timestamps.next();
     await things.drop();
     await (await synod.collection('things', THINGS)).put({ id: 3, n: 0, m: 0 });
 
     const seen: string[] = [];
-    for (let after = first as string; seen.length < 4;) {
+    for (let after: string | bigint = startTs; seen.length < 4;) {
       // Each batch comes from a watch of its own, and the shard splits between the first two.
       for await (const { changes, cursor, partial } of things.watch({}, { after })) {
         seen.push(changes.map(({ type, key }) => `${type} ${String(key['id'])}`).join() + (partial ? ' …' : ''));

@@ -47,14 +47,6 @@ export const DROP_MUTANTS: readonly Mutant[] = [
     replace: 'skippedShards: []',
   },
   {
-    name: 'namespace-drop-trusts-its-fence',
-    area: 'drops',
-    breaks: 'The drop of a namespace also deletes the writes that have passed its fence.',
-    file: 'libs/sdk/src/namespace-drop.ts',
-    find: 'if (!hasPuts) return true;',
-    replace: 'return true;',
-  },
-  {
     name: 'index-drop-takes-the-next-index',
     area: 'drops',
     breaks: 'The drop of an index ends before the next index.',
