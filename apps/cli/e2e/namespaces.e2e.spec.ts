@@ -392,7 +392,7 @@ it('a drop empties one namespace, and leaves the others', async () => {
   await Promise.all(Array.from({ length: 1_100 }, (_, at) => staging.coordination.put(`many/${at}`, '')));
   expect(await cluster.printed('namespace drop staging', 2)).toContain('confirm with --yes');
   expect(await cluster.printed('namespace drop staging --yes')).toMatch(
-    /4 collections, \d+ keys, 1,?102 coordination keys/,
+    /4 collections, all keys, 1,?102 coordination keys/,
   );
   expect(await cluster.printed('namespace list')).toBe('staging2\n');
   expect(await cluster.printed('namespace drop staging --yes', 1)).toContain('holds nothing');
