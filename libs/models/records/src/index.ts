@@ -218,6 +218,7 @@ export {
   plannedWrite,
   mutationOf,
   planEntries,
+  checkInsert,
   planRows,
   planWrite,
   storedEntries,

@@ -5,6 +5,7 @@ import {
   type Expiry,
   type ReadVersion,
   type Row,
+  VALUE_BYTES_MAX,
   type Write,
 } from '@synod/messages';
 import { SynodError } from '@synod/runtime';
@@ -82,16 +83,43 @@ export function planWrite(
   const { layout } = collection;
   const { draft, expiry = {} } = replacement;
   const before = row && (replacement.stored ?? recordOf(row));
-  if (draft) {
-    checkShape(collection, definition, draft, before);
-    enforceChecks(layout, definition, draft);
-    checkMayExpire(layout, definition, place, expiry);
-    checkIndexWork(layout, definition.indexes, draft.record, draft.json.length);
-  }
+  if (draft) checkRules(collection, definition, draft, before, expiry);
   const parents = changedParents(layout, definition, place, before, draft?.record);
   const { writes, taken, doubtful } = planRows(layout, definition, place, before, replacement);
   const deletesParent = row !== undefined && draft === undefined && definition.referrers !== undefined;
   return { writes, taken, doubtful, parents, deletesParent };
+}
+
+/** Throws what `planWrite` would throw for a new record, but builds no rows. */
+export function checkInsert(
+  collection: Pick<OpenCollection, 'layout' | 'writer'>,
+  definition: Definition,
+  draft: Draft,
+  expiry: Expiry,
+): void {
+  const { layout } = collection;
+  const { place, record, json } = draft;
+  // Only the value of a large or expiring record can exceed its limit. A character takes up to three bytes.
+  if (expires(expiry) || 3 * json.length >= VALUE_BYTES_MAX)
+    return void planWrite(collection, definition, place, undefined, { draft, expiry });
+  checkRules(collection, definition, draft, undefined, expiry);
+  changedParents(layout, definition, place, undefined, record);
+  for (const index of definition.indexes) layout.entriesOf(index, place, record);
+  for (const index of definition.indexes) checkIndexPaths(layout, index, record);
+}
+
+function checkRules(
+  collection: Pick<OpenCollection, 'layout' | 'writer'>,
+  definition: Definition,
+  draft: Draft,
+  before: Fields | undefined,
+  expiry: Expiry,
+): void {
+  const { layout } = collection;
+  checkShape(collection, definition, draft, before);
+  enforceChecks(layout, definition, draft);
+  checkMayExpire(layout, definition, draft.place, expiry);
+  checkIndexWork(layout, definition.indexes, draft.record, draft.json.length);
 }
 
 /**

@@ -163,7 +163,7 @@ export const RULE_MUTANTS: readonly Mutant[] = [
     area: 'rules',
     breaks: 'A record that may have children gets no deadline.',
     file: WRITE_PLAN,
-    find: 'checkMayExpire(layout, definition, place, expiry);',
+    find: 'checkMayExpire(layout, definition, draft.place, expiry);',
     replace: '',
   },
   {

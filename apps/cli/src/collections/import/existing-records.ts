@@ -52,6 +52,11 @@ export function isExpired({ expiresAt }: ImportLine, nowMs: number): boolean {
 }
 
 /** Returns the refusal for a line that differs from its stored record, and for `count` such lines in all. */
-export function refusalOf({ key, place }: ImportLine, count?: number): SynodError {
-  return changeRefusal('record', `${stringifyRecord(key)} of ${place}`, count);
+export function refusalOf(line: ImportLine, count?: number): SynodError {
+  return changeRefusal('record', `${keyTextOf(line)} of ${line.place}`, count);
+}
+
+/** Returns the key of a line's record, for a message. */
+export function keyTextOf({ record, keyFields }: ImportLine): string {
+  return stringifyRecord(Object.fromEntries(keyFields.map((field) => [field, record[field]])));
 }

@@ -143,3 +143,8 @@ it.each([
   const [line] = (await readFile(text, flags)).lines;
   expect(line?.draft.json).toBe(stringifyRecord(line?.record));
 });
+
+it('a line that changes in the file after the check is checked again', async () => {
+  const later = '{"id":1,"a":1,"a":2}\n';
+  await expect(readFile('{"id":1,"a":1,"b":2}\n', '', { later })).rejects.toThrow(/line 1: .*occurs twice/);
+});

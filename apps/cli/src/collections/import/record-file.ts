@@ -2,14 +2,15 @@
 import type { FileRecord } from '@synod/engine';
 import {
   checkIndexPaths,
+  checkInsert,
   type Definition,
   type Draft,
   encodeDraft,
   type Fields,
   type Layout,
+  parseStored,
   parseWholeRecord,
   type Place,
-  planWrite,
   ShapeNode,
 } from '@synod/records';
 import { SynodError } from '@synod/runtime';
@@ -17,6 +18,7 @@ import type { ExistingOptions } from '../../imports/existing';
 import { SeenKeys } from '../../imports/seen-keys';
 import { formatRecordLine, type RecordLine, recordLineOf } from '../export-lines';
 import { type ConversionRules, Converter } from './converter';
+import { ExactLines } from './exact-lines';
 import { WRAPPER } from './extended-json';
 import { IndexedTypes } from './indexed-types';
 import { atPlace, type InputFile } from './input-file';
@@ -36,8 +38,7 @@ export interface Destination {
 }
 
 export interface ImportLine extends RecordLine, Omit<FileRecord, 'content'> {
-  /** Key fields of the record. */
-  readonly key: Fields;
+  readonly keyFields: readonly string[];
   readonly draft: Draft;
   /** Size of the record's JSON. */
   readonly bytes: number;
@@ -53,6 +54,7 @@ export interface CheckedFile {
   lines(): AsyncGenerator<ImportLine>;
 }
 
+type DraftLine = Pick<ImportLine, 'record' | 'draft' | 'expiresAt'>;
 type OnProgress = (share: number, text: string) => void;
 
 /** Number of records between two reports of progress. */
@@ -75,8 +77,15 @@ export async function checkRecordFile(
   const [converter, seen, types] = [new Converter(rules), new SeenKeys(), new IndexedTypes(definition)];
   /** Stored keys that the file has not had so far. */
   const foreign = new Set(storedKeys);
+  const exact = new ExactLines();
   let count = 0;
-  for await (const { record, draft, expiresAt, place, share } of linesOf(file, destination, dialect, converter)) {
+  for await (const { record, draft, expiresAt, place, share } of linesOf(
+    file,
+    destination,
+    dialect,
+    converter,
+    exact,
+  )) {
     atPlace(place, () => {
       checkWrite({ draft, expiresAt }, destination, options);
       const key = draft.place;
@@ -107,7 +116,7 @@ export async function checkRecordFile(
   if (file.format === 'csv' && options.types === undefined && shape === undefined && !file.hasTypes)
     notes.push('all fields of the CSV are strings; --types names other types');
   notes.push(...converter.report());
-  return { count, notes, keys: seen, lines: () => linesOf(file, destination, dialect, new Converter(rules)) };
+  return { count, notes, keys: seen, lines: () => linesOf(file, destination, dialect, new Converter(rules), exact) };
 }
 
 /** Returns the shape by which values are converted. An export has exact types, which stay in a new collection and with `--raw`. */
@@ -120,7 +129,7 @@ function convertingShape(
   return typeof shape === 'object' && !isCopy ? ShapeNode.of(shape) : undefined;
 }
 
-/** Plans the write of a line, as the cluster's client will. */
+/** Refuses a line whose write the cluster's client would refuse. */
 function checkWrite(
   { draft, expiresAt }: Pick<ImportLine, 'draft' | 'expiresAt'>,
   { layout, definition }: Destination,
@@ -128,7 +137,7 @@ function checkWrite(
 ): void {
   const writer = { hasSchema: false, hasDerive: false, isRaw: raw };
   const expiry = expiresAt === undefined ? {} : { ttlMs: 1 };
-  planWrite({ layout, writer }, definition, draft.place, undefined, { draft, expiry });
+  checkInsert({ layout, writer }, definition, draft, expiry);
 }
 
 async function* linesOf(
@@ -136,21 +145,30 @@ async function* linesOf(
   { layout, definition }: Destination,
   dialect: Dialect,
   converter: Converter,
+  exact: ExactLines,
 ): AsyncGenerator<ImportLine> {
+  const exactLine = (json: string, record: Fields): DraftLine => ({
+    draft: { place: layout.recordPlace(definition.key, record), json, record },
+    record,
+    expiresAt: undefined,
+  });
+  function lineOf(index: number, content: FileRecord['content']): DraftLine {
+    if (typeof content === 'string' && exact.has(index, content)) return exactLine(content, parseStored(content));
+    const parsed = typeof content === 'string' ? parseLine(content, dialect) : { record: content, isExact: false };
+    const countBefore = converter.conversionCount;
+    const { record, expiresAt } = recordLineOf(converter.convert(file.typed(parsed.record)));
+    if (file.format === 'csv') checkKeyCells(record, definition);
+    // The line of an export is the JSON to store.
+    const isUnchanged = parsed.isExact && record === parsed.record && converter.conversionCount === countBefore;
+    if (!isUnchanged) return { draft: encodeDraft(layout, definition, record), record, expiresAt };
+    exact.add(index, content as string);
+    return exactLine(content as string, record);
+  }
+  let index = 0;
   for await (const { place, content, share } of file.read()) {
-    yield atPlace(place, () => {
-      const parsed = typeof content === 'string' ? parseLine(content, dialect) : { record: content, isExact: false };
-      const countBefore = converter.conversionCount;
-      const { record, expiresAt } = recordLineOf(converter.convert(file.typed(parsed.record)));
-      if (file.format === 'csv') checkKeyCells(record, definition);
-      // The line of an export is the JSON to store.
-      const isUnchanged = parsed.isExact && record === parsed.record && converter.conversionCount === countBefore;
-      const draft = isUnchanged
-        ? { place: layout.recordPlace(definition.key, record), json: content as string, record }
-        : encodeDraft(layout, definition, record);
-      const key = Object.fromEntries(definition.key.map((field) => [field, record[field]]));
-      return { record, key, draft, expiresAt, place, share, bytes: Buffer.byteLength(draft.json) };
-    });
+    const { draft, record, expiresAt } = atPlace(place, () => lineOf(index, content));
+    index++;
+    yield { record, keyFields: definition.key, draft, expiresAt, place, share, bytes: Buffer.byteLength(draft.json) };
   }
 }
 

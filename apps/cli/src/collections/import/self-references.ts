@@ -34,6 +34,27 @@ export class SelfReferences {
     return reason === 'parent-missing' && this.references.some(({ name }) => name === rule);
   }
 
+  /**
+   * Returns the lines of a batch that cannot be written yet: an ancestor is neither stored nor in the batch.
+   * @param missing returns those of some places that have no record
+   */
+  async earlyLines(
+    lines: readonly ImportLine[],
+    missing: (places: readonly Place[]) => Promise<Place[]>,
+  ): Promise<Set<ImportLine>> {
+    const children = new Map<Place, ImportLine[]>();
+    for (const line of lines) for (const parent of this.parentsOf(line)) children.getOrInsert(parent, []).push(line);
+    const own = new Set(lines.map((line) => this.placeOf(line)));
+    const absent = new Set(await missing([...children.keys()]));
+    const early = new Set([...absent.difference(own)].flatMap((parent) => children.get(parent) ?? []));
+    // The loop also visits the lines that it adds.
+    for (const line of early) {
+      const place = this.placeOf(line);
+      if (absent.has(place)) for (const child of children.get(place) ?? []) early.add(child);
+    }
+    return early;
+  }
+
   /** @throws {SynodError} `failed-precondition` if too many lines wait */
   add(line: ImportLine): void {
     const place = this.placeOf(line);

@@ -1,5 +1,7 @@
-import { encodeDraft, type Fields, Layout } from '@synod/records';
-import type { Collection, StoredCollection } from '@synod/sdk';
+import { storedDefinition } from '@synod/backup';
+import { type Definition, encodeDraft, type Fields, Layout } from '@synod/records';
+import { type Collection, ref, type StoredCollection } from '@synod/sdk';
+import { SynodError } from '@synod/runtime';
 import { inMemory } from '@synod/sdk/testing';
 import type { ExistingOptions } from '../../imports/existing';
 import { checkChangesNothing } from './existing-records';
@@ -15,7 +17,7 @@ const OPTIONS = { nowMs: 10, onProgress: () => undefined };
 async function* linesOf(records: readonly Fields[], expiresAt?: Date): AsyncGenerator<ImportLine> {
   for (const [at, record] of records.entries()) {
     const draft = encodeDraft(LAYOUT, { key: ['id'], indexes: [] }, record);
-    yield { record, draft, key: { id: record['id'] }, expiresAt, place: `line ${at + 1}`, share: 0, bytes: 1 };
+    yield { record, draft, keyFields: ['id'], expiresAt, place: `line ${at + 1}`, share: 0, bytes: 1 };
   }
 }
 
@@ -110,5 +112,36 @@ it(
     const count = await things.find({}).count();
     expect(message).toMatch(new RegExp(`line 401: .*unique index byN.*; ${count} records written`));
     expect(await things.get({ id: 400 })).toBeUndefined();
+  }),
+);
+
+it.each([
+  ['its conditional write', [], 'writes', 'send'],
+  ['its transaction', [{ id: 1 }], 'transactions', 'run'],
+] as const)('an error of a whole batch names its lines: %s', (_, stored, part, method) =>
+  inMemory(async (client) => {
+    const things = await client.things({}, [...stored]);
+    const target = client.synod.store[part] as unknown as Record<typeof method, () => Promise<unknown>>;
+    jest.spyOn(target, method).mockRejectedValue(new SynodError('unavailable', 'no leader'));
+    await expect(write(things, numbered(3))).rejects.toThrow(
+      'the batch of 3 records from line 1 to line 3: no leader; 0 records written',
+    );
+  })(),
+);
+
+it(
+  'children that come before their parents need no transactions of their own',
+  inMemory(async (client) => {
+    const references = { parent: ref('things', { id: 'parent' }) };
+    const things = await client.things({ references } as never);
+    const waiting = new SelfReferences(LAYOUT, (await storedDefinition(client.synod.store, LAYOUT)) as Definition);
+    // The first batch has roots, children of the last line, and their children.
+    const parentOf = (id: number): number | null => (id % 3 === 0 ? null : id % 3 === 1 ? 300 : id - 1);
+    const records = Array.from({ length: 301 }, (_, id) => ({ id, parent: parentOf(id) }));
+    const run = jest.spyOn(client.synod.store.transactions, 'run');
+    const counts = await writeRecords(things as StoredCollection, linesOf(records), { ...OPTIONS, waiting });
+    expect(counts).toMatchObject({ written: 301 });
+    expect(run.mock.calls.length).toBeLessThan(5);
+    expect(await things.find({}).toArray()).toEqual(records);
   }),
 );

@@ -1,13 +1,14 @@
 // The lines of an import pass up to three steps. Most end in the first.
 //   1. batch        one conditional write, which assumes that none of its records exists
-//   2. transaction  after a mismatch, compares the lines of that batch with the stored records, and writes the others
+//   2. transaction  after a mismatch, compares the lines of that batch with the stored records, and writes the others.
+//                   Lines that come before their parents leave the batch, and wait.
 //   3. single       if the transaction is refused, each line gets its own, which shows the line to blame
 import type { Row } from '@synod/messages';
-import { isBrokenRule, stringifyRecord } from '@synod/records';
+import { isBrokenRule } from '@synod/records';
 import { type BulkInserts, type StoredCollection, SynodError } from '@synod/sdk';
 import { type ExistingOptions, type Imported, nothingImported, summaryOf } from '../../imports/existing';
 import { countText } from '../../units';
-import { isExpired, isStoredAs, refusalOf } from './existing-records';
+import { isExpired, isStoredAs, keyTextOf, refusalOf } from './existing-records';
 import type { ImportLine } from './record-file';
 import type { SelfReferences } from './self-references';
 
@@ -64,6 +65,7 @@ class LineWriter {
         options.onProgress(this.counts);
       },
       retry: (lines) => this.retry(lines),
+      explain: errorOfBatch,
     });
   }
 
@@ -108,10 +110,23 @@ class LineWriter {
     try {
       ends = (await this.transact(lines)).map((value) => ({ status: 'fulfilled', value }));
     } catch (error) {
-      if (!(error instanceof SynodError) || !OF_ONE_LINE.includes(error.kind)) throw error;
+      if (!(error instanceof SynodError) || !OF_ONE_LINE.includes(error.kind)) throw errorOfBatch(lines, error);
+      const others = this.options.waiting.canWait(error) ? await this.withoutEarly(lines) : lines;
+      if (others.length === 0) return;
+      if (others.length < lines.length) return this.retry(others);
       ends = await Promise.allSettled(lines.map(async (line) => (await this.transact([line]))[0] as Outcome));
     }
     this.settle(lines, ends);
+  }
+
+  /** Lets the lines wait that come before an ancestor, and returns the others. */
+  private async withoutEarly(lines: readonly ImportLine[]): Promise<ImportLine[]> {
+    const { waiting } = this.options;
+    const early = await waiting
+      .earlyLines(lines, (places) => this.batches.missing(places))
+      .catch((error: unknown) => Promise.reject(errorOfBatch(lines, error)));
+    for (const line of lines) if (early.has(line)) waiting.add(line);
+    return lines.filter((line) => !early.has(line));
   }
 
   /** Writes records that refer to each other, all or none. */
@@ -160,8 +175,14 @@ class LineWriter {
   }
 }
 
-function errorAt({ place, key }: ImportLine, error: unknown): Error {
+function errorOfBatch(lines: readonly ImportLine[], cause: unknown): Error {
+  const [first, last] = [lines[0]?.place, lines.at(-1)?.place];
+  const places = lines.length === 1 ? first : `the batch of ${lines.length} records from ${first} to ${last}`;
+  return new Error(`${places}: ${(cause as Error).message}`, { cause });
+}
+
+function errorAt(line: ImportLine, error: unknown): Error {
   // The error of a rule names its record already.
-  const record = isBrokenRule(error) ? '' : ` (at the record ${stringifyRecord(key)})`;
-  return new Error(`${place}: ${(error as Error).message}${record}`);
+  const record = isBrokenRule(error) ? '' : ` (at the record ${keyTextOf(line)})`;
+  return new Error(`${line.place}: ${(error as Error).message}${record}`);
 }

@@ -137,8 +137,10 @@ async function* textRecords(file: OpenedFile, layout: Layout): AsyncGenerator<Fi
 
 /** Counts LF, CRLF and CR in a range. */
 function lineEnds(bytes: Buffer, start: number, end: number): number {
+  const range = bytes.subarray(start, end);
   let count = 0;
-  for (let at = start; at < end; at++)
-    if (bytes[at] === NEWLINE || (bytes[at] === RETURN && bytes[at + 1] !== NEWLINE)) count++;
+  for (let at = range.indexOf(NEWLINE); at >= 0; at = range.indexOf(NEWLINE, at + 1)) count++;
+  for (let at = range.indexOf(RETURN); at >= 0; at = range.indexOf(RETURN, at + 1))
+    if (bytes[start + at + 1] !== NEWLINE) count++;
   return count;
 }

@@ -1,5 +1,5 @@
 import type { Expiry, Row } from '@synod/messages';
-import { type Draft, type Edit, type PlannedWrite, plannedWrite } from '@synod/records';
+import { type Draft, type Edit, type Place, type PlannedWrite, plannedWrite } from '@synod/records';
 import { SynodError, UNLIMITED } from '@synod/runtime';
 import { type BatchTask, BatchWriter, type BufferedTransaction, TransactionRows } from '@synod/store-client';
 import { expiryOf } from '../../store/values';
@@ -15,7 +15,7 @@ export interface NewRecord {
 }
 
 /** Functions that learn the outcome of each batch. `retry` gets the batches in which a record exists, or breaks a rule. */
-export type InsertTask<Item> = Pick<BatchTask<Item>, 'written' | 'retry' | 'isOrdered'>;
+export type InsertTask<Item> = Pick<BatchTask<Item>, 'written' | 'retry' | 'explain' | 'isOrdered'>;
 
 /** Writes any number of records in batches that assume their absence. Runs neither a schema nor `derive`. Await each call before the next. */
 export class BulkInserts<Item extends NewRecord> extends BatchWriter<Item> {
@@ -55,6 +55,13 @@ export class BulkInserts<Item extends NewRecord> extends BatchWriter<Item> {
       return outcomes;
     };
     return (await context.store.transactions.run(work)).value;
+  }
+
+  /** Returns those of some places that have no record now. */
+  async missing(places: readonly Place[]): Promise<Place[]> {
+    const { layout, store } = this.context;
+    const rows = await Promise.all(places.map((place) => store.direct.get(layout.keyAt(place))));
+    return places.filter((_, at) => rows[at]?.value === undefined);
   }
 
   private planOf(item: Item): PlannedWrite | undefined {

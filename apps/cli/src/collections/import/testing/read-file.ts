@@ -15,6 +15,8 @@ interface Situation {
   readonly key?: string;
   readonly stored?: Fields;
   readonly shape?: JsonSchema;
+  /** Content that overwrites the file after its check. */
+  readonly later?: string;
 }
 
 interface Result extends Pick<CheckedFile, 'notes'> {
@@ -40,7 +42,7 @@ export async function readFile(content: string | Buffer, flags = '', situation: 
 export async function readHandle(
   handle: FileHandle,
   flags: string,
-  { name = '-', key = 'id', stored, shape }: Situation = {},
+  { name = '-', key = 'id', stored, shape, later }: Situation = {},
 ): Promise<Result> {
   const command = withFileOptions(withExistingOptions(new Command().exitOverride(), 'record'));
   const options = command.parse(flags.split(' ').filter(Boolean), { from: 'user' }).opts<FileOptions>();
@@ -55,6 +57,7 @@ export async function readHandle(
   destination.storedTypes.add(stored ?? {});
   const file = await openInput(handle, name, options);
   const checked = await checkRecordFile(file, destination, options, () => undefined);
+  if (later !== undefined) await handle.write(later, 0);
   const lines: ImportLine[] = [];
   for await (const line of checked.lines()) lines.push(line);
   return { ...checked, heading: file.heading, lines, records: lines.map(({ record }) => record) };
