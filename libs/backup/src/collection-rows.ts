@@ -15,8 +15,6 @@ interface Run {
 
 /** Number of definitions in flight. */
 const PARALLEL_DEFINITIONS = 256;
-/** Number of rows in a full batch. Each costs the node a sync, and a store that is being restored has no other callers who would wait. */
-const BATCH_ROWS = 2_000;
 
 /**
  * Inserts saved rows of collections in batches, and leaves every key that exists. A shard takes the rows only with the version of their
@@ -44,7 +42,6 @@ export class CollectionRows {
     );
     const batches = new BatchWriter<Write>(this.client.writes, {
       nextCall: () => UNLIMITED,
-      itemsMax: BATCH_ROWS,
       written: (written) => {
         for (const row of written) this.onEnd(row, undefined);
       },

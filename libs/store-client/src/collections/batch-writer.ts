@@ -14,8 +14,6 @@ export interface BatchTask<Item> {
   readonly nextCall: () => Call;
   /** Whether each batch is sent only after the one before it has ended. */
   readonly isOrdered?: boolean;
-  /** Number of items at which a batch is full, if an item is less than a record with its entries. */
-  readonly itemsMax?: number;
   /** Returns the error to throw for a batch that could not be sent. */
   readonly explain?: (items: readonly Item[], error: unknown) => Error;
   /** Returns a last plan for a batch that is about to be sent, such as that of a progress row; undefined if it needs a transaction. */
@@ -66,7 +64,7 @@ export class BatchWriter<Item> {
     open.items.push(item);
     open.plan.add(plan);
     open.bytes += bytes;
-    return open.items.length >= (this.task.itemsMax ?? BATCH.records) ? this.flush() : undefined;
+    return open.items.length >= BATCH.records ? this.flush() : undefined;
   }
 
   /** Sends the records so far, as soon as there is room. Does not wait for their outcome. */
