@@ -133,7 +133,7 @@ it(
   'children that come before their parents need no transactions of their own',
   inMemory(async (client) => {
     const references = { parent: ref('things', { id: 'parent' }) };
-    const things = await client.things({ references } as never);
+    const things = await client.things({ references });
     const waiting = new SelfReferences(LAYOUT, (await storedDefinition(client.synod.store, LAYOUT)) as Definition);
     // The first batch has roots, children of the last line, and their children.
     const parentOf = (id: number): number | null => (id % 3 === 0 ? null : id % 3 === 1 ? 300 : id - 1);
