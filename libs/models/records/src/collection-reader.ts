@@ -77,7 +77,7 @@ export class CollectionReader {
     if (row.version === this.known?.version) return this.known.definition;
     const definition = decodeDefinition(this.layout.name, row.value);
     if (definition.dropping)
-      throw this.layout.error('not-found', 'it is being dropped; drop() finishes that', {
+      throw this.layout.error('not-found', 'it is being dropped; if that drop has failed, drop() finishes it', {
         reason: 'collection-dropping',
       });
     checkNotRestoring(this.layout.name, definition);

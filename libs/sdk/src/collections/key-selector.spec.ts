@@ -124,3 +124,14 @@ it(
     for (const call of [...READS, ...WRITES]) await expect(call(things, key)).rejects.toThrow('inherits its fields');
   }),
 );
+
+it(
+  'a handle refuses a record of a collection that has returned with another key',
+  inMemory(async (client) => {
+    const old = await client.connect().collection('parts', { key: ['id'] });
+    await old.drop();
+    await (await client.connect().collection('parts', { key: ['sku'] })).put({ sku: 'a', id: 'b' });
+    for (const read of READS)
+      await expect(read(old, { id: 'a' })).rejects.toMatchObject({ details: { reason: 'declaration-differs' } });
+  }),
+);

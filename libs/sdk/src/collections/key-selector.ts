@@ -28,6 +28,8 @@ const SENT_MAX = { fields: 16, characters: 4 << 10 } as const;
  */
 export class KeySelector {
   readonly place: Place;
+  /** Values of the key fields, in their order. */
+  private readonly key: readonly unknown[];
   /** Copies of the values beside the key; undefined if there are none. */
   private readonly values: Fields | undefined;
   private readonly operators: Fields | undefined;
@@ -44,6 +46,7 @@ export class KeySelector {
     for (const field of declared.key)
       if (!Object.hasOwn(fields, field))
         throw layout.error('invalid-argument', 'the key inherits its fields: copy them into a plain object');
+    this.key = declared.key.map((field) => fields[field]);
     const names: string[] = [];
     for (const name of Object.keys(fields))
       if (!declared.key.includes(name) && !isIncluded(fields, name)) names.push(name);
@@ -64,6 +67,11 @@ export class KeySelector {
   /** Whether the argument has only the key. */
   get isBare(): boolean {
     return this.values === undefined;
+  }
+
+  /** Reports whether a record has exactly the given values in the key fields. */
+  isKeyOf(record: Fields): boolean {
+    return this.context.declared.key.every((field, at) => isSame(record[field], this.key[at]));
   }
 
   /** Refuses the conditions beside the key that the shape excludes. Call it within `fitting`. */

@@ -279,6 +279,9 @@ export class ScopedRecords<S extends Scope = Scope>
   ): Promise<(T | undefined)[]> {
     const { context } = this;
     const records = rows.map((row) => row && handedOut(context, row));
+    // A get reads no definition. If the collection was dropped and has returned with another key, it may find a foreign record.
+    if (records.some((record, at) => record !== undefined && selectors[at]?.isKeyOf(record) === false))
+      context.reader.definitionIn(await this.scope.get(context.layout.prefix, call, { lock: false }));
     await fitting([context], call, () => {
       for (const [at, selector] of selectors.entries()) {
         selector.fit(records[at]);

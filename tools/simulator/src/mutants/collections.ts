@@ -115,6 +115,15 @@ export const COLLECTION_MUTANTS: readonly Mutant[] = [
     test: { file: BATCH_TESTS, title: 'a batch does not commit over the progress of another process' },
   },
   {
+    name: 'sweep-goes-on-after-a-drop',
+    area: 'collections',
+    breaks: 'A sweep changes only the collection in which it has begun.',
+    file: `${COLLECTIONS}/upkeep/sweep/same-collection.ts`,
+    find: 'if (confirmed !== 0n)',
+    replace: 'if (false)',
+    test: { file: BATCH_TESTS, title: 'updateMany ends at a drop, and leaves the new collection alone' },
+  },
+  {
     name: 'unchanged-record-is-not-checked',
     area: 'collections',
     breaks: 'A batch passes over a record only in the version that its function has seen.',

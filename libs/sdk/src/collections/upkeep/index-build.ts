@@ -86,9 +86,12 @@ export async function buildIndex(
   };
   // Encoding a definition adds the mark; see `lacksArrayMarks`.
   if (index.entersArrays !== true) await changeDefinition(context, nextCall(), (stored) => stored && { ...stored });
+  const secret = context.reader.known?.definition.cursorSecret;
   await new Sweep(context, task, nextCall).run();
   const row = await changeDefinition(context, nextCall(), (stored) => {
     checkExists(stored);
+    // The collection may have been dropped since the sweep, and have returned with an equal index.
+    if (secret !== undefined && stored.cursorSecret !== secret) throw vanished(context, index.name);
     return withReadyIndex(stored, index);
   });
   context.reader.definitionIn(row);

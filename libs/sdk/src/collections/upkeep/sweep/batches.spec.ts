@@ -136,3 +136,44 @@ describe('a report of progress', () => {
     }),
   );
 });
+
+type HeldWork = (things: Collection, change: (thing: AnyRecord) => Promise<AnyRecord>) => Promise<unknown>;
+
+/** Holds some work at a record, while its collection is dropped and returns with equal records. */
+const outlastsADrop = (heldId: number, work: HeldWork) =>
+  inMemory(async (client) => {
+    const things = await client.things({}, numbered(20));
+    const reached = Promise.withResolvers<void>();
+    const replaced = reached.promise.then(async () => {
+      await client.sleep(50);
+      await (await client.connect().collection('things')).drop();
+      await client.things({}, numbered(20));
+    });
+    const change = async (thing: AnyRecord) => {
+      if (Number(thing['id']) < heldId) return raise(thing);
+      reached.resolve();
+      await replaced;
+      return raise(thing);
+    };
+    await expect(work(things, change)).rejects.toMatchObject({ details: { reason: 'collection-not-found' } });
+    expect(await all(things)).toEqual(numbered(20));
+  }, 5);
+
+it(
+  'updateMany ends at a drop, and leaves the new collection alone',
+  outlastsADrop(5, (things, change) => things.find({}).updateMany(change)),
+);
+
+it.each([0, 5])('a migration with an id ends at a drop after %i records, and does not begin again', (heldId) =>
+  outlastsADrop(heldId, (things, change) => things.migrate(change, { id: 'raise' }))(),
+);
+
+it(
+  'a migration goes on after its collection has got a further index',
+  inMemory(async (client) => {
+    const things = await client.things({}, numbered(20));
+    const indexed = client.sleep(50).then(() => client.things(BY_N));
+    const result = await things.migrate((thing) => indexed.then(() => raise(thing)), { id: 'raise' });
+    expect([result, (await things.check()).problems]).toEqual([{ visited: 20, changed: 20 }, []]);
+  }, 5),
+);

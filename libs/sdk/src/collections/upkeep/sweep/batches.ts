@@ -7,12 +7,13 @@
 //                confirmed them: after a mismatch, or after a batch that wrote nothing.
 //   transaction  after a mismatch, and for the records that cannot be planned
 import { type ReadVersion, type Row, TRANSACTION_KEYS_MAX, type Write } from '@synod/messages';
-import { Execution, type KnownDefinition, type Match, type Plan, type PlannedWrite } from '@synod/records';
+import { Execution, type Match, type Plan, type PlannedWrite } from '@synod/records';
 import { type Call, tooLarge, waitFor } from '@synod/runtime';
 import { BATCH, BatchWriter, SnapshotView, TransactionRows } from '@synod/store-client';
 import type { Timestamp } from '@synod/two-phase-commit';
 import { type Context, hasKind } from '../../context';
 import { newestRow } from '../../writes/single-write';
+import type { SameCollection } from './same-collection';
 import { matching, present, type Progress, progressIn, type SweepTask } from './task';
 
 export interface BatchParts {
@@ -21,6 +22,7 @@ export interface BatchParts {
   readonly plan: Plan;
   readonly nextCall: () => Call;
   readonly progressKey: Buffer | undefined;
+  readonly collection: SameCollection;
   readonly report: (progress: Progress) => void;
 }
 
@@ -141,13 +143,13 @@ export class Batches {
     batch: readonly Match[],
     listedTs: Timestamp | undefined,
   ): Promise<(Row | undefined)[] | undefined> {
-    const { context, plan, nextCall } = this.parts;
-    const { store, layout, reader } = context;
+    const { context, plan, nextCall, collection } = this.parts;
+    const { store, layout } = context;
     const listed = batch.map(({ row }) => row);
     if (listedTs !== undefined && this.source === 'listed') return unlessExpired(listed, listedTs);
     const now = new SnapshotView(store.reader, await store.timestamps.nextFor(nextCall()), nextCall);
     const [definition, ...rows] = await now.read([layout.prefix, ...listed.map(({ key }) => key)]);
-    reader.definitionIn(definition);
+    await collection.definitionIn(definition);
     return unlessExpired(matching(plan, rows), now.readTs);
   }
 
@@ -159,14 +161,14 @@ export class Batches {
 
   /** Returns undefined if another process has advanced the progress. */
   private async planProgress(key: Buffer, visits: readonly Visit[]): Promise<PlannedWrite | undefined> {
-    const { context, nextCall } = this.parts;
+    const { context, nextCall, collection } = this.parts;
     if (this.progressVersion === undefined) {
       const row = await newestRow(context, key, nextCall());
       if (!this.isOwn(progressIn(row))) return undefined;
       this.progressVersion = row?.version ?? 0n;
     }
     const checks: ReadVersion[] = [
-      { key: context.layout.prefix, version: (context.reader.known as KnownDefinition).version },
+      { key: context.layout.prefix, version: collection.version },
       { key, version: this.progressVersion },
     ];
     return { checks, writes: [progressWrite(key, this.progressAfter(visits))] };
@@ -238,14 +240,14 @@ export class Batches {
    * @param batch empty to store that the work is done
    */
   private async transact(batch: readonly Match[]): Promise<number> {
-    const { context, task, plan, progressKey, nextCall } = this.parts;
-    const { store, layout, reader } = context;
+    const { context, task, plan, progressKey, nextCall, collection } = this.parts;
+    const { store, layout } = context;
     const { value: progress } = await store.transactions.run(
       async (buffered) => {
         const tx = new TransactionRows(context, buffered);
         const keys = [layout.prefix, ...batch.map(({ row }) => row.key)];
         const [definitionRow, ...read] = await tx.read(progressKey ? [...keys, progressKey] : keys);
-        const definition = reader.definitionIn(definitionRow);
+        const definition = await collection.definitionIn(definitionRow);
         if (progressKey !== undefined && !this.isOwn(progressIn(read.pop()))) return undefined;
         const rows = matching(plan, read);
         const count = await this.readyCount(rows);

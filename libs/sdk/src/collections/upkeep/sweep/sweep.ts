@@ -20,6 +20,7 @@ import { type Context, hasKind, warnOf } from '../../context';
 import { newestRow } from '../../writes/single-write';
 import { Batches } from './batches';
 import { Forecast } from './forecast';
+import { SameCollection } from './same-collection';
 import { type Counts, matching, present, type Progress, progressIn, type SweepTask } from './task';
 
 /** Goes through the records of a plan in a snapshot. Returns undefined if another process has advanced the progress. */
@@ -36,6 +37,7 @@ const TAKEOVER_US = 1_000_000;
 export class Sweep {
   private readonly progressKey: Buffer | undefined;
   private readonly forecast: Forecast;
+  private readonly collection: SameCollection;
 
   constructor(
     private readonly context: Context,
@@ -44,6 +46,7 @@ export class Sweep {
   ) {
     this.progressKey = task.progressAt === undefined ? undefined : context.layout.keyAt(task.progressAt);
     this.forecast = new Forecast(context.waits.clock);
+    this.collection = new SameCollection(context, nextCall);
   }
 
   async run(): Promise<BulkProgress> {
@@ -90,10 +93,11 @@ export class Sweep {
     walk: Walk,
     visited = stored?.visited ?? 0,
   ): Promise<Progress | undefined> {
-    const { store, reader, layout } = this.context;
+    const { store, layout } = this.context;
     const nowTs = await store.timestamps.nextFor(this.nextCall());
     const now = new SnapshotView(store.reader, nowTs, this.nextCall);
-    const best = planOf(layout, await reader.definition(now), this.task.query);
+    const [definitionRow] = await now.read([layout.prefix]);
+    const best = planOf(layout, await this.collection.definitionIn(definitionRow), this.task.query);
     const { choice } = best;
     const progress = stored ?? this.firstProgress(best, nowTs);
     if (progress.query !== this.checksumOf(best, progress))
@@ -181,19 +185,23 @@ export class Sweep {
   }
 
   private walk(...[view, plan, start, age]: Parameters<Walk>): ReturnType<Walk> {
-    const { context, task, nextCall, progressKey } = this;
-    const parts = { context, task, plan, nextCall, progressKey, report: (progress: Counts) => this.report(progress) };
+    const { context, task, nextCall, progressKey, collection } = this;
+    const report = (progress: Counts): void => this.report(progress);
+    const parts = { context, task, plan, nextCall, progressKey, collection, report };
     return new Batches(parts, start, age === 'new' ? 'listed' : 'present').run(view);
   }
 
   /** Waits while another process advances the work, and returns its last progress. */
   private async follow(): Promise<Progress | undefined> {
+    const { context } = this;
     for (let seen: Progress | undefined; ;) {
       const stored = await this.load();
       if (stored === undefined || stored.done || stored.after === seen?.after) return stored;
       seen = stored;
       this.report(stored);
-      await pause(this.context.waits, this.nextCall(), TAKEOVER_US);
+      await pause(context.waits, this.nextCall(), TAKEOVER_US);
+      // The store keeps the history of the definition only for the retention time.
+      await this.collection.definitionIn(await newestRow(context, context.layout.prefix, this.nextCall()));
     }
   }
 
