@@ -115,3 +115,16 @@ it('an error stops later batches, and is thrown when the others have ended', asy
   await turns();
   expect([sent.length, written, ended.mock.calls]).toEqual([4, [1, 2, 3], [[new Error('lost')]]]);
 });
+
+it('a writer that ends in order stays four batches ahead of a slow one, and throws the error of the first batch', async () => {
+  const { sent, writeEach } = aWriter({ endsInOrder: true });
+  const ended = writeEach([0, 1, 2, 3, 4, 5].map((id) => insertOf(id))).catch(String);
+  await turns();
+  for (const at of [1, 2]) sent[at]?.answer(WRITTEN);
+  await turns();
+  sent[3]?.fail(new Error('later'));
+  await turns();
+  sent[0]?.fail(new Error('first'));
+  expect(await ended).toBe('Error: first');
+  expect(sent).toHaveLength(4);
+});

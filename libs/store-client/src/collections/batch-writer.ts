@@ -14,6 +14,11 @@ export interface BatchTask<Item> {
   readonly nextCall: () => Call;
   /** Whether each batch is sent only after the one before it has ended. */
   readonly isOrdered?: boolean;
+  /**
+   * Whether batches end in their order, although several are sent at a time. `retry` then runs only after the earlier batches have been
+   * written, and the error is that of the first batch that fails. At most three later batches are written besides.
+   */
+  readonly endsInOrder?: boolean;
   /** Returns the error to throw for a batch that could not be sent. */
   readonly explain?: (items: readonly Item[], error: unknown) => Error;
   /** Returns a last plan for a batch that is about to be sent, such as that of a progress row; undefined if it needs a transaction. */
@@ -43,8 +48,10 @@ const IN_FLIGHT = { batches: 4, bytes: 2 << 20 } as const;
 export class BatchWriter<Item> {
   private open = newBatch<Item>();
   /** Batches in flight, with promises that resolve at their ends. */
-  private readonly flying = new Map<Batch<Item>, Promise<void>>();
+  private readonly flying = new Map<Batch<Item>, Promise<unknown>>();
   private failure: { readonly error: unknown } | undefined;
+  /** Resolves when all batches so far have ended, and reports whether they were written. Only `endsInOrder` advances it. */
+  private allWritten = Promise.resolve(true);
 
   constructor(
     private readonly writes: Pick<Writes, 'send'>,
@@ -97,13 +104,23 @@ export class BatchWriter<Item> {
   }
 
   private start(batch: Batch<Item>): void {
-    const ended = this.commit(batch)
-      .catch((error: unknown) => void (this.failure ??= { error }))
+    const earlier = this.allWritten;
+    const ended = this.commit(batch, earlier)
+      .then(
+        () => earlier,
+        async (error: unknown) => {
+          this.failure ??= { error };
+          // A later batch may have failed sooner.
+          if (this.task.endsInOrder === true && (await earlier)) this.failure = { error };
+          return false;
+        },
+      )
       .finally(() => this.flying.delete(batch));
     this.flying.set(batch, ended);
+    if (this.task.endsInOrder === true) this.allWritten = ended;
   }
 
-  private async commit({ items, plan }: Batch<Item>): Promise<void> {
+  private async commit({ items, plan }: Batch<Item>, earlier: Promise<boolean>): Promise<void> {
     const { task } = this;
     if (task.seal !== undefined) plan.add(await task.seal(items));
     if (plan.isEmpty) return task.written(items, undefined);
@@ -112,7 +129,8 @@ export class BatchWriter<Item> {
       throw task.explain?.(items, error) ?? error;
     };
     const sent = mutation && (await this.writes.send(mutation, task.nextCall()).catch(fail));
-    return sent?.outcome === 'written' ? task.written(items, sent.version) : task.retry(items);
+    if (sent?.outcome === 'written') return task.written(items, sent.version);
+    if (await earlier) await task.retry(items);
   }
 }
 

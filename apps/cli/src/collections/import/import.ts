@@ -131,6 +131,7 @@ function store(
       nowMs: await reachedTime(synod),
       onProgress: (now) => update(lineCount(now) / checked.count, summaryOf(now, 'record')),
       waiting: new SelfReferences(layout, definition),
+      indexes: definition.indexes,
     });
     return summaryOf(counts, 'record');
   });

@@ -12,7 +12,7 @@ import { writeRecords } from './writes';
 const STORED = { id: 1, cents: 900, at: new Date(5), tags: [{ a: 1n, b: Buffer.from('x') }] };
 const OLDER = { ...STORED, cents: 100 };
 const LAYOUT = new Layout('things');
-const OPTIONS = { nowMs: 10, onProgress: () => undefined };
+const OPTIONS = { nowMs: 10, onProgress: () => undefined, indexes: [{ name: 'byN', fields: ['n'], unique: true }] };
 
 async function* linesOf(records: readonly Fields[], expiresAt?: Date): AsyncGenerator<ImportLine> {
   for (const [at, record] of records.entries()) {
@@ -112,6 +112,42 @@ it(
     const count = await things.find({}).count();
     expect(message).toMatch(new RegExp(`line 401: .*unique index byN.*; ${count} records written`));
     expect(await things.get({ id: 400 })).toBeUndefined();
+  }),
+);
+
+it(
+  'each line may take the unique value that the line before gives up, in one transaction for each batch',
+  inMemory(async (client) => {
+    const things = await client.things(UNIQUE, numbered(600));
+    const shifted = numbered(600).map((_, id) => ({ id, n: id - 1 }));
+    const run = jest.spyOn(client.synod.store.transactions, 'run');
+    expect(await write(things, shifted, { replace: true })).toMatchObject({ written: 600 });
+    expect(run).toHaveBeenCalledTimes(3);
+    expect(await things.find({}).toArray()).toEqual(shifted);
+    expect(await things.check()).toEqual({ records: 600, entries: 600, problems: [] });
+  }),
+);
+
+it.each([201, 250])('a line may not take the unique value that the later record %i gives up', (later) =>
+  inMemory(async (client) => {
+    const things = await client.things(UNIQUE, numbered(300));
+    const records = numbered(300).map((_, id) => ({ id, n: id === 200 ? later : id + 1_000 }));
+    await expect(write(things, records, { replace: true })).rejects.toThrow(/^line 201: .*; 200 records written/);
+    expect(await things.find({}).toArray()).toEqual([...records.slice(0, 200), ...numbered(300).slice(200)]);
+  })(),
+);
+
+it(
+  'the first duplicate stops the import at its line, except for the batches in flight',
+  inMemory(async (client) => {
+    const things = await client.things(UNIQUE);
+    const records = numbered(2_000).with(400, { id: 400, n: 390 }).with(500, { id: 500, n: 501 });
+    await expect(write(things, records)).rejects.toThrow(
+      /^line 401: .*\(at the record \{"id":400\} with \{"n":390\}\)/,
+    );
+    const stored = await things.find({}).toArray();
+    expect(stored.slice(0, 400)).toEqual(records.slice(0, 400));
+    expect(stored.slice(400).filter(({ id }) => Number(id) < 750 || Number(id) >= 1_250)).toEqual([]);
   }),
 );
 

@@ -2,9 +2,9 @@
 //   1. batch        one conditional write, which assumes that none of its records exists
 //   2. transaction  after a mismatch, compares the lines of that batch with the stored records, and writes the others.
 //                   Lines that come before their parents leave the batch, and wait.
-//   3. single       if the transaction is refused, each line gets its own, which shows the line to blame
+//   3. halves       if the transaction is refused, each half gets its own, in order, until one line is left to blame
 import type { Row } from '@synod/messages';
-import { isBrokenRule } from '@synod/records';
+import { type Index, isBrokenRule, stringifyRecord, valuesAt } from '@synod/records';
 import { type BulkInserts, type StoredCollection, SynodError } from '@synod/sdk';
 import { type ExistingOptions, type Imported, nothingImported, summaryOf } from '../../imports/existing';
 import { countText } from '../../units';
@@ -21,7 +21,11 @@ interface WriteOptions extends ExistingOptions {
   readonly onProgress: (counts: Imported) => void;
   /** Lines that come before their parents. */
   readonly waiting: SelfReferences;
+  readonly indexes: readonly Pick<Index, 'name' | 'fields' | 'unique'>[];
 }
+
+/** Number of characters of a line's values in an error. An indexed array may be long. */
+const VALUES_LENGTH_MAX = 200;
 
 /** Kinds of errors that one line can cause for its whole batch. */
 const OF_ONE_LINE: readonly SynodError['kind'][] = [
@@ -60,6 +64,8 @@ class LineWriter {
     this.batches = collection.bulkInserts<ImportLine>({
       // A child must begin to wait before a later batch stores its parent.
       isOrdered: options.waiting.isPossible,
+      // A line may take a unique value only if an earlier line has given it up.
+      endsInOrder: options.indexes.some(({ unique }) => unique),
       written: (lines) => {
         for (const line of lines) this.note(line, 'written');
         options.onProgress(this.counts);
@@ -106,17 +112,29 @@ class LineWriter {
   }
 
   private async retry(lines: readonly ImportLine[]): Promise<void> {
-    let ends: PromiseSettledResult<Outcome>[];
+    let outcomes: Outcome[];
     try {
-      ends = (await this.transact(lines)).map((value) => ({ status: 'fulfilled', value }));
+      outcomes = await this.transact(lines);
     } catch (error) {
-      if (!(error instanceof SynodError) || !OF_ONE_LINE.includes(error.kind)) throw errorOfBatch(lines, error);
-      const others = this.options.waiting.canWait(error) ? await this.withoutEarly(lines) : lines;
-      if (others.length === 0) return;
-      if (others.length < lines.length) return this.retry(others);
-      ends = await Promise.allSettled(lines.map(async (line) => (await this.transact([line]))[0] as Outcome));
+      return this.retryParts(lines, error);
     }
-    this.settle(lines, ends);
+    this.settle(lines, outcomes);
+  }
+
+  /** Writes the lines of a refused transaction, up to the first one that is refused by itself. */
+  private async retryParts(lines: readonly ImportLine[], error: unknown): Promise<void> {
+    const { waiting, indexes } = this.options;
+    if (!(error instanceof SynodError) || !OF_ONE_LINE.includes(error.kind)) throw errorOfBatch(lines, error);
+    if (lines.length === 1) {
+      const line = lines[0] as ImportLine;
+      if (waiting.canWait(error)) return waiting.add(line);
+      throw errorAt(line, error, indexes);
+    }
+    const others = waiting.canWait(error) ? await this.withoutEarly(lines) : lines;
+    if (others.length === 0) return;
+    if (others.length < lines.length) return this.retry(others);
+    await this.retry(lines.slice(0, lines.length >> 1));
+    await this.retry(lines.slice(lines.length >> 1));
   }
 
   /** Lets the lines wait that come before an ancestor, and returns the others. */
@@ -135,10 +153,7 @@ class LineWriter {
       const others = countText(circle.length - 1, 'ancestor');
       throw new Error(`${circle[0]?.place}, in one transaction with ${others}: ${(cause as Error).message}`, { cause });
     });
-    this.settle(
-      circle,
-      outcomes.map((value) => ({ status: 'fulfilled', value })),
-    );
+    this.settle(circle, outcomes);
   }
 
   private transact(lines: readonly ImportLine[]): Promise<Outcome[]> {
@@ -150,23 +165,13 @@ class LineWriter {
     });
   }
 
-  /** Counts the ends of a batch's lines, and throws the first error. */
-  private settle(lines: readonly ImportLine[], ends: readonly PromiseSettledResult<Outcome>[]): void {
-    const { waiting, onProgress } = this.options;
-    const failures: unknown[] = [];
-    const stored: [ImportLine, keyof Imported][] = [];
-    for (const [at, end] of ends.entries()) {
-      const line = lines[at] as ImportLine;
-      if (end.status === 'rejected') {
-        if (waiting.canWait(end.reason)) waiting.add(line);
-        else failures.push(errorAt(line, end.reason));
-      } else if (end.value === 'differs') failures.push(refusalOf(line));
-      else stored.push([line, end.value]);
-    }
-    // All children of the batch wait by now, so a parent in the same batch releases them.
-    for (const [line, outcome] of stored) this.note(line, outcome);
-    if (failures.length > 0) throw failures[0];
-    onProgress(this.counts);
+  /** Counts the outcomes of a transaction, and throws if a line differs from its stored record. */
+  private settle(lines: readonly ImportLine[], outcomes: readonly Outcome[]): void {
+    for (const [at, outcome] of outcomes.entries())
+      if (outcome !== 'differs') this.note(lines[at] as ImportLine, outcome);
+    const differing = lines[outcomes.indexOf('differs')];
+    if (differing !== undefined) throw refusalOf(differing);
+    this.options.onProgress(this.counts);
   }
 
   private note(line: ImportLine, outcome: keyof Imported): void {
@@ -181,8 +186,21 @@ function errorOfBatch(lines: readonly ImportLine[], cause: unknown): Error {
   return new Error(`${places}: ${(cause as Error).message}`, { cause });
 }
 
-function errorAt(line: ImportLine, error: unknown): Error {
+function errorAt(line: ImportLine, error: SynodError, indexes: WriteOptions['indexes']): Error {
+  const { reason, index } = error.details;
+  const violated = reason === 'unique-violation' ? indexes.find(({ name }) => name === index) : undefined;
+  const values = violated === undefined ? '' : ` with ${valuesTextOf(line, violated.fields)}`;
   // The error of a rule names its record already.
-  const record = isBrokenRule(error) ? '' : ` (at the record ${keyTextOf(line)})`;
-  return new Error(`${line.place}: ${(error as Error).message}${record}`);
+  const record = isBrokenRule(error) ? '' : ` (at the record ${keyTextOf(line)}${values})`;
+  return new Error(`${line.place}: ${error.message}${record}`);
+}
+
+/** Returns the values that a line has in some fields, for a message. */
+function valuesTextOf({ record }: ImportLine, fields: readonly string[]): string {
+  const entries = fields.map((field): [string, unknown] => {
+    const values = valuesAt(record, field);
+    return [field, values.length === 1 ? values[0] : values];
+  });
+  const text = stringifyRecord(Object.fromEntries(entries));
+  return text.length > VALUES_LENGTH_MAX ? `${text.slice(0, VALUES_LENGTH_MAX)}…` : text;
 }

@@ -15,7 +15,7 @@ export interface NewRecord {
 }
 
 /** Functions that learn the outcome of each batch. `retry` gets the batches in which a record exists, or breaks a rule. */
-export type InsertTask<Item> = Pick<BatchTask<Item>, 'written' | 'retry' | 'explain' | 'isOrdered'>;
+export type InsertTask<Item> = Pick<BatchTask<Item>, 'written' | 'retry' | 'explain' | 'isOrdered' | 'endsInOrder'>;
 
 /** Writes any number of records in batches that assume their absence. Runs neither a schema nor `derive`. Await each call before the next. */
 export class BulkInserts<Item extends NewRecord> extends BatchWriter<Item> {
@@ -34,7 +34,8 @@ export class BulkInserts<Item extends NewRecord> extends BatchWriter<Item> {
   }
 
   /**
-   * Runs one transaction that judges different records by their stored rows, and writes those whose outcome is `written`.
+   * Runs one transaction that judges different records by their stored rows, and writes those whose outcome is `written`. A record may
+   * take a unique value that an earlier one gives up.
    * @returns the outcome of each record
    */
   async transact<Outcome>(
@@ -51,7 +52,12 @@ export class BulkInserts<Item extends NewRecord> extends BatchWriter<Item> {
           return outcomes[at] === 'written' ? { draft: item.draft, expiry: this.expiryOf(item, tx) } : undefined;
         },
       }));
-      await new TransactionRows(context, tx).editAll(edits);
+      const rows = new TransactionRows(context, tx);
+      await rows.editAll(edits).catch(async (error: unknown) => {
+        if (!(error instanceof SynodError) || error.details.reason !== 'unique-violation') throw error;
+        // Nothing is buffered yet, and the transaction has kept the rows that these edits read.
+        for (const edit of edits) await rows.edit(edit);
+      });
       return outcomes;
     };
     return (await context.store.transactions.run(work)).value;
