@@ -36,6 +36,7 @@ it.each([
   ['as gzip', gzipSync(LINES).subarray(0, -4), ''],
   ['record 2: the record is 5', '[{"id":1},5]', ''],
   ['line 4: the CSV header has 2 fields', 'id,x\na,"1\n2"\nb,1,2\nc,1', ''],
+  ['line 4: the row runs into the next lines', 'id,x\na,"1\n2"\nb,"2\nc,3\n', ''],
   ['line 2: the field "id" is empty', 'id,x\n,1', ''],
   ['the columns of the CSV are ["ID","x"]', 'ID,x\na,1', ''],
   ['in --encoding, or set --invalid-utf8 to', Buffer.from('id,x\na,ä', 'latin1'), ''],

@@ -14,7 +14,7 @@ import { ParquetFile } from '../input/parquet/file';
 import type { FileReading } from '../input/projection';
 import { Manifests } from '../manifest/manifests';
 import { namedFormat } from '../settings/reading';
-import { Records } from '../user/subjects';
+import { Records, RunawayQuote } from '../user/subjects';
 
 export interface FileRecord {
   /** Position for a message, such as `line 7`. Counts from 1. */
@@ -112,7 +112,15 @@ async function* textRecords(file: OpenedFile, layout: Layout): AsyncGenerator<Fi
       const mayBeInvalid = file.reading.invalidUtf8 === 'fail' && !isUtf8(bytes);
       const records = new Records({ document, offset: chunk.offset, bytes, position: 0 });
       let counted = 0;
-      for (let span = records.next(); span !== undefined; span = records.next()) {
+      const next = (): ReturnType<Records['next']> => {
+        try {
+          return records.next();
+        } catch (error) {
+          if (!(error instanceof RunawayQuote)) throw error;
+          throw badInput(`line ${line + lineEnds(bytes, counted, error.start)}: the row ${error.problem}`);
+        }
+      };
+      for (let span = next(); span !== undefined; span = next()) {
         line += lineEnds(bytes, counted, span.start);
         counted = span.start;
         count++;

@@ -7,7 +7,7 @@ import { csvFields, CsvScanner, type Dialect } from '../input/csv';
 import { stringifyJson } from '../values/exact-json';
 import { oneLine } from '../values/errors';
 import type { Table } from '../input/table';
-import { badInput, type Place } from '../attempt/failure';
+import { AttemptError, type Place } from '../attempt/failure';
 import type { Subject } from './call';
 
 const NEWLINE = 0x0a;
@@ -155,8 +155,20 @@ function refuseRunawayQuote({ block, start, end, offset }: RecordSpan, dialect: 
   try {
     csvFields(block.bytes.toString('latin1', start, end), dialect);
   } catch (error) {
-    const row = `the row at byte ${offset} of ${block.document.name}`;
-    throw badInput(`${row} runs into the next lines: ${(error as Error).message}; repair the quotes`);
+    const problem = `runs into the next lines: ${(error as Error).message}; repair the quotes`;
+    throw new RunawayQuote(`the row at byte ${offset} of ${block.document.name}`, start, problem);
+  }
+}
+
+/** Error for a malformed CSV row that spans several lines. */
+export class RunawayQuote extends AttemptError {
+  constructor(
+    row: string,
+    /** Position of the row in its block. */
+    readonly start: number,
+    readonly problem: string,
+  ) {
+    super({ kind: 'input', message: `${row} ${problem}` });
   }
 }
 
