@@ -74,7 +74,7 @@ export async function* readParts(
 ): AsyncGenerator<CheckedPart> {
   let index = 0;
   for await (const checked of readAhead(parts, (part) => checkedPart(folder, part))) {
-    onProgress?.({ phase: 'verifying', fraction: index++ / parts.length });
+    onProgress?.({ phase: 'verifying', fraction: ++index / parts.length });
     yield checked;
   }
 }

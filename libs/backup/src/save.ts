@@ -1,7 +1,7 @@
 import { ALL_KEYS, isJobRowKey, type Row, type ScanRange } from '@synod/messages';
 import type { CoordinationSource } from '@synod/metadata';
-import { MergedScan, surveyRoot } from '@synod/routing';
-import { FORMATS, SynodError } from '@synod/runtime';
+import { MergedScan, type SizedRange, surveyRoot } from '@synod/routing';
+import { compareBytes, FORMATS, SynodError } from '@synod/runtime';
 import type { StoreClient } from '@synod/store-client';
 import type { ShardId, Timestamp } from '@synod/two-phase-commit';
 import { type BackupFolder, isEmpty } from './files';
@@ -32,6 +32,8 @@ const PART_BYTES = 8 << 20;
 /** Number of shards, or pieces of a shard, that are read concurrently. It is low, so that the nodes can still serve other clients. */
 const PARALLEL_SHARDS = 4;
 const PAGE_ROWS = 1_000;
+/** Number of sections of a piece whose sizes are estimated for the progress, and the size of a piece that needs none. */
+const [SECTIONS, SMALL_PIECE_BYTES] = [16, 256 << 10];
 /** Time limit for reading one page. Long enough for an election and a node restart. */
 const PAGE_TIMEOUT_US = 60_000_000;
 
@@ -127,31 +129,46 @@ async function copyShards(
   await inWorkers(map.roots.values(), PARALLEL_SHARDS, async (id) => {
     // One hashed root would be read by one worker.
     const pieceBytes = id === 0 && map.hashedCount === 1 ? partBytes : Number.MAX_SAFE_INTEGER;
-    pieces.push(...(await piecesOf(client, id, pieceBytes)));
+    for (const { bytes, ...range } of await survey(client, id, ALL_KEYS, pieceBytes))
+      pieces.push({ id, range, leftBytes: bytes });
   });
   pieces.sort((a, b) => a.id - b.id);
   let copiedBytes = 0;
   let fraction = 0;
-  await inWorkers(pieces.values(), PARALLEL_SHARDS, async (shard, hasFailed) => {
-    for await (const rows of pagesOf(client, shard.id, shard.range, readTs)) {
+  const report = (): void => {
+    const totalBytes = pieces.reduce((sum, { leftBytes }) => sum + leftBytes, copiedBytes);
+    fraction = Math.max(fraction, copiedBytes / Math.max(1, totalBytes));
+    onProgress?.({ phase: 'saving', fraction });
+  };
+  await inWorkers(pieces.values(), PARALLEL_SHARDS, async (piece, hasFailed) => {
+    const { id, range, leftBytes } = piece;
+    const isDivided = onProgress !== undefined && leftBytes > SMALL_PIECE_BYTES;
+    const sections = isDivided ? await survey(client, id, range, leftBytes / SECTIONS) : [];
+    for await (const rows of pagesOf(client, id, range, readTs)) {
       if (hasFailed()) return;
       await writer.add(rows);
       const bytes = rows.reduce((sum, { key, value }) => sum + key.length + value.length, 0);
       copiedBytes += bytes;
-      // An estimate leaves out recent writes. A piece that has outgrown it probably has another page.
-      shard.leftBytes = Math.max(bytes, shard.leftBytes - bytes);
-      const totalBytes = pieces.reduce((sum, { leftBytes }) => sum + leftBytes, copiedBytes);
-      fraction = Math.max(fraction, copiedBytes / Math.max(1, totalBytes));
-      onProgress?.({ phase: 'saving', fraction });
+      // An estimate counts dropped and overwritten rows, so the sections that the scan has passed leave it.
+      const aheadBytes = Math.min(piece.leftBytes - bytes, bytesFrom(sections, rows.at(-1)?.key));
+      // It leaves out recent writes. A piece that has outgrown it probably has another page.
+      piece.leftBytes = Math.max(bytes, aheadBytes);
+      report();
     }
-    shard.leftBytes = 0;
+    piece.leftBytes = 0;
+    report();
   });
 }
 
-async function piecesOf({ router }: StoreClient, id: ShardId, pieceBytes: number): Promise<Piece[]> {
-  const request = { shard: id, ...ALL_KEYS, limit: PAGE_ROWS, pieceBytes };
-  const ranges = await surveyRoot(router, router.routing.map, request, { timeoutUs: PAGE_TIMEOUT_US });
-  return ranges.map(({ bytes, ...range }) => ({ id, range, leftBytes: bytes }));
+/** Returns the size of the section with a key, and of the later ones. Returns infinity if that section is unknown. */
+function bytesFrom(sections: readonly SizedRange[], key: Buffer | undefined): number {
+  const at = key === undefined ? -1 : sections.findLastIndex(({ start }) => compareBytes(start, key) <= 0);
+  return at < 0 ? Infinity : sections.slice(at).reduce((sum, { bytes }) => sum + bytes, 0);
+}
+
+function survey({ router }: StoreClient, shard: ShardId, range: ScanRange, pieceBytes: number): Promise<SizedRange[]> {
+  const request = { shard, ...range, limit: PAGE_ROWS, pieceBytes };
+  return surveyRoot(router, router.routing.map, request, { timeoutUs: PAGE_TIMEOUT_US });
 }
 
 async function* pagesOf(

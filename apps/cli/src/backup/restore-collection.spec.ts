@@ -1,7 +1,7 @@
-import { restoreBackup, restoreCollection, saveBackup } from '@synod/backup';
+import { type Progress, restoreBackup, restoreCollection, saveBackup } from '@synod/backup';
 import { MemoryFolder } from '@synod/backup/testing';
-import { ORDERED_PREFIX, type Row } from '@synod/messages';
-import { Layout } from '@synod/records';
+import { Namespace, ORDERED_PREFIX, type Row } from '@synod/messages';
+import { encodeDefinition, Layout } from '@synod/records';
 import { rangeOf } from '@synod/routing';
 import { type Client, type Collection, gte, ref } from '@synod/sdk';
 import { inMemory } from '@synod/sdk/testing';
@@ -141,3 +141,72 @@ it('a whole backup keeps references, also in a circle', async () => {
     expect(await orders.check()).toMatchObject({ records: 2, problems: [] });
   })();
 });
+
+const sourceOf = (rows: Omit<Row, 'version'>[]) => async () => ({
+  timestamp: 1n,
+  async *pages() {
+    yield { rows, fraction: 0, endFraction: 1 };
+  },
+});
+const definitionRow = ({ prefix }: Layout) => ({
+  key: prefix,
+  value: encodeDefinition({ key, indexes: [], nextId: 1 }),
+  deadline: undefined,
+});
+
+it.each([
+  ['ten', 'no collection "p2" in the namespace ten at that moment; it has "p".'],
+  [undefined, 'no collection "p2" at that moment; it has "plain".'],
+])('the error for a missing collection lists only those of the namespace %s', (name, message) =>
+  inMemory(async ({ synod }) => {
+    const saved = [new Layout('plain'), Layout.in(Namespace.of('ten'), 'p'), Layout.in(Namespace.of('imp'), 'cats')];
+    const from = Layout.in(Namespace.of(name), 'p2');
+    const open = sourceOf(saved.map(definitionRow));
+    await expect(restoreCollection(synod.store, { from, to: from, open })).rejects.toThrow(message);
+  })(),
+);
+
+it(
+  'the progress of a restore advances within a page',
+  inMemory(async ({ synod }) => {
+    const from = new Layout('things');
+    const records = Array.from({ length: 1_999 }, (_, id) => ({
+      key: from.keyAt(from.recordPlace(key, { id })),
+      value: from.recordValue(JSON.stringify({ id }), []),
+      deadline: undefined,
+    }));
+    const fractions: number[] = [];
+    const onProgress = ({ fraction }: Progress): void => void fractions.push(fraction);
+    await restoreCollection(synod.store, {
+      from,
+      to: from,
+      open: sourceOf([definitionRow(from), ...records]),
+      onProgress,
+    });
+    expect(fractions).toEqual([0, 0.5]);
+  }),
+);
+
+it(
+  'the progress of a backup stops counting the garbage that it has passed, and reaches its end',
+  inMemory(async (client) => {
+    const { store } = client.synod;
+    await client.things(
+      {},
+      Array.from({ length: 2_500 }, (_, id) => ({ id })),
+    );
+    const send = store.router.send.bind(store.router);
+    const sendWithGarbage = (...[request, options]: Parameters<typeof send>): Promise<unknown> => {
+      if (request.kind !== 'survey') return send(request, options);
+      const garbage = { start: Buffer.from(request.start), bytes: 1e6 };
+      const rows = { start: new Layout('things').prefix, bytes: 90_000 };
+      const isWhole = request.pieceBytes > garbage.bytes;
+      return Promise.resolve({ kind: 'surveyed', pieces: isWhole ? [garbage] : [garbage, rows] });
+    };
+    jest.spyOn(store.router, 'send').mockImplementation(sendWithGarbage as typeof send);
+    const fractions: number[] = [];
+    await saveBackup(store, new MemoryFolder(), { onProgress: ({ fraction }) => void fractions.push(fraction) });
+    expect(fractions.at(-2)).toBeGreaterThan(0.4);
+    expect(fractions.at(-1)).toBe(1);
+  }),
+);

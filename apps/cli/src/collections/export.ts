@@ -25,7 +25,7 @@ export function exportRecords(name: string, options: ExportOptions): Promise<voi
       for await (const rows of all.rowBatches()) {
         await print(rows.map((row) => formatStoredLine(jsonOf(row), expiresAtOf(row.deadline))).join(''));
         count += rows.length;
-        report(count);
+        await report(count, rows.at(-1)?.key);
       }
     });
   });

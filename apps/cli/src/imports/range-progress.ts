@@ -19,22 +19,43 @@ export interface RangeWork {
   readonly verb: 'exported' | 'deleted';
 }
 
-/** Shows a bar while `work` runs, which reports the number of its finished rows. */
+/** Takes the number of finished rows. Work that passes the keys in their order names the last one, and awaits the call. */
+type Report = (count: number, lastKey?: Buffer) => Promise<void>;
+
+/** Shows a bar while `work` runs, which reports its finished rows. */
 export async function withRangeProgress<T>(
   store: StoreClient,
   { range, unit, verb }: RangeWork,
-  work: (report: (count: number) => void) => Promise<T>,
+  work: (report: Report) => Promise<T>,
 ): Promise<T> {
-  if (!process.stderr.isTTY || (verb === 'exported' && process.stdout.isTTY)) return work(() => undefined);
-  return withProgress('starting', async (update) => {
-    const total = await estimateRows(store, range).catch((error: unknown) => {
+  if (!process.stderr.isTTY || (verb === 'exported' && process.stdout.isTTY)) return work(() => Promise.resolve());
+  const estimate = (start = range.start): Promise<number> =>
+    estimateRows(store, { ...range, start }).catch((error: unknown) => {
       // The work may succeed all the same, and otherwise has the better message.
       if (error instanceof SynodError) return Infinity;
       throw error;
     });
+  return withProgress('starting', async (update) =>
+    work(await reporter(estimate, (share, count) => update(share, `${countText(count, unit)} ${verb}`))),
+  );
+}
+
+/**
+ * Returns the function that turns counts into shares. An estimate includes overwritten rows, so it is renewed after each third of its rows.
+ * @param estimate returns the number of rows from a key on; by default of all
+ */
+export async function reporter(
+  estimate: (start?: Buffer) => Promise<number>,
+  show: (share: number, count: number) => void,
+): Promise<Report> {
+  let [doneCount, leftCount, share] = [0, await estimate(), 0];
+  return async (count, lastKey) => {
+    if (lastKey !== undefined && leftCount > MEASURED_ROWS && count - doneCount >= leftCount / 3)
+      [doneCount, leftCount] = [count, await estimate(lastKey)];
     // Work that has outgrown the estimate stays short of its end.
-    return work((count) => update(count / Math.max(total, count + 1), `${countText(count, unit)} ${verb}`));
-  });
+    share = Math.max(share, count / Math.max(doneCount + leftCount, count + 1));
+    show(share, count);
+  };
 }
 
 /** Estimates the number of rows in a range, from its size and that of its first rows. */

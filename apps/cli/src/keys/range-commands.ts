@@ -77,7 +77,7 @@ async function deleteRange(prefix: string, options: DeleteOptions): Promise<void
     }
     const work = { range: storedRange(synod, prefix), unit: 'key', verb: 'deleted' } as const;
     return withRangeProgress(synod.store, work, (report) =>
-      kv.deleteRange(prefix, { all, onProgress: ({ deleted }) => report(deleted) }),
+      kv.deleteRange(prefix, { all, onProgress: ({ deleted }) => void report(deleted) }),
     );
   });
   process.stdout.write(`${count}\n`);
@@ -95,7 +95,7 @@ function exportKeys(prefix: string, options: EndpointOptions): Promise<void> {
         if (text.length < CHUNK_BYTES) continue;
         await print(text);
         text = '';
-        report(count);
+        await report(count);
       }
       await print(text);
     });

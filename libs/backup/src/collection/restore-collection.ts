@@ -19,8 +19,9 @@ import {
 } from '@synod/records';
 import { SynodError } from '@synod/runtime';
 import { allowsCursorSecrets, type StoreClient, withCursorSecret } from '@synod/store-client';
+import type { RowPage } from '../moment/moment-rows';
 import type { SavedRow } from '../part';
-import type { OnProgress } from '../progress';
+import type { OnProgress, Progress } from '../progress';
 import { readRestoreTime } from '../restore-time';
 import { bytesOf, checkFree, Reservation, storedDefinition } from './reservation';
 import { isContent, type RowSource, savedDefinition } from './saved-collection';
@@ -65,6 +66,8 @@ interface Copy extends CollectionRestore {
 /** Limits of the rows that wait in memory for their write. */
 const PENDING_ROWS = 4_000;
 const PENDING_BYTES = 2 << 20;
+/** Number of rows between two reports of progress. */
+const PROGRESS_ROWS = 1_000;
 
 /**
  * Creates a collection from a backup. After an interruption, a second call begins again. Of two calls at once, the later one wins.
@@ -93,10 +96,9 @@ export async function restoreCollection(store: StoreClient, restore: CollectionR
 
 /** Checks that all keys stay within their limit. The name of a collection is a part of each. */
 async function checkKeySizes(copy: Copy): Promise<void> {
-  for await (const { rows, fraction } of copy.source.pages()) {
-    copy.onProgress?.({ phase: 'verifying', fraction });
+  for await (const page of copy.source.pages()) {
     try {
-      for (const row of rows) if (isContent(copy.from, row.key)) writesOf(copy, row);
+      for (const row of contentOf(copy, page, 'verifying')) writesOf(copy, row);
     } catch (error) {
       if (!(error instanceof SynodError) || error.kind !== 'invalid-argument') throw error;
       throw new SynodError(error.kind, `${error.message}; choose a name that is no longer than "${copy.from.name}"`);
@@ -105,12 +107,11 @@ async function checkKeySizes(copy: Copy): Promise<void> {
 }
 
 async function* livingRecords(store: StoreClient, copy: Copy): ReturnType<SavedCollection['records']> {
-  const { source, from, onProgress } = copy;
+  const { source, from } = copy;
   const { presentTs } = await readRestoreTime(store.timestamps, source.timestamp);
-  for await (const { rows, fraction } of source.pages()) {
-    onProgress?.({ phase: 'verifying', fraction });
-    for (const row of rows) {
-      const isRecord = isContent(from, row.key) && from.placeOf(row.key).startsWith(RECORDS);
+  for await (const page of source.pages()) {
+    for (const row of contentOf(copy, page, 'verifying')) {
+      const isRecord = from.placeOf(row.key).startsWith(RECORDS);
       if (isRecord && (row.deadline === undefined || row.deadline > presentTs))
         yield { record: parseStored(jsonOf(row)), bytes: row.value.length };
     }
@@ -122,7 +123,7 @@ async function fill(
   reservation: Reservation,
   copy: Copy,
 ): Promise<Pick<RestoredCollection, 'records' | 'expired'>> {
-  const { source, from, onProgress } = copy;
+  const { source, from } = copy;
   const counts = { records: 0, expired: 0 };
   const { nowTs, presentTs } = await readRestoreTime(store.timestamps, source.timestamp);
   const clockLag = presentTs - nowTs;
@@ -133,9 +134,8 @@ async function fill(
     await reservation.write(pending.writes.filter(({ deadline }) => deadline !== undefined));
     pending = { writes: [], bytes: 0 };
   };
-  for await (const { rows, fraction } of source.pages()) {
-    onProgress?.({ phase: 'restoring', fraction });
-    for (const row of rows.filter(({ key }) => isContent(from, key))) {
+  for await (const page of source.pages()) {
+    for (const row of contentOf(copy, page, 'restoring')) {
       const deadline = row.deadline === undefined ? undefined : row.deadline - clockLag;
       if (deadline !== undefined && deadline <= nowTs) {
         counts.expired++;
@@ -151,6 +151,17 @@ async function fill(
     await flush();
   }
   return counts;
+}
+
+/** Yields the collection's rows in a page, and reports the progress meanwhile. One page may hold the whole collection. */
+function* contentOf({ from, onProgress }: Copy, page: RowPage, phase: Progress['phase']): Generator<SavedRow> {
+  const { rows, fraction, endFraction = fraction } = page;
+  onProgress?.({ phase, fraction });
+  for (const [at, row] of rows.entries()) {
+    if (at > 0 && at % PROGRESS_ROWS === 0)
+      onProgress?.({ phase, fraction: fraction + ((endFraction - fraction) * at) / rows.length });
+    if (isContent(from, row.key)) yield row;
+  }
 }
 
 /** Returns a saved row under the new name, and for a record also its entries in the ready indexes. */

@@ -1,14 +1,14 @@
-import { collectionOf, isDefinitionKey, PROGRESS_MARK } from '@synod/messages';
+import { collectionOf, isDefinitionKey, Namespace, PROGRESS_MARK } from '@synod/messages';
 import { decodeDefinition, type Definition, type Layout, RECORDS } from '@synod/records';
 import { SynodError } from '@synod/runtime';
 import type { Timestamp } from '@synod/two-phase-commit';
-import type { SavedRow } from '../part';
+import type { RowPage } from '../moment/moment-rows';
 
 /** Checked rows of a backup at one moment. */
 export interface RowSource {
   readonly timestamp: Timestamp;
   /** Yields each key once, in any order. May be called several times. */
-  readonly pages: () => AsyncIterable<{ readonly rows: readonly SavedRow[]; readonly fraction: number }>;
+  readonly pages: () => AsyncIterable<RowPage>;
 }
 
 /** Number of collections that an error names. */
@@ -23,21 +23,25 @@ export function isContent({ prefix }: Layout, key: Buffer): boolean {
 
 /**
  * Returns the definition that a collection has in a backup.
- * @throws {SynodError} `not-found` with the names of the other collections; `failed-precondition` if the backup has only a part of it
+ * @throws {SynodError} `not-found` with the names of the other collections in its namespace; `failed-precondition` if the backup has only a part of it
  */
 export async function savedDefinition(source: RowSource, layout: Layout): Promise<Definition> {
+  const { namespace, name } = Namespace.split(collectionOf(layout.prefix) as string);
   const others: string[] = [];
   for await (const { rows } of source.pages()) {
     for (const { key, value } of rows) {
       if (key.equals(layout.prefix)) return wholeDefinition(layout, value);
-      if (isDefinitionKey(key)) others.push(JSON.stringify(collectionOf(key)));
+      if (!isDefinitionKey(key)) continue;
+      const other = Namespace.split(collectionOf(key) as string);
+      if (other.namespace.name === namespace.name) others.push(JSON.stringify(other.name));
     }
   }
   const more = others.length > NAMES_MAX ? ` and ${others.length - NAMES_MAX} more` : '';
   const names = others.length === 0 ? 'none' : others.sort().slice(0, NAMES_MAX).join(', ') + more;
+  const where = namespace.isDefault ? '' : ` in the namespace ${namespace.name}`;
   throw new SynodError(
     'not-found',
-    `the backup has no collection "${layout.name}" at that moment; it has ${names}. For a dropped collection, ${EARLIER}`,
+    `the backup has no collection "${name}"${where} at that moment; it has ${names}. For a dropped collection, ${EARLIER}`,
   );
 }
 

@@ -15,6 +15,8 @@ export interface RowPage {
   readonly rows: readonly SavedRow[];
   /** Share of the work that lies before the page, from 0 to 1. */
   readonly fraction: number;
+  /** The same share at the end of the page, if it is known. */
+  readonly endFraction?: number;
 }
 
 /** Keys that existed at one moment. */
@@ -163,19 +165,20 @@ async function* pagesOf(buckets: readonly Bucket[], writeCount: number): AsyncGe
   let [pageBytes, doneCount] = [0, 0];
   for (const bucket of buckets) {
     for await (const { latest, readCount } of join(bucket)) {
-      for (const { key, value, deadline } of latest) {
+      for (const [at, { key, value, deadline }] of latest.entries()) {
         if (value === undefined) continue;
         // A view would keep its whole file in memory, even as the file's only survivor.
         page.rows.push({ key: Buffer.from(key), value: Buffer.from(value), deadline });
         pageBytes += ROW_BYTES + key.length + value.length;
         if (pageBytes < PAGE_BYTES) continue;
-        yield page;
-        [page, pageBytes] = [{ rows: [], fraction: doneCount / writeCount }, 0];
+        const endFraction = (doneCount + (readCount * (at + 1)) / latest.length) / writeCount;
+        yield { ...page, endFraction };
+        [page, pageBytes] = [{ rows: [], fraction: endFraction }, 0];
       }
       doneCount += readCount;
     }
   }
-  if (page.rows.length > 0) yield page;
+  if (page.rows.length > 0) yield { ...page, endFraction: 1 };
 }
 
 /** Yields the last write of each key. Only the changed keys stay in memory, not their values. */

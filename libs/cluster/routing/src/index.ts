@@ -28,7 +28,7 @@ export { following, isSuccessor } from './key-value/successors';
 export { DirectClient, MUTATE_TIMEOUT_US, type Mutated } from './key-value/direct-client';
 export { type CacheOptions, RecentReader } from './key-value/recent-reader';
 export { MergedScan, type ScanLimits, scanRoot, scanShards } from './key-value/scan';
-export { surveyRoot } from './key-value/survey';
+export { type SizedRange, surveyRoot } from './key-value/survey';
 export { checkScanBounds, limitOf, rangeOf, type RangeOptions } from './key-value/scan-range';
 export { grownLimit, isOverdue } from './key-value/overdue';
 export type { Routes } from './routing/routes';

@@ -14,8 +14,8 @@ export const BACKUP_MUTANTS: readonly Mutant[] = [
     area: 'backup',
     breaks: 'A backup reads all shards at one timestamp.',
     file: 'libs/backup/src/save.ts',
-    find: 'shard.range, readTs)',
-    replace: 'shard.range, await client.timestamps.next())',
+    find: 'id, range, readTs)',
+    replace: 'id, range, await client.timestamps.next())',
   },
   {
     name: 'restore-skips-an-unfinished-part',
