@@ -100,8 +100,10 @@ export function checkInsert(
   const { layout } = collection;
   const { place, record, json } = draft;
   // Only the value of a large or expiring record can exceed its limit. A character takes up to three bytes.
-  if (expires(expiry) || 3 * json.length >= VALUE_BYTES_MAX)
-    return void planWrite(collection, definition, place, undefined, { draft, expiry });
+  if (expires(expiry) || 3 * json.length >= VALUE_BYTES_MAX) {
+    planWrite(collection, definition, place, undefined, { draft, expiry });
+    return;
+  }
   checkRules(collection, definition, draft, undefined, expiry);
   changedParents(layout, definition, place, undefined, record);
   for (const index of definition.indexes) layout.entriesOf(index, place, record);

@@ -40,6 +40,8 @@ export async function bulkArea(say: (text: string) => void, args: string[]): Pro
   if (!/^[1-9]\d*0000$/.test(values.records))
     throw new Error(`--records is ${values.records}: give a multiple of ${PROJECT_TICKETS}`);
   if (!/^[1-9]\d*$/.test(values.rounds)) throw new Error(`--rounds is ${values.rounds}: give a whole number above 0`);
+  // Each server of each round leaves a listener that ends it with this process.
+  process.setMaxListeners(0);
   const outcomes: Outcome[] = [];
   for (let round = 1; round <= Number(values.rounds); round++)
     await runRound({
