@@ -34,7 +34,7 @@ const CLIENT = [
   [/routing.src.key-value.scan\.ts$/, EMPTY],
 ];
 
-/** No chapter has users, locks, elections, a tunnel, queues, collections, quotas, backups or probes of writes. @type {readonly UnusedPart[]} */
+/** No chapter has users, locks, elections, a tunnel, queues, collections, watches of the store, drops, quotas, backups or probes of writes. @type {readonly UnusedPart[]} */
 const NODES = [
   [
     /consensus.src.services.(auth|locks.lock|locks.election|tunnel.tunnel)\.ts$/,
@@ -51,6 +51,15 @@ const NODES = [
   [/consensus.src.backup.cuts\.ts$/, 'export class Cuts { journal = {} }'],
   [/storage-shard.src.maintenance.usage.quota-meter\.ts$/, 'export class QuotaMeter { wake() {} }'],
   [/storage-shard.src.requests.kinds.query\.ts$/, 'export const query = {};'],
+  [/storage-shard.src.requests.kinds.drop-range\.ts$/, 'export const dropRange = {};'],
+  [/storage-shard.src.leader.gc.range-drops\.ts$/, 'export class RangeDrops {}'],
+  [/storage-shard.src.leader.reads.shard-changes\.ts$/, 'export class ShardChanges {}'],
+  [
+    /storage-shard.src.requests.watches.node-watches\.ts$/,
+    'export class NodeWatches { written() {} replaced() {} elected() {} stop() {} awaitsAny() { return false; } }',
+  ],
+  [/storage-shard.src.node.notifier\.ts$/, 'export class Notifier {}'],
+  [/table-engine.src.mvcc.parts-cursor\.ts$/, EMPTY],
 ];
 
 /** No chapter has a secure cluster, a command line, or a client other than today's SDK. @type {readonly UnusedPart[]} */

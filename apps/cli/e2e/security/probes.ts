@@ -318,6 +318,10 @@ function storeProbes({ clusterId, readTs, transaction, shard }: Fixtures) {
             ['storage', 'coordinator', 'root'],
             batch({ list: { shard, start: Buffer.from('ann/'), end: Buffer.from('z'), limit: 1, readTs } }),
           ),
+          ...only(
+            ['storage', 'coordinator', 'root'],
+            batch({ dropRange: { shard, start: Buffer.from('ann/'), end: Buffer.from('b'), upTo: '1' } }),
+          ),
           ...only(['root'], batch({ survey: { shard, start: Buffer.from('ann/'), end: Buffer.from('z'), limit: 1 } })),
           ...only(['storage', 'coordinator', 'root'], batch({ changes: { shard, key } })),
           ...only(

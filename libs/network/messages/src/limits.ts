@@ -176,16 +176,17 @@ export function checkConditional(mutation: ConditionalWrite, field: string): voi
 function checkOrderedWrites(reads: readonly ReadVersion[], writes: readonly Write[], field: string): void {
   let known: Buffer | undefined;
   let definitions: Set<string> | undefined;
-  // The definition is mostly the first read.
-  const isRead = (definition: Buffer): boolean =>
-    reads[0]?.key.equals(definition) === true ||
-    (definitions ??= definitionsIn(reads)).has(definition.toString('latin1'));
   for (let index = 0; index < writes.length; index++) {
     const write = writes[index] as Write;
     if (known === undefined || !startsWith(write.key, known)) {
       if (!isOrderedKey(write.key)) continue;
       const definition = definitionKeyOf(write.key);
-      if (definition === undefined || !isRead(definition)) throw reservedKey(write.key, `${field}[${index}].key`);
+      // The definition is mostly the first read.
+      const isRead =
+        definition !== undefined &&
+        (reads[0]?.key.equals(definition) === true ||
+          (definitions ??= definitionsIn(reads)).has(definition.toString('latin1')));
+      if (!isRead) throw reservedKey(write.key, `${field}[${index}].key`);
       known = definition;
     }
     if (expires(write) && dependentsOf(write) === undefined)
@@ -324,8 +325,10 @@ function checkRanges(ranges: readonly ReadRange[]): void {
 }
 
 function checkDistinctKeys(items: readonly { readonly key: Buffer }[], field: string): void {
-  const misfit = items.findIndex(({ key }) => key.length === 0 || key.length > KEY_BYTES_MAX);
-  if (misfit >= 0) checkKey((items[misfit] as Write).key, `${field}[${misfit}].key`);
+  for (let index = 0; index < items.length; index++) {
+    const { key } = items[index] as Write;
+    if (key.length === 0 || key.length > KEY_BYTES_MAX) checkKey(key, `${field}[${index}].key`);
+  }
   const repeated = indexOfRepeatedKey(items);
   if (repeated >= 0) throw invalid(`${field}[${repeated}].key occurs twice`);
 }

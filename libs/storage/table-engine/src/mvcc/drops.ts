@@ -85,6 +85,7 @@ export class Drops {
 
   /** Returns the set after a write of a key; undefined if the write changes no drop. */
   afterWriteOf(key: Uint8Array): Drops | undefined {
+    if (this.all.length === 0) return undefined;
     const met = this.around(key);
     if (!met.some(({ isVacant }) => isVacant)) return undefined;
     return new Drops(this.all.map((drop) => (met.includes(drop) ? { ...drop, isVacant: false } : drop)));

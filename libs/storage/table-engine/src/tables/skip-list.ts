@@ -264,27 +264,19 @@ export class SkipList {
   /** @param common number of leading bytes that are known to be equal */
   private precedes(next: number, node: number, common = 0): boolean {
     if (next === HEAD) return false;
-    const { records, cells } = this;
+    const { cells, records, words } = this;
     const a = cells[next + KEY] as number;
     const b = cells[node + KEY] as number;
-    const lengthA = keyLength(records, a);
-    const lengthB = keyLength(records, b);
-    const limit = Math.min(lengthA, lengthB);
-    const equal = this.equalBytes(a, b, common, limit);
-    if (equal === limit) return lengthA < lengthB;
-    return (records[a + HEADER_BYTES + equal] as number) < (records[b + HEADER_BYTES + equal] as number);
-  }
-
-  /** Returns the length of the prefix that the keys of two records share. It is at least `known`, and at most `limit`. */
-  private equalBytes(a: number, b: number, known: number, limit: number): number {
-    const { records, words } = this;
-    const end = a + HEADER_BYTES + limit;
+    // This is `keyLength`. Each write comes here many times, also before V8 has begun to inline calls.
+    const lengthA = (records[a] as number) | ((records[a + 1] as number) << 8);
+    const lengthB = (records[b] as number) | ((records[b + 1] as number) << 8);
+    const end = a + HEADER_BYTES + Math.min(lengthA, lengthB);
     const distance = b - a;
-    let at = a + HEADER_BYTES + known;
+    let at = a + HEADER_BYTES + common;
     // The keys of a collection share dozens of bytes.
     while (at + 4 <= end && words.getInt32(at, true) === words.getInt32(at + distance, true)) at += 4;
     while (at < end && records[at] === records[at + distance]) at++;
-    return at - a - HEADER_BYTES;
+    return at < end ? (records[at] as number) < (records[at + distance] as number) : lengthA < lengthB;
   }
 
   /**
@@ -337,7 +329,9 @@ export class SkipList {
     let shared = keyLength(records, first);
     for (let index = to - 1; index > from && shared > known; index--) {
       const at = cells[(unsorted[index] as number) + KEY] as number;
-      shared = this.equalBytes(first, at, known, Math.min(shared, keyLength(records, at)));
+      const limit = Math.min(shared, (records[at] as number) | ((records[at + 1] as number) << 8));
+      shared = known;
+      while (shared < limit && records[at + HEADER_BYTES + shared] === records[first + HEADER_BYTES + shared]) shared++;
     }
     return shared;
   }
