@@ -106,7 +106,7 @@ export function locateValue(bytes: Buffer, at: number, into: StoredValue): boole
 
 /** Compares a record's key with `key`. The result is negative if the record sorts first, and 0 if the keys are equal. */
 export function compareKey(bytes: Buffer, at: number, key: Uint8Array): number {
-  const length = keyLength(bytes, at);
+  const length = (bytes[at] as number) | ((bytes[at + 1] as number) << 8);
   for (let i = 0, from = at + HEADER_BYTES, common = Math.min(length, key.length); i < common; i++) {
     const difference = (bytes[from + i] as number) - (key[i] as number);
     if (difference !== 0) return difference;
@@ -119,8 +119,8 @@ export function compareKey(bytes: Buffer, at: number, key: Uint8Array): number {
  * @param shared number of leading bytes that are known to be equal
  */
 export function compareRecords(a: Buffer, atA: number, b: Buffer, atB: number, shared = 0): number {
-  const lengthA = keyLength(a, atA);
-  const lengthB = keyLength(b, atB);
+  const lengthA = (a[atA] as number) | ((a[atA + 1] as number) << 8);
+  const lengthB = (b[atB] as number) | ((b[atB + 1] as number) << 8);
   for (let i = HEADER_BYTES + shared, end = HEADER_BYTES + Math.min(lengthA, lengthB); i < end; i++) {
     const difference = (a[atA + i] as number) - (b[atB + i] as number);
     if (difference !== 0) return difference;
