@@ -1,3 +1,4 @@
+import { openClient } from '@synod/sdk';
 import { closedLoop } from '../measure';
 import { limitCache, startMongo } from '../mongodb';
 import { Comparison } from '../store/comparison';
@@ -6,6 +7,7 @@ import { restartStorage, startSynod } from '../store/synod-cluster';
 import { untilIdle } from '../store/system';
 import { loadTickets, mongoTickets, PAGE, synodTickets, type TicketStore } from './ticket-stores';
 import { PRIORITIES, PROJECT_HOURS, PROJECT_TICKETS, Tickets } from './tickets';
+import { split } from './writes';
 
 /** Read that begins at a ticket's number, and reports whether its answer is right. */
 type Read = (store: TicketStore, tickets: Tickets, number: number) => Promise<boolean>;
@@ -15,6 +17,8 @@ interface DataSet {
   readonly jsonBytes: number;
   /** Cache of each server. If absent, the default holds all data. */
   readonly cacheMebibytes?: number;
+  /** Whether the collection splits into small shards before it is read. */
+  readonly splits?: boolean;
 }
 
 const WARM_UP = { inflight: 16, seconds: 1.5 } as const;
@@ -38,11 +42,15 @@ const READS: Readonly<Record<string, Read>> = {
   },
 };
 
-/** Benchmarks queries against MongoDB after a restart of the storage nodes: with data that fits the cache, and with four times the cache. */
+/**
+ * Benchmarks queries against MongoDB after a restart of the storage nodes: with data that fits the cache, with four times the cache, and
+ * after the collection has split.
+ */
 export async function readRows(say: (text: string) => void, only: RegExp, cacheMebibytes: number): Promise<string> {
   const tables = [
     await compare(say, only, { name: 'restarted', jsonBytes: 42e6 }),
     await compare(say, only, { name: 'large', jsonBytes: 4 * cacheMebibytes * 2 ** 20, cacheMebibytes }),
+    await compare(say, only, { name: 'split', jsonBytes: 16e6, splits: true }),
   ];
   return tables.filter(Boolean).join('\n\n');
 }
@@ -69,6 +77,7 @@ async function compare(say: (text: string) => void, only: RegExp, data: DataSet)
       sides.map(({ store }) => store),
     );
     if (mongo !== undefined && cacheMebibytes !== undefined) await limitCache(mongo, cacheMebibytes);
+    if (data.splits === true) say(`the collection has split ${await splitOn(cluster.endpoints)} times`);
     await restartStorage(cluster);
     await Promise.all(sides.map(({ system }) => untilIdle(system)));
 
@@ -90,5 +99,14 @@ async function compare(say: (text: string) => void, only: RegExp, data: DataSet)
     return `${size}${cacheMebibytes === undefined ? '' : `, caches of ${cacheMebibytes} MiB`}\n${comparison.toString()}`;
   } finally {
     await Promise.all([cluster.remove(), mongo?.remove()]);
+  }
+}
+
+async function splitOn(endpoints: readonly string[]): Promise<number> {
+  const client = await openClient({ endpoints });
+  try {
+    return await split(client);
+  } finally {
+    await client.close();
   }
 }
