@@ -68,6 +68,24 @@ it('picked fields have the values that JSON.parse gives', async () => {
   );
 });
 
+it('fields before and after a large one have the values that JSON.parse gives', async () => {
+  const large = fc.constantFrom<unknown>('"a":1,'.repeat(400), Array(400).fill({ a: 1 }));
+  await fc.assert(
+    fc.property(record, large, record, fc.array(name, { maxLength: 3 }), (before, middle, after, paths) => {
+      const row = rowOf(layout.recordValue(stringifyRecord({ ...before, middle, ...after }), []));
+      const [picked, whole] = [new FieldPicker(paths).pick(row), recordOf(row)];
+      return paths.every((path) => isDeepStrictEqual(valuesAt(picked, path), valuesAt(whole, path)));
+    }),
+    { numRuns: 5_000 },
+  );
+});
+
+it('a large field is not walked when the wanted ones lie before and after it', () => {
+  const endless = '['.repeat(3_000);
+  const row = rowOf(layout.recordValue(`{"a":1,"list":${endless},"b":{"c":"\\""},"c":3}`, []));
+  expect(new FieldPicker(['a', 'b']).pick(row)).toEqual({ a: 1, b: { c: '"' } });
+});
+
 it('no other field is parsed, whatever it holds', async () => {
   await fc.assert(
     fc.property(record, (fields) => {

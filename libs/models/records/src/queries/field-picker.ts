@@ -11,6 +11,14 @@ interface Name {
   readonly json: Buffer;
 }
 
+/** Whole fields at the end of a record. */
+interface Tail {
+  /** Offset of the first of these fields. */
+  readonly start: number;
+  /** Number of wanted names among them. */
+  readonly nameCount: number;
+}
+
 const QUOTE = 0x22;
 const COMMA = 0x2c;
 const POINT = 0x2e;
@@ -28,6 +36,8 @@ const NAMES_MAX = 8;
 const DIGITS_MAX = 15;
 /** Length up to which a loop finds the end of a string faster than `indexOf`. */
 const LOOP_BYTES_MAX = 32;
+/** Most of a large record is usually one list or text. The short fields after it are found from the end, within `tailBytes`. */
+const LARGE_RECORD = { bytesMin: 2_048, tailBytes: 384 };
 
 /**
  * Parses a few fields of stored records, and skips the others without checking them. It relies on `stringifyRecord`, which writes each
@@ -57,7 +67,9 @@ export class FieldPicker {
 function pickFrom(json: Buffer, start: number, limit: number, names: readonly Name[]): Fields | undefined {
   if (json[start] !== OPEN_BRACE) return undefined;
   const fields: Fields = {};
+  const tail = limit - start < LARGE_RECORD.bytesMin ? undefined : tailOf(json, limit, names);
   for (let at = start + 1, missing = names.length; json[at] === QUOTE;) {
+    if (missing === tail?.nameCount) at = Math.max(at, tail.start);
     const colon = closingQuote(json, at, limit) + 1;
     const end = valueEnd(json, colon + 1, limit);
     if (json[colon] !== COLON || end >= limit) return undefined;
@@ -73,6 +85,29 @@ function pickFrom(json: Buffer, start: number, limit: number, names: readonly Na
     at = end + 1;
   }
   return undefined;
+}
+
+/** Reads the last fields of a record backwards. Returns undefined if no wanted name is among them. */
+function tailOf(json: Buffer, limit: number, names: readonly Name[]): Tail | undefined {
+  if (json[limit - 1] !== CLOSE_BRACE) return undefined;
+  const floor = limit - LARGE_RECORD.tailBytes;
+  let start = limit;
+  let nameCount = 0;
+  for (let at = limit - 2, depth = 0; at > floor && nameCount < names.length; at--) {
+    const byte = json[at];
+    if (byte === CLOSE_BRACE || byte === CLOSE_BRACKET) depth++;
+    else if (byte === OPEN_BRACE || byte === OPEN_BRACKET) depth--;
+    else if (byte === QUOTE) {
+      const end = at + 1;
+      at = openingQuote(json, at, floor);
+      const isName = at > floor && depth === 0 && json[end] === COLON;
+      if (isName && nameIn(json, at, end, names) !== undefined) {
+        start = at;
+        nameCount++;
+      }
+    }
+  }
+  return nameCount === 0 ? undefined : { start, nameCount };
 }
 
 function nameIn(json: Buffer, start: number, end: number, names: readonly Name[]): string | undefined {
@@ -114,6 +149,14 @@ function closingQuote(json: Buffer, opening: number, limit: number): number {
     at = quote + 1;
   }
   return limit;
+}
+
+/** Returns the offset of the quote that begins a string; `floor` if it does not lie above `floor`. */
+function openingQuote(json: Buffer, closing: number, floor: number): number {
+  let at = closing - 1;
+  // Every quote inside a string follows a backslash, and the opening one never does.
+  while (at > floor && (json[at] !== QUOTE || json[at - 1] === BACKSLASH)) at--;
+  return at;
 }
 
 /** Returns the value of a decimal without a sign or an exponent; undefined for any other text. */
