@@ -5,6 +5,8 @@ import { gte } from './operators';
 
 type Records = RecordReads<AnyRecord, string[], unknown> & RecordWrites<AnyRecord, string[], AnyRecord>;
 
+type MemorySynod = Parameters<Parameters<typeof inMemory>[0]>[0]['synod'];
+
 const NOTE = { id: 1, owner: 'ada', n: 1, at: new Date(5), tags: ['a', 'b'], place: { city: 'Oslo' }, gone: null };
 
 const READS: ((notes: Records, key: AnyRecord) => Promise<unknown>)[] = [
@@ -133,5 +135,49 @@ it(
     await (await client.connect().collection('parts', { key: ['sku'] })).put({ sku: 'a', id: 'b' });
     for (const read of READS)
       await expect(read(old, { id: 'a' })).rejects.toMatchObject({ details: { reason: 'declaration-differs' } });
+  }),
+);
+
+describe('a handle of a collection that has returned with another key', () => {
+  const withOld = (test: (old: Collection, synod: MemorySynod) => Promise<void>) =>
+    inMemory(async (client) => {
+      const old = await client.synod.collection('parts', { key: ['id'] });
+      await old.drop();
+      await (await client.connect().collection('parts', { key: ['sku'] })).put({ sku: 'a', id: 'b', n: 1 });
+      jest.spyOn(client.synod.store.direct, 'increment').mockResolvedValue({ outcome: 'declined' } as never);
+      await test(old, client.synod);
+    });
+  const DIFFERS = { details: { reason: 'declaration-differs' } };
+
+  it(
+    'does not report a record as missing',
+    withOld(async (old, synod) => {
+      for (const call of [...READS, ...WRITES]) {
+        await expect(call(old, { id: 'b' })).rejects.toMatchObject(DIFFERS);
+        await expect(synod.transaction((tx) => call(old.in(tx), { id: 'b' }))).rejects.toMatchObject(DIFFERS);
+      }
+      await expect(old.findOne({ id: 'b' })).rejects.toMatchObject(DIFFERS);
+      await expect(old.find({ id: 'b' }).count()).rejects.toMatchObject(DIFFERS);
+    }),
+  );
+
+  it(
+    'does not test a condition on the record that has taken the place',
+    withOld(async (old) => {
+      for (const write of [WRITES[0], ...WRITES.slice(2)])
+        await expect(write?.(old, { id: 'a', n: 7 })).rejects.toMatchObject(DIFFERS);
+    }),
+  );
+});
+
+it(
+  'a get that finds its record reads no definition, and a get after a drop finds nothing',
+  inMemory(async ({ synod, things }) => {
+    const notes = await things({}, [NOTE]);
+    const get = jest.spyOn(synod.store.direct, 'get');
+    expect(await notes.get({ id: 1 })).toEqual(NOTE);
+    expect(get).toHaveBeenCalledTimes(1);
+    await notes.drop();
+    expect(await notes.get({ id: 1 })).toBeUndefined();
   }),
 );

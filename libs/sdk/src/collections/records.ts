@@ -19,13 +19,13 @@ import {
   recordOf,
   type Replacement,
 } from '@synod/records';
-import { type Call, conceal } from '@synod/runtime';
+import { type Call, conceal, SynodError } from '@synod/runtime';
 import type { IndexDeclarations, RecordEntry, RecordReads } from '../api/collections';
 import type { RecordWrites, VersionOptions } from '../api/record-writes';
 import type { ExpiryOptions } from '../api/transactions';
 import { checkBigint } from '../arguments';
 import { expiryOf } from '../store/values';
-import type { Context } from './context';
+import { type Context, hasKind } from './context';
 import { findOne } from './find-one';
 import { KeySelector } from './key-selector';
 import { begin, flagOf } from './options';
@@ -167,7 +167,11 @@ export class ScopedRecords<S extends Scope = Scope>
         return { draft, expiry: expiry ?? { deadline: row.deadline } };
       };
       const edit = { place, decide: this.fitted(selector, condition, call, decide) };
-      return (await this.edit(edit, expiry, call))?.draft?.record as Fields;
+      try {
+        return (await this.edit(edit, expiry, call))?.draft?.record as Fields;
+      } catch (error) {
+        return this.refuse(error, call);
+      }
     });
   }
 
@@ -232,12 +236,16 @@ export class ScopedRecords<S extends Scope = Scope>
         selector.fit({});
         fitCondition(context, condition);
       };
-      if (!isChecked && beside !== undefined && seemsToFit(fit)) {
-        const both = selector.isBare ? condition : conjunction([beside, condition]);
-        return scope.increment({ place, decide, amounts, condition: both }, call);
+      try {
+        if (!isChecked && beside !== undefined && seemsToFit(fit)) {
+          const both = selector.isBare ? condition : conjunction([beside, condition]);
+          return await scope.increment({ place, decide, amounts, condition: both }, call);
+        }
+        const edit = { place, decide: this.fitted(selector, condition, call, isChecked ? decideAsUpdate : decide) };
+        return (await scope.edit(edit, call))?.draft?.record as Fields;
+      } catch (error) {
+        return this.refuse(error, call);
       }
-      const edit = { place, decide: this.fitted(selector, condition, call, isChecked ? decideAsUpdate : decide) };
-      return (await scope.edit(edit, call))?.draft?.record as Fields;
     });
   }
 
@@ -254,9 +262,14 @@ export class ScopedRecords<S extends Scope = Scope>
         return { draft: undefined };
       };
       const edit = { place, decide: this.fitted(selector, condition, call, decide) };
-      const isDeleted = (await this.scope.edit(edit, call)) !== undefined;
-      if (!isDeleted) await fitting([this.context], call, () => selector.checkMiss());
-      return isDeleted;
+      try {
+        if ((await this.scope.edit(edit, call)) !== undefined) return true;
+      } catch (error) {
+        return this.refuse(error, call);
+      }
+      await this.confirmKey(call);
+      await fitting([this.context], call, () => selector.checkMiss());
+      return false;
     });
   }
 
@@ -279,9 +292,8 @@ export class ScopedRecords<S extends Scope = Scope>
   ): Promise<(T | undefined)[]> {
     const { context } = this;
     const records = rows.map((row) => row && handedOut(context, row));
-    // A get reads no definition. If the collection was dropped and has returned with another key, it may find a foreign record.
-    if (records.some((record, at) => record !== undefined && selectors[at]?.isKeyOf(record) === false))
-      context.reader.definitionIn(await this.scope.get(context.layout.prefix, call, { lock: false }));
+    if (records.some((record, at) => record === undefined || selectors[at]?.isKeyOf(record) === false))
+      await this.confirmKey(call);
     await fitting([context], call, () => {
       for (const [at, selector] of selectors.entries()) {
         selector.fit(records[at]);
@@ -293,6 +305,28 @@ export class ScopedRecords<S extends Scope = Scope>
       if (row === undefined || record === undefined) return undefined;
       return selector.isBare || selector.mismatchIn(record) === undefined ? convert(row, record) : undefined;
     });
+  }
+
+  /**
+   * Throws if the collection was dropped, and has returned with another key. A call that writes nothing has read no definition, so it may
+   * have looked in the wrong place. A record that has the given key needs no such check.
+   */
+  private async confirmKey(call: Call): Promise<void> {
+    const { layout, reader } = this.context;
+    const row = await this.scope.get(layout.prefix, call, { lock: false });
+    try {
+      if (row !== undefined) reader.definitionIn(row);
+    } catch (error) {
+      // A dropped collection has no records.
+      if (!hasKind(error, 'not-found')) throw error;
+    }
+  }
+
+  /** Throws the error of a write. If the record is missing or does not match, the wrong key may be the real error. */
+  private async refuse(error: unknown, call: Call): Promise<never> {
+    const reason = error instanceof SynodError ? error.details.reason : undefined;
+    if (reason === 'record-not-found' || reason === 'condition-failed') await this.confirmKey(call);
+    throw error;
   }
 
   /** Returns a decision that first checks the conditions of its call by the shape. It does so in the turn of the write, as it may wait. */
