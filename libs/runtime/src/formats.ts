@@ -52,8 +52,9 @@ export const FORMATS = {
    * Keys and values of a collection, which clients write. Its definition carries the number for all its rows.
    * 2: its restore may be unfinished. 3: an index may have `where` or `ignoreCase`. 4: also words, directions, `hasWords` or `some`.
    * 5: a version, a shape, checks or references, which need store version 8. A definition without them keeps format 4.
+   * 6: an index has `stores`, and its entries hold copies. It needs store version 8. Any other definition keeps format 4 or 5.
    */
-  collectionRows: 5,
+  collectionRows: 6,
   /** Rule that divides a text into words. The word indexes of `collectionRows` 4 follow rule 1. */
   wordRule: 1,
   /** Prefixes of the keys and collections of a namespace, which clients write. Another layout would get other prefixes. */
@@ -70,9 +71,9 @@ export const FORMATS = {
   /**
    * Export of a collection that begins with its name or declaration. An export without that line carries no number.
    * 2: an index may have `where` or `ignoreCase`. 3: also the options of `collectionRows` 4. 4: has the name, and may
-   * lack the declaration.
+   * lack the declaration. 5: an index has `stores`. Any other keeps format 4.
    */
-  collectionExport: 4,
+  collectionExport: 5,
   /** Table file of a store. 2: compressed blocks. */
   table: 2,
   /** Segment of a write-ahead log. */
@@ -156,6 +157,7 @@ export const STORE_VERSIONS = [
       'collection-rules',
       'replaced-outputs',
       'range-drops',
+      'stored-fields',
     ],
   },
 ] as const;

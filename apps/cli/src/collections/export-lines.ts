@@ -21,6 +21,7 @@ import {
   isPlain,
   parseRecord,
   parseStored,
+  storesFields,
   stringifyRecord,
   stringifyValue,
   withIndexOptions,
@@ -38,6 +39,7 @@ export interface Heading {
   readonly declaration?: Declaration | undefined;
 }
 
+const FORMAT_WITHOUT_STORES = 4;
 const RESERVED = /^\$+expiresAt$/;
 const INDEX_PARTS: readonly string[] = ['name', 'fields', 'unique', 'where', ...INDEX_LISTS];
 
@@ -66,7 +68,8 @@ export function formatHeading({ name, declaration }: Heading): string {
     checks: checks?.map((check) => ({ name: check.name, condition: check.condition })),
     references: references?.map(asDeclaredReference),
   };
-  return `${JSON.stringify({ $collection: { format: FORMATS.collectionExport, name, ...parts } })}\n`;
+  const format = declaration && storesFields(declaration) ? FORMATS.collectionExport : FORMAT_WITHOUT_STORES;
+  return `${JSON.stringify({ $collection: { format, name, ...parts } })}\n`;
 }
 
 /** Returns the heading in a line; undefined if the line is a record. */

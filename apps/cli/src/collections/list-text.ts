@@ -40,7 +40,8 @@ function ruleRows({
 }
 
 function fieldsText(index: DeclaredIndex): string {
-  return fieldTextsOf(index).join(', ') + (index.where === undefined ? '' : ` where ${index.where}`);
+  const stored = index.stores === undefined ? '' : ` stores ${index.stores.join(', ')}`;
+  return fieldTextsOf(index).join(', ') + stored + (index.where === undefined ? '' : ` where ${index.where}`);
 }
 
 /** Names the fields of a shape, with a question mark after an optional one. */

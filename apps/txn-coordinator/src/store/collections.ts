@@ -87,14 +87,20 @@ function shapeOf(text: string): Record<string, unknown> {
 }
 
 function indexOf(index: storeV1.Index__Output, at: number): DeclaredIndex {
-  const { name, fields, unique, where, ignoreCase, descending, nullsHigh, words } = index;
+  const { name, fields, unique, where, ignoreCase, descending, nullsHigh, words, stores } = index;
   const known = new Set(fields);
   for (const [option, list] of Object.entries({ ignore_case: ignoreCase, descending, nulls_high: nullsHigh })) {
     const other = list.find((field) => !known.has(field));
     if (other !== undefined)
       throw invalid(`indexes[${at}].${option} names ${JSON.stringify(other)}, which is not among its fields`);
   }
-  const lists = { ignoreCase, descending, nullsHigh, ...(words.length > 0 && { words }) };
+  const lists = {
+    ignoreCase,
+    descending,
+    nullsHigh,
+    ...(words.length > 0 && { words }),
+    ...(stores.length > 0 && { stores }),
+  };
   return { name, fields, unique, ...(where !== undefined && { where }), ...lists };
 }
 

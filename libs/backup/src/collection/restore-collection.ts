@@ -10,6 +10,7 @@ import {
   type Definition,
   type Fields,
   hasRules,
+  storesFields,
   jsonOf,
   type Layout,
   parseStored,
@@ -86,6 +87,7 @@ export async function restoreCollection(store: StoreClient, restore: CollectionR
   const copy = { ...restore, source, definition };
   if (to.prefix.length > from.prefix.length) await checkKeySizes(copy);
   if (hasRules(saved)) await store.router.require('collection-rules', 'a restore of a collection with rules', {});
+  if (storesFields(saved)) await store.router.require('stored-fields', 'a restore of an index with stores', {});
   await restore.accept?.({ definition: saved, records: () => livingRecords(store, copy) });
 
   const reservation = await Reservation.take(store, to, definition);

@@ -2,7 +2,7 @@ import type { Row } from '@synod/messages';
 import type { OpenCollection } from './collection-reader';
 import type { RowView, SnapshotRows } from './row-view';
 import type { Definition, Index } from './definition';
-import { decodeEntry, indexPlace, recordOf, RECORDS } from './layout';
+import { decodeEntry, hasDependents, indexPlace, pointerTo, recordOf, RECORDS } from './layout';
 import { rowsUnder } from './rows-under';
 import { testOf } from './rules/violations';
 import { packed } from './tuple';
@@ -71,13 +71,18 @@ async function missingEntries(
   const ready = indexes.filter(({ state }) => state === 'ready');
   const expected = records.flatMap((row) => {
     const [owner, record] = [layout.placeOf(row.key), recordOf(row)];
-    return ready.flatMap((index) => layout.entriesOf(index, owner, record)).map((entry) => ({ ...entry, owner }));
+    const copiedKey = hasDependents(row) ? undefined : key;
+    return ready
+      .flatMap((index) => layout.entriesOf(index, owner, record, copiedKey))
+      .map((entry) => ({ ...entry, owner }));
   });
   const stored = await view.read(expected.map(({ place }) => layout.keyAt(place)));
   const problems = new Set<string>();
   for (const [at, { index, owner, value }] of expected.entries()) {
-    if (stored[at] !== undefined && packed(stored[at].value) === value)
-      confirmed.set(index, (confirmed.get(index) ?? 0) + 1);
+    const found = stored[at]?.value;
+    if (found !== undefined && packed(found) === value) confirmed.set(index, (confirmed.get(index) ?? 0) + 1);
+    else if (index.stores !== undefined && found !== undefined && packed(found).startsWith(pointerTo(owner)))
+      problems.add(`the index ${index.name} carries wrong values of the record ${layout.keyText(key, owner)}`);
     else problems.add(`the index ${index.name} lacks an entry of the record ${layout.keyText(key, owner)}`);
   }
   return [...problems];

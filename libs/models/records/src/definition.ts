@@ -21,6 +21,8 @@ export interface DeclaredIndex {
   readonly nullsHigh?: readonly string[];
   /** Fields whose words the index holds after `fields`. */
   readonly words?: readonly string[];
+  /** Further fields that each entry carries, in the order of their names. See stored-fields.ts. */
+  readonly stores?: readonly string[];
 }
 
 export interface Declaration {
@@ -81,12 +83,12 @@ export interface Definition extends Declaration {
 export const INDEXES_MAX = 64;
 export const INDEX_FIELDS_MAX = 16;
 /** Options of an index that list fields. */
-export const INDEX_LISTS = ['ignoreCase', 'descending', 'nullsHigh', 'words'] as const;
+export const INDEX_LISTS = ['ignoreCase', 'descending', 'nullsHigh', 'words', 'stores'] as const;
 /** Name of the hidden index on the key of a collection that has referrers. See rules/references.ts. */
 export const KEY_INDEX = 'ref:';
 /** Fields that need format 5. A definition without them keeps format 4, which release 0.5.0 reads during an upgrade. */
 const RULE_FIELDS = ['version', 'shape', 'derives', 'checks', 'references', 'referrers', 'dropped'] as const;
-const FORMAT_WITHOUT_RULES = 4;
+const FORMAT_WITHOUT = { rules: 4, stores: 5 } as const;
 const NAME = /^[\p{L}\p{N}_][\p{L}\p{N}_.-]{0,63}$/u;
 
 const conditions = new WeakMap<DeclaredIndex, Condition>();
@@ -156,11 +158,17 @@ export function hasRules(definition: Definition): boolean {
   return RULE_FIELDS.some((field) => definition[field] !== undefined);
 }
 
+/** Reports whether a declaration needs the store's feature `stored-fields`. */
+export function storesFields({ indexes }: Declaration): boolean {
+  return indexes.some(({ stores }) => stores !== undefined);
+}
+
 export function encodeDefinition(definition: Definition): Buffer {
   const indexes = definition.indexes.map((index) =>
     index.state === 'building' ? { ...index, entersArrays: true } : index,
   );
-  const format = hasRules(definition) ? FORMATS.collectionRows : FORMAT_WITHOUT_RULES;
+  const plainFormat = hasRules(definition) ? FORMAT_WITHOUT.stores : FORMAT_WITHOUT.rules;
+  const format = storesFields(definition) ? FORMATS.collectionRows : plainFormat;
   return Buffer.from(JSON.stringify({ format, ...definition, indexes }));
 }
 

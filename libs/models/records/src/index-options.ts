@@ -26,15 +26,18 @@ export function withIndexOptions(
     ignoreCase: listed('ignoreCase'),
     descending: listed('descending'),
     nullsHigh: listed('nullsHigh'),
-    words: given.words === undefined ? [] : wordFields(given.words, `indexes.${name}.words`),
+    words: given.words === undefined ? [] : fieldSet(given.words, `indexes.${name}.words`),
+    stores: given.stores === undefined ? [] : fieldSet(given.stores, `indexes.${name}.stores`),
   });
   if (index.words !== undefined && (unique || hasDirections(index)))
     throw invalid(`indexes.${name} has words, so it can neither be unique nor have a direction`);
+  if (index.words !== undefined && index.stores !== undefined)
+    throw invalid(`indexes.${name} has words, so it cannot have stores: each word would repeat the stored fields`);
   return index;
 }
 
 /** Sorts the fields, because their order has no meaning to the program. */
-function wordFields(given: unknown, option: string): string[] {
+function fieldSet(given: unknown, option: string): string[] {
   if (!Array.isArray(given) || given.length === 0 || given.length > INDEX_FIELDS_MAX)
     throw invalid(`${option} must be an array of 1 to ${INDEX_FIELDS_MAX} field names`);
   for (const field of given) checkFieldName(field, option);

@@ -26,6 +26,7 @@ export function checkIndexWork(layout: Layout, indexes: readonly DeclaredIndex[]
 function workLimitOf(indexes: readonly DeclaredIndex[]): WorkLimit {
   const paths = indexes.flatMap((index) => [
     ...index.fields,
+    ...(index.stores ?? []),
     ...testsOf(whereOf(index)).map(({ field }) => field),
     ...(index.words ?? []).flatMap((field) => Array<string>(SPLIT_COMPARISONS).fill(field)),
   ]);

@@ -39,6 +39,7 @@ export {
   lacksArrayMarks,
   whereOf,
   hasRules,
+  storesFields,
   isHiddenIndex,
   INDEX_FIELDS_MAX,
   namesDirection,
@@ -142,7 +143,7 @@ export {
 } from './rules/linking';
 
 // Plans.
-export { ALL_RECORDS, type Query, queryOf } from './plans/query';
+export { ALL_RECORDS, type Query, queryOf, withoutVersions } from './plans/query';
 export { type Search, searchOf } from './plans/search';
 export { indexSearchOf } from './plans/index-search';
 export { storedRangeOf } from './plans/stored-range';

@@ -9,6 +9,9 @@
 //   p NAME                  progress of a migration
 //   r KEY                   record: the entries that expire with it, and its JSON
 //
+// In an index with `stores`, a copy of the record stands between the two places: `s`, its size in two bytes, and a value like that of a
+// record (stored-fields.ts). An entry does not show a deadline, so the entries of an expiring record have no copy.
+//
 // A key holds each field in its direction (direction.ts). The previous entry is chosen and named as if the index had no directions.
 import {
   collectionPrefix,
@@ -29,6 +32,7 @@ import { directed } from './direction';
 import { collectionError, describe, FieldError, naming } from './field-error';
 import { tuplesOf } from './index-tuples';
 import { type Fields, parseStored, stringifyRecord } from './record-json';
+import { COPY_BYTES_MAX, copyText } from './stored-fields';
 import { decodeTuple, encodeElement, inverted, NULL, type Packed, packed, unpacked } from './tuple';
 import { markedTerms } from './words/terms';
 
@@ -58,6 +62,8 @@ export const ENTRIES: Place = ENTRY_MARK;
 const WORDS_MAX = 4_000;
 /** Encoding of an empty list of dependents. */
 const NO_DEPENDENTS = '\0';
+/** Byte with which a copy begins, and size of that byte with the copy's size. The place of an entry begins with another byte. */
+const COPY = { mark: 0x73, headBytes: 3 } as const;
 
 /** Returns the place with which all rows of an index begin. */
 export function indexPlace(id: number): Place {
@@ -100,11 +106,27 @@ export function progressPlace(id: string): Place {
 /** Returns the places that the value of an entry names. `previous` is empty in a record's first entry. */
 export function decodeEntry(value: Buffer): { readonly record: Place; readonly previous: Place } {
   const end = 2 + value.readUInt16BE();
-  return { record: value.toString('latin1', 2, end), previous: packed(value, end) };
+  const previous = copyEnd({ bytes: value, start: 0, end: value.length }, end);
+  return { record: value.toString('latin1', 2, end), previous: packed(value, previous) };
 }
 
 export function isFirstEntry(value: ByteRange): boolean {
-  return recordPlaceEnd(value) === value.end;
+  const end = recordPlaceEnd(value);
+  return end === value.end || copyEnd(value, end) === value.end;
+}
+
+/** Returns the copy of the record in the value of an entry; undefined if it has none. The index must have `stores`. */
+export function copyIn(value: ByteRange): ByteRange | undefined {
+  const start = recordPlaceEnd(value);
+  const end = copyEnd(value, start);
+  if (end > value.end) throw malformedEntry();
+  return end === start ? undefined : { bytes: value.bytes, start: start + COPY.headBytes, end };
+}
+
+/** Returns the offset after the copy that begins at `at`; `at` itself if none does. */
+function copyEnd({ bytes, end }: ByteRange, at: number): number {
+  if (at + COPY.headBytes > end || bytes[at] !== COPY.mark) return at;
+  return at + COPY.headBytes + (((bytes[at + 1] as number) << 8) | (bytes[at + 2] as number));
 }
 
 /** Returns the place of the record that the value of an entry names. */
@@ -115,7 +137,11 @@ export function linkedPlace(value: ByteRange): ByteRange {
 function recordPlaceEnd({ bytes, start, end }: ByteRange): number {
   const size = ((bytes[start] as number) << 8) | (bytes[start + 1] as number);
   if (start + 2 + size <= end && size <= KEY_BYTES_MAX) return start + 2 + size;
-  throw new SynodError('corrupt', 'an entry of an index is malformed; run "synod collection check"');
+  throw malformedEntry();
+}
+
+function malformedEntry(): SynodError {
+  return new SynodError('corrupt', 'an entry of an index is malformed; run "synod collection check"');
 }
 
 /** Returns the key of the record that a row lists; undefined if the row is no index entry. Accepts any bytes. */
@@ -136,6 +162,11 @@ export function linkedKey(
 export function jsonOf(row: { readonly key: Buffer; readonly value: Buffer }): string {
   const { value } = row;
   return value[0] === 0 ? value.toString('utf8', 1) : decodeDependents(row.key, value).rest.toString();
+}
+
+/** Reports whether the entries of a record expire with it, and so have no copies. */
+export function hasDependents({ value }: { readonly value: Buffer }): boolean {
+  return value[0] !== 0;
 }
 
 export function recordOf(row: { readonly key: Buffer; readonly value: Buffer }): Fields {
@@ -197,17 +228,40 @@ export class Layout {
     return stringifyRecord(this.keyFields(key, place));
   }
 
-  /** Returns the entries of the record at `place` in one index. Only a partial index or a word index may have none. */
-  entriesOf(index: Index, place: Place, record: Fields): IndexEntry[] {
+  /**
+   * Returns the entries of the record at `place` in one index. Only a partial index or a word index may have none.
+   * @param key fields of the collection's key. Without them the entries hold no copies, as befits an expiring record.
+   */
+  entriesOf(index: Index, place: Place, record: Fields, key?: readonly string[]): IndexEntry[] {
     if (index.where !== undefined && !matchesAsIndexed(whereOf(index), record)) return [];
     const tuples = naming(this.name, () => tuplesOf(index, record));
     if (index.words !== undefined) return this.wordEntries(index, tuples[0] as Packed[], place, record);
+    const copy = index.stores && key ? this.copyOf(index, key, record, tuples.length) : '';
     return tuples.map((tuple, at) => {
       const own = entryPlace(index, tuple, place);
       this.checkSize(own, `an entry of the index ${index.name}`, index.fields, index.name);
       const previous = at === 0 ? '' : undirectedPlace(index, tuples[at - 1] as Packed[], place);
-      return { index, place: own, value: pointerTo(place) + previous, isUnique: index.unique && !tuple.includes(NULL) };
+      return {
+        index,
+        place: own,
+        value: pointerTo(place) + copy + previous,
+        isUnique: index.unique && !tuple.includes(NULL),
+      };
     });
+  }
+
+  private copyOf(index: Index, key: readonly string[], record: Fields, entryCount: number): Packed {
+    const value = Buffer.from(NO_DEPENDENTS + copyText(index, key, record));
+    const size = value.length - NO_DEPENDENTS.length;
+    if (size <= COPY_BYTES_MAX.entry && size * entryCount <= COPY_BYTES_MAX.record)
+      return String.fromCharCode(COPY.mark, value.length >> 8, value.length & 0xff) + packed(value);
+    const names = [...new Set([...key, ...index.fields, ...(index.stores ?? [])])].join(', ');
+    const limit =
+      size > COPY_BYTES_MAX.entry
+        ? `: at most ${COPY_BYTES_MAX.entry}`
+        : ` in each of ${entryCount} entries: at most ${COPY_BYTES_MAX.record} in all`;
+    const problem = `the fields that the index ${index.name} carries (${names}) have ${size} bytes${limit}`;
+    throw this.error('invalid-argument', problem, { reason: 'value-too-large', index: index.name });
   }
 
   private wordEntries(index: Index, tuple: readonly Packed[], place: Place, record: Fields): IndexEntry[] {

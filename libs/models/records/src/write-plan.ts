@@ -17,7 +17,7 @@ import type { RowView } from './row-view';
 import { type Definition, type Index, lacksArrayMarks, whereOf } from './definition';
 import type { Draft } from './draft';
 import { checkIndexPaths, checkIndexWork } from './index-paths';
-import { decodeEntry, type IndexEntry, jsonOf, type Layout, type Place, recordOf } from './layout';
+import { decodeEntry, hasDependents, type IndexEntry, jsonOf, type Layout, type Place, recordOf } from './layout';
 import { type Fields, stringifyValue } from './record-json';
 import { enforceChecks } from './rules/checks';
 import { changedParents, checkMayExpire, type NamedParent } from './rules/references';
@@ -85,7 +85,7 @@ export function planWrite(
   const before = row && (replacement.stored ?? recordOf(row));
   if (draft) checkRules(collection, definition, draft, before, expiry);
   const parents = changedParents(layout, definition, place, before, draft?.record);
-  const { writes, taken, doubtful } = planRows(layout, definition, place, before, replacement);
+  const { writes, taken, doubtful } = planRows(layout, definition, place, before, replacement, row);
   const deletesParent = row !== undefined && draft === undefined && definition.referrers !== undefined;
   return { writes, taken, doubtful, parents, deletesParent };
 }
@@ -106,7 +106,7 @@ export function checkInsert(
   }
   checkRules(collection, definition, draft, undefined, expiry);
   changedParents(layout, definition, place, undefined, record);
-  for (const index of definition.indexes) layout.entriesOf(index, place, record);
+  for (const index of definition.indexes) layout.entriesOf(index, place, record, definition.key);
   for (const index of definition.indexes) checkIndexPaths(layout, index, record);
 }
 
@@ -127,6 +127,7 @@ function checkRules(
 /**
  * Returns the writes that keep all indexes of a definition (invariant `index-equals-records`). Only a restore calls this function by itself,
  * because a backup may hold any record that an earlier release or declaration has accepted.
+ * @param row row that holds `before`
  */
 export function planRows(
   layout: Layout,
@@ -134,18 +135,24 @@ export function planRows(
   place: Place,
   before: Fields | undefined,
   { draft, expiry = {} }: Replacement,
+  row?: Row,
 ): RowPlan {
+  const isExpiring = expires(expiry);
   // An expiring record lists all its entries.
   const indexes =
-    before && draft && !expires(expiry)
+    before && draft && !isExpiring
       ? definition.indexes.filter((index) => !keepsEntries(index, before, draft.record))
       : definition.indexes;
   const stale = new Map<Place, IndexEntry>();
-  for (const index of indexes)
-    for (const entry of before ? storedEntries(layout, index, place, before) : []) stale.set(entry.place, entry);
-  const entries = draft ? indexes.flatMap((index) => layout.entriesOf(index, place, draft.record)) : [];
+  for (const index of indexes) {
+    const formerKey = index.stores && row && !hasDependents(row) ? definition.key : undefined;
+    for (const entry of before ? storedEntries(layout, index, place, before, formerKey) : [])
+      stale.set(entry.place, entry);
+  }
+  const key = isExpiring ? undefined : definition.key;
+  const entries = draft ? indexes.flatMap((index) => layout.entriesOf(index, place, draft.record, key)) : [];
   if (draft) for (const index of definition.indexes) checkIndexPaths(layout, index, draft.record, before);
-  const dependents = expires(expiry) ? entries.map((entry) => entry.place) : [];
+  const dependents = isExpiring ? entries.map((entry) => entry.place) : [];
   const writes: Write[] = [
     { key: layout.keyAt(place), value: draft && layout.recordValue(draft.json, dependents), ...expiry },
   ];
@@ -173,6 +180,8 @@ export function planRows(
 function keepsEntries(index: Index, before: Fields, after: Fields): boolean {
   // The stored record may not fit an index that is being built. The write must then fail.
   if (index.words === undefined && index.state !== 'ready') return false;
+  // Only the copies themselves show whether they change.
+  if (index.stores !== undefined) return false;
   return (
     indexedNames.getOrInsertComputed(index, namesOf).every((name) => isSameValue(before[name], after[name])) &&
     (index.where === undefined || matchesAsIndexed(whereOf(index), before) === matchesAsIndexed(whereOf(index), after))
@@ -189,9 +198,15 @@ function isSameValue(a: unknown, b: unknown): boolean {
 }
 
 /** Returns the entries that a stored record can have. A record that does not fit a new index has none, and can still be mended. */
-export function storedEntries(layout: Layout, index: Index, place: Place, record: Fields): IndexEntry[] {
+export function storedEntries(
+  layout: Layout,
+  index: Index,
+  place: Place,
+  record: Fields,
+  key?: readonly string[],
+): IndexEntry[] {
   try {
-    return layout.entriesOf(index, place, record);
+    return layout.entriesOf(index, place, record, key);
   } catch (error) {
     if (index.state === 'building' && isInvalid(error)) return [];
     throw error;
@@ -271,12 +286,12 @@ export async function planEntries(
   rows: readonly Row[],
 ): Promise<Write[]> {
   const { layout, reader } = collection;
-  const indexes = reader.known?.definition.indexes ?? [index];
+  const definition = reader.known?.definition ?? { key: collection.declared.key, indexes: [index] };
   const writes: Write[] = [];
   const unique: [IndexEntry, Place][] = [];
   for (const row of rows) {
     try {
-      const built = entriesToBuild(layout, indexes, index, row);
+      const built = entriesToBuild(layout, definition, index, row);
       writes.push(...built.writes);
       for (const entry of built.taken) unique.push([entry, layout.placeOf(row.key)]);
     } catch (error) {
@@ -295,7 +310,7 @@ export function plannedEntries(
   row: Row,
 ): PlannedWrite | undefined {
   try {
-    const { writes, taken } = entriesToBuild(layout, definition.indexes, index, row);
+    const { writes, taken } = entriesToBuild(layout, definition, index, row);
     const checks = [
       { key: layout.prefix, version },
       { key: row.key, version: row.version },
@@ -308,11 +323,21 @@ export function plannedEntries(
   }
 }
 
-function entriesToBuild(layout: Layout, indexes: readonly Index[], index: Index, row: Row): Omit<RowPlan, 'doubtful'> {
+function entriesToBuild(
+  layout: Layout,
+  definition: Pick<Definition, 'key' | 'indexes'>,
+  index: Index,
+  row: Row,
+): Omit<RowPlan, 'doubtful'> {
   const { key, deadline } = row;
   const record = recordOf(row);
-  checkIndexWork(layout, indexes, record, row.value.length);
-  const entries = layout.entriesOf(index, layout.placeOf(key), record);
+  checkIndexWork(layout, definition.indexes, record, row.value.length);
+  const entries = layout.entriesOf(
+    index,
+    layout.placeOf(key),
+    record,
+    deadline === undefined ? definition.key : undefined,
+  );
   checkIndexPaths(layout, index, record);
   const writes: Write[] = entries.map(({ place, value }) => ({ key: layout.keyAt(place), value: unpacked(value) }));
   const taken = entries.filter(({ isUnique }) => isUnique);

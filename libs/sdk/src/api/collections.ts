@@ -56,6 +56,8 @@ export type IndexDeclaration<Field = string, Filter = UncheckedCondition> =
       /** Directions as `describe` returns them, in place of `asc` and `desc`. */
       readonly descending?: readonly Field[] | undefined;
       readonly nullsHigh?: readonly Field[] | undefined;
+      /** Further fields that each entry carries. A filter, a `select` or a report that needs no others reads no record. */
+      readonly stores?: readonly Field[] | undefined;
     }
   | {
       /** Fields whose words the index holds, for `hasWords`. */
@@ -63,6 +65,7 @@ export type IndexDeclaration<Field = string, Filter = UncheckedCondition> =
       /** Fields before the words, such as a tenant. A search must have values for them. */
       readonly fields?: readonly Field[] | undefined;
       readonly unique?: false;
+      readonly stores?: undefined;
       readonly where?: Filter | string | undefined;
       readonly ignoreCase?: boolean | readonly Field[] | undefined;
     };
@@ -164,6 +167,8 @@ export interface CollectionInfo extends RuleInfo {
     readonly nullsHigh?: readonly string[];
     /** Fields whose words a word index holds. */
     readonly words?: readonly string[];
+    /** Further fields that each entry carries, if there are any. */
+    readonly stores?: readonly string[];
     readonly state: 'building' | 'ready';
   }[];
   /** Present until `synod backup restore --collection` has finished. The collection cannot be opened until then. */

@@ -26,6 +26,7 @@ import {
   selectionOf,
   sortsInMemory,
   totalsOf,
+  withoutVersions,
 } from '@synod/records';
 import { conceal } from '@synod/runtime';
 import type { QueryPlan } from '../api/queries';
@@ -82,7 +83,7 @@ export class ScopedQuery<S extends Scope = Scope> implements RecordQuery<Fields>
   page(options?: object): Promise<RecordPage<Fields>> {
     return this.readJoined(options, PAGE_OPTIONS, async (view, join) => {
       const request = pageRequestOf(options);
-      const page = await this.context.reader.run(view, this.query, (scope, plan) => readPage(scope, plan, request));
+      const page = await this.context.reader.run(view, this.bare, (scope, plan) => readPage(scope, plan, request));
       return recordPageOf(page, await join(page.rows));
     });
   }
@@ -114,7 +115,7 @@ export class ScopedQuery<S extends Scope = Scope> implements RecordQuery<Fields>
   first(options?: object): Promise<Fields | undefined> {
     return this.readJoined(options, ['reverse'], async (view, join) => {
       const reverse = flagOf(options, 'reverse');
-      const row = await this.context.reader.run(view, this.query, (scope, plan) => readFirst(scope, plan, { reverse }));
+      const row = await this.context.reader.run(view, this.bare, (scope, plan) => readFirst(scope, plan, { reverse }));
       return row && (await join([row]))[0];
     });
   }
@@ -123,7 +124,9 @@ export class ScopedQuery<S extends Scope = Scope> implements RecordQuery<Fields>
     return this.read(options, ['limit'], async (view) => {
       const limit = options?.limit ?? Infinity;
       if (limit !== Infinity) checkInteger(limit, 'limit', 1);
-      return this.context.reader.run(view, this.unsorted, (scope, plan) => countMatches(scope, plan, limit));
+      return this.context.reader.run(view, { ...this.unsorted, uses: [] }, (scope, plan) =>
+        countMatches(scope, plan, limit),
+      );
     });
   }
 
@@ -140,7 +143,8 @@ export class ScopedQuery<S extends Scope = Scope> implements RecordQuery<Fields>
     return this.read(options, AGGREGATE_OPTIONS, async (view) => {
       const aggregation = naming(this.context.layout.name, () => reportOf({ ...options }));
       checkStored(this.context.layout, this.selection.include, pathsOf(aggregation));
-      const query = withoutSort(fittedQuery(this.context, this.selection, pathsOf(aggregation)));
+      const uses = pathsOf(aggregation);
+      const query = { ...withoutSort(fittedQuery(this.context, this.selection, uses)), uses };
       return this.context.reader.run(view, query, (scope, plan) =>
         totalsOf(admitStep ? { ...scope, admitStep } : scope, plan, aggregation, admit),
       ) as Promise<never[]>;
@@ -150,17 +154,17 @@ export class ScopedQuery<S extends Scope = Scope> implements RecordQuery<Fields>
   explain(options?: object): Promise<QueryPlan> {
     const { layout, reader } = this.context;
     return this.readJoined(options, [], async (view) => ({
-      ...(await explainQuery(view, layout, planOf(layout, await reader.definition(view), this.query))),
+      ...(await explainQuery(view, layout, planOf(layout, await reader.definition(view), this.bare))),
       ...(await this.joiner.explain(view)),
     }));
   }
 
   entries(options?: object): AsyncIterable<RecordEntry<Fields>> {
-    return this.iterate(options, recordEntryOf);
+    return this.iterate(this.query, options, recordEntryOf);
   }
 
   [Symbol.asyncIterator](): AsyncIterator<Fields> {
-    return this.iterate(undefined, (_row, record) => record);
+    return this.iterate(this.bare, undefined, (_row, record) => record);
   }
 
   /** Yields the stored rows of the records in batches, for an export that passes their JSON on. */
@@ -168,7 +172,7 @@ export class ScopedQuery<S extends Scope = Scope> implements RecordQuery<Fields>
     const { context, scope, joiner } = this;
     const { view, close } = await scope.run(() => joiner.open(beginSteps(context, undefined)));
     try {
-      yield* this.batches(view, undefined, (step) => scope.run(step));
+      yield* this.batches(view, this.query, undefined, (step) => scope.run(step));
     } finally {
       close?.();
     }
@@ -179,11 +183,16 @@ export class ScopedQuery<S extends Scope = Scope> implements RecordQuery<Fields>
       const nextCall = beginSteps(this.context, options, ['reverse']);
       return this.joiner.query(nextCall, async (view, join) => {
         const records: Fields[] = [];
-        for await (const rows of this.batches(view, options, (step) => this.scope.run(step)))
+        for await (const rows of this.batches(view, this.bare, options, (step) => this.scope.run(step)))
           for (const record of await join(rows)) records.push(record);
         return records;
       });
     });
+  }
+
+  /** Query for the calls that return records without their versions. */
+  protected get bare(): Query {
+    return withoutVersions(this.query);
   }
 
   /** Query for the calls whose result has no order. */
@@ -228,11 +237,16 @@ export class ScopedQuery<S extends Scope = Scope> implements RecordQuery<Fields>
     });
   }
 
-  private iterate<T>(options: object | undefined, convert: (row: Row, record: Fields) => T): AsyncGenerator<T, void> {
-    return endable((ending) => this.rows(options, convert, ending));
+  private iterate<T>(
+    query: Query,
+    options: object | undefined,
+    convert: (row: Row, record: Fields) => T,
+  ): AsyncGenerator<T, void> {
+    return endable((ending) => this.rows(query, options, convert, ending));
   }
 
   private async *rows<T>(
+    query: Query,
     options: object | undefined,
     convert: (row: Row, record: Fields) => T,
     ending: Ending,
@@ -242,7 +256,7 @@ export class ScopedQuery<S extends Scope = Scope> implements RecordQuery<Fields>
     const { view, close } = await scope.run(() => joiner.open(() => ending.join(nextCall())));
     const run: Scope['run'] = (step) => scope.run(() => ending.race(step()));
     try {
-      for await (const rows of this.batches(view, options, run)) {
+      for await (const rows of this.batches(view, query, options, run)) {
         if (this.selection.include.length === 0) {
           for (const row of rows) yield convert(row, joiner.recordOf(row));
           continue;
@@ -259,7 +273,12 @@ export class ScopedQuery<S extends Scope = Scope> implements RecordQuery<Fields>
   }
 
   /** @param run runs each read */
-  private async *batches(view: RowView, options: object | undefined, run: Scope['run']): AsyncGenerator<Row[], void> {
+  private async *batches(
+    view: RowView,
+    query: Query,
+    options: object | undefined,
+    run: Scope['run'],
+  ): AsyncGenerator<Row[], void> {
     const { context } = this;
     const goal = { output: 'records', reverse: flagOf(options, 'reverse') } as const;
     const start = async (queryScope: QueryScope, plan: Plan): Promise<[Execution, number, Match[]]> => {
@@ -268,7 +287,7 @@ export class ScopedQuery<S extends Scope = Scope> implements RecordQuery<Fields>
       const execution = new Execution(queryScope, plan, goal);
       return [execution, wanted, await execution.next(wanted)];
     };
-    const [execution, wanted, first] = await run(() => context.reader.run(view, this.query, start));
+    const [execution, wanted, first] = await run(() => context.reader.run(view, query, start));
     // The body of the loop may move a record to another branch or unique value, which the loop has yet to read.
     const met = view.isWritable === true ? new Set<string>() : undefined;
     for (let batch = first; ; batch = await run(() => execution.next(wanted))) {

@@ -39,7 +39,7 @@ export function fitDeclaration(
   for (const field of key) keyCheck.field(field);
   for (const index of indexes) {
     const check = new ShapeCheck(shape, () => `or leave the index ${index.name} out of the declaration`);
-    for (const field of [...index.fields, ...(index.words ?? [])]) check.field(field);
+    for (const field of [...index.fields, ...(index.words ?? []), ...(index.stores ?? [])]) check.field(field);
     check.condition(whereOf(index));
   }
   for (const check of checks)

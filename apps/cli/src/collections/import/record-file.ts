@@ -216,7 +216,7 @@ function isExportLine(text: string, destination: Destination): boolean {
 function checkedKey(record: Fields, { layout, definition }: Destination): Place {
   const key = layout.recordPlace(definition.key, record);
   for (const index of definition.indexes) {
-    layout.entriesOf(index, key, record);
+    layout.entriesOf(index, key, record, definition.key);
     checkIndexPaths(layout, index, record);
   }
   return key;

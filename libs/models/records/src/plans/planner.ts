@@ -58,6 +58,7 @@ export function planOf(layout: Layout, definition: Definition, query: Query): Pl
       order,
       sourceCount: branches.length,
       whole: query.condition,
+      uses: query.uses,
       runsMax: Infinity,
     };
     return assemble(
@@ -69,7 +70,9 @@ export function planOf(layout: Layout, definition: Definition, query: Query): Pl
     );
   });
   // A union is as good as its worst branch.
-  return bestOf(plans, ({ sources }) => sources.map(rankOf).reduce((a, b) => (isBetter(a, b) ? b : a)));
+  return bestOf(plans, ({ sources }) =>
+    sources.map((source) => rankOf(source, query)).reduce((a, b) => (isBetter(a, b) ? b : a)),
+  );
 }
 
 /**
@@ -89,6 +92,7 @@ export function chosenPlan(
     order: orderOf(definition, query),
     sourceCount: ids.length,
     whole: query.condition,
+    uses: query.uses,
     runsMax,
   };
   const sources = flatMapped(branches, (branch, at) => {
@@ -120,7 +124,7 @@ export function keepsPositions({ sources }: Plan): boolean {
 }
 
 /** Returns the merits of a source, the most important first. docs/develop/queries.md lists them. */
-function rankOf(source: Source): number[] {
+function rankOf(source: Source, { uses }: Pick<Query, 'uses'>): number[] {
   const used = source.columns.slice(0, source.depth);
   const last = used.at(-1)?.restriction?.kind;
   const where = conjunctsOf(whereOf(source.index));
@@ -134,16 +138,26 @@ function rankOf(source: Source): number[] {
     source.presorted.length,
     where.length + Number(last === 'exclusion'),
     Number(!hasFilter(source)),
+    sparedReads(source, uses),
     -source.rangeCount,
     -(source.index?.words?.length ?? 0),
   ];
+}
+
+/** Returns 2 if the copies in an index spare the reading of all records, and 1 if they spare that of the rejected ones. */
+function sparedReads(source: Source, uses: Query['uses']): number {
+  if (source.covers === 'nothing') return 0;
+  // A count without a filter reads no record in any index.
+  if (source.covers === 'call') return hasFilter(source) || uses?.length !== 0 ? 2 : 0;
+  // A pass over all records is faster by their key, if it must read the matches anyway.
+  return Number(hasFilter(source) && source.depth > 0);
 }
 
 function bestSource(indexes: readonly (Index | undefined)[], condition: Condition, needs: SourceNeeds): Source {
   const sources = indexes.map((index) => sourceOf(index, condition, needs));
   return bestOf(
     sources.filter((source) => source !== undefined),
-    rankOf,
+    (source) => rankOf(source, needs),
   );
 }
 

@@ -17,6 +17,11 @@ export interface Query {
   readonly select?: readonly string[] | undefined;
   /** Fields that the caller receives, if `select` has more for the sake of a relation. */
   readonly shown?: readonly string[] | undefined;
+  /**
+   * Paths that the call reads in each match. Present only if it needs neither the other fields, nor the version or the deadline, so that
+   * the copies in an index can stand for the records.
+   */
+  readonly uses?: readonly string[] | undefined;
   /** Whether the query may examine and sort any number of records. */
   readonly scan: boolean;
   /** Name of the index to read, or `key`; undefined to let the planner choose. */
@@ -49,6 +54,11 @@ export function queryOf(layout: Layout, where: unknown, options: unknown = {}): 
       throw new QueryError(`index is ${describe(index)}: pass a name`);
     return { condition, sort: sortOf(sort), select: select === undefined ? undefined : selectOf(select), scan, index };
   });
+}
+
+/** Returns the query of a call that returns only the selected fields of its records, without their versions and deadlines. */
+export function withoutVersions(query: Query): Query {
+  return query.select === undefined ? query : { ...query, uses: query.select };
 }
 
 /** Checks an option that lists fields, and returns a copy. */

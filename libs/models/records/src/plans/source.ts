@@ -2,10 +2,14 @@ import { type Condition, conjunctsOf, testsOf } from '../conditions/condition';
 import type { ComparedField } from '../conditions/field-values';
 import { implies, type Restriction, restrictionOf } from '../conditions/implication';
 import { liesWithin, type Range } from '../conditions/ranges';
+import { FREE_PATHS, weightOf } from '../conditions/record-work';
+import { isCompound } from '../conditions/unclear-paths';
 import { hasDescendingKeys, type Index, orderIn, whereOf } from '../definition';
 import type { Direction } from '../direction';
 import type { SortField } from '../ordering';
+import { copiesHave } from '../stored-fields';
 import { NULL, type Packed } from '../tuple';
+import type { Query } from './query';
 import { type Search, searchOf } from './search';
 
 /** Field by which rows or results sort. If it is an array, its lowest element within the restriction stands for the record. */
@@ -31,6 +35,8 @@ export interface Source extends Presorting {
   readonly isUnique: boolean;
   /** Part of the condition that the ranges leave open. */
   readonly filter: Condition;
+  /** Share of the query that the copies in the entries answer: the test of a record, or also its position and its result. */
+  readonly covers: 'nothing' | 'condition' | 'call';
 }
 
 /** Share of a query's order that an index provides. */
@@ -50,6 +56,7 @@ export interface SourceNeeds {
   readonly sourceCount: number;
   /** Condition of the whole query. */
   readonly whole: Condition;
+  readonly uses: Query['uses'];
   /** Number of runs that the plan may merge. */
   readonly runsMax: number;
 }
@@ -81,6 +88,7 @@ export function sourceOf(index: Index | undefined, condition: Condition, needs: 
     !used.some(({ restriction }) => restriction?.settles === part) &&
     (index?.where === undefined || !implies(whereOf(index), part));
   const points = used.filter(hasPoints);
+  const filter: Condition = { kind: 'all', parts: conjunctsOf(condition).filter(isOpen) };
   return {
     index,
     condition,
@@ -92,9 +100,19 @@ export function sourceOf(index: Index | undefined, condition: Condition, needs: 
       index?.unique !== false &&
       points.length === placed.length &&
       points.every((column) => rangesOf(column)[0]?.start !== NULL),
-    filter: { kind: 'all', parts: conjunctsOf(condition).filter(isOpen) },
+    filter,
+    covers: index?.stores === undefined ? 'nothing' : coverageOf(index, filter, needs),
     ...bestPresorting(columns, points, needs),
   };
+}
+
+function coverageOf(index: Index, filter: Condition, needs: SourceNeeds): Source['covers'] {
+  const { key, order, uses, whole, sourceCount } = needs;
+  const tested = testsOf(whole).map(({ field }) => field);
+  // A union, an unclear path and the limit on work test the whole condition, also the part that a partial index has settled.
+  const testsOnlyFilter = sourceCount === 1 && !tested.some(isCompound) && weightOf(tested) <= FREE_PATHS;
+  if (!copiesHave(index, key, testsOnlyFilter ? testsOf(filter).map(({ field }) => field) : tested)) return 'nothing';
+  return uses && copiesHave(index, key, [...uses, ...order.map(({ field }) => field)]) ? 'call' : 'condition';
 }
 
 /** Returns the columns before those of the key. */

@@ -11,6 +11,7 @@ import type { Layout } from '../layout';
 import { isPlainOrder, orderText } from '../ordering';
 import { chosenPlan, type Plan } from '../plans/planner';
 import type { Position } from '../plans/positions';
+import type { Source } from '../plans/source';
 import { storedRangeOf } from '../plans/stored-range';
 import { packed, unpacked } from '../tuple';
 import { seal, unseal } from './cursor-seal';
@@ -73,8 +74,9 @@ export function readCursor(
   if (best.order.length > 0 || found.choice.join() === best.choice.join()) return { plan: best, position, isClaimed };
   const plan = best.query.index === undefined ? chosenPlan(best.definition, best.query, found.choice) : undefined;
   // Anyone can make up a cursor of format 1. It must not lead to an index that the query would never read, whose order shows its fields.
-  if (plan?.sources.every(({ index, depth }) => index === undefined || index.where !== undefined || depth > 0))
-    return { plan, position, isClaimed };
+  const mayRead = ({ index, depth }: Source): boolean =>
+    index === undefined || index.where !== undefined || depth > 0 || (index.stores !== undefined && found.isSealed);
+  if (plan?.sources.every(mayRead)) return { plan, position, isClaimed };
   throw layout.error(
     'invalid-argument',
     `${option} is a cursor of an index that the query can no longer read; begin again, or use sort`,

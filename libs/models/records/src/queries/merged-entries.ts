@@ -11,6 +11,8 @@ import { type JoinedPage, WordJoin } from './word-join';
 
 /** Row that lists a record: an entry of an index, or the record's own row. */
 export class Entry {
+  /** Copy that stands for the record; null if there is none. A walk sets it when it first needs the record. */
+  copy: StoredRow | null | undefined;
   private knownGroup: Position | undefined;
 
   constructor(

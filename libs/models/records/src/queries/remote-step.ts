@@ -58,6 +58,7 @@ export function encodeStep(
     where: conditionText(query.condition),
     sort,
     select: query.select,
+    uses: query.uses,
     choice,
     version: guess?.toString(),
     goal,
@@ -69,7 +70,7 @@ export function encodeStep(
 
 /** @throws {SynodError} `invalid-argument` for a malformed step, or a condition beyond the limits */
 export function decodeStep(layout: Layout, text: string): RemoteStep {
-  const { where, sort, select, choice, version, goal, limits, mark, links } = objectIn(text);
+  const { where, sort, select, uses, choice, version, goal, limits, mark, links } = objectIn(text);
   check(typeof where === 'string' && isPlain(goal) && isPlain(limits));
   check(Array.isArray(choice) && choice.every(isCount) && (version === undefined || typeof version === 'string'));
   const [{ output, reverse, after, keep, positions }, { wanted, rejectedMax }] = [goal, limits];
@@ -82,8 +83,9 @@ export function decodeStep(layout: Layout, text: string): RemoteStep {
   check(output === 'records' || query.sort.length === 0);
   check(positions === undefined || ((positions === 'all' || positions === 'last') && output === 'records'));
   check(links === undefined || (mark === undefined && (output === 'records' || output === 'count')));
+  check(uses === undefined || (Array.isArray(uses) && uses.every((path) => typeof path === 'string')));
   return {
-    query,
+    query: uses === undefined ? query : { ...query, uses },
     choice,
     version,
     goal: { output: isPlain(output) ? aggregationOf(output) : output, reverse, after, keep, positions },

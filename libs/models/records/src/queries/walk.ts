@@ -15,6 +15,7 @@ import { Collector } from './collector';
 import { FieldPicker } from './field-picker';
 import { type Entry, MergedEntries } from './merged-entries';
 import { PathGuard } from './path-guard';
+import { RecordCopy } from './record-copy';
 import { SAMPLE_RECORDS } from './sample';
 import type { Goal, StepLimits, StepResult } from './step';
 
@@ -63,6 +64,8 @@ export class Walk {
   private readonly needsRecords: boolean;
   private readonly readsRecords: boolean;
   private readonly keepsSample: boolean;
+  /** Whether the copies in the entries may stand for their records. */
+  private readonly readsCopies: boolean;
   private readonly workPerByte: number;
   /** Size up to which no record has too many values for the condition. */
   private readonly smallBytes: number;
@@ -97,6 +100,10 @@ export class Walk {
     this.guard = new PathGuard(layout, plan);
     this.needsRecords = this.outputNeedsRecords() || plan.sources.some(({ index }) => listsUnclearRecords(index));
     this.readsRecords = this.needsRecords || this.firstVerdicts.some((verdict) => verdict !== 'matches');
+    // The loop of a transaction scans the entries as they were at its start, but must see its own later writes in the records.
+    const mayBeStale = view.isWritable === true && (output === 'records' || output === 'keys');
+    this.readsCopies = !mayBeStale && plan.sources.some(({ covers }) => covers !== 'nothing');
+    if (this.readsCopies && plan.sources.every(({ covers }) => covers === 'call')) this.readRows = READ.rowsMax;
     this.keepsSample = view.isWritable === true && (this.needsRecords || plan.sources.every(hasFilter));
     const measured = typeof output === 'object' ? Object.values(output).flat() : [];
     const splitsWords = plan.sources.some(({ filter, condition }, at, { length }) =>
@@ -233,7 +240,7 @@ export class Walk {
         if (row === undefined) this.checkMayLack(entry);
         else step.locatedBytes += row.end - row.start;
         isLate = ++step.located % RECORDS_PER_LOOK === 0 && view.isLate?.() === true;
-      }
+      } else if (entry.copy) row = entry.copy;
       this.next++;
       step.last = entry;
       step.examined++;
@@ -253,9 +260,21 @@ export class Walk {
       this.sample.push(row.keep());
   }
 
-  private lacksRecord({ record }: Entry, verdict: Verdict): boolean {
+  private lacksRecord(entry: Entry, verdict: Verdict): boolean {
+    const { record } = entry;
     if (verdict === 'repeats' || record === 'loaded') return false;
-    return this.needsRecords || verdict !== 'matches' || record === 'unknown';
+    if (!this.needsRecords && verdict === 'matches') return record === 'unknown';
+    if (!this.readsCopies) return true;
+    if (entry.copy === undefined) entry.copy = this.sufficientCopy(entry) ?? null;
+    return entry.copy === null;
+  }
+
+  /** Returns the copy in an entry, if the step needs no more of the record: because the copy has all it uses, or fails the filter. */
+  private sufficientCopy({ run: { source, sourceNumber }, row }: Entry): StoredRow | undefined {
+    const copy = source.covers === 'nothing' ? undefined : RecordCopy.in(this.layout, row);
+    if (copy === undefined || source.covers === 'call' || !this.needsRecords) return copy;
+    const picker = this.pickers[sourceNumber] as FieldPicker;
+    return hasFilter(source) && !matchesAsIndexed(source.filter, picker.pick(copy)) ? copy : undefined;
   }
 
   /** @throws {SynodError} `corrupt` unless the record of an entry may be missing */

@@ -170,10 +170,11 @@ export function withReadyIndex(stored: Definition, index: Index): Definition {
 }
 
 function indexText(index: DeclaredIndex): string {
-  const { unique, ignoreCase } = index;
+  const { unique, ignoreCase, stores } = index;
   const fields = fieldTextsOf({ ...index, ignoreCase: [] });
   const folded = ignoreCase ? ` ignoring the case of ${JSON.stringify(ignoreCase)}` : '';
-  return (unique ? 'unique ' : '') + JSON.stringify(fields) + folded;
+  const stored = stores ? ` storing ${JSON.stringify(stores)}` : '';
+  return (unique ? 'unique ' : '') + JSON.stringify(fields) + folded + stored;
 }
 
 function referenceText({ collection, on, onDelete, clear }: DeclaredReference): string {

@@ -84,7 +84,7 @@ export class ArrayCollection implements QueryScope {
     for (const record of records) {
       const place = layout.recordPlace(definition.key, record);
       put(layout.keyAt(place), layout.recordValue(stringifyRecord(record), []));
-      for (const entry of definition.indexes.flatMap((index) => layout.entriesOf(index, place, record)))
+      for (const entry of definition.indexes.flatMap((index) => layout.entriesOf(index, place, record, definition.key)))
         put(layout.keyAt(entry.place), unpacked(entry.value));
     }
     return rows;

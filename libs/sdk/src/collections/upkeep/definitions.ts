@@ -9,10 +9,11 @@ import {
   type Definitions,
   encodeDefinition,
   siblingOf,
+  storesFields,
   withDeclaration,
 } from '@synod/records';
 import { noSpace } from '@synod/routing';
-import { type Call, waitFor } from '@synod/runtime';
+import { type Call, type StoreFeature, waitFor } from '@synod/runtime';
 import { allowsCursorSecrets, withCursorSecret } from '@synod/store-client';
 import { type Context, hasKind } from '../context';
 import { newestRow } from '../writes/single-write';
@@ -25,6 +26,11 @@ export async function declare(context: Context, call: Call): Promise<'whole' | '
   const { store, layout, reader, declared } = context;
   const { version, shape, derives, checks = [], references = [] } = declared;
   await store.spans.found(layout.prefix, call);
+  if (storesFields(declared) && !(await storeSupports(context, 'stored-fields', call)))
+    throw layout.error(
+      'failed-precondition',
+      'an index with stores needs the end of the upgrade; run "synod upgrade finalize"',
+    );
   const hasRules = version !== undefined || checks.length + references.length > 0;
   const describesCode = shape !== undefined || derives === true;
   if ((hasRules || describesCode) && !(await storesRules(context, call))) {
@@ -50,10 +56,19 @@ export async function declare(context: Context, call: Call): Promise<'whole' | '
   return 'whole';
 }
 
-/** Reports whether the cluster allows format 5 of a definition. Until the upgrade is finalized, each call asks the coordination service. */
-export async function storesRules({ store: { routing }, waits }: Context, call: Call): Promise<boolean> {
-  if (routing.store.supports('collection-rules')) return true;
-  return waitFor(waits, call, routing.store.readSupports('collection-rules'), 'the version of the store');
+/** Reports whether the cluster allows format 5 of a definition. */
+export function storesRules(context: Context, call: Call): Promise<boolean> {
+  return storeSupports(context, 'collection-rules', call);
+}
+
+/** Until the upgrade is finalized, each call asks the coordination service. */
+async function storeSupports(
+  { store: { routing }, waits }: Context,
+  feature: StoreFeature,
+  call: Call,
+): Promise<boolean> {
+  if (routing.store.supports(feature)) return true;
+  return waitFor(waits, call, routing.store.readSupports(feature), 'the version of the store');
 }
 
 async function storeDeclaration(context: Context, declared: Declaration, call: Call): Promise<void> {
