@@ -1,17 +1,20 @@
 // The entries of a stored record never change their meaning, so an index reads every path as `valuesAt` does. A query can refuse an
 // unclear record only if it meets that record. The checks here keep out the records that an index would hide from it.
+import type { Row } from '@synod/messages';
 import { compoundPathsOf, matchesAsIndexed, matchesAtAnyCost, testsOf } from './conditions/condition';
 import { WorkLimit } from './conditions/record-work';
 import { checkPaths, mayNameElements } from './conditions/unclear-paths';
 import { type DeclaredIndex, whereOf } from './definition';
 import { FieldError, naming } from './field-error';
-import type { Layout } from './layout';
+import { type Layout, recordOf } from './layout';
+import { FieldPicker } from './queries/field-picker';
 import type { Fields } from './record-json';
 
 /** Number of comparisons for which the splitting of a field into words counts. */
 const SPLIT_COMPARISONS = 8;
 
 const workLimits = new WeakMap<readonly DeclaredIndex[], WorkLimit>();
+const pickers = new WeakMap<DeclaredIndex, FieldPicker>();
 
 /**
  * Enforces the invariant `bounded-record-work` for all indexes of a record together.
@@ -21,6 +24,26 @@ const workLimits = new WeakMap<readonly DeclaredIndex[], WorkLimit>();
 export function checkIndexWork(layout: Layout, indexes: readonly DeclaredIndex[], record: Fields, bytes: number): void {
   const limit = workLimits.getOrInsertComputed(indexes, workLimitOf);
   if (bytes > limit.smallBytes) naming(layout.name, () => limit.check(record));
+}
+
+/**
+ * Returns the fields of a stored record that the build of an index reads.
+ * @param indexes all indexes of the collection. Their limit on work needs the whole of a large record.
+ */
+export function fieldsToIndex(indexes: readonly DeclaredIndex[], index: DeclaredIndex, row: Row): Fields {
+  const { key, value } = row;
+  const isLarge = value.length > workLimits.getOrInsertComputed(indexes, workLimitOf).smallBytes;
+  // A copy also keeps the fields whose names begin with a stored path, and no list can name those.
+  if (isLarge || index.stores !== undefined) return recordOf(row);
+  return pickers.getOrInsertComputed(index, pickerOf).pick({ key, value, bytes: value, start: 0, end: value.length });
+}
+
+function pickerOf(index: DeclaredIndex): FieldPicker {
+  return new FieldPicker([
+    ...index.fields,
+    ...(index.words ?? []),
+    ...testsOf(whereOf(index)).map(({ field }) => field),
+  ]);
 }
 
 function workLimitOf(indexes: readonly DeclaredIndex[]): WorkLimit {

@@ -16,7 +16,7 @@ import { topNamesOf } from './conditions/unclear-paths';
 import type { RowView } from './row-view';
 import { type Definition, type Index, lacksArrayMarks, whereOf } from './definition';
 import type { Draft } from './draft';
-import { checkIndexPaths, checkIndexWork } from './index-paths';
+import { checkIndexPaths, checkIndexWork, fieldsToIndex } from './index-paths';
 import { decodeEntry, hasDependents, type IndexEntry, jsonOf, type Layout, type Place, recordOf } from './layout';
 import { type Fields, stringifyValue } from './record-json';
 import { enforceChecks } from './rules/checks';
@@ -330,7 +330,7 @@ function entriesToBuild(
   row: Row,
 ): Omit<RowPlan, 'doubtful'> {
   const { key, deadline } = row;
-  const record = recordOf(row);
+  const record = fieldsToIndex(definition.indexes, index, row);
   checkIndexWork(layout, definition.indexes, record, row.value.length);
   const entries = layout.entriesOf(
     index,

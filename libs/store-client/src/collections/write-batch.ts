@@ -12,6 +12,8 @@ import { ANY_VERSION } from '@synod/two-phase-commit';
 export class WriteBatch {
   private readonly checks = new Map<string, ReadVersion>();
   private readonly writes: Write[] = [];
+  /** First check, that of the definition. Each plan repeats it. */
+  private first: ReadVersion | undefined;
   private isPlanned = true;
 
   /** Whether the batch is planned, and writes nothing. */
@@ -28,7 +30,8 @@ export class WriteBatch {
   add(plan: PlannedWrite | undefined): void {
     if (plan === undefined) this.isPlanned = false;
     if (plan === undefined || !this.isPlanned) return;
-    for (const check of plan.checks) this.addCheck(check);
+    for (const check of plan.checks)
+      if (check.key !== this.first?.key || check.version !== this.first.version) this.addCheck(check);
     for (const write of plan.writes) this.writes.push(write);
   }
 
@@ -50,6 +53,7 @@ export class WriteBatch {
 
   /** Keeps one check of each row. A parent that the batch inserts needs none, because its insert checks that the entry is still free. */
   private addCheck(check: ReadVersion): void {
+    this.first ??= check;
     const name = packed(check.key);
     const known = this.checks.get(name)?.version;
     if (known === undefined || known === ANY_VERSION) this.checks.set(name, check);

@@ -56,7 +56,7 @@ export class FieldPicker {
    * Returns a record that has the same values at the paths as the stored one, in every reading of them.
    * @throws {SynodError} `corrupt`
    */
-  pick(row: StoredRow): Fields {
+  pick(row: Pick<StoredRow, 'key' | 'value' | 'bytes' | 'start' | 'end'>): Fields {
     const { bytes, start, end } = row;
     const json = bytes[start] === 0 ? start + 1 : end - decodeDependents(row.key, row.value).rest.length;
     return (this.names && pickFrom(bytes, json, end, this.names)) ?? recordOf(row);

@@ -1,4 +1,18 @@
 import { inMemory, numbered } from '../../testing/memory-collections';
+import { gte } from '../operators';
+
+it(
+  'a build reads the nested fields, the words and the condition of an index, and keeps an expiring record whole',
+  inMemory(async (client) => {
+    const record = { id: 1, text: 'red fox', place: { city: 'Oslo' }, n: 5, at: new Date(7), other: [1] };
+    await (await client.things({}, [{ ...record, id: 2, n: 1 }])).put(record, { ttlMs: 3_600_000 });
+    const things = await client.things({
+      indexes: { some: { fields: ['place.city', 'at'], where: { n: gte(2) } }, byWords: { words: ['text'] } },
+    });
+    expect(await things.check()).toEqual({ records: 2, entries: 5, problems: [] });
+    expect(await things.get({ id: 1 })).toEqual(record);
+  }),
+);
 
 it(
   'a new index takes in the stored records, and goes with dropIndex',
