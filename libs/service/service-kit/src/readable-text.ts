@@ -6,6 +6,8 @@ const JOINABLE = String.raw`[[\p{L}\p{M}\p{Extended_Pictographic}\p{Emoji_Modifi
 const SPELLING = String.raw`(?<=${JOINABLE})[\u200c\u200d](?=${JOINABLE})`;
 /** Characters that would be invisible, reorder the text around them, or look like an escape. */
 const UNSHOWN = new RegExp(String.raw`[\p{C}\p{Zl}\p{Zp}\\](?<!${SPELLING})`, 'gv');
+/** Test that spares most of an export the slower search for `UNSHOWN`. */
+const BEYOND_PLAIN_ASCII = /[^\t\n -~]/;
 
 /**
  * Returns bytes as text for a page, a terminal or a pipe. Readable UTF-8 stays as it is. Every other byte becomes `\xNN`.
@@ -33,6 +35,7 @@ export function readableText(bytes: Buffer, kept = ''): string {
 
 /** Writes the control characters of a text as `\uNNNN`, except tabs and line feeds. JSON stays valid, and keeps its meaning. */
 export function inertText(text: string): string {
+  if (!BEYOND_PLAIN_ASCII.test(text)) return text;
   return replaceUnshown(text, '\n\t\\', (character) =>
     character.replaceAll(/[^]/g, (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`),
   );
