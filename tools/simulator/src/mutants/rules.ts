@@ -15,6 +15,18 @@ export const RULE_MUTANTS: readonly Mutant[] = [
     replace: 'if (parent.key === layout.prefix) checks.push(',
   },
   {
+    name: 'retried-batch-leaves-out-a-record',
+    area: 'rules',
+    breaks: 'After a mismatch, a bulk change visits every record of the batch.',
+    file: 'libs/sdk/src/collections/upkeep/sweep/batches.ts',
+    find: 'for (const left = [...batch];',
+    replace: 'for (const left = batch.slice(this.parts.task.isRefusal ? 1 : 0);',
+    test: {
+      file: 'libs/sdk/src/collections/upkeep/sweep/batches.spec.ts',
+      title: 'a record that was left unchanged is visited again after a concurrent write',
+    },
+  },
+  {
     name: 'missing-parent-passes-at-apply',
     area: 'rules',
     breaks: 'On one shard, a check for any version fails if the key is missing.',

@@ -1,6 +1,6 @@
 // Judges the calls against the replayed commits, in both directions:
 //   cascade-is-exact   each change of a commit belongs to a call whose whole effect, by the model, lies in that commit
-//   outcome-is-true    an acknowledged call has such a commit, or had nothing to change
+//   outcome-is-true    an acknowledged call has such a commit, or had nothing to change; a bulk change has one for each of its records
 //   refusal-is-true    the model gives the same refusal in a state that was current during the call
 import { isDeepStrictEqual } from 'node:util';
 import type { SynodError } from '@synod/runtime';
@@ -16,8 +16,8 @@ interface Call {
   readonly name: string;
   /** Absent for a declaration. */
   readonly work: Work | undefined;
-  /** Whether the work is one record of a bulk change, which may have ended before that record. */
-  readonly isOptional?: true;
+  /** State of the bulk change of which the work is one record. A `partial` one may have ended before that record. */
+  readonly bulk?: 'whole' | 'partial';
   readonly startUs: number;
   /** Position of the last commit that the replay had at the start. */
   readonly replayed: number;
@@ -64,9 +64,10 @@ export class CallHistory {
     // The records before a refused one stay changed.
     const isPartial = ended.kind === 'no' && refusalOf(ended.error) !== undefined;
     const outcome: Outcome<unknown> = isPartial ? { kind: 'yes', value: undefined } : ended;
+    const bulk = isPartial ? 'partial' : 'whole';
     for (const [name, write] of writes) {
       const work = { way: 'alone', writes: [write] } as const;
-      this.calls.set(name, { name, work, isOptional: true, startUs, replayed, endUs: this.world.now, outcome });
+      this.calls.set(name, { name, work, bulk, startUs, replayed, endUs: this.world.now, outcome });
     }
     return ended;
   }
@@ -88,8 +89,9 @@ export class CallHistory {
         if (changes.size > 0) this.noteCascade(work, changes);
         hasCommit ||= changes.size > 0;
       }
-      if (call.isOptional) continue;
-      if (outcome.kind === 'yes' && !hasCommit && !states.some((state) => changesNothing(state, work))) lost.push(call);
+      if (outcome.kind !== 'yes' || hasCommit || call.bulk === 'partial') continue;
+      const isExcused = call.bulk === 'whole' ? mayBeMissing : changesNothing;
+      if (!states.some((state) => isExcused(state, work))) lost.push(call);
     }
     for (const [at, changes] of unexplained.entries()) this.checkExpired(at, changes);
     if (lost[0] !== undefined) throw new Broken('history', 'outcome-is-true', `no commit fits ${textOf(lost[0])}`);
@@ -155,6 +157,13 @@ export class CallHistory {
 function changesNothing(state: State, work: Work): boolean {
   const { refusals, changes } = effectOf(state, work);
   return refusals.length + changes.size === 0;
+}
+
+/** A bulk change must reach each record that exists during the whole call. An expired record is hidden before its deletion commits. */
+function mayBeMissing({ items }: State, { writes }: Work): boolean {
+  const [{ table, items: given }] = writes as [Write];
+  const item = items.get(nameOf(table, given[0]));
+  return item === undefined || item['expires'] === true;
 }
 
 function checkRefusal(call: Call, error: SynodError, states: readonly Commit[]): void {
