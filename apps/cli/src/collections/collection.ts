@@ -1,7 +1,8 @@
 import { Command, Option } from 'commander';
+import { showingCheck } from '../imports/build-progress';
 import { withExistingOptions } from '../imports/existing';
 import { type EndpointOptions, withClient, withNamespace } from '../session';
-import { print, SYNOD } from '../terminal';
+import { print, SYNOD, withProgress } from '../terminal';
 import { countText } from '../units';
 import { dropCollection, dropPart } from './drop';
 import { exportRecords } from './export';
@@ -59,7 +60,9 @@ async function list(options: EndpointOptions & { readonly json?: boolean }): Pro
 function check(name: string, options: EndpointOptions): Promise<void> {
   return withClient(options, async (synod) => {
     const collection = await synod.collection(name);
-    const { records, entries, problems } = await collection.check();
+    const { records, entries, problems } = await withProgress('starting', (update) =>
+      collection.check({ onProgress: showingCheck(update) }),
+    );
     for (const problem of problems) await print(`${problem}\n`);
     if (problems.length > 0)
       throw new Error(

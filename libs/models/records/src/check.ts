@@ -8,17 +8,23 @@ import { testOf } from './rules/violations';
 import { packed } from './tuple';
 import { storedEntries } from './write-plan';
 
+interface CheckHooks {
+  /** Further check of each record's row. */
+  readonly examine?: ((row: Row) => Promise<void>) | undefined;
+  /** Receives the number of records that are checked so far. */
+  readonly onRecords?: (count: number) => void;
+}
+
 const PROBLEMS_MAX = 100;
 
 /**
  * Compares records and entries in both directions, `limit` rows at a time, and tests the ready rules. An index that is being built may lack entries.
- * @param examine further check of each record's row
  */
 export async function checkCollection(
   collection: OpenCollection,
   view: SnapshotRows,
   limit: number,
-  examine?: (row: Row) => Promise<void>,
+  { examine, onRecords }: CheckHooks = {},
 ): Promise<{ records: number; entries: number; problems: string[] }> {
   const { reader, layout } = collection;
   const definition = await reader.definition(view);
@@ -31,6 +37,7 @@ export async function checkCollection(
     note(await missingEntries(collection, view, definition, rows, confirmed));
     note(await brokenRules(collection, view, definition, rows));
     if (examine !== undefined) for (const row of rows) await examine(row);
+    onRecords?.(found.records);
   }
   for (const index of definition.indexes) {
     let count = 0;

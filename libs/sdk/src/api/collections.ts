@@ -452,6 +452,8 @@ export interface InvalidRecord<Key = AnyRecord> {
 export interface CheckOptions<Key = AnyRecord> extends CallOptions {
   /** Receives every invalid record, in key order. The check waits for a returned promise. Needs a handle with a schema. */
   readonly onInvalid?: ((record: InvalidRecord<Key>) => unknown) | undefined;
+  /** Receives the number of checked records. After the last one, the check still passes through the indexes. */
+  readonly onProgress?: ((progress: ProgressForecast & { readonly visited: number }) => void) | undefined;
 }
 
 /** Result of `Collection.check`. */

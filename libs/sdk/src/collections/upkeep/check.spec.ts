@@ -141,3 +141,13 @@ it(
     await expect(things.check({ onInvalid: () => undefined })).rejects.toThrow('needs a handle with a schema');
   }),
 );
+
+it(
+  'a check reports its progress with the total',
+  inMemory(async (client) => {
+    const things = await client.things({ indexes: { byN: ['n'] } }, numbered(12));
+    const reports: string[] = [];
+    await things.check({ onProgress: ({ visited, total }) => reports.push(`${visited}/${total}`) });
+    expect(reports).toEqual(['5/12', '10/12', '12/12']);
+  }, 5),
+);
