@@ -38,10 +38,12 @@ export interface QueryPlan {
     readonly rangeCount: number;
     /** Condition that is tested on each record afterwards, as JSON. */
     readonly filter: string | undefined;
+    /** Present if the index has `stores` that spare records: all of them for `query`, and those that do not match for `filter`. */
+    readonly covers?: 'query' | 'filter';
   }[];
   /** Fields of the order that no index provides. */
   readonly sortedInMemory: readonly string[];
-  /** Index with which the query would filter or sort less, if there is one. */
+  /** Index with which the query would filter, sort or read less, if there is one. */
   readonly advice: string | undefined;
   /** Plans of the relations, by their names. Absent without `include`. */
   readonly include?: Readonly<Record<string, RelationPlan>>;

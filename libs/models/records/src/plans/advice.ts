@@ -225,12 +225,14 @@ function canDeclare(request: Request, columns: readonly Column[]): boolean {
 
 function acceptsSample(request: Request, index: Index): boolean {
   const { layout, sample } = request;
+  return sample.every((sampled) => canAfford(request, sampled.record, index) && acceptsRecord(layout, index, sampled));
+}
+
+/** @param key see `Layout.entriesOf` */
+export function acceptsRecord(layout: Layout, index: Index, { place, record }: Sample[number], key?: readonly string[]): boolean {
   try {
-    for (const { place, record } of sample) {
-      if (!canAfford(request, record, index)) return false;
-      layout.entriesOf(index, place, record);
-      checkIndexPaths(layout, index, record);
-    }
+    layout.entriesOf(index, place, record, key);
+    checkIndexPaths(layout, index, record);
     return true;
   } catch (error) {
     if (error instanceof SynodError && error.kind === 'invalid-argument') return false;
@@ -246,8 +248,9 @@ function indexFor(columns: readonly Column[], { definition }: Plan, indexes: Ind
     )
   )
     return undefined;
-  const proposed = indexOver(columns, freeName(columns, indexes), definition.nextId + indexes.length);
-  const shapeOf = (index: Index): string => JSON.stringify(asDeclared({ ...index, name: '', unique: false }));
+  const name = freeName(columns.map(({ field }) => field || 'words'), indexes);
+  const proposed = indexOver(columns, name, definition.nextId + indexes.length);
+  const shapeOf = (index: Index): string => JSON.stringify(asDeclared({ ...index, name: '', unique: false, stores: [] }));
   const existing = indexes.find((index) => shapeOf(index) === shapeOf(proposed));
   if (existing === undefined) indexes.push(proposed);
   return existing ?? proposed;
@@ -268,8 +271,8 @@ function indexOver(columns: readonly Column[], name: string, id: number): Index 
 }
 
 /** Returns a name that no index has, and that a program can write without quotes. */
-function freeName(columns: readonly Column[], indexes: readonly Index[]): string {
-  const words = columns.flatMap(({ field }) => (field || 'words').match(/[\p{L}\p{Nd}]+/gu) ?? []);
+export function freeName(fields: readonly string[], indexes: readonly Index[]): string {
+  const words = fields.flatMap((field) => field.match(/[\p{L}\p{Nd}]+/gu) ?? []);
   const joined = `by${words.map((word) => word.charAt(0).toUpperCase() + word.slice(1)).join('')}`;
   // The upper case of a letter may have a combining mark.
   const stem = (joined.match(/[\p{L}\p{Nd}]/gu) ?? []).slice(0, STEM_LENGTH_MAX).join('');
@@ -282,7 +285,7 @@ function passText(index: Index | undefined): string {
   return `pass { index: '${index?.name ?? 'key'}' } to find`;
 }
 
-function declarationText(index: Index): string {
+export function declarationText(index: Index): string {
   const quoted = (field: string): string => JSON.stringify(field);
   const fields = index.fields.map((field) => {
     const order = orderIn(index, field);
@@ -291,7 +294,8 @@ function declarationText(index: Index): string {
       ? `${order.isDescending ? 'desc' : 'asc'}(${quoted(field)}${options})`
       : quoted(field);
   });
-  if (index.ignoreCase === undefined && index.words === undefined) return `${index.name}: [${fields.join(', ')}]`;
-  const lists = Object.entries({ fields, ignoreCase: index.ignoreCase?.map(quoted), words: index.words?.map(quoted) });
+  const [ignoreCase, words, stores] = [index.ignoreCase, index.words, index.stores].map((list) => list?.map(quoted));
+  if (!ignoreCase && !words && !stores) return `${index.name}: [${fields.join(', ')}]`;
+  const lists = Object.entries({ fields, ignoreCase, words, stores });
   return `${index.name}: { ${lists.flatMap(([option, list]) => (list?.length ? `${option}: [${list.join(', ')}]` : [])).join(', ')} }`;
 }

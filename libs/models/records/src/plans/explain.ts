@@ -4,9 +4,10 @@ import type { Layout } from '../layout';
 import { stringifyValue } from '../record-json';
 import { decodeTuple, elementEnd, HIGHEST, isText, type Packed } from '../tuple';
 import { adviceFor, type Sample } from './advice';
+import { coveringAdvice } from './covering-advice';
 import { hasFilter, type Plan, sortsInMemory } from './planner';
 import type { Search } from './search';
-import { type Column, rangesOf } from './source';
+import { type Column, rangesOf, type Source } from './source';
 
 /** Plan of a query, for people. The texts contain the query's values, so the caller escapes them. */
 export interface Explanation {
@@ -16,9 +17,11 @@ export interface Explanation {
     readonly ranges: readonly string[];
     readonly rangeCount: number;
     readonly filter: string | undefined;
+    /** Part of the query that the fields in the entries answer without a record; absent if none. */
+    readonly covers?: 'query' | 'filter';
   }[];
   readonly sortedInMemory: readonly string[];
-  /** Remedy for a filter or a sort in memory, if an index would help. */
+  /** Remedy for a filter, a sort in memory or the reading of large records, if an index would help. */
   readonly advice: string | undefined;
 }
 
@@ -36,12 +39,19 @@ export function explain(layout: Layout, plan: Plan, sample: Sample = []): Explan
     ],
     rangeCount: source.rangeCount,
     filter: hasFilter(source) ? conditionText(source.filter) : undefined,
+    ...coverageOf(source),
   }));
   const sortedInMemory = plan.order.slice(plan.presortedCount).map(({ field }) => field);
   const advice =
     (plan.sources.some(hasFilter) ? adviceFor(layout, plan, 'filter', sample) : undefined) ??
-    (sortsInMemory(plan) ? adviceFor(layout, plan, 'sort', sample) : undefined);
+    (sortsInMemory(plan) ? adviceFor(layout, plan, 'sort', sample) : undefined) ??
+    coveringAdvice(layout, plan, sample);
   return { reads, sortedInMemory, advice };
+}
+
+function coverageOf(source: Source): Pick<Explanation['reads'][number], 'covers'> {
+  if (source.covers === 'call') return { covers: 'query' };
+  return source.covers === 'condition' && hasFilter(source) ? { covers: 'filter' } : {};
 }
 
 function searchTexts({ whole, prefix }: Search): string[] {

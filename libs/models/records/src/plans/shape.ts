@@ -20,7 +20,8 @@ export function planText(plan: Plan): string {
     const fields = fieldsText(source.columns.slice(0, source.depth));
     const whole = source.index === undefined ? 'all records' : `all of ${indexText(source)}`;
     const filter = hasFilter(source) ? `, filter ${conditionShape(source.filter)}` : '';
-    return `read ${fields === '' ? whole : `${indexText(source)} by ${fields}`}${filter}`;
+    const covered = source.covers === 'call' ? ', no records' : '';
+    return `read ${fields === '' ? whole : `${indexText(source)} by ${fields}`}${filter}${covered}`;
   });
   const sort = sortsInMemory(plan) ? `; sort in memory by ${fieldsText(plan.order.slice(plan.presortedCount))}` : '';
   return distinct(reads, '; ') + sort;

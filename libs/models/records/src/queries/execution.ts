@@ -2,6 +2,7 @@ import { compoundPathsOf, testsOf } from '../conditions/condition';
 import type { Definition } from '../definition';
 import type { Layout } from '../layout';
 import { type Cost, remedyFor } from '../plans/advice';
+import { readsUnusedFields } from '../plans/covering-advice';
 import { explain, type Explanation } from '../plans/explain';
 import { partsOf } from '../plans/parts';
 import { chosenPlan, fitsOneStep, hasFilter, type Plan, sortsInMemory } from '../plans/planner';
@@ -46,10 +47,10 @@ export async function rehearse(scope: QueryScope, plan: Plan): Promise<void> {
   } else if (!plan.query.scan && plan.sources.some(hasFilter)) await countMatches(scope, plan);
 }
 
-/** Describes a plan. Reads some records if there is advice, to leave out an index that they do not fit. */
+/** Describes a plan. Reads some records if there may be advice, to leave out an index that they do not fit. */
 export async function explainQuery(view: RowView, layout: Layout, plan: Plan): Promise<Explanation> {
   const explanation = explain(layout, plan);
-  if (explanation.advice === undefined) return explanation;
+  if (explanation.advice === undefined && !readsUnusedFields(plan)) return explanation;
   return explain(layout, plan, sampleOf(layout, await readSample(view, layout)));
 }
 

@@ -11,7 +11,7 @@ import { checkFieldName } from '../conditions/operators';
 import { describe, naming, QueryError } from '../field-error';
 import { flatMapped } from '../flat-mapped';
 import type { Layout } from '../layout';
-import { fieldsOf, LISTED_FIELDS_MAX, type Query, queryOf } from '../plans/query';
+import { fieldsOf, LISTED_FIELDS_MAX, type Query, queryOf, withoutVersions } from '../plans/query';
 import { isPlain } from '../record-json';
 
 /** Largest `include`. Relations count on all levels. A record that several parents include counts for each. */
@@ -66,7 +66,8 @@ export class RelationCall<Target> {
         throw new QueryError(`the limit of ${kind} is ${describe(limit)}: pass an integer from 1`);
       // A `where` that is undefined is refused, because it would widen the relation.
       const selection = selectionOf<Target>(layout, 'where' in options ? where : {}, rest);
-      return { ...selection, ...joinedFields(kind, on), kind, target, limit, across: fieldsOf(across, 'across') };
+      const query = withoutVersions(kind === 'countOf' ? { ...selection.query, uses: [] } : selection.query);
+      return { ...selection, query, ...joinedFields(kind, on), kind, target, limit, across: fieldsOf(across, 'across') };
     });
     this[CALL] = () => relation;
   }
@@ -133,7 +134,7 @@ export function alsoSelecting(query: Query, paths: readonly string[]): Query {
   const select = [...new Set([...query.select, ...paths])];
   // A path with a dot may be the name of a field, which `select` cannot express.
   const fits = select.length <= LISTED_FIELDS_MAX && !paths.some((path) => path.includes('.'));
-  return { ...query, select: fits ? select : undefined, shown: query.shown ?? query.select };
+  return { ...query, select: fits ? select : undefined, uses: fits && query.uses ? select : undefined, shown: query.shown ?? query.select };
 }
 
 function relationsOf<Target>(given: unknown): Relation<Target>[] {

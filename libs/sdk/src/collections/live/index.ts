@@ -12,7 +12,7 @@ import {
   packed,
   reachOf,
   type Selection,
-  withoutRelations,
+  withoutRelations, withoutVersions,
 } from '@synod/records';
 import { onAbort } from '@synod/runtime';
 import type { RecordPage } from '../../api/collections';
@@ -68,7 +68,7 @@ export function liveCounts(
   options: CallOptions & { readonly limit?: number | undefined } = {},
 ): AsyncIterable<number> {
   const selection = {
-    ...withoutRelations({ ...found, sort: [], unusedSort: found.sort, select: undefined }),
+    ...withoutRelations({ ...found, sort: [], unusedSort: found.sort, select: undefined, uses: [] }),
     unchecked,
   };
   const ask = (): Question<number> => {
@@ -132,7 +132,7 @@ function share<V>(
     const own = { router: routerOf(context, prefix, life), needsOldRecords: question.needsOldRecords };
     return new SharedQuery(
       context,
-      query,
+      withoutVersions(query),
       question,
       [own, ...relatedSources(context, selection, condition, life)],
       life,
