@@ -38,6 +38,7 @@ export function collectionCommand(): Command {
   withFileOptions(withExistingOptions(importing, 'record')).action(importRecords);
   subcommand('check', 'Compare the records with the indexes, checks and references, and fail if they differ.')
     .argument('<name>')
+    .option('--repair', 'write the carried values of an index with stores again where they are wrong')
     .action(check);
   subcommand('drop', 'Remove a collection with all its records. Asks first.')
     .argument('<name>')
@@ -57,7 +58,7 @@ async function list(options: EndpointOptions & { readonly json?: boolean }): Pro
   await print(options.json === true ? `${JSON.stringify(collections)}\n` : listText(collections));
 }
 
-function check(name: string, options: EndpointOptions): Promise<void> {
+function check(name: string, options: EndpointOptions & { readonly repair?: boolean }): Promise<void> {
   return withClient(options, async (synod) => {
     const collection = await synod.collection(name);
     const { records, entries, problems } = await withProgress('starting', (update) =>

@@ -154,10 +154,11 @@ async function printResult(
 function planText(plan: QueryPlan, { json }: FindOptions): string {
   const advice = plan.advice && rewordAdvice(plan.advice, FLAGS);
   if (json === true) return `${JSON.stringify({ ...plan, advice })}\n`;
-  const rows = plan.reads.flatMap(({ index, ranges, filter }) => [
+  const rows = plan.reads.flatMap(({ index, ranges, filter, covers }) => [
     ['index', index],
     ...(ranges.length === 0 ? ['the whole index'] : ranges).map((range) => ['  range', range]),
     ...(filter === undefined ? [] : [['  filter', filter]]),
+    ...(covers === undefined ? [] : [['  covers', `the ${covers}`]]),
   ]);
   if (plan.sortedInMemory.length > 0) rows.push(['sort', `in memory, by ${plan.sortedInMemory.join(', ')}`]);
   if (advice !== undefined) rows.push(['advice', advice]);

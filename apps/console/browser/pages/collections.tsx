@@ -205,11 +205,12 @@ function Plan({ plan: { reads, sortedInMemory, advice } }: { plan: RecordPlan })
     );
   return (
     <div class="plan">
-      {reads.map(({ index, ranges, filter }) => (
+      {reads.map(({ index, ranges, filter, covers }) => (
         <dl>
           {fact(words.reads, index)}
           {fact(words.ranges, ranges.join('; ') || words.wholeIndex)}
           {fact(words.filter, filter)}
+          {fact(words.covers, covers && words.covered[covers])}
         </dl>
       ))}
       {(sortedInMemory.length > 0 || advice !== undefined) && (

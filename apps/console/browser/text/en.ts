@@ -368,6 +368,8 @@ export const EN = {
     ranges: 'Ranges',
     wholeIndex: 'the whole index',
     filter: 'Filters afterwards',
+    covers: 'Stored fields answer',
+    covered: { query: 'the whole query', filter: 'the filter' },
     sortedInMemory: 'Sorts in memory',
     advice: 'Advice',
     notCounted: 'To count these records, allow a scan.',

@@ -349,6 +349,8 @@ export const ZH: Words = {
     ranges: '范围',
     wholeIndex: '整个索引',
     filter: '读取后过滤',
+    covers: '索引携带的字段可回答',
+    covered: { query: '整个查询', filter: '过滤条件' },
     sortedInMemory: '内存排序',
     advice: '建议',
     notCounted: '要统计这些记录，请允许扫描。',

@@ -38,7 +38,7 @@ export interface ConditionQuery {
 }
 
 export interface RecordPlan {
-  reads: { index: string; ranges: string[]; filter: string | undefined }[];
+  reads: { index: string; ranges: string[]; filter: string | undefined; covers?: 'query' | 'filter' }[];
   sortedInMemory: string[];
   advice: string | undefined;
 }

@@ -59,10 +59,11 @@ export async function explainRecords(synod: Client, request: RecordQuery): Promi
   const query = await queryOf(await synod.collection(request.collection), request);
   const { reads, sortedInMemory, advice } = await query.explain();
   return {
-    reads: reads.map(({ index, ranges, filter }) => ({
+    reads: reads.map(({ index, ranges, filter, covers }) => ({
       index,
       ranges: ranges.map(readable),
       filter: filter && readable(filter),
+      ...(covers && { covers }),
     })),
     sortedInMemory: sortedInMemory.map(readable),
     advice: advice && readable(rewordAdvice(advice, FORM_FIELDS)),

@@ -42,6 +42,7 @@ async function compare(
   random: RandomQueries,
   draws: Draws,
 ) {
+  let coveredCount = 0;
   for (let at = 0; at < QUERIES; at++) {
     const { condition, holds, text, sort } = random.query();
     const query = things.find(condition, { sort: sortOption(sort) });
@@ -71,7 +72,20 @@ async function compare(
     same(await query.first({ reverse: true }), found.at(-1));
     same([await query.count(), await query.count({ limit })], [found.length, Math.min(limit, found.length)]);
     same(await query.aggregate({ by: ['tags'], sum: ['id'], min: ['id'], max: ['id'] }), totalsByTag(matching));
+    if (random.kind === 'plain') continue;
+
+    const select = [...KEY, ...random.selection()];
+    const selecting = things.find(condition, { sort: sortOption(sort), select });
+    const selected = await paged(selecting, { limit, reverse });
+    const cut = (record: AnyRecord) =>
+      Object.fromEntries(Object.entries(record).filter(([name]) => select.includes(name)));
+    // Without a sort, `select` may lead to another index, and so to another order.
+    const ordered = (all: AnyRecord[]) => (Object.keys(sort).length > 0 ? all : sorted(all, {}));
+    same([select, ordered(selected)], [select, ordered(found).map(cut)]);
+    same((await selecting.page({ skip, limit })).records, (await selecting.toArray()).slice(skip, skip + limit));
+    if ((await selecting.explain()).reads.some(({ covers }) => covers !== undefined)) coveredCount++;
   }
+  return coveredCount;
 }
 
 /** Cuts the collection at some of its rows, in the indexes and among the records. */
@@ -85,49 +99,60 @@ async function split({ synod, asOperator, sleep }: TestProcess, draws: Draws) {
   }
 }
 
+async function compareAll(process: TestProcess, seed: number, kind: RandomQueries['kind']) {
+  const { other } = process;
+  const draws = new World({ seed }).draws('test', 'queries');
+  const random = new RandomQueries(draws, kind);
+  const things: Collection = await other.collection('things', { key: KEY, indexes: random.indexes });
+  const records = Array.from({ length: 60 }, (_, at) => random.record(at));
+  // The entries of an expiring record carry no fields.
+  const expiry = (at: number) => (kind === 'storing' && at % 7 === 0 ? { ttlMs: 86_400_000 } : {});
+  await Promise.all(records.map((record, at) => things.insert(record, expiry(at))));
+  const coveredWhole = await compare(things, records, random, draws);
+  await split(process, draws);
+  const coveredSplit = await compare(things, records, random, draws);
+
+  const undo = new Error('undo');
+  const inTransaction = other.transaction(
+    async (tx) => {
+      const written = Array.from({ length: 20 }, (_, at) => random.record(50 + at));
+      await Promise.all(written.map((record) => things.in(tx).put(record)));
+      await Promise.all(records.slice(0, 8).map((record) => things.in(tx).delete(record)));
+      await compare(things.in(tx), [...records.slice(8, 50), ...written], random, draws);
+      throw undo;
+    },
+    { timeoutMs: 300_000 },
+  );
+  await expect(inTransaction).rejects.toBe(undo);
+
+  const [updated, deleted] = [random.query(), random.query()];
+  const change = (record: AnyRecord) => ({
+    ...record,
+    state: 2,
+    tags: ['é'],
+    title: 'tea, team',
+    visits: Number(record['visits'] ?? 0) + 1,
+  });
+  await things.find(updated.condition).updateMany(change, { id: 'once' });
+  await things.find(deleted.condition).deleteMany({ all: true });
+  const left = records
+    .map((record) => (updated.holds(record) ? change(record) : record))
+    .filter((record) => !deleted.holds(record));
+  expect(await things.find({}).toArray()).toEqual(sorted(left, {}));
+  expect((await things.check()).problems).toEqual([]);
+  if (kind === 'storing') expect(Math.min(coveredWhole, coveredSplit)).toBeGreaterThan(0);
+}
+
 describe.each(SEEDS)('seed %i', (seed) => {
   it(
     'queries agree with an array: whole, split, in a transaction and after bulk changes',
-    onCluster(async (process) => {
-      const { other } = process;
-      const draws = new World({ seed }).draws('test', 'queries');
-      const random = new RandomQueries(draws);
-      const things: Collection = await other.collection('things', { key: KEY, indexes: random.indexes });
-      const records = Array.from({ length: 60 }, (_, at) => random.record(at));
-      await Promise.all(records.map((record) => things.insert(record)));
-      await compare(things, records, random, draws);
-      await split(process, draws);
-      await compare(things, records, random, draws);
+    onCluster((process) => compareAll(process, seed, 'plain')),
+    120_000,
+  );
 
-      const undo = new Error('undo');
-      const inTransaction = other.transaction(
-        async (tx) => {
-          const written = Array.from({ length: 20 }, (_, at) => random.record(50 + at));
-          await Promise.all(written.map((record) => things.in(tx).put(record)));
-          await Promise.all(records.slice(0, 8).map((record) => things.in(tx).delete(record)));
-          await compare(things.in(tx), [...records.slice(8, 50), ...written], random, draws);
-          throw undo;
-        },
-        { timeoutMs: 300_000 },
-      );
-      await expect(inTransaction).rejects.toBe(undo);
-
-      const [updated, deleted] = [random.query(), random.query()];
-      const change = (record: AnyRecord) => ({
-        ...record,
-        state: 2,
-        tags: ['é'],
-        title: 'tea, team',
-        visits: Number(record['visits'] ?? 0) + 1,
-      });
-      await things.find(updated.condition).updateMany(change, { id: 'once' });
-      await things.find(deleted.condition).deleteMany({ all: true });
-      const left = records
-        .map((record) => (updated.holds(record) ? change(record) : record))
-        .filter((record) => !deleted.holds(record));
-      expect(await things.find({}).toArray()).toEqual(sorted(left, {}));
-      expect((await things.check()).problems).toEqual([]);
-    }),
+  it(
+    'queries of indexes with stores agree with an array',
+    onCluster((process) => compareAll(process, seed, 'storing')),
     120_000,
   );
 });

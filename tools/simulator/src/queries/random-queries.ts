@@ -87,6 +87,7 @@ const DOMAINS: Readonly<Record<string, readonly unknown[]>> = {
   'crew.rank': [null, 0, 1, 2],
 };
 const FIELDS = Object.keys(DOMAINS);
+const TOP_FIELDS = ['team', 'id', 'state', 'name', 'in', 'tags', 'code', 'crew', 'title', 'notes'];
 export const KEY = ['team', 'id'];
 
 export function rankOf(value: unknown): number {
@@ -133,8 +134,12 @@ export class RandomQueries {
   /** Fields that have bounds in the present condition. Further bounds would join them. */
   private readonly bounded = new Set<string>();
 
-  constructor(private readonly draws: Draws) {
-    for (let at = draws.below(6); at > 0; at--) {
+  /** @param kind `storing` gives most indexes the option `stores` */
+  constructor(
+    private readonly draws: Draws,
+    readonly kind: 'plain' | 'storing' = 'plain',
+  ) {
+    for (let at = kind === 'plain' ? draws.below(6) : 3 + draws.below(3); at > 0; at--) {
       const drawn = this.some([...FIELDS, ...CREW], 1 + draws.below(3));
       // An index takes one array, and a unique one only one of its fields.
       const refused = drawn.includes('tags') ? CREW : drawn.includes('code') ? ['crew.rank'] : [];
@@ -155,8 +160,22 @@ export class RandomQueries {
       return direction === undefined ? field : { asc, desc }[direction](field, options);
     });
     const options = { unique: fields.includes('code'), ignoreCase: draws.chance(1, 4), where: where?.condition };
-    this.indexes[`i${this.shapes.length}`] = { fields: declared, words, ...options } as never;
+    const stores = this.kind === 'storing' && words === undefined ? this.stores() : undefined;
+    this.indexes[`i${this.shapes.length}`] = { fields: declared, words, stores, ...options } as never;
     this.shapes.push({ fields, orders, words, where });
+  }
+
+  /** Returns some fields for `select`. */
+  selection(): string[] {
+    return this.some(TOP_FIELDS, this.draws.below(4));
+  }
+
+  /** Most lists are long, so that many queries need nothing else. */
+  private stores(): string[] {
+    const nested = ['tags', 'in.side', ...CREW, 'crew.motto', 'state', 'name', 'code'];
+    const among = this.pick([TOP_FIELDS, TOP_FIELDS, nested]);
+    const leftOut = this.some(among, this.draws.below(5));
+    return among.filter((field) => !leftOut.includes(field));
   }
 
   /** Returns the record with a number below 90. Its key and its unique `code` follow from that number. */

@@ -229,7 +229,12 @@ function acceptsSample(request: Request, index: Index): boolean {
 }
 
 /** @param key see `Layout.entriesOf` */
-export function acceptsRecord(layout: Layout, index: Index, { place, record }: Sample[number], key?: readonly string[]): boolean {
+export function acceptsRecord(
+  layout: Layout,
+  index: Index,
+  { place, record }: Sample[number],
+  key?: readonly string[],
+): boolean {
   try {
     layout.entriesOf(index, place, record, key);
     checkIndexPaths(layout, index, record);
@@ -248,9 +253,13 @@ function indexFor(columns: readonly Column[], { definition }: Plan, indexes: Ind
     )
   )
     return undefined;
-  const name = freeName(columns.map(({ field }) => field || 'words'), indexes);
+  const name = freeName(
+    columns.map(({ field }) => field || 'words'),
+    indexes,
+  );
   const proposed = indexOver(columns, name, definition.nextId + indexes.length);
-  const shapeOf = (index: Index): string => JSON.stringify(asDeclared({ ...index, name: '', unique: false, stores: [] }));
+  const shapeOf = (index: Index): string =>
+    JSON.stringify(asDeclared({ ...index, name: '', unique: false, stores: [] }));
   const existing = indexes.find((index) => shapeOf(index) === shapeOf(proposed));
   if (existing === undefined) indexes.push(proposed);
   return existing ?? proposed;

@@ -5,6 +5,7 @@ import { type Range, rangeWith } from '../conditions/ranges';
 import { weightOf, WorkLimit } from '../conditions/record-work';
 import { listsUnclearRecords } from '../index-paths';
 import { type ByteRange, decodeEntry, isFirstEntry, type Layout, recordOf } from '../layout';
+import { LARGE_RECORD_BYTES } from '../plans/covering-advice';
 import { hasFilter, type Plan, sortsInMemory } from '../plans/planner';
 import { listingPlace } from '../plans/positions';
 import { type Mark, undirectedPlacesOf } from '../plans/runs';
@@ -303,6 +304,9 @@ export class Walk {
 
   private examine(entry: Entry, verdict: Verdict, row: StoredRow, collector: Collector): 'rejected' | void {
     if (this.keepsSample && this.sample.length < SAMPLE_RECORDS) this.sample.push(row.keep());
+    // A report returns no record that could show the slow log how large the records are.
+    else if (collector.totals && this.sample.length === 0 && row.end - row.start >= LARGE_RECORD_BYTES)
+      this.sample.push(row.keep());
     if (row.deadline !== undefined && this.view.hides?.(row) === true) return;
     const isLarge = row.end - row.start > this.smallBytes && (verdict !== 'matches' || this.needsRecords);
     if (isLarge && this.guard.excludesLarge(row)) return 'rejected';

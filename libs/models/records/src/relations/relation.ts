@@ -67,7 +67,15 @@ export class RelationCall<Target> {
       // A `where` that is undefined is refused, because it would widen the relation.
       const selection = selectionOf<Target>(layout, 'where' in options ? where : {}, rest);
       const query = withoutVersions(kind === 'countOf' ? { ...selection.query, uses: [] } : selection.query);
-      return { ...selection, query, ...joinedFields(kind, on), kind, target, limit, across: fieldsOf(across, 'across') };
+      return {
+        ...selection,
+        query,
+        ...joinedFields(kind, on),
+        kind,
+        target,
+        limit,
+        across: fieldsOf(across, 'across'),
+      };
     });
     this[CALL] = () => relation;
   }
@@ -134,7 +142,12 @@ export function alsoSelecting(query: Query, paths: readonly string[]): Query {
   const select = [...new Set([...query.select, ...paths])];
   // A path with a dot may be the name of a field, which `select` cannot express.
   const fits = select.length <= LISTED_FIELDS_MAX && !paths.some((path) => path.includes('.'));
-  return { ...query, select: fits ? select : undefined, uses: fits && query.uses ? select : undefined, shown: query.shown ?? query.select };
+  return {
+    ...query,
+    select: fits ? select : undefined,
+    uses: fits && query.uses ? select : undefined,
+    shown: query.shown ?? query.select,
+  };
 }
 
 function relationsOf<Target>(given: unknown): Relation<Target>[] {

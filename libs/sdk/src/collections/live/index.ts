@@ -12,7 +12,8 @@ import {
   packed,
   reachOf,
   type Selection,
-  withoutRelations, withoutVersions,
+  withoutRelations,
+  withoutVersions,
 } from '@synod/records';
 import { onAbort } from '@synod/runtime';
 import type { RecordPage } from '../../api/collections';
