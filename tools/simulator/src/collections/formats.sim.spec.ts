@@ -75,9 +75,9 @@ it(
   onCluster(async ({ synod }) => {
     const sample = await synod.collection('sample', DECLARATION);
     await synod.store.transactions.run(async (tx) =>
-      tx.put(prefix, String(await tx.get(prefix)).replace('"format":4', '"format":6')),
+      tx.put(prefix, String(await tx.get(prefix)).replace('"format":4', '"format":7')),
     );
-    await expect(sample.insert({ tenant: 'a', id: 1 })).rejects.toThrow('it has format 6');
-    await expect(synod.collection('sample')).rejects.toThrow('it has format 6');
+    await expect(sample.insert({ tenant: 'a', id: 1 })).rejects.toThrow('it has format 7');
+    await expect(synod.collection('sample')).rejects.toThrow('it has format 7');
   }),
 );

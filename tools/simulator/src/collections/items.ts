@@ -27,7 +27,7 @@ export const NEW_RELEASE = {
   ...OLD_RELEASE,
   indexes: {
     ...OLD_RELEASE.indexes,
-    byTag: ['tags', 'group'],
+    byTag: { fields: ['tags', 'group'], stores: ['log'] },
     byCode: { fields: ['code'], unique: true },
     byMailbox: { fields: ['email'], unique: true, where: { group: not(0) }, ignoreCase: true },
   },

@@ -14,6 +14,9 @@ import type { KeyChange } from '@synod/sdk';
 import { Broken } from '../broken';
 import { CAPPED, CAPPED_MAX, type Item, ITEMS } from './items';
 
+/** Fields that the entries of `byTag` carry. */
+const COPIED = ['id', 'group', 'tags', 'log'];
+
 /** Replays the rows of the collection commit by commit, and checks the state at every timestamp. */
 export class Replay {
   readonly layout = new Layout(ITEMS);
@@ -21,6 +24,7 @@ export class Replay {
   readonly written = new Set<string>();
   private readonly rows = new Map<Place, Buffer>();
   private readonly items = new Map<Place, Item>();
+  private readonly expiring = new Set<Place>();
   private readonly states: { readonly ts: bigint; readonly items: readonly Item[] }[] = [];
 
   constructor(private readonly probes: Probes) {}
@@ -59,16 +63,25 @@ export class Replay {
       if (new Set(item.log).size < item.log.length) throw new Broken('invariant', 'migrated-once', text);
       this.written.add(item.log.at(-1) as string);
       this.items.set(place, item);
+      if (value[0] === 0) this.expiring.delete(place);
+      else this.expiring.add(place);
     }
   }
 
-  /** Returns the entries that an item must have. The options of `byMailbox` are written out, so that the product does not judge itself. */
+  /** Returns the entries that an item must have. The options of `byTag` and `byMailbox` are written out, so that the product does not judge itself. */
   private entriesOf(
     { name, fields, unique, id, state }: Index,
     place: Place,
     item: Item,
   ): ReturnType<Layout['entriesOf']> {
     const plain = { name, fields, unique, id, state };
+    if (name === 'byTag')
+      return this.layout.entriesOf(plain, place, { ...item }).map((entry) => {
+        const copy = `\0${JSON.stringify(item, Object.keys(item).filter((field) => COPIED.includes(field)))}`;
+        const pointerLength = 2 + place.length;
+        const head = entry.value.slice(0, pointerLength) + String.fromCharCode(0x73, copy.length >> 8, copy.length & 0xff);
+        return this.expiring.has(place) ? entry : { ...entry, value: head + copy + entry.value.slice(pointerLength) };
+      });
     if (name !== 'byMailbox') return this.layout.entriesOf(plain, place, { ...item });
     return item.group === 0 ? [] : this.layout.entriesOf(plain, place, { email: item.email?.toLowerCase() });
   }

@@ -88,7 +88,7 @@ it('the sample of format 2 keeps the options of its index, which are checked bef
 });
 
 it('a declaration of a later format, or with a typing error, is refused', async () => {
-  await expect(read(SAMPLE.replace('"format":1', '"format":5'))).rejects.toThrow('upgrade the package');
+  await expect(read(SAMPLE.replace('"format":1', '"format":6'))).rejects.toThrow('upgrade the package');
   await expect(read(SAMPLE.replace('unique', 'uniqe'))).rejects.toThrow('line 1: write the declaration');
 });
 
