@@ -267,6 +267,7 @@ export async function wordsElementsAndOrders(loose: Collection): Promise<void> {
     indexes: {
       a: ['comments.by', desc('createdAt')],
       b: { words: ['title'] },
+      e: { fields: ['owner'], stores: ['hours', 'comments.by'] },
       c: { fields: ['owner'], words: ['labels'] },
       d: { fields: [asc('owner', { nulls: 'last' })], unique: true },
     },
@@ -297,4 +298,8 @@ export async function wordsElementsAndOrders(loose: Collection): Promise<void> {
   await synod.collection('a', { ...base, indexes: { a: [desc()] } });
   // @ts-expect-error a misspelt field
   await synod.collection('a', { ...base, indexes: { a: { words: ['titel'] } } });
+  // @ts-expect-error a misspelt field
+  await synod.collection('a', { ...base, indexes: { a: { fields: ['owner'], stores: ['titel'] } } });
+  // @ts-expect-error a word index stores no fields
+  await synod.collection('a', { ...base, indexes: { a: { words: ['title'], stores: ['hours'] } } });
 }

@@ -61,13 +61,19 @@ async function list(options: EndpointOptions & { readonly json?: boolean }): Pro
 function check(name: string, options: EndpointOptions & { readonly repair?: boolean }): Promise<void> {
   return withClient(options, async (synod) => {
     const collection = await synod.collection(name);
-    const { records, entries, problems } = await withProgress('starting', (update) =>
-      collection.check({ onProgress: showingCheck(update) }),
+    const {
+      records,
+      entries,
+      problems,
+      repaired = 0,
+    } = await withProgress('starting', (update) =>
+      collection.check({ onProgress: showingCheck(update), repair: options.repair }),
     );
+    if (repaired > 0) await print(`made ${countText(repaired, 'correction')} to carried values\n`);
     for (const problem of problems) await print(`${problem}\n`);
     if (problems.length > 0)
       throw new Error(
-        `the indexes or rules differ from the records; correct a record that breaks a rule, and drop a wrong index with "${SYNOD} collection drop-index" and declare it with a higher version`,
+        `the indexes or rules differ from the records; correct a record that breaks a rule, pass --repair for wrong carried values, and drop a wrong index with "${SYNOD} collection drop-index" and declare it with a higher version`,
       );
     await print(`${countText(records, 'record')} and ${countText(entries, 'index row')} agree\n`);
   });

@@ -6,7 +6,7 @@ it(
     const collection = 'posts';
     const indexes = [
       { name: 'byText', words: ['body'] },
-      { name: 'byRank', fields: ['at'], descending: ['at'], nullsHigh: ['at'] },
+      { name: 'byRank', fields: ['at'], descending: ['at'], nullsHigh: ['at'], stores: ['title'] },
     ];
     await call('DeclareCollection', { collection, key: ['id'], indexes });
     const posts = await synod.collection(collection);

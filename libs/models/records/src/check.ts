@@ -2,7 +2,7 @@ import type { Row } from '@synod/messages';
 import type { OpenCollection } from './collection-reader';
 import type { RowView, SnapshotRows } from './row-view';
 import type { Definition, Index } from './definition';
-import { decodeEntry, hasDependents, indexPlace, pointerTo, recordOf, RECORDS } from './layout';
+import { decodeEntry, hasDependents, indexPlace, type Place, pointerTo, recordOf, RECORDS } from './layout';
 import { rowsUnder } from './rows-under';
 import { testOf } from './rules/violations';
 import { packed } from './tuple';
@@ -12,7 +12,9 @@ interface CheckHooks {
   /** Further check of each record's row. */
   readonly examine?: ((row: Row) => Promise<void>) | undefined;
   /** Receives the number of records that are checked so far. */
-  readonly onRecords?: (count: number) => void;
+  readonly onRecords?: ((count: number) => void) | undefined;
+  /** Writes the entries of a record again whose carried values are wrong. They then count as no problem. */
+  readonly repair?: ((index: Index, record: Place) => Promise<void>) | undefined;
 }
 
 const PROBLEMS_MAX = 100;
@@ -24,7 +26,7 @@ export async function checkCollection(
   collection: OpenCollection,
   view: SnapshotRows,
   limit: number,
-  { examine, onRecords }: CheckHooks = {},
+  { examine, onRecords, repair }: CheckHooks = {},
 ): Promise<{ records: number; entries: number; problems: string[] }> {
   const { reader, layout } = collection;
   const definition = await reader.definition(view);
@@ -34,7 +36,7 @@ export async function checkCollection(
   const confirmed = new Map<Index, number>();
   for await (const rows of rowsUnder(view, layout, RECORDS, limit)) {
     found.records += rows.length;
-    note(await missingEntries(collection, view, definition, rows, confirmed));
+    note(await missingEntries(collection, view, definition, rows, confirmed, repair));
     note(await brokenRules(collection, view, definition, rows));
     if (examine !== undefined) for (const row of rows) await examine(row);
     onRecords?.(found.records);
@@ -74,6 +76,7 @@ async function missingEntries(
   { key, indexes }: Definition,
   records: readonly Row[],
   confirmed: Map<Index, number>,
+  repair: CheckHooks['repair'],
 ): Promise<string[]> {
   const ready = indexes.filter(({ state }) => state === 'ready');
   const expected = records.flatMap((row) => {
@@ -85,12 +88,18 @@ async function missingEntries(
   });
   const stored = await view.read(expected.map(({ place }) => layout.keyAt(place)));
   const problems = new Set<string>();
+  const repaired = new Set<string>();
   for (const [at, { index, owner, value }] of expected.entries()) {
-    const found = stored[at]?.value;
-    if (found !== undefined && packed(found) === value) confirmed.set(index, (confirmed.get(index) ?? 0) + 1);
-    else if (index.stores !== undefined && found !== undefined && packed(found).startsWith(pointerTo(owner)))
+    const found = stored[at] && packed(stored[at].value);
+    if (found === value) confirmed.set(index, (confirmed.get(index) ?? 0) + 1);
+    else if (index.stores === undefined || found?.startsWith(pointerTo(owner)) !== true)
+      problems.add(`the index ${index.name} lacks an entry of the record ${layout.keyText(key, owner)}`);
+    else if (repair === undefined)
       problems.add(`the index ${index.name} carries wrong values of the record ${layout.keyText(key, owner)}`);
-    else problems.add(`the index ${index.name} lacks an entry of the record ${layout.keyText(key, owner)}`);
+    else if (!repaired.has(index.id + owner)) {
+      repaired.add(index.id + owner);
+      await repair(index, owner);
+    }
   }
   return [...problems];
 }

@@ -97,7 +97,10 @@ describe('a query of an index with stores', () => {
 
   it('returns exact values, and keeps a missing field apart from null', async () => {
     const values = [null, [], 1n, new Date(5), Uint8Array.of(1), { $date: 'x' }, [[1], { a: null }], 'É\0😀'];
-    const records = [{ id: 'A', status: 'Open' }, ...values.map((title, id) => ({ id: `b${id}`, status: 'oPen', title }))];
+    const records = [
+      { id: 'A', status: 'Open' },
+      ...values.map((title, id) => ({ id: `b${id}`, status: 'oPen', title })),
+    ];
     const { find, read } = collectionOf({ byStatus: { ...BY_STATUS.byStatus, ignoreCase: ['status'] } }, records);
     expect(await find({}, { select: ['id', 'status', 'title'] })).toStrictEqual(records);
     expect(read.records).toBe(0);
@@ -219,7 +222,9 @@ describe('a write', () => {
 
 it('a check finds a wrong carried value', async () => {
   const falsified = (row: Row): Row =>
-    row.value.includes('body') ? row : { ...row, value: Buffer.from(packed(row.value).replace(':7}', ':8}'), 'latin1') };
+    row.value.includes('body')
+      ? row
+      : { ...row, value: Buffer.from(packed(row.value).replace(':7}', ':8}'), 'latin1') };
   const { things, scope } = collectionOf(BY_STATUS, ORDERS, falsified);
   const { layout, definition } = things;
   const collection = { layout, reader: new CollectionReader(layout), declared: definition };
@@ -233,7 +238,8 @@ describe('a declaration', () => {
 
   it('may reorder stores, but not change them', () => {
     const stored = withDeclaration('things', undefined, { key: ['id'], indexes: [indexWith({ stores: ['a', 'b'] })] });
-    const declare = (options: object) => withDeclaration('things', stored, { key: ['id'], indexes: [indexWith(options)] });
+    const declare = (options: object) =>
+      withDeclaration('things', stored, { key: ['id'], indexes: [indexWith(options)] });
     expect(declare({ stores: ['b', 'a'] })).toBe(stored);
     for (const options of [{ stores: ['a'] }, {}]) expect(() => declare(options)).toThrow('another name');
   });

@@ -452,6 +452,8 @@ export interface InvalidRecord<Key = AnyRecord> {
 export interface CheckOptions<Key = AnyRecord> extends CallOptions {
   /** Receives every invalid record, in key order. The check waits for a returned promise. Needs a handle with a schema. */
   readonly onInvalid?: ((record: InvalidRecord<Key>) => unknown) | undefined;
+  /** Whether to correct the values that an index with `stores` carries, where they differ from the record. */
+  readonly repair?: boolean | undefined;
   /** Receives the number of checked records. After the last one, the check still passes through the indexes. */
   readonly onProgress?: ((progress: ProgressForecast & { readonly visited: number }) => void) | undefined;
 }
@@ -466,6 +468,8 @@ export interface CollectionCheck<Key = AnyRecord> {
   readonly invalid?: readonly InvalidRecord<Key>[];
   /** Number of all records that do not fit the schema. Absent if the handle has no schema. */
   readonly invalidCount?: number;
+  /** Number of corrections, one for each record and index. Absent without `repair`. */
+  readonly repaired?: number;
 }
 
 /** Typed records with indexes. Each call is strictly serializable. */

@@ -77,9 +77,13 @@ export class Replay {
     const plain = { name, fields, unique, id, state };
     if (name === 'byTag')
       return this.layout.entriesOf(plain, place, { ...item }).map((entry) => {
-        const copy = `\0${JSON.stringify(item, Object.keys(item).filter((field) => COPIED.includes(field)))}`;
+        const copy = `\0${JSON.stringify(
+          item,
+          Object.keys(item).filter((field) => COPIED.includes(field)),
+        )}`;
         const pointerLength = 2 + place.length;
-        const head = entry.value.slice(0, pointerLength) + String.fromCharCode(0x73, copy.length >> 8, copy.length & 0xff);
+        const head =
+          entry.value.slice(0, pointerLength) + String.fromCharCode(0x73, copy.length >> 8, copy.length & 0xff);
         return this.expiring.has(place) ? entry : { ...entry, value: head + copy + entry.value.slice(pointerLength) };
       });
     if (name !== 'byMailbox') return this.layout.entriesOf(plain, place, { ...item });

@@ -32,6 +32,7 @@ import { SPANS_MUTANTS } from './spans';
 import { SHARD_CONTENTS_MUTANTS } from './shard-contents';
 import { SPLITS_MUTANTS } from './splits';
 import { STORE_MUTANTS } from './store';
+import { STORED_FIELD_MUTANTS } from './stored-fields';
 import { USERS_MUTANTS } from './users';
 import { WATCHES_MUTANTS } from './watches';
 import { ZONES_MUTANTS } from './zones';
@@ -69,6 +70,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...SDK_MUTANTS,
   ...COLLECTION_MUTANTS,
   ...QUERY_MUTANTS,
+  ...STORED_FIELD_MUTANTS,
   ...RELATION_MUTANTS,
   ...INCREMENT_MUTANTS,
   ...RULE_MUTANTS,

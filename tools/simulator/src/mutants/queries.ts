@@ -290,8 +290,8 @@ export const QUERY_MUTANTS: readonly Mutant[] = [
     area: 'collections',
     breaks: 'A write is refused if its indexes read too many values of the record.',
     file: `${RECORDS}/write-plan.ts`,
-    find: 'checkIndexWork(layout, definition.indexes,',
-    replace: 'if (before) checkIndexWork(layout, definition.indexes,',
+    find: 'checkIndexWork(layout, definition.indexes, draft',
+    replace: 'if (before) checkIndexWork(layout, definition.indexes, draft',
     test: {
       file: WORK_TESTS,
       title: 'is refused if all partial indexes together need too much work, but not a delete or a restore',

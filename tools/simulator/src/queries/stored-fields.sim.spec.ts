@@ -43,10 +43,13 @@ it(
       [() => old.update({ id: 2 }, { cents: 22 }), 63],
       [() => old.increment({ id: 3 }, { cents: 3 }), 66],
       [() => Promise.all([1, 2, 3, 4].map(() => orders.increment({ id: 1 }, { cents: 1 }))), 70],
-      [() => Promise.all([1, 2].map(() => old.update({ id: 1 }, (it) => ({ ...it, cents: Number(it['cents']) + 1 })))), 72],
+      [
+        () => Promise.all([1, 2].map(() => old.update({ id: 1 }, (it) => ({ ...it, cents: Number(it['cents']) + 1 })))),
+        72,
+      ],
       [() => other.transaction((tx) => old.in(tx).update({ id: 2 }, { cents: 0 })), 50],
       [() => old.find({ cents: gte(1), ...OPEN }).updateMany({ cents: 4 }), 8],
-      [() => old.migrate('ones', (it) => ({ ...it, cents: 1 })), 3],
+      [() => old.migrate((it) => ({ ...it, cents: 1 })), 3],
       [() => old.delete({ id: 1 }), 2],
     ];
     for (const [write, cents] of writes) {
@@ -64,13 +67,17 @@ it(
     const states = await synod.collection('states', { key: ['status'] });
     await states.put(OPEN);
     await orders.insertMany(ORDERS.slice(0, 1));
-    const { version } = await orders.put({ ...ORDERS[0], body: 'new' });
+    await orders.put({ ...ORDERS[0], body: 'new' });
+    const version = (await orders.getEntry({ id: 1 }))?.version;
     await falsify(synod, '"cents":10', '"cents":77');
     const query = orders.find(OPEN, { select: ['cents'] });
     const copied = [{ cents: 77 }];
-    expect([await query.toArray(), (await query.page()).records, await Array.fromAsync(query), [await query.first()]]).toEqual(
-      [copied, copied, copied, copied],
-    );
+    expect([
+      await query.toArray(),
+      (await query.page()).records,
+      await Array.fromAsync(query),
+      [await query.first()],
+    ]).toEqual([copied, copied, copied, copied]);
     expect([await openCents(orders), await orders.find({ cents: 77 }).count()]).toEqual([77, 1]);
     const live = query.live()[Symbol.asyncIterator]();
     expect(await live.next()).toMatchObject({ value: { records: copied } });
@@ -87,16 +94,19 @@ it(
 );
 
 it(
-  'a record leaves the totals at its deadline, and stays if the deadline is removed',
-  onCluster(async ({ synod, sleep }) => {
+  'a record leaves the totals after its deadline, also without a sweep, and stays if the deadline is removed',
+  onCluster(async ({ cluster, synod, sleep }) => {
     const plain = await declare(synod);
     for (const order of ORDERS) await plain.put(order, { ttlMs: 5_000 });
     const orders = await declare(synod, { byStatus });
     await orders.put(ORDERS[0]!);
     expect([await openCents(orders), (await orders.check()).problems]).toEqual([60, []]);
-    await sleep(5_000);
+    const hosts = cluster.storage.flatMap(({ host }) => [...(host?.replicas.hosts.values() ?? [])]);
+    const sweeps = hosts.map((host) => jest.spyOn(host, 'sweep').mockReturnValue());
+    await sleep(8_000);
     expect(await openCents(orders)).toBe(10);
-    await sleep(3_000);
+    for (const sweep of sweeps) sweep.mockRestore();
+    while ((await orders.check()).records > 1) await sleep(500);
     expect(await orders.check()).toEqual({ records: 1, entries: 1, problems: [] });
   }),
 );
@@ -185,7 +195,6 @@ describe('the rows of format 6', () => {
     'are those that the SDK writes',
     onCluster(async ({ synod }) => {
       await (await declare(synod, indexes)).insertMany(records);
-      require('node:fs').writeFileSync(sample, JSON.stringify(await hexRowsOf(synod, layout.prefix))); //FREEZE
       expect(await hexRowsOf(synod, layout.prefix)).toEqual(frozenRows());
     }),
   );
@@ -199,8 +208,12 @@ describe('the rows of format 6', () => {
         for (const [key, value] of frozenRows()) tx.put(Buffer.from(key, 'hex'), Buffer.from(value, 'hex'));
       });
       const orders = await declare(synod, indexes);
-      for (const { name, state: _, ...index } of (await orders.describe()).indexes) await declare(synod, { [name]: index });
-      expect(await orders.find(OPEN, { select: ['title'] }).toArray()).toEqual([{ title: null }, { title: 'Tee für 2' }]);
+      for (const { name, state: _, ...index } of (await orders.describe()).indexes)
+        await declare(synod, { [name]: index });
+      expect(await orders.find(OPEN, { select: ['title'] }).toArray()).toEqual([
+        { title: null },
+        { title: 'Tee für 2' },
+      ]);
       expect(await orders.check()).toEqual({ records: 2, entries: 7, problems: [] });
     }),
   );
