@@ -103,6 +103,18 @@ describe('a restored collection', () => {
   );
 
   it(
+    'keeps stored fields',
+    onCluster(async ({ synod }) => {
+      await (await filled(synod)).put({ id: 20, mail: 'expiring' }, { ttlMs: 3_600_000 });
+      await synod.collection('users', { key: ['id'], indexes: { storing: { fields: ['tags'], stores: ['mail'] } } });
+      await restore(synod, await save(synod));
+      const copy = await synod.collection('copy');
+      expect((await copy.describe()).indexes).toContainEqual(expect.objectContaining({ stores: ['mail'] }));
+      expect(await copy.check()).toEqual({ records: 21, entries: 103, problems: [] });
+    }),
+  );
+
+  it(
     'keeps words and directions',
     onCluster(async ({ synod }) => {
       await filled(synod, [...USERS, { id: 20, mail: 'Zoë Li' }]);

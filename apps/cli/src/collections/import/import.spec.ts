@@ -47,6 +47,19 @@ it.each([
 });
 
 it(
+  'an import keeps stored fields, and checks their size before any write',
+  inMemory(async ({ synod }) => {
+    const sample = readFileSync(path.join(__dirname, '../../../testdata/collection-export-5.jsonl'), 'utf8');
+    const tooLarge = sample + lines({ id: 2, title: 'x'.repeat(9_000) });
+    await expect(run(synod, 'orders', tooLarge)).rejects.toThrow(/^line 3: .*at most 8192/);
+    await run(synod, 'orders', sample);
+    expect(await exported(synod, 'orders')).toBe(sample);
+    expect(await (await synod.collection('orders')).check()).toEqual({ records: 1, entries: 1, problems: [] });
+    expect(listText(await synod.collections())).toContain('status stores cents, title');
+  }),
+);
+
+it(
   'a broken rule is reported with its line, and nothing is written',
   inMemory(async ({ synod }) => {
     await (await synod.collection('owners', { key })).put({ id: 1 });

@@ -76,11 +76,10 @@ it('the sample of format 4 has a name, and no declaration', async () => {
   await expect(read(sample.replace('"notes"', '7'))).rejects.toThrow('line 1: write the declaration');
 });
 
-it('the sample of format 5 keeps the stored fields of its index, whose size is checked before any write', async () => {
+it('the sample of format 5 keeps the stored fields of its index', async () => {
   const sample = readFileSync(path.join(__dirname, '../../../testdata/collection-export-5.jsonl'), 'utf8');
   const { heading, lines } = await readFile(sample);
   expect(formatHeading(heading!) + lines.map(formatRecordLine).join('')).toBe(sample);
-  await expect(read(sample.replace('500', `"${'x'.repeat(9_000)}"`))).rejects.toThrow(/line 2: .*at most 8192/);
 });
 
 it('the sample of format 2 keeps the options of its index, which are checked before any write', async () => {
