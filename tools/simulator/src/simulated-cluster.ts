@@ -42,6 +42,8 @@ export interface ClusterShape {
   readonly collectRows?: number;
   /** Pause between two comparisons of the shards' digests. */
   readonly checkPeriodUs?: number;
+  /** Factor for the sizes at which shards split. */
+  readonly splitSizeScale?: number;
   /** Whether storage nodes and coordinators check their callers. */
   readonly secure?: boolean;
   /** Whether the nodes run only the timers of a real cluster. Rules out `turbulent`, and frequent digests of the consensus members. */
@@ -303,6 +305,7 @@ export class SimulatedCluster {
       logLimits: this.shape.logLimits,
       shardOptions: { sessionRetentionMs: this.shape.sessionRetentionMs, collectRows: this.shape.collectRows ?? 64 },
       ...(this.shape.checkPeriodUs === undefined ? {} : { checkPeriodUs: this.shape.checkPeriodUs }),
+      splitSizeScale: this.shape.splitSizeScale ?? 1,
     };
     const node = await this.createStorage(options, async (onCorruption) => {
       const draws = this.world.draws('engine', `${name}#${this.world.node(name)?.incarnation?.number}`);

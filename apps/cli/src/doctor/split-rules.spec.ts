@@ -21,6 +21,10 @@ function aStore(report: Partial<ShardReport> = {}, nodeCount = 3): SpannedState 
   };
 }
 
+function withAuto(store: SpannedState, splitBytes?: number): SpannedState {
+  return { ...store, settings: { ...store.settings, autoSplits: true, splitBytes } };
+}
+
 const healthy = aStore();
 
 it.each<[RegExp, SpannedState]>([
@@ -28,11 +32,13 @@ it.each<[RegExp, SpannedState]>([
   [/^1 of 3 hashed shards are larger than 512 MiB.*shards split 1"/, aStore({ bytes: 2 ** 30 }, 4)],
   [/^1 of 3 hashed shards are larger than 1.* GiB/, aStore({ bytes: 2 ** 31 }, 4)],
   [/^$/, aStore({ bytes: 2 ** 30 })],
-  [/^1 of 3 hashed shards are larger than 4.* GiB/, aStore({ bytes: 2 ** 33 })],
-  [
-    /^1 hashed shard grew to over twice.*: 1\. /,
-    { ...aStore({ bytes: 2 ** 33 + 1 }), settings: { ...healthy.settings, autoSplits: true } },
-  ],
+  [/^$/, aStore({ bytes: 2 ** 34 })],
+  [/^1 of 3 hashed shards are larger than 16.* GiB/, aStore({ bytes: 2 ** 34 + 1 })],
+  [/^$/, withAuto(aStore({ bytes: 2 ** 35 }))],
+  [/^1 hashed shard grew to over 32.* GiB without a split: 1\. /, withAuto(aStore({ bytes: 2 ** 35 + 1 }))],
+  [/^$/, withAuto(aStore({ bytes: 2 ** 34 }, 4))],
+  [/^1 hashed shard grew to over 16.* GiB/, withAuto(aStore({ bytes: 2 ** 34 + 1 }, 4))],
+  [/^1 hashed shard grew to over 2.* GiB/, withAuto(aStore({ bytes: 2 ** 32 }), 2 ** 30)],
   [/^$/, { ...aStore({ bytes: 2 ** 33, load: 10_001 }, 4), settings: { ...healthy.settings, autoSplits: true } }],
   [/^1 of 3 hashed shards serve over 10000.*shards split 1"/, aStore({ load: 10_001 })],
   [/^4 storage nodes could lead.*shards split 1"/, aStore({}, 4)],

@@ -1,4 +1,11 @@
-import { outlineShards, Roster, type ShardOutline, type SpannedState, splitLimitsOf } from '@synod/metadata';
+import {
+  cutRulesOf,
+  outlineShards,
+  Roster,
+  type ShardOutline,
+  type SpannedState,
+  splitLimitsOf,
+} from '@synod/metadata';
 import { splitsOf } from '../store/splits/split-progress';
 import { SYNOD } from '../terminal';
 import { countText, sizeText } from '../units';
@@ -10,12 +17,18 @@ const NAMED_MAX = 32;
 /** Recommends splits of hashed shards. Ordered shards split by themselves, and with `--shards auto` all do. */
 export function dueSplits(store: SpannedState): Finding[] {
   const { settings } = store;
-  const { splitBytes, splitLoad } = splitLimitsOf(store);
+  const limits = splitLimitsOf(store);
+  const { splitLoad } = limits;
+  const { wholeBytes } = cutRulesOf(settings, limits, 0);
   const hashed = outlineShards(store).filter(({ slots }) => slots !== undefined);
   const splitting = new Set(splitsOf(store).flatMap(({ parent, child }) => [parent, child]));
   const divisible = hashed.filter((each) => widthOf(each) > 1 && !splitting.has(each.shard));
-  if (settings.autoSplits === true) return overdueSplits(divisible, splitBytes);
-  const large = divisible.filter(({ report }) => report.bytes > splitBytes);
+  if (settings.autoSplits === true) {
+    // A reported size includes old versions, hence the margin. A shard that may still wait for other splits is not overdue.
+    const waitsUpToBytes = cutRulesOf(settings, limits, Infinity).wholeBytes;
+    return overdueSplits(divisible, Math.max(2 * wholeBytes, waitsUpToBytes));
+  }
+  const large = divisible.filter(({ report }) => report.bytes > wholeBytes);
   const busy = divisible.filter(({ report }) => (report.load ?? 0) > splitLoad);
   const roster = new Roster(store);
   const leaderCount = store.nodes.filter(
@@ -28,7 +41,7 @@ export function dueSplits(store: SpannedState): Finding[] {
   return [
     ...recommend(
       large,
-      `${part(large)} are larger than ${sizeText(splitBytes)}, so their moves and repairs take long.`,
+      `${part(large)} are larger than ${sizeText(wholeBytes)}, so their moves and repairs take long.`,
     ),
     ...recommend(
       busy,
@@ -53,14 +66,14 @@ export function heldSplits(store: SpannedState): Finding[] {
   });
 }
 
-/** Warns of shards that should have split by themselves. A reported size includes old versions, hence the margin. */
-function overdueSplits(shards: readonly ShardOutline[], splitBytes: number): Finding[] {
-  const numbers = shards.filter(({ report }) => report.bytes > 2 * splitBytes).map(({ shard }) => shard);
+/** Warns of shards that should have split by themselves. */
+function overdueSplits(shards: readonly ShardOutline[], overdueBytes: number): Finding[] {
+  const numbers = shards.filter(({ report }) => report.bytes > overdueBytes).map(({ shard }) => shard);
   if (numbers.length === 0) return [];
   return [
     warning(
       'split-due',
-      `${countText(numbers.length, 'hashed shard')} grew to over twice the split size of ${sizeText(splitBytes)}: ${numbers.slice(0, NAMED_MAX).join(', ')}.`,
+      `${countText(numbers.length, 'hashed shard')} grew to over ${sizeText(overdueBytes)} without a split: ${numbers.slice(0, NAMED_MAX).join(', ')}.`,
       'No split divides one hash tag or one queue, so spread such data over several. Paused moves, a full disk or many old versions can also be the cause.',
     ),
   ];

@@ -1,5 +1,6 @@
 import { type Command, Option } from 'commander';
 import {
+  cutRulesOf,
   readStoreState,
   SLOW_QUERY_MS_DEFAULT,
   type SplitLimits,
@@ -74,9 +75,12 @@ function warnIfNoMemberIn({ registrations }: Awaited<ReturnType<typeof readStore
     warn('distant-oracle', `no consensus member runs with --zone ${wanted}, so timestamps may come from another zone`);
 }
 
-function settingsText(stored: StoreSettings, { splitBytes, splitLoad }: SplitLimits): string {
+function settingsText(stored: StoreSettings, limits: SplitLimits): string {
+  const { splitBytes, splitLoad } = limits;
   const { replicas, graceMs, retentionMs, moveBytesPerSecond, leaderZone = '-' } = stored;
-  const origin = stored.splitBytes === undefined ? ' (default for these nodes and their data)' : '';
+  const { wholeBytes } = cutRulesOf(stored, limits, 0);
+  const exception = wholeBytes > splitBytes ? `; ${sizeText(wholeBytes)} for one collection` : '';
+  const origin = stored.splitBytes === undefined ? ` (default for these nodes and their data${exception})` : '';
   return table([
     ['--replicas', String(replicas), MEANINGS.replicas],
     ['--grace', durationText(graceMs), MEANINGS.grace],

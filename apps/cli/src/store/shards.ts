@@ -11,7 +11,7 @@ import { sizeText } from '../units';
 import { show, viewCommand, type ViewOptions } from './admin-api';
 import { summarizeNodes } from './node-summary';
 import { splitCommand } from './splits/split';
-import { splitsOf, splitText } from './splits/split-progress';
+import { delayText, splitsOf, splitText } from './splits/split-progress';
 
 type Definitions = ReadonlyMap<string, Definition>;
 
@@ -45,12 +45,13 @@ export function shardsText(status: ClusterStatus, definitions?: Definitions): st
   const tableOf = (heading: string, part: string[][]): string[] =>
     part.length === 0 ? [] : [table([['shard', heading, 'replicas', 'leader', 'size', 'load'], ...part])];
   const spread = balance.map(({ node, replicas, leaders }) => [node, String(replicas), String(leaders)]);
+  const notes = [...splits.map(splitText), delayText(status.store)].filter((note) => note !== undefined);
   return [
     `${SLOT_COUNT} slots by ${hash}, ${division}${autoSplits ? '; shards split by themselves (--shards auto)' : ''}\n`,
     ...tableOf('slots', rows.slice(0, hashedCount)),
     ...tableOf('span', rows.slice(hashedCount)),
     table([['node', 'replicas', 'leads'], ...spread]),
-    ...(splits.length === 0 ? [] : [splits.map((split) => `${splitText(split)}\n`).join('')]),
+    ...(notes.length === 0 ? [] : [`${notes.join('\n')}\n`]),
   ].join('\n');
 }
 

@@ -1,3 +1,4 @@
+import { ORDERED_SPAN } from '@synod/messages';
 import { DEFAULT_SETTINGS, STORE_VERSION, type SpannedState, withAge } from '@synod/metadata';
 import { MoveProgress } from './move-progress';
 import { movesText } from './moves';
@@ -195,6 +196,26 @@ describe('synod status', () => {
 
 it('synod shards marks lost replicas and learners', () => {
   expect(shardsText(statusOf(repairing(0)))).toContain('a b c(lost) c(learner)');
+});
+
+it('synod shards says why a large shard does not split, and the status finds no fault in it', () => {
+  const small = aStore(['a', 'b', 'c']);
+  const { report } = small.shards[0]!;
+  const root = { shard: 1, version: 1, members: report.members, ...ORDERED_SPAN };
+  const withSizes = (sizes: number[], more: Partial<SpannedState>): Status => {
+    const shards = sizes.map((bytes, shard) => ({ report: { ...report, shard, bytes }, target: undefined }));
+    return statusOf({ ...small, shards, descriptors: [root], ...more });
+  };
+  const whole = withSizes([2 ** 33, 2 ** 33], {});
+  expect(shardsText(whole)).toMatch(/\nshard 1 is larger than 4.* GiB, .*every node holds every shard.* 16.* GiB\n$/);
+  expect(problemsOf(whole)).toEqual([]);
+  const waiting = withSizes([2 ** 33, 2 ** 33, 0], {
+    settings: { ...small.settings, autoSplits: true, lastingNodes: 4 },
+    descriptors: [root, { ...root, shard: 2, start: `${root.start}b/`, parent: 1, pending: true }],
+  });
+  expect(shardsText(waiting)).toMatch(/\nshard 0 is larger than .*: shards split in turns\n$/);
+  const set = withSizes([2 ** 33, 2 ** 33], { settings: { ...small.settings, splitBytes: 2 ** 30 } });
+  expect(shardsText(set)).not.toContain('larger');
 });
 
 describe('synod moves', () => {

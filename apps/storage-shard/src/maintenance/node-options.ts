@@ -60,6 +60,8 @@ export interface StorageNodeOptions {
   readonly space?: { freeBytes(): Promise<number>; readonly reserveBytes: number };
   /** Pause between two comparisons of the replicas of all shards that this node leads. */
   readonly checkPeriodUs?: number;
+  /** Factor for the sizes at which shards split, so that a simulation reaches the defaults with little data. */
+  readonly splitSizeScale?: number;
   /** Network transport between the replicas of a shard. */
   readonly peerTransport: Transport;
   /** Separate transport for snapshot transfers. Defaults to `peerTransport`. */

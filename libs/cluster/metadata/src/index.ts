@@ -85,7 +85,14 @@ export {
   type StoreNode,
   type StoreSettings,
 } from './store-records';
-export { hasSpareNodes, type SplitLimits, splitLimitsOf } from './store/split-limits';
+export {
+  type CutRules,
+  cutRulesOf,
+  delayedShards,
+  hasSpareNodes,
+  type SplitLimits,
+  splitLimitsOf,
+} from './store/split-limits';
 export { isSameFolder, nextStep, type MoveStep } from './store/move';
 export { readStoreState, storeStateOf, wantedReplicas, type ShardState, type StoreState } from './store/store-state';
 export { planTargets, remainingMoves, type RemainingMove, ringNodes } from './store/plan-targets';

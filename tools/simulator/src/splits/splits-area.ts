@@ -19,6 +19,7 @@ export const SPLITS_STATES: readonly string[] = [
   ...SPLIT_STEPS.map((step) => `crash-after-${step}`),
   'split-met-lock',
   'split-for-size',
+  'collection-kept-whole',
   'expiry-across-shards',
 ];
 
@@ -28,13 +29,16 @@ export type Run = (options: SeedOptions, variant: number) => Promise<SeedResult>
 const CRASHES = { crashes: true };
 /** These runs stop or replace machines by their own plan. */
 const NO_CRASHES = { crashes: false };
+const SET_SIZE = { ...CRASHES, settings: { splitBytes: 4_000 } };
+/** Shards are cut between collections above 1 KiB, and inside one above 4 KiB. */
+const DEFAULT_SIZES = { ...CRASHES, splitSizeScale: 2 ** -22 };
 
 function of(scenario: (seed: number) => Scenario, splits: SplitPlan = CRASHES): Run {
   return (options, variant) => runClusterSeed(scenario(variant), { ...options, splits });
 }
 
 const RARE_RUNS: readonly Run[] = [
-  (options) => runCollectionsSeed({ ...options, splits: { ...CRASHES, settings: { splitBytes: 4_000 } } }),
+  (options, variant) => runCollectionsSeed({ ...options, splits: variant % 2 === 0 ? SET_SIZE : DEFAULT_SIZES }),
   (options) => runQueuesSeed({ ...options, splits: CRASHES }),
   (options) => runSeed(() => new BackupArea({ ...options, splits: NO_CRASHES })),
   (options) => runFollowSeed({ ...options, splits: NO_CRASHES }),

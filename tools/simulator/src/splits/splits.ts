@@ -38,6 +38,8 @@ export interface SplitPlan {
   readonly repeatsRows?: boolean;
   /** Settings by which shards also split without an order. */
   readonly settings?: SettingsChange;
+  /** Factor for the default sizes, by which shards then also split without an order. */
+  readonly splitSizeScale?: number;
   /** Whether the cluster begins with `--shards auto`, and gets no orders to split. */
   readonly auto?: boolean;
 }
@@ -69,6 +71,7 @@ export class Splits implements Workload<Host> {
   ) {
     const { world, prepareStorage } = cluster;
     if (plan.auto === true) cluster.shape = { ...cluster.shape, shards: 1, autoSplits: true };
+    if (plan.splitSizeScale !== undefined) cluster.shape = { ...cluster.shape, splitSizeScale: plan.splitSizeScale };
     this.draws = new Draws(world.seed, 'plan', 'splits');
     this.operator = world.addNode('splitter', (ports) => cluster.coordination(ports, 'service'), { role: 'client' });
     this.operator.start();

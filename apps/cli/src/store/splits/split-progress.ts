@@ -1,4 +1,15 @@
-import { Roster, type ShardReport, type ShardState, type SpannedState, votersOf } from '@synod/metadata';
+import {
+  cutRulesOf,
+  delayedShards,
+  hasSpareNodes,
+  outlineShards,
+  Roster,
+  type ShardReport,
+  type ShardState,
+  type SpannedState,
+  splitLimitsOf,
+  votersOf,
+} from '@synod/metadata';
 import { sizeText } from '../../units';
 
 /** Split that is ordered, and has not ended. */
@@ -23,6 +34,23 @@ export function splitsOf(store: SpannedState): SplitSummary[] {
 export function splitText({ parent, child, copiedBytes, obstacle }: SplitSummary): string {
   const text = `shard ${parent} is splitting: ${sizeText(copiedBytes)} copied to shard ${child}`;
   return obstacle === null ? text : `${text}; held up because ${obstacle}`;
+}
+
+/** Says why shards above the split size do not split yet; undefined if no default delays a split. */
+export function delayText(store: SpannedState): string | undefined {
+  const { settings } = store;
+  const limits = splitLimitsOf(store);
+  const { wholeBytes } = cutRulesOf(settings, limits, 0);
+  const outlines = outlineShards(store);
+  const delayed = delayedShards(store).filter(
+    (shard) => settings.autoSplits === true || outlines[shard]?.slots === undefined,
+  );
+  if (delayed.length === 0) return undefined;
+  const reason = hasSpareNodes(settings)
+    ? 'shards split in turns'
+    : `every node holds every shard, so a collection or a hashed shard stays whole up to ${sizeText(wholeBytes)}`;
+  const subject = delayed.length === 1 ? `shard ${delayed[0]} is` : `shards ${delayed.join(', ')} are`;
+  return `${subject} larger than ${sizeText(limits.splitBytes)}, which is no fault: ${reason}`;
 }
 
 function obstacleOf(parent: ShardReport, child: ShardReport, roster: Roster): string | null {

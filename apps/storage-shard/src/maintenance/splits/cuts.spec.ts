@@ -1,9 +1,10 @@
 import { hash } from 'node:crypto';
 import { ORDERED_PREFIX, ORDERED_SPAN, placeOfSlot } from '@synod/messages';
 import { indexPlace } from '@synod/records';
-import { cutByLoad, cutBySize } from './cuts';
+import { cutByLoad, cutBySize, liesBetweenCollections } from './cuts';
 
 const key = (number: number) => String(number).padStart(3, '0');
+const above = (splitBytes: number, wholeBytes = splitBytes) => ({ splitBytes, wholeBytes });
 const samples = (firstOf: (at: number) => number, lastOf = firstOf) =>
   Array.from({ length: 192 }, (_, at) => ({ first: key(firstOf(at)), last: key(lastOf(at)) }));
 const stretches = (count: number, tsOf: (at: number) => number) =>
@@ -16,7 +17,7 @@ it.each([
   ['a very large shard is halved, so that no row is copied for each part', stretches(100, (at) => at), '05'],
   ['a single large key stays whole', [{ start: 'k', bytes: 1_000, writtenTs: 1n }], undefined],
 ])('%s', (_name, given, cut) => {
-  expect(cutBySize(given, 100)).toBe(cut);
+  expect(cutBySize(given, above(100))).toBe(cut);
 });
 
 it.each([
@@ -36,6 +37,10 @@ it.each([
 });
 
 const [FIRST, SECOND] = [`a/${indexPlace(1)}`, `a/${indexPlace(2)}`];
+const collections = (sizes: Record<string, number>) =>
+  Object.entries(sizes).flatMap(([path, length]) =>
+    Array.from({ length }, (_, at) => ({ start: ORDERED_PREFIX + path + key(at), bytes: 1, writtenTs: BigInt(at) })),
+  );
 
 it.each<[string, Record<string, number>, string | undefined]>([
   ['small collections are cut apart near the middle', { 'a/r': 20, 'b/r': 30, 'c/r': 40, 'd/r': 20 }, 'c/'],
@@ -47,10 +52,24 @@ it.each<[string, Record<string, number>, string | undefined]>([
   ['growing keys leave room for their index', { [FIRST]: 20, 'a/r': 90 }, 'a/r03'],
   ['a growing index alone leaves a nearly full shard', { [FIRST]: 110 }, `${FIRST}09`],
 ])('%s', (_name, sizes, cut) => {
-  const given = Object.entries(sizes).flatMap(([path, length]) =>
-    Array.from({ length }, (_, at) => ({ start: ORDERED_PREFIX + path + key(at), bytes: 1, writtenTs: BigInt(at) })),
-  );
-  expect(cutBySize(given, 100)).toBe(cut && ORDERED_PREFIX + cut);
+  expect(cutBySize(collections(sizes), above(100))).toBe(cut && ORDERED_PREFIX + cut);
+});
+
+it('a collection with its indexes stays whole up to its own size', () => {
+  const cutOf = (sizes: Record<string, number>) =>
+    cutBySize(collections(sizes), above(100, 400))?.slice(ORDERED_PREFIX.length);
+  expect(cutOf({ [FIRST]: 150, 'a/r': 250 })).toBeUndefined();
+  expect(cutOf({ [FIRST]: 150, 'a/r': 250, 'b/r': 10 })).toBe('b/');
+  expect(cutOf({ 'a/r': 60, 'b/r': 60 })).toBe('b/');
+  expect(cutOf({ [FIRST]: 250, 'a/r': 151 })).toBe('a/r');
+});
+
+it('only the beginning of a collection lies between collections', () => {
+  expect(['b/', 'b/r', FIRST].map((path) => liesBetweenCollections(ORDERED_PREFIX + path))).toEqual([
+    true,
+    false,
+    false,
+  ]);
 });
 
 it('a single large record stays with its definition', () => {
@@ -59,7 +78,7 @@ it('a single large record stays with its definition', () => {
     bytes: 1 + 200 * at,
     writtenTs: 1n,
   }));
-  expect(cutBySize(given, 100)).toBeUndefined();
+  expect(cutBySize(given, above(100))).toBeUndefined();
 });
 
 it.each([
@@ -90,7 +109,7 @@ describe('a cut among secrets', () => {
   it('for size shows one character beyond their common beginning, and halves the shard', () => {
     const cut = cutBySize(
       tokens.map((start, at) => ({ start, bytes: 1, writtenTs: BigInt(at % 3) })),
-      150,
+      above(150),
     );
     expect(shownOf(cut)).toHaveLength(1);
     expect(Math.abs(tokens.filter((token) => token < cut!).length - 200)).toBeLessThanOrEqual(20);
@@ -102,7 +121,7 @@ describe('a cut among secrets', () => {
     );
     const cut = cutBySize(
       starts.map((start, at) => ({ start, bytes: 1, writtenTs: BigInt(at % 3) })),
-      150,
+      above(150),
     );
     expect(cut?.slice(records.length)).toMatch(/^[dg]$/);
   });

@@ -1,6 +1,7 @@
 // Every user can read where shards begin, because clients route by that. Invariant `cuts-are-short`: a cut inside a collection is no
 // whole key, but the shortest beginning of one that divides the shard well enough.
 import { definitionKeyOf, ORDERED_SPAN } from '@synod/messages';
+import type { CutRules } from '@synod/metadata';
 import { ENTRIES, indexPlace, RECORDS } from '@synod/records';
 import type { Key, Timestamp } from '@synod/two-phase-commit';
 import type { Extent } from '../../leader/shard-load';
@@ -14,6 +15,8 @@ export interface Stretch {
   /** Time of the latest write of `start`. */
   readonly writtenTs: Timestamp;
 }
+
+export type CutSizes = Pick<CutRules, 'splitBytes' | 'wholeBytes'>;
 
 /** Share of the split size that a shard keeps if its keys only grow. The rest is room for updates. */
 const FULL_SHARE = 0.9;
@@ -34,9 +37,9 @@ const CROSSING_SHARE_MAX = 0.05;
 
 /**
  * Returns the key at which to cut a shard for its size; undefined if no cut is due. A write within one collection then still needs only one
- * shard, unless that collection alone is too large.
+ * shard, unless that collection alone exceeds `wholeBytes`.
  */
-export function cutBySize(stretches: readonly Stretch[], splitBytes: number): Key | undefined {
+export function cutBySize(stretches: readonly Stretch[], { splitBytes, wholeBytes }: CutSizes): Key | undefined {
   const total = bytesOf(stretches);
   if (total <= splitBytes) return undefined;
   const collections = new Map<Key, Stretch[]>();
@@ -48,7 +51,7 @@ export function cutBySize(stretches: readonly Stretch[], splitBytes: number): Ke
   let best: { cut: Key; bytes: number } | undefined;
   let below = 0;
   for (const [prefix, own] of collections) {
-    const inside = bytesOf(own) > splitBytes ? cutInside(prefix, own, splitBytes) : undefined;
+    const inside = bytesOf(own) > wholeBytes ? cutInside(prefix, own, wholeBytes) : undefined;
     if (inside !== undefined) return inside;
     const bytes = Math.min(below, total - below);
     if (bytes >= (best?.bytes ?? SHARD_SHARE_MIN * splitBytes)) best = { cut: prefix, bytes };
@@ -62,9 +65,9 @@ export function cutBySize(stretches: readonly Stretch[], splitBytes: number): Ke
  * - Indexes precede the records, and stay together while they fit a shard. A write then needs at most two shards.
  * - If keys were written in their order, the lower part will not grow any more, and stays nearly full.
  */
-function cutInside(prefix: Key, stretches: readonly Stretch[], splitBytes: number): Key | undefined {
+function cutInside(prefix: Key, stretches: readonly Stretch[], wholeBytes: number): Key | undefined {
   const rows = stretches.filter(({ start }) => start > prefix);
-  const [half, full] = [bytesOf(rows) / 2, FULL_SHARE * splitBytes];
+  const [half, full] = [bytesOf(rows) / 2, FULL_SHARE * wholeBytes];
   const indexBytes = bytesOf(rows.filter(({ start }) => start < prefix + RECORDS));
   if (indexBytes > half && indexBytes <= full && indexBytes < 2 * half) return prefix + RECORDS;
   let room = Math.max(half, growsAtEnd(prefix, rows) ? full : 0);
@@ -133,6 +136,11 @@ export function cutByLoad(sampled: readonly Extent[], end: Key): Key | undefined
     .slice(1)
     .flatMap((upper, at) => (upper.startsWith(places[at]!) ? [] : separator(places[at]!, upper)));
   return discreet(evenCuts(samples, cuts), evenCuts(samples, cuts, 1));
+}
+
+/** Reports whether a cut leaves every collection whole. */
+export function liesBetweenCollections(cut: Key): boolean {
+  return cut === prefixOf(cut);
 }
 
 /** Extends an operation on an index to the records in the same shard. A query reads those next, with requests that are sampled apart. */

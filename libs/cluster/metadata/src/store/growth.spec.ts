@@ -1,4 +1,4 @@
-import { placeOfSlot } from '@synod/messages';
+import { ORDERED_SPAN, placeOfSlot } from '@synod/messages';
 import { DEFAULT_SETTINGS, STORE_VERSION, type StoreNode, type StoreSettings } from '../store-records';
 import { Growth, splitsForNodes } from './growth';
 import type { SpannedState } from './shard-outlines';
@@ -37,6 +37,19 @@ it('nodes that are down, or needed for the replicas, cause no split', () => {
   const store = aStore(5, 1);
   expect(splitsForNodes({ ...store, running: store.running.slice(2) })).toEqual([]);
   expect(splitsForNodes(aStore(5, 1, { replicas: 5 }))).toEqual([]);
+});
+
+it('a large shard splits for nodes only in its turn', () => {
+  const dueShards = (bytes: number, pending: boolean): number[] => {
+    const store = aStore(5, 4);
+    const shards = store.shards.map(({ report }) => ({ report: { ...report, bytes }, target: undefined }));
+    const root = { shard: 2, version: 1, members: [], ...ORDERED_SPAN };
+    const child = { ...root, shard: 3, start: `${root.start}b/`, parent: 2, pending };
+    return new Growth().observe({ ...store, shards, descriptors: [root, child] }, 0).splits.map(({ shard }) => shard);
+  };
+  expect(dueShards(2 ** 33, true)).toEqual([]);
+  expect(dueShards(2 ** 33, false)).toEqual([0, 1]);
+  expect(dueShards(2 ** 20, true)).toEqual([0, 1]);
 });
 
 describe('the number of lasting nodes', () => {

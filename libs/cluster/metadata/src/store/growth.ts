@@ -2,6 +2,7 @@ import { SLOT_COUNT } from '@synod/consistent-hashing';
 import { placeOfSlot } from '@synod/messages';
 import { Roster } from './roster';
 import { outlineShards, type SpannedState } from './shard-outlines';
+import { delayedShards } from './split-limits';
 import type { StoreState } from './store-state';
 
 /** Fewest hashed shards for each node. With only one, the shard of the collections could take a node's whole share. */
@@ -58,9 +59,12 @@ export class Growth {
     const receivers = receiverCount(state);
     const count = Math.max(Math.min(lastingNodes, holderCount), receivers - (leftUs > 0 ? 1 : 0));
     const isWaiting = count < receivers;
+    const settings = { ...state.settings, lastingNodes: count > replicas ? count : undefined };
+    const delayed = delayedShards({ ...state, settings });
+    const due = paused ? [] : splitsForNodes(state, isWaiting ? 1 : 0);
     return {
-      lastingNodes: count > replicas ? count : undefined,
-      splits: paused ? [] : splitsForNodes(state, isWaiting ? 1 : 0),
+      lastingNodes: settings.lastingNodes,
+      splits: due.filter(({ shard }) => !delayed.includes(shard)),
       nextInUs: isWaiting ? leftUs : Infinity,
     };
   }

@@ -1,4 +1,5 @@
 import type { ShardReport, StoreSettings } from '../store-records';
+import type { SpannedState } from './shard-outlines';
 
 /** Size and load at which a shard is due to split. */
 export interface SplitLimits {
@@ -6,6 +7,23 @@ export interface SplitLimits {
   readonly splitLoad: number;
 }
 
+/** Rules by which a leader cuts its shard without an operator's order. */
+export interface CutRules {
+  /** Size above which a shard is cut between two collections. */
+  readonly splitBytes: number;
+  /** Size above which one collection, or a hashed shard, is divided. At least `splitBytes`. */
+  readonly wholeBytes: number;
+  /** Whether a busy collection is divided. */
+  readonly dividesForLoad: boolean;
+  /** Number of unfinished splits in the cluster at which these sizes no longer apply. */
+  readonly pendingMax: number;
+}
+
+/**
+ * Size up to which a default may delay a split. A repair copies it in under nine minutes at the default move rate of 32 MiB a second, and
+ * the sender's archive of 4 GiB holds 8 MiB a second of writes meanwhile.
+ */
+const DELAYED_BYTES_MAX = 16 * 2 ** 30;
 /** Bounds of the default split size. The upper one limits the work of one copy. Below the lower one, data is not worth spreading. */
 const SPLIT_BYTES = { min: 512 * 2 ** 20, max: 4 * 2 ** 30 } as const;
 /** Number of full shards for each node beyond which further splits spread the data no better. */
@@ -34,6 +52,40 @@ export function splitLimitsOf({
 export function splitLimitsFor(settings: StoreSettings, shardSizes: Iterable<number>): SplitLimits {
   const { splitBytes = defaultSplitBytes(settings, shardSizes), splitLoad = 10_000 } = settings;
   return { splitBytes, splitLoad };
+}
+
+/**
+ * Returns the rules for the next cut. A default delays a cut for two reasons; a limit that the operator has set holds at once.
+ * - While every node holds every shard, dividing a collection spreads no data, and its writes then need two-phase commit.
+ * - A new node makes many shards due together. They take turns, so that each node receives the rows of about one split at a time.
+ * @param pendingCount number of unfinished splits in the cluster
+ */
+export function cutRulesOf(settings: StoreSettings, { splitBytes }: SplitLimits, pendingCount: number): CutRules {
+  const { lastingNodes = 0, replicas } = settings;
+  const spreadsData = hasSpareNodes(settings);
+  const dividesForLoad = spreadsData || settings.splitLoad !== undefined;
+  const above = (bytes: number): CutRules => ({
+    splitBytes: bytes,
+    wholeBytes: bytes,
+    dividesForLoad,
+    pendingMax: Infinity,
+  });
+  if (settings.splitBytes !== undefined) return above(splitBytes);
+  const pendingMax = Math.max(1, Math.floor(lastingNodes / replicas));
+  // A split can be held up for ever, so the others wait only up to a size.
+  if (pendingCount >= pendingMax) return above(DELAYED_BYTES_MAX);
+  return { splitBytes, wholeBytes: spreadsData ? splitBytes : DELAYED_BYTES_MAX, dividesForLoad, pendingMax };
+}
+
+/** Returns the shards above the split size that a default keeps from being divided for now. */
+export function delayedShards(state: SpannedState): number[] {
+  const limits = splitLimitsOf(state);
+  const pending = state.descriptors.filter((each) => each.pending === true);
+  const splitting = new Set(pending.flatMap(({ shard, parent }) => [shard, parent]));
+  const { wholeBytes } = cutRulesOf(state.settings, limits, pending.length);
+  return state.shards.flatMap(({ report: { bytes } }, shard) =>
+    bytes > limits.splitBytes && bytes <= wholeBytes && !splitting.has(shard) ? shard : [],
+  );
 }
 
 /**

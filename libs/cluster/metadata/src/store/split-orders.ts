@@ -12,17 +12,25 @@ const SHARD_COUNT_MAX = 0x10000;
  * Orders a shard to split, by founding its child. The shard's leader does the rest. Invariant `one-split-at-a-time`: if the shard is
  * splitting already, nothing is written.
  * @param cut first place of the child; by default the middle slot of a hashed shard
+ * @param pendingMax number of unfinished splits in the cluster at which the order is refused, also among concurrent callers
  * @returns the descriptor of the child
  * @throws {SynodError} `not-found`, `invalid-argument`, `failed-precondition`; `unavailable` if too few storage nodes run
  */
-export async function orderSplit(coordination: Coordination, parent: number, cut?: string): Promise<SpanPlacement> {
+export async function orderSplit(
+  coordination: Coordination,
+  parent: number,
+  cut?: string,
+  pendingMax = Infinity,
+): Promise<SpanPlacement> {
   for (;;) {
     const state = await readStoreState(coordination);
     const { shards, descriptors } = state;
     if (shards[parent] === undefined)
       throw new SynodError('not-found', `shard ${parent} does not exist; see "synod shards"`);
-    const running = descriptors.find((each) => each.parent === parent && each.pending === true);
+    const pending = descriptors.filter((each) => each.pending === true);
+    const running = pending.find((each) => each.parent === parent);
     if (running !== undefined) return running;
+    if (pending.length >= pendingMax) throw refusal(`shard ${parent} must wait until another split has ended`);
     const span = presentSpans(shards.length - descriptors.length, descriptors)[parent];
     if (span === undefined) throw refusal(`shard ${parent} still receives its rows; wait until that split has ended`);
     if (shards.length >= SHARD_COUNT_MAX) throw refusal(`a cluster has at most ${SHARD_COUNT_MAX} shards`);

@@ -58,6 +58,11 @@ export class ShardMap {
     for (const owners of this.heirs.values()) owners.sort((a, b) => (a.start < b.start ? -1 : 1));
   }
 
+  /** Number of unfinished splits. */
+  get pendingCount(): number {
+    return this.pending.size;
+  }
+
   /** Roots that exist. */
   get roots(): readonly ShardId[] {
     return this.shards.slice(0, this.hashedCount + 1);
