@@ -184,7 +184,7 @@ describe('a write', () => {
   function entriesAfter(indexes: Indexes, ...writes: [Fields, Expiry?][]): string[] {
     const { layout, definition } = new ArrayCollection(indexes);
     const rows = new Map<string, Row>();
-    for (const [fields, expiry] of writes) {
+    for (const [fields, expiry = {}] of writes) {
       const draft = encodeDraft(layout, definition, { id: 1, ...OPEN, ...fields });
       const row = rows.get(draft.place);
       const plan = planRows(layout, definition, draft.place, row && recordOf(row), { draft, expiry }, row);

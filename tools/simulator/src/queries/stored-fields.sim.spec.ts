@@ -15,7 +15,7 @@ const ORDERS = [1, 2, 3].map((id) => ({ id, ...OPEN, cents: 10 * id, code: `c${i
 const declare = (synod: Client, indexes: object = {}): Promise<Collection> =>
   synod.collection('orders', { key: ['id'], indexes: indexes as never });
 
-async function openCents(orders: Pick<Collection, 'find'> | ReturnType<Collection['in']>): Promise<unknown> {
+async function openCents(orders: Pick<ReturnType<Collection['in']>, 'find'>): Promise<unknown> {
   const [total] = await orders.find(OPEN).aggregate({ sum: ['cents'] });
   return total?.sum.cents;
 }
@@ -208,8 +208,10 @@ describe('the rows of format 6', () => {
         for (const [key, value] of frozenRows()) tx.put(Buffer.from(key, 'hex'), Buffer.from(value, 'hex'));
       });
       const orders = await declare(synod, indexes);
-      for (const { name, state: _, ...index } of (await orders.describe()).indexes)
+      for (const { name, state, ...index } of (await orders.describe()).indexes) {
+        expect(state).toBe('ready');
         await declare(synod, { [name]: index });
+      }
       expect(await orders.find(OPEN, { select: ['title'] }).toArray()).toEqual([
         { title: null },
         { title: 'Tee für 2' },
