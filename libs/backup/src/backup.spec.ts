@@ -3,11 +3,12 @@ import { LOGICAL_BITS } from '@synod/metadata';
 import type { StoreClient } from '@synod/store-client';
 import { MemoryCluster } from '@synod/store-client/testing';
 import { readManifest, writeManifest } from './manifest';
-import { PartWriter } from './part';
+import { PartWriter, readRows } from './part';
 import type { OnProgress } from './progress';
 import { restoreBackup } from './restore';
 import { MARKER_KEY, RestoreMarker } from './restore-marker';
 import { saveBackup, saveRows } from './save';
+import { FaultyFolder } from './testing/faulty-folder';
 import { MemoryFolder } from './testing/memory-folder';
 
 const pairs = (count: number): Record<string, string> =>
@@ -350,4 +351,23 @@ describe('a backup with collections', () => {
     const { rows: found } = await cluster.time.until(client.kv.scan({ prefix: definition }));
     expect(found.map(({ value }) => String(value))).toEqual(['saved', 'newer', 'saved']);
   });
+});
+
+it('a part keeps its rows while later parts are collected and written', async () => {
+  const folder = new FaultyFolder(new MemoryFolder());
+  const writer = new PartWriter(folder, 100);
+  const slow = Promise.withResolvers<false>();
+  folder.before = (operation, name) => operation === 'write' && name === '000001.rows' && slow.promise;
+  const rows = [60, 60, 120, 10, 500, 120, 5].map((size, at) => ({
+    key: Buffer.from([at]),
+    value: Buffer.alloc(size, at),
+    deadline: undefined,
+  }));
+  await writer.add(rows.slice(0, 2));
+  const delayed = writer.add(rows.slice(2, 3));
+  for (const row of rows.slice(3)) await writer.add([row]);
+  await writer.flush();
+  slow.resolve(false);
+  await delayed;
+  expect((await Array.fromAsync(readRows(folder, writer.parts))).flat()).toEqual(rows);
 });

@@ -8,7 +8,7 @@ export interface BackupFolder {
   read(name: string): Promise<Buffer>;
   /** Reads a file that may not fit in memory. */
   stream(name: string): AsyncIterable<Buffer>;
-  /** Writes a file durably. The name appears only with the whole contents. */
+  /** Writes a file durably. The name appears only with the whole contents. After a success, the caller may reuse the buffer. */
   write(name: string, contents: Contents): Promise<void>;
   /** Removes a file, if it exists. A power failure may bring it back. */
   remove(name: string): Promise<void>;

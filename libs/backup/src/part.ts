@@ -28,7 +28,10 @@ const NO_DEADLINE = 0n;
 /** Collects rows in any order, and writes them to the backup's data files (parts). Calls of `add` may overlap. */
 export class PartWriter {
   readonly parts: Part[] = [];
-  private pages: Buffer[] = [];
+  /** Buffer whose first `bytes` are the next part. */
+  private buffer: Buffer | undefined;
+  /** Buffer of a written part. A new one for each part would outlive the quick garbage collections, and so pile up. */
+  private spare: Buffer | undefined;
   private keyCount = 0;
   private bytes = 0;
 
@@ -40,8 +43,8 @@ export class PartWriter {
   async add(rows: readonly SavedRow[]): Promise<void> {
     const to = new ByteWriter();
     for (const { key, value, deadline = NO_DEADLINE } of rows) to.blob(key).blob(value).int64(deadline);
-    const page = to.finish();
-    this.pages.push(page);
+    const page = to.lend();
+    this.bufferFor(this.bytes + page.length).set(page, this.bytes);
     this.keyCount += rows.length;
     this.bytes += page.length;
     if (this.bytes >= this.partBytes) await this.flush();
@@ -50,11 +53,24 @@ export class PartWriter {
   /** Writes the collected rows to one data file of the backup. */
   async flush(): Promise<void> {
     if (this.keyCount === 0) return;
-    const contents = Buffer.concat(this.pages);
+    const buffer = this.buffer as Buffer;
+    const contents = buffer.subarray(0, this.bytes);
     const file = `${String(this.parts.length).padStart(6, '0')}.rows`;
     this.parts.push({ file, keyCount: this.keyCount, bytes: contents.length, sha256: sha256(contents) });
-    [this.pages, this.keyCount, this.bytes] = [[], 0, 0];
+    this.buffer = undefined;
+    this.keyCount = 0;
+    this.bytes = 0;
     await this.folder.write(file, contents);
+    this.spare = buffer;
+  }
+
+  /** Returns the buffer of the next part, with room for `size` bytes. The last page of a part goes beyond `partBytes`. */
+  private bufferFor(size: number): Buffer {
+    if (this.buffer === undefined) [this.buffer, this.spare] = [this.spare, undefined];
+    if (this.buffer !== undefined && this.buffer.length >= size) return this.buffer;
+    const larger = Buffer.allocUnsafeSlow(2 * Math.max(size, this.partBytes));
+    this.buffer?.copy(larger, 0, 0, this.bytes);
+    return (this.buffer = larger);
   }
 }
 
