@@ -2,8 +2,8 @@ import { hash } from 'node:crypto';
 
 /** Number of slots in a table, which then takes 64 MiB. */
 const SLOTS = 2 ** 23;
-/** Factor by which the first table is smaller. Keys touch a table all over, so a short file would pay for all pages of a large one. */
-const FIRST_SHRINK = 32;
+/** Factors by which the first tables are smaller. Keys touch a table all over, so a short file would pay for all pages of a large one. */
+const FIRST_SHRINKS = [32, 8, 2];
 /** Share of used slots at which a table is full. Beyond it, a search passes many slots. */
 const LOAD_MAX = 0.6;
 
@@ -32,7 +32,7 @@ export class SeenKeys {
     const mark = markOf(key);
     if (this.holds(mark)) return false;
     if (this.room === 0) {
-      const slots = this.tables.length === 0 ? Math.max(2, Math.floor(this.slotCount / FIRST_SHRINK)) : this.slotCount;
+      const slots = Math.max(2, Math.floor(this.slotCount / (FIRST_SHRINKS[this.tables.length] ?? 1)));
       this.tables.push(new Int32Array(2 * slots));
       this.room = Math.floor(slots * LOAD_MAX);
     }
