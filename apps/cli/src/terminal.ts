@@ -38,6 +38,8 @@ export function guardOutput(stream: NodeJS.WriteStream): void {
   stream.write = (chunk: string | Uint8Array, ...rest: unknown[]): boolean => {
     const callbacks = rest.filter((each) => typeof each === 'function');
     if (typeof chunk !== 'string') return write(stream.isTTY ? proseText(chunk) : chunk, ...callbacks);
+    // Each colour code has an escape character, which is quick to find.
+    if (!chunk.includes('\u001b')) return write(inertText(chunk), ...callbacks);
     const parts = chunk.split(SEALED_CODE).map((part, index) => (index % 2 === 1 ? part : inertText(part)));
     return write(parts.join(''), ...callbacks);
   };

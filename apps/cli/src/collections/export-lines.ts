@@ -8,6 +8,7 @@
 //
 // A declaration may also have `version`, `shape`, `derives`, `checks` and `references`, as `describe` returns them.
 import { isDate } from 'node:util/types';
+import type { Row } from '@synod/messages';
 import {
   asDeclared,
   asDeclaredReference,
@@ -17,8 +18,10 @@ import {
   type DeclaredReference,
   DELETE_ACTIONS,
   type Fields,
+  hasDependents,
   INDEX_LISTS,
   isPlain,
+  jsonOf,
   parseRecord,
   parseStored,
   storesFields,
@@ -27,6 +30,7 @@ import {
   withIndexOptions,
 } from '@synod/records';
 import { FORMATS, OLDEST_FORMATS, SynodError } from '@synod/runtime';
+import { expiresAtOf } from '@synod/sdk';
 
 export interface RecordLine {
   readonly record: Fields;
@@ -40,6 +44,7 @@ export interface Heading {
 }
 
 const FORMAT_WITHOUT_STORES = 4;
+const LINE_FEED = 0x0a;
 const RESERVED = /^\$+expiresAt$/;
 const INDEX_PARTS: readonly string[] = ['name', 'fields', 'unique', 'where', ...INDEX_LISTS];
 
@@ -47,8 +52,25 @@ export function formatRecordLine({ record, expiresAt }: RecordLine): string {
   return `${stringifyRecord({ ...renamed(record, (name) => `$${name}`), $expiresAt: expiresAt })}\n`;
 }
 
+/** Returns the lines of some rows. Most rows are a zero byte and their line, so one conversion serves them all. */
+export function formatRows(rows: readonly Row[]): string {
+  if (rows.length > 0 && rows.every((row) => row.deadline === undefined && !hasDependents(row))) {
+    const bytes = Buffer.allocUnsafe(rows.reduce((sum, { value }) => sum + value.length, 1));
+    let end = 0;
+    for (const { value } of rows) {
+      bytes.set(value, end);
+      bytes[end] = LINE_FEED;
+      end += value.length;
+    }
+    bytes[end] = LINE_FEED;
+    const text = bytes.toString('utf8', 1);
+    if (!text.includes('$expiresAt')) return text;
+  }
+  return rows.map((row) => formatStoredLine(jsonOf(row), expiresAtOf(row.deadline))).join('');
+}
+
 /** Returns the line of a record from its stored JSON, which most lines repeat unchanged. */
-export function formatStoredLine(json: string, expiresAt: Date | undefined): string {
+function formatStoredLine(json: string, expiresAt: Date | undefined): string {
   if (json.includes('$expiresAt')) return formatRecordLine({ record: parseStored(json), expiresAt });
   return expiresAt === undefined ? `${json}\n` : `${json.slice(0, -1)},"$expiresAt":${stringifyValue(expiresAt)}}\n`;
 }

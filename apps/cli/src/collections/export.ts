@@ -1,9 +1,9 @@
-import { HIGHEST, jsonOf, Layout, RECORDS } from '@synod/records';
-import { type CollectionInfo, expiresAtOf, type StoredQuery } from '@synod/sdk';
+import { HIGHEST, Layout, RECORDS } from '@synod/records';
+import { type CollectionInfo, type StoredQuery } from '@synod/sdk';
 import { withRangeProgress } from '../imports/range-progress';
 import { type EndpointOptions, withClient } from '../session';
 import { print, SYNOD } from '../terminal';
-import { formatHeading, formatStoredLine } from './export-lines';
+import { formatHeading, formatRows } from './export-lines';
 
 interface ExportOptions extends EndpointOptions {
   readonly declaration?: boolean;
@@ -23,7 +23,7 @@ export function exportRecords(name: string, options: ExportOptions): Promise<voi
     await withRangeProgress(synod.store, { range, unit: 'record', verb: 'exported' }, async (report) => {
       let count = 0;
       for await (const rows of all.rowBatches()) {
-        await print(rows.map((row) => formatStoredLine(jsonOf(row), expiresAtOf(row.deadline))).join(''));
+        await print(formatRows(rows));
         count += rows.length;
         await report(count, rows.at(-1)?.key);
       }

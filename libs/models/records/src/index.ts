@@ -53,6 +53,7 @@ export {
   DEFINITION,
   ENTRIES,
   indexPlace,
+  hasDependents,
   jsonOf,
   Layout,
   linkedKey,

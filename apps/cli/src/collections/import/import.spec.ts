@@ -1,10 +1,11 @@
 import { readFileSync } from 'node:fs';
 import type { FileHandle } from 'node:fs/promises';
 import path from 'node:path';
+import { LOGICAL_BITS } from '@synod/metadata';
 import { Layout, stringifyRecord } from '@synod/records';
-import { type Client, type Collection, gte, ref } from '@synod/sdk';
+import { type Client, type Collection, expiresAtOf, gte, ref } from '@synod/sdk';
 import { inMemory } from '@synod/sdk/testing';
-import { formatHeading, formatRecordLine, formatStoredLine } from '../export-lines';
+import { formatHeading, formatRecordLine, formatRows } from '../export-lines';
 import { listText } from '../list-text';
 import { importFile, type ImportOptions } from './import';
 import { openInput } from './input-file';
@@ -42,8 +43,18 @@ it.each([
   { id: 1, at: new Date(5), zero: -0, $date: 'x' },
   { id: 1, $expiresAt: 2, $$expiresAt: 3, nested: { $expiresAt: 4 } },
 ])('the line from stored JSON is that of its record: %#', (record) => {
-  for (const expiresAt of [undefined, new Date(2e12)])
-    expect(formatStoredLine(stringifyRecord(record), expiresAt)).toBe(formatRecordLine({ record, expiresAt }));
+  const layout = new Layout('things');
+  const plain = { record: { id: 0, name: 'Zoë' }, expiresAt: undefined };
+  for (const deadline of [undefined, 2_000_000_000_000n << LOGICAL_BITS])
+    for (const dependents of [[], ['entry']]) {
+      const rows = [
+        { value: layout.recordValue(stringifyRecord(plain.record), []) },
+        { value: layout.recordValue(stringifyRecord(record), dependents), deadline },
+      ].map((row) => ({ key: layout.prefix, version: 1n, ...row }));
+      const expected = [plain, { record, expiresAt: expiresAtOf(deadline) }].map(formatRecordLine).join('');
+      expect(formatRows(rows)).toBe(expected);
+    }
+  expect(formatRows([])).toBe('');
 });
 
 it(
