@@ -84,19 +84,25 @@ export function markAt(plan: Plan, position: Position, { reverse }: Pick<Course,
 export function placesOf(source: Source, lead: readonly Range[] = []): Range[] {
   const { index, columns, depth } = source;
   const isWhole = index === undefined ? depth === columns.length : index.unique && depth === index.fields.length;
-  const places = flatMapped(combinationsOf(columns.slice(lead.length, depth), lead), (parts) => {
-    const base = placeWith(
-      source,
-      parts.slice(0, -1).map(({ start }) => start),
-    );
-    return directedRanges(parts.at(-1) ?? EVERY_VALUE, columns[parts.length - 1] ?? {}).map(
-      ({ start, end, isPoint }) => ({
-        start: appended(base, start),
-        end: appended(base, end),
-        isPoint: isWhole && isPoint && parts.every((part) => part.start !== NULL),
-      }),
-    );
-  });
+  const column = columns[depth - 1];
+  const isConfined = lead.length === depth;
+  const lastRanges = isConfined ? [lead.at(-1) ?? EVERY_VALUE] : rangesOf(column as Column);
+  const places: Range[] = [];
+  for (const head of combinationsOf(
+    columns.slice(lead.length, Math.max(0, depth - 1)),
+    isConfined ? lead.slice(0, -1) : lead,
+  )) {
+    const values = head.map(({ start }) => start);
+    const base = placeWith(source, values);
+    const mayBePoint = isWhole && !values.includes(NULL);
+    for (const last of lastRanges)
+      for (const { start, end, isPoint } of directedRanges(last, column ?? {}))
+        places.push({
+          start: appended(base, start),
+          end: appended(base, end),
+          isPoint: mayBePoint && isPoint && last.start !== NULL,
+        });
+  }
   return hasDirections(index) ? places.sort((a, b) => compareText(a.start, b.start)) : places;
 }
 
