@@ -4,6 +4,7 @@ import { collectionsArea } from './area';
 import { blogRows } from './blog';
 import { diskRows } from './disk';
 import { incrementRows } from './increments';
+import { largeRecordRows } from './large-records';
 import { queryRows } from './queries';
 import { readRows } from './reads';
 import { ruleRows } from './rules';
@@ -24,13 +25,16 @@ export async function collectionParts(say: (text: string) => void, args: string[
   const [rows = '', records] = positionals;
   const only = new RegExp(rows);
   // Alternatives inside parentheses stay within one part.
-  const namesOnePart = /^(blog|disk|increment|query|read|rules|write)[^|]*$/.test(rows.replace(/\(.*?\)/g, ''));
+  const namesOnePart = /^(blog|disk|increment|invoices|query|read|rules|write)[^|]*$/.test(
+    rows.replace(/\(.*?\)/g, ''),
+  );
   const tables = [
     namesOnePart ? '' : await collectionsArea(say, only, keyCountOf(records)),
     await writeRows(say, only),
     await queryRows(say, only),
     await blogRows(say, only, keyCountOf(records)),
     await readRows(say, only, Number(values.cache)),
+    await largeRecordRows(say, only),
     await incrementRows(say, only),
     await ruleRows(say, only),
     only.test('disk') ? await diskRows(say, Number(values.megabytes)) : '',
