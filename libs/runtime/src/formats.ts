@@ -74,8 +74,8 @@ export const FORMATS = {
    * lack the declaration. 5: an index has `stores`. Any other keeps format 4.
    */
   collectionExport: 5,
-  /** Table file of a store. 2: compressed blocks. */
-  table: 2,
+  /** Table file of a store. 2: blocks compressed with DEFLATE. 3: with Zstandard, which needs store version 8. */
+  table: 3,
   /** Segment of a write-ahead log. */
   logSegment: 1,
   /** Snapshot file of release 0.1, which is only read. Later snapshots have etcd's format, and carry etcd's numbers. */
@@ -154,6 +154,7 @@ export const STORE_VERSIONS = [
       'sealed-cursors',
       'absent-when-full',
       'cordons',
+      'zstd-tables',
       'collection-rules',
       'replaced-outputs',
       'range-drops',

@@ -4,7 +4,7 @@ export type { Cancel, Clock, Timers } from './time/clock';
 export { BatchSpacing, gatheringUs, pipelineDepth, RoundTrip } from './time/round-trip';
 export { stopwatch } from './time/stopwatch';
 export { TimeLeft } from './time/time-left';
-export type { BlockList, Compression } from './bytes/compression';
+export type { BlockCodec, BlockList, Compression } from './bytes/compression';
 export type { Random } from './random/random';
 export type { Disk, DiskFile, OpenOptions } from './disk/disk';
 export {

@@ -21,6 +21,8 @@ export interface KeyRange extends ForwardRange {
   readonly reverse?: boolean;
   /** Entries that the reader does not need. The store may leave out any of them. */
   readonly omit?: Deletions;
+  /** Number of entries after which the reader will probably stop. The store then reads no further ahead. */
+  readonly expectedCount?: number | undefined;
 }
 
 /** Entries whose values record a deletion at or before some time. */
@@ -88,8 +90,13 @@ export interface PointSnapshot extends PointReader {
   release(): void;
 }
 
-/** Reason for a read. Only requests, which are the default, make a store keep data in memory. A digest or a copy reads each row once. */
-export type ReadPurpose = 'request' | 'maintenance';
+/**
+ * Reason for a read, which decides whether a store keeps the data in memory.
+ * - `request`: the default.
+ * - `scan`: a request for very many keys, such as a report. Only a few of its point reads count, so that it displaces little.
+ * - `maintenance`: a digest or a copy, which reads each row once. It does not count.
+ */
+export type ReadPurpose = 'request' | 'scan' | 'maintenance';
 
 /** Maximum length of a key in a store, in bytes. The limit comes from LMDB. */
 export const STORE_KEY_BYTES_MAX = 1_900;

@@ -20,7 +20,7 @@ it.each([
   ['a streak that one byte can count', [...Buffer.alloc(255)], [0, 255]],
   ['a longer streak', [...Buffer.alloc(256)], [0, 255, 0, 1]],
 ])('writes the bytes on which seeds depend: %s', async (_name, block, compressed) => {
-  expect(await compression.compress(listOf([Buffer.from(block)]))).toEqual(listOf([Buffer.from(compressed)]));
+  expect(await compression.compress(listOf([Buffer.from(block)]), 'zstd')).toEqual(listOf([Buffer.from(compressed)]));
 });
 
 it('gives back each block alone, and all blocks together', () => {
@@ -29,10 +29,10 @@ it('gives back each block alone, and all blocks together', () => {
   return fc.assert(
     fc.property(fc.array(block), async (blocks) => {
       const input = listOf(blocks);
-      const { bytes, ends } = await compression.compress(input);
+      const { bytes, ends } = await compression.compress(input, 'zstd');
       const parts = ends.map((end, at) => bytes.subarray(ends[at - 1] ?? 0, end));
-      expect(parts.map((part) => compression.decompressNow(part, input.bytes.length))).toEqual(blocks);
-      expect(await compression.decompress(bytes, input.bytes.length)).toEqual(input.bytes);
+      expect(parts.map((part) => compression.decompressNow(part, input.bytes.length, 'zstd'))).toEqual(blocks);
+      expect(await compression.decompress(bytes, input.bytes.length, 'zstd')).toEqual(input.bytes);
     }),
   );
 });

@@ -3,7 +3,7 @@ import type { Compression, Timers } from '@synod/runtime';
 const THREAD_US = 300;
 
 /**
- * Returns a `Compression` that writes each streak of zeros as a zero and its length. The output of zlib depends on its version and on the
+ * Returns a `Compression` that writes each streak of zeros as a zero and its length, whatever the codec. The output of zlib depends on its version and on the
  * processor, so a seed would not replay on another machine.
  */
 export function simulatedCompression(timers: Timers): Compression {

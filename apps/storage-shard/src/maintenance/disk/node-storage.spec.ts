@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { silentLog, STORE_VERSION } from '@synod/runtime';
+import { silentLog, STORE_VERSION, systemCompression } from '@synod/runtime';
 import { DataFolder } from '@synod/service-kit';
 import { openStoppedStore } from '../rescue/stopped-folders';
 import { NodeStorage } from './node-storage';
@@ -12,9 +12,14 @@ afterEach(() => rmSync(folder, { recursive: true }));
 
 const open = (): Promise<NodeStorage> => NodeStorage.open({ folder, nodeId: 's1', reserveBytes: 0, log: silentLog });
 
-it('a node compresses tables, and a rescue reads them', async () => {
+it.each([
+  [7, 'deflate'],
+  [8, 'zstd'],
+])('under store version %i, a node compresses tables with %s, and a rescue reads them', async (storeVersion, codec) => {
+  const compress = jest.spyOn(systemCompression, 'compress').mockClear();
   const storage = await open();
   const store = await storage.openStore((corruption) => Promise.reject(corruption));
+  await storage.data.recordStoreVersion(storeVersion);
   const value = Buffer.alloc(1 << 20, 'text');
   for (const [batch, count] of [128, 1].entries()) {
     store.transaction((tx) => {
@@ -24,6 +29,7 @@ it('a node compresses tables, and a rescue reads them', async () => {
     await store.settle();
   }
   expect(store.usage.storedBytes).toBeLessThan(4 << 20);
+  expect(new Set(compress.mock.calls.map((call) => call[1]))).toEqual(new Set([codec]));
   await store.close();
   await storage.data.release();
   const stopped = await openStoppedStore(folder, storage.data.version.format);

@@ -1,7 +1,7 @@
 import { access } from 'node:fs/promises';
 import path from 'node:path';
 import { type CorruptFolder, corruptFolder, freeBytesOf } from '@synod/membership';
-import { FORMATS, type Log, openDisk, type Scheduler, SynodError } from '@synod/runtime';
+import { FORMATS, type Log, openDisk, type Scheduler, storeSupports, SynodError } from '@synod/runtime';
 import { createFolder, DataFolder } from '@synod/service-kit';
 import { sizesWithCache, TableStore } from '@synod/table-engine';
 import { checkLog } from './disk-recovery';
@@ -101,6 +101,8 @@ export class NodeStorage implements WatchedFolder {
       sizes: sizesWithCache(this.options.cacheBytes),
       ...tablesIn(data.folder),
       mayCompress: true,
+      // The folder records a store version only after the format that keeps the previous release out.
+      codec: () => (storeSupports(data.version.storeVersion ?? 0, 'zstd-tables') ? 'zstd' : 'deflate'),
       scheduler: this.options.scheduler,
       mode: clusterId === undefined ? 'create' : 'existing',
       // If the space cannot be measured, the next write reports what is wrong with the disk.

@@ -14,6 +14,8 @@ import { HISTORY_VISITS, type ScanPage, type Versions, VISITS_MAX } from './vers
 const PREFETCH_ROWS = 128;
 /** Number of rows after which a cursor offers its keys again, if the store has declined them. These rows may show that the disk is cold. */
 const OFFER_ROWS = 16;
+/** Number of keys from which a cursor counts as a scan. The records of an ordinary page stay below it. */
+const SCAN_KEYS_MIN = 512;
 
 export interface StoredPageOptions extends Pick<MergedPageOptions, 'start' | 'end' | 'limit' | 'reverse' | 'keysOnly'> {
   /** Parts of the range to read; by default all of it. */
@@ -77,8 +79,10 @@ class PageReader {
     private readonly time: Words,
   ) {
     const { parts, reverse } = options;
+    // A full page looks at one more row. A read of parts also passes the rows between them.
+    const expectedCount = parts === undefined ? options.limit + 1 : undefined;
     const open = ({ start, end }: Pick<StoredPageOptions, 'start' | 'end'>): EntryCursor =>
-      cursorOver(versions.newestRows(snapshot, { start, end, timestamp: reading.timestamp, reverse }));
+      cursorOver(versions.newestRows(snapshot, { start, end, timestamp: reading.timestamp, reverse, expectedCount }));
     this.rows =
       parts === undefined
         ? open(options)
@@ -194,7 +198,7 @@ export class VersionCursor {
     this.length = suffixes.length;
     this.head = versions.rowOf(prefix);
     this.time = wordsOf(timestamp);
-    this.snapshot = store.snapshot();
+    this.snapshot = store.snapshot(undefined, suffixes.length >= SCAN_KEYS_MIN ? 'scan' : 'request');
     this.drops = versions.drops;
   }
 

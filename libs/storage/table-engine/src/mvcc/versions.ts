@@ -1,5 +1,6 @@
 import {
   type Entry,
+  type KeyRange,
   type PointReader,
   type PointSnapshot,
   type PointStore,
@@ -324,14 +325,15 @@ export class Versions {
       end,
       timestamp,
       reverse = false,
-    }: Pick<PageOptions, 'start' | 'end' | 'timestamp'> & { readonly reverse?: boolean },
+      expectedCount,
+    }: Pick<PageOptions, 'start' | 'end' | 'timestamp'> & Pick<KeyRange, 'reverse' | 'expectedCount'>,
   ): AsyncIterable<Entry> | Iterable<Entry> {
     const omit = { timeOf: deletionTime, through: timestamp };
     const drops = this.dropsIn(snapshot);
     const met = drops.within({ start, end }, timestamp);
     if (met.length === 0) {
       const range = this.shownRange(start, end);
-      return this.shown(snapshot.range({ start: range.start, end: range.end, reverse, omit }));
+      return this.shown(snapshot.range({ start: range.start, end: range.end, reverse, omit, expectedCount }));
     }
     const impliedTimeOf = this.dropTime(drops, met, timestamp);
     const parts = outsideVacant({ start, end }, met).map((part) =>

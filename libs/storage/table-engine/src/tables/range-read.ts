@@ -52,13 +52,13 @@ export class RangeRead implements Iterable<Entry>, AsyncIterable<Entry> {
 
   /** @param held returns the view, or throws if its files may be gone. A transaction has a new view after each write. */
   constructor(
-    { start, end, reverse = false, limit = Infinity, omit }: KeyRange,
+    { start, end, reverse = false, limit = Infinity, omit, expectedCount = limit }: KeyRange,
     private readonly held: () => View,
     private readonly context: ReadContext,
     purpose: ReadPurpose,
   ) {
     // The caller may reuse its buffers while the read lasts.
-    this.range = { start: Buffer.from(start), end: Buffer.from(end), reverse, limit, omit, purpose };
+    this.range = { start: Buffer.from(start), end: Buffer.from(end), reverse, limit, omit, expectedCount, purpose };
   }
 
   [Symbol.iterator](): Iterator<Entry> {
@@ -88,6 +88,7 @@ export class RangeRead implements Iterable<Entry>, AsyncIterable<Entry> {
 interface Range extends Bounds {
   readonly reverse: boolean;
   readonly limit: number;
+  readonly expectedCount: number;
   readonly omit: KeyRange['omit'];
   readonly purpose: ReadPurpose;
 }
@@ -241,10 +242,10 @@ class Walk implements EntryCursor {
   }
 
   private seek(bound: Uint8Array): MergingCursor {
-    const { start, end } = this.range;
+    const { start, end, purpose, expectedCount } = this.range;
     this.origin = compareBytes(bound, start) < 0 ? start : compareBytes(bound, end) > 0 ? end : bound;
     this.at = NONE;
-    const owner = { purpose: this.range.purpose, readAhead: this.readAhead };
+    const owner = { purpose, readAhead: this.readAhead, expectedCount: expectedCount - this.entryCount };
     return (this.cursor = this.view.cursor(this.restFrom(this.origin), owner));
   }
 

@@ -23,6 +23,8 @@ export interface CursorOwner {
   readonly purpose: ReadPurpose;
   /** Undefined if the owner cannot wait. */
   readonly readAhead: ReadAhead | undefined;
+  /** See `KeyRange.expectedCount`. */
+  readonly expectedCount?: number;
 }
 
 /** Returns a cursor over a span, which lies in the tables with the indexes `among`. */
@@ -31,12 +33,19 @@ export function runCursor(tables: readonly Table[], among: Blocks, span: Span, o
   return span.reverse === true ? new BackwardCursor(chunks, span) : new ForwardCursor(chunks, span);
 }
 
-/** Returns the blocks at which a span begins: as many as fit into `bytesMax`, but at least one. */
-export function firstBlocks(table: Table, among: Blocks & { readonly bytesMax: number }, { reverse }: Span): Blocks {
-  const take = (count: number): Blocks =>
-    reverse === true ? { low: among.high - count, high: among.high } : { low: among.low, high: among.low + count };
+/** Returns the blocks at which a span begins: as many as fit into `bytesMax`, but at least one, and none beyond `recordCount` records. */
+export function firstBlocks(
+  table: Table,
+  among: Blocks & { readonly bytesMax: number; readonly recordCount?: number },
+  { reverse }: Span,
+): Blocks {
+  const { low, high, bytesMax, recordCount = Infinity } = among;
+  const take = (count: number): Blocks => (reverse === true ? { low: high - count, high } : { low, high: low + count });
   let count = 1;
-  while (count < among.high - among.low && table.bytesOf(take(count + 1)) <= among.bytesMax) count++;
+  for (let records = 0; count < high - low; count++) {
+    records += table.countOf(reverse === true ? high - count : low + count - 1);
+    if (records >= recordCount || table.bytesOf(take(count + 1)) > bytesMax) break;
+  }
   return take(count);
 }
 
@@ -49,6 +58,8 @@ class Chunks {
   private low = 0;
   private high = 0;
   private bytesMax = 0;
+  /** Number of records that the owner expects beyond the blocks so far.  */
+  private expectedCount: number;
   /** Next blocks, once they are chosen. They belong to `table`. */
   private coming: Blocks | undefined;
   private fetch: Fetch | undefined;
@@ -59,7 +70,9 @@ class Chunks {
     private readonly unread: { low: number; high: number },
     private readonly span: Span,
     private readonly owner: CursorOwner | undefined,
-  ) {}
+  ) {
+    this.expectedCount = owner?.expectedCount ?? Infinity;
+  }
 
   /** Returns the next blocks; undefined at the end. */
   next(): Buffer | undefined {
@@ -72,10 +85,13 @@ class Chunks {
     this.insideBytes = table.startOf(Math.min(blocks.high, this.high - 1)) - table.startOf(blocks.low);
     if (this.span.reverse === true) this.high = blocks.low;
     else this.low = blocks.high;
+    // The span may begin at the end of the first block, so its records do not count.
+    if (this.bytesMax > 0)
+      for (let { low } = blocks; low < blocks.high; low++) this.expectedCount -= table.countOf(low);
     this.bytesMax = Math.max(this.bytesMax, 4 * bytes.length);
-    if (this.owner?.purpose === 'request') table.touch(bytes.length);
+    if (this.owner !== undefined && this.owner.purpose !== 'maintenance') table.touch(bytes.length);
     // A read that has come this far will probably go on. The disk then works while the reader does.
-    if (this.bytesMax > READ_BYTES_MAX) this.coming = this.choose(this.owner?.readAhead);
+    if (this.bytesMax > READ_BYTES_MAX && this.expectedCount > 0) this.coming = this.choose(this.owner?.readAhead);
     return bytes;
   }
 
@@ -95,10 +111,12 @@ class Chunks {
       this.table = this.tables[span.reverse === true ? --unread.high : unread.low++] as Table;
       ({ low: this.low, high: this.high } = this.table.blocksOf(span));
     }
+    // Deleted and replaced keys can make the owner read more than it has expected.
+    if (this.expectedCount <= 0) this.expectedCount = Infinity;
     const { table, low, high } = this;
     const fetches = readAhead?.isWorthwhile(table, this.bytesMax) === true;
     const bytesMax = Math.min(this.bytesMax, fetches ? readAhead.bytesMax : READ_BYTES_MAX);
-    const blocks = firstBlocks(table, { low, high, bytesMax }, span);
+    const blocks = firstBlocks(table, { low, high, bytesMax, recordCount: this.expectedCount }, span);
     if (fetches) this.fetch = readAhead.start(table, blocks);
     return blocks;
   }

@@ -18,9 +18,6 @@ const SAMPLED_BYTES_MAX = 512;
 /** Ratio of `stepBytes` to the step of a writer. A request needs several turns of the event loop, and waits for a step in each. */
 export const WRITER_STEPS = 2;
 
-/** Ratio of the records in a compressed block to `blockBytes`. Larger blocks save little more space, and slow point reads down. */
-const COMPRESSED_BLOCKS = 2;
-
 export type TableForm = 'plain' | 'compressed';
 
 export interface WriterContext {
@@ -55,7 +52,7 @@ export class RunWriter {
     private readonly expectedBytes = 0,
   ) {
     this.older = new OlderRecords(older);
-    this.builder = this.newBuilder(expectedBytes);
+    this.builder = new TableBuilder(context.sizes, expectedBytes);
     this.pacer = new Pacer(context.sizes.stepBytes / WRITER_STEPS, context.pause, context.folder.latency);
     // A fetch takes two turns of the event loop, so it must bring the bytes of several steps.
     this.readAhead = new ReadAhead(context.folder.prefetcher, 2 * context.sizes.stepBytes);
@@ -141,18 +138,10 @@ export class RunWriter {
     return this.older.estimate(bytes, at, hash);
   }
 
-  private newBuilder(expectedBytes: number): TableBuilder {
-    const { blockBytes, tableBytes } = this.context.sizes;
-    return new TableBuilder(
-      { blockBytes: (this.form === 'plain' ? 1 : COMPRESSED_BLOCKS) * blockBytes, tableBytes },
-      expectedBytes,
-    );
-  }
-
   private async endTable(): Promise<void> {
     if (this.builder.size === 0) return;
     const image = this.builder.finish();
-    this.builder = this.newBuilder(this.expectedBytes - this.writtenBytes - image.data.length);
+    this.builder = new TableBuilder(this.context.sizes, this.expectedBytes - this.writtenBytes - image.data.length);
     await this.writing;
     const { folder, roomFor } = this.context;
     await roomFor(image.data.length + image.summary.length);

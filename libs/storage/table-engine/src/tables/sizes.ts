@@ -4,7 +4,7 @@ export interface TableSizes {
   readonly memtableBytes: number;
   /** Size at which a table ends. */
   readonly tableBytes: number;
-  /** Size of a block: the amount that a point read fetches and verifies. A compressed block holds twice as much. At most 128 KiB. */
+  /** Size of a block: the amount that a point read fetches and verifies. At most 128 KiB. */
   readonly blockBytes: number;
   /** Memory for whole tables: those that are read most, and the newest. */
   readonly residentBytes: number;

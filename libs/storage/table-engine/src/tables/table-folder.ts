@@ -1,4 +1,4 @@
-import type { Clock, Compression, Disk, DiskFile, OpenOptions } from '@synod/runtime';
+import type { Clock, BlockCodec, Compression, Disk, DiskFile, OpenOptions } from '@synod/runtime';
 import { BlockCache } from './memory/block-cache';
 import { type Faults, isMissing } from './faults';
 import { decodeManifest, encodeManifest, MANIFEST, type RunEntry } from './manifest';
@@ -35,6 +35,7 @@ export interface FolderOptions {
   readonly pause: () => Promise<void>;
   readonly clock?: Pick<Clock, 'monotonicUs'> | undefined;
   readonly compression?: Compression | undefined;
+  readonly codec?: (() => BlockCodec) | undefined;
 }
 
 /**
@@ -55,6 +56,7 @@ export class TableFolder implements TableContext {
   private removed: Promise<void> = Promise.resolve();
   private committed: Promise<void> = Promise.resolve();
   private lastNumber = 0;
+  private readonly codec: FolderOptions['codec'];
   readonly sizes: TableSizes;
   readonly compression: Compression | undefined;
   readonly latency: ReadLatency;
@@ -66,10 +68,11 @@ export class TableFolder implements TableContext {
     private readonly disk: Disk,
     private readonly folder: string,
     readonly faults: Faults,
-    { sizes, pause, clock, compression }: FolderOptions,
+    { sizes, pause, clock, compression, codec }: FolderOptions,
   ) {
     this.sizes = sizes;
     this.compression = compression;
+    this.codec = codec;
     this.latency = new ReadLatency(clock);
     this.cache = new BlockCache(sizes.cacheBytes);
     this.prefetcher = new Prefetcher(this.latency, this.cache);
@@ -183,7 +186,7 @@ export class TableFolder implements TableContext {
 
   /** Like `write`, but compresses the table first. */
   async writeCompressed(image: TableImage): Promise<Table> {
-    return this.write(await compressTable(image, this.compression as Compression));
+    return this.write(await compressTable(image, this.compression as Compression, this.codec?.() ?? 'zstd'));
   }
 
   /** Removes those of some tables that belong to no version. */

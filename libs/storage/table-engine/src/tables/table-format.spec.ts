@@ -10,13 +10,14 @@ import { View } from './view';
 
 const keyOf = (index: number): Buffer => Buffer.from(`row/${String(index).padStart(3, '0')}`);
 
-// Commit 6f555e8f wrote the first sample. The second has the same rows in format 2. Neither ever changes.
+// Commit 6f555e8f wrote the first sample. The others have the same rows in formats 2 and 3. None ever changes.
 // The older run has the rows 0 to 199. The newer run removes every tenth row below
 // 100, and adds the rows 200 to 219.
 describe.each([
-  ['shadows', false],
-  ['compressed', true],
-])('the frozen tables of %s.tar.gz', (name, isCompressed) => {
+  ['shadows', undefined],
+  ['compressed', 'deflate'],
+  ['zstd', 'zstd'],
+])('the frozen tables of %s.tar.gz', (name, codec) => {
   let root: string;
   let folder: TableFolder;
 
@@ -37,7 +38,7 @@ describe.each([
   });
 
   it('every row has its value, and the removed rows are absent', () => {
-    expect(folder.runs.map((run) => run.hasCompressedTables)).toEqual([isCompressed, isCompressed]);
+    expect(folder.runs.map((run) => run.tables[0]?.summary.stored?.codec)).toEqual([codec, codec]);
     const view = new View([], folder.runs);
     for (let index = 0; index < 220; index++)
       expect(view.get(keyOf(index))).toEqual(index < 100 && index % 10 === 0 ? undefined : Buffer.alloc(600, index));

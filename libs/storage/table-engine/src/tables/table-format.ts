@@ -1,4 +1,4 @@
-import { ByteReader, ByteWriter, type Compression, crc32, FORMATS, SynodError } from '@synod/runtime';
+import { ByteReader, ByteWriter, type BlockCodec, type Compression, crc32, FORMATS, SynodError } from '@synod/runtime';
 import { buildFilter } from './bloom-filter';
 import {
   copyBytes,
@@ -23,7 +23,7 @@ import type { TableSizes } from './sizes';
 //   index     one record for each block. Key: the block's last key. Value: end offset (4) | CRC-32 (4) | number of records (2)
 //   shadows   records. Value: shadowed bytes up to the key (6). Optional: the first release with tables neither writes nor reads them.
 //
-// That is format 1. In format 2, each block is compressed, and the summary goes on:
+// That is format 1. In format 2, each block is compressed with DEFLATE, and in format 3 with Zstandard. Then the summary goes on:
 //
 //   summary   … | format (varint) | offset in the file after each block (blob, 4 bytes each)
 //
@@ -31,6 +31,8 @@ import type { TableSizes } from './sizes';
 //
 // A checksum never lies beside the bytes that it covers. The manifest holds that of each summary, and the summary holds those of the blocks.
 // So a block that is intact in itself, but old or in the wrong place, is found too. Source: Bonwick et al., "The Zettabyte File System", 2003.
+
+const FORMAT_OF: Readonly<Record<BlockCodec, number>> = { deflate: 2, zstd: FORMATS.table };
 
 export const INDEX_VALUE = { end: 0, checksum: 4, count: 8, bytes: 10 } as const;
 /** Minimum ratio of a block's size to the length of its key in the index. It keeps the index small if keys are long. */
@@ -59,8 +61,8 @@ export interface Summary {
   readonly shadowedBytes: number;
   readonly index: Buffer;
   readonly shadows: Buffer | undefined;
-  /** Offset in the file after each block. Only a compressed table has them. */
-  readonly storedEnds: Buffer | undefined;
+  /** Codec of a compressed table, and the offset in the file after each block. */
+  readonly stored: { readonly codec: BlockCodec; readonly ends: Buffer } | undefined;
 }
 
 export function decodeSummary(bytes: Buffer): Summary {
@@ -72,14 +74,15 @@ export function decodeSummary(bytes: Buffer): Summary {
     shadowedBytes: reader.varint(),
     index: reader.blob(),
     shadows: reader.isAtEnd ? undefined : reader.blob(),
-    storedEnds: reader.isAtEnd ? undefined : readStoredEnds(reader),
+    stored: reader.isAtEnd ? undefined : readStored(reader),
   };
 }
 
-function readStoredEnds(reader: ByteReader): Buffer {
+function readStored(reader: ByteReader): Summary['stored'] {
   const format = reader.varint();
-  if (format !== FORMATS.table) throw new SynodError('corrupt', `its format ${format} is unknown`);
-  return reader.blob();
+  const codec = (Object.keys(FORMAT_OF) as BlockCodec[]).find((each) => FORMAT_OF[each] === format);
+  if (codec === undefined) throw new SynodError('corrupt', `its format ${format} is unknown`);
+  return { codec, ends: reader.blob() };
 }
 
 /** Contents of a table file. */
@@ -91,15 +94,22 @@ export interface TableImage {
   readonly hashes: readonly number[];
 }
 
-/** Converts a table of format 1 to format 2. */
-export async function compressTable(plain: TableImage, compression: Compression): Promise<TableImage> {
+/** Converts a table of format 1 to the format of a codec. */
+export async function compressTable(
+  plain: TableImage,
+  compression: Compression,
+  codec: BlockCodec,
+): Promise<TableImage> {
   const head = Buffer.from(plain.summary);
   const { index } = decodeSummary(head);
   const values = Array.from(recordOffsets(index, 0, index.length), (at) => valueStart(index, at));
-  const { bytes: data, ends } = await compression.compress({
-    bytes: plain.data,
-    ends: values.map((at) => index.readUInt32LE(at + INDEX_VALUE.end)),
-  });
+  const { bytes: data, ends } = await compression.compress(
+    {
+      bytes: plain.data,
+      ends: values.map((at) => index.readUInt32LE(at + INDEX_VALUE.end)),
+    },
+    codec,
+  );
   const storedEnds = Buffer.alloc(4 * ends.length);
   for (const [block, end] of ends.entries()) {
     storedEnds.writeUInt32LE(end, 4 * block);
@@ -108,7 +118,7 @@ export async function compressTable(plain: TableImage, compression: Compression)
       (values[block] as number) + INDEX_VALUE.checksum,
     );
   }
-  return imageOf(data, new ByteWriter().raw(head).varint(FORMATS.table).blob(storedEnds).finish(), plain.hashes);
+  return imageOf(data, new ByteWriter().raw(head).varint(FORMAT_OF[codec]).blob(storedEnds).finish(), plain.hashes);
 }
 
 function imageOf(data: Buffer, summary: Buffer, hashes: readonly number[]): TableImage {

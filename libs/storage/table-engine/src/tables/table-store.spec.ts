@@ -2,7 +2,7 @@ import { copyFileSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync,
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { openDisk, readRange, systemCompression, systemTimers } from '@synod/runtime';
+import { type BlockCodec, openDisk, readRange, systemCompression, systemTimers } from '@synod/runtime';
 import { describeStore } from '@synod/runtime/testing';
 import { type Engine, ModelRun } from '../testing/model-run';
 import { SmallDisk } from '../testing/small-disk';
@@ -113,6 +113,8 @@ describe('against a model', () => {
     const more = {
       compression: systemCompression,
       mayCompress: true,
+      // Merges then meet tables of both formats.
+      codec: (): BlockCodec => (compress.mock.calls.length % 2 === 0 ? 'deflate' : 'zstd'),
       clock: { monotonicUs: () => (nowUs += 500) },
     };
     expect((await play(seed, undefined, more)).refusals).toBeGreaterThan(4);

@@ -1,6 +1,7 @@
 import { invariant } from '@synod/invariant';
 import {
   type Clock,
+  type BlockCodec,
   type Compression,
   type Disk,
   type Entry,
@@ -49,6 +50,8 @@ export interface TableStoreOptions {
   readonly compression?: Compression;
   /** Whether merges may compress tables, which needs `compression`. Default: false. */
   readonly mayCompress?: boolean;
+  /** Returns the codec for the next compressed table. Default: `zstd`. */
+  readonly codec?: () => BlockCodec;
   /** Folder on the disk. The caller must make sure that no other process writes to it. */
   readonly folder: string;
   /** Name of the folder in error messages. Default: `folder`. */

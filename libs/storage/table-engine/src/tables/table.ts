@@ -29,6 +29,8 @@ const aheadScratch = Buffer.allocUnsafeSlow(256 << 10);
 const STEP_BLOCKS_MAX = 4;
 /** Number of blocks in the first read ahead. Each further one reads twice as many, as long as they fit into the buffer. */
 const AHEAD_BLOCKS_MIN = 4;
+/** One point read of a scan in this many adds heat, and one of its misses enters the cache of blocks. */
+const SCAN_READS_PER_USE = 16;
 /** Number of shadow marks that are assumed for a table without any. */
 const EVEN_MARKS = 16;
 
@@ -57,7 +59,7 @@ interface Finger {
   at: number;
 }
 
-/** Contents of `scratch` and of `aheadScratch`. With two buffers, a read that steps back does not discard the blocks ahead. */
+/** Latest single block, and the contents of `aheadScratch`. With two buffers, a read that steps back does not discard the blocks ahead. */
 let latest: Fetched | undefined;
 let ahead: Fetched | undefined;
 
@@ -91,6 +93,9 @@ export class Table {
   reviewHeat = 0;
   /** Offset of the record that last added heat. */
   private touchedAt = -Infinity;
+  /** Number of the point reads of scans, and of those that have decompressed a block. */
+  private scanReads = 0;
+  private scanMisses = 0;
   /** Offset of each block's record in the index. */
   private readonly entries: Int32Array;
   /** Places of the latest point reads in two different blocks. Garbage collection reads two key ranges in turns. */
@@ -191,6 +196,11 @@ export class Table {
     return this.startOf(countBelow(this.summary.index, this.entries, key));
   }
 
+  /** Returns the number of records in a block. */
+  countOf(block: number): number {
+    return this.summary.index.readUInt16LE(this.fieldAt(block, INDEX_VALUE.count));
+  }
+
   bytesOf({ low, high }: Blocks): number {
     return this.startOf(high) - this.startOf(low);
   }
@@ -238,7 +248,7 @@ export class Table {
   private touchRecord(at: number, bytes: number, reader: Reader | undefined): void {
     if (Math.abs(at - this.touchedAt) < this.context.sizes.blockBytes || reader?.purpose === 'maintenance') return;
     this.touchedAt = at;
-    this.touch(bytes);
+    if (reader?.purpose !== 'scan' || ++this.scanReads % SCAN_READS_PER_USE === 0) this.touch(bytes);
   }
 
   /** Spreads the garbage evenly over a table that does not record its location. */
@@ -267,8 +277,9 @@ export class Table {
     const table = this.entry.number;
     // Deletions of a range and garbage collection read neighbouring keys, in turns with those of other tables.
     const isRepeat = block === this.finger.block || block === this.otherFinger.block;
-    if (this.resident !== undefined || this.file.isCompressed || (reader === undefined && isRepeat))
-      return this.readCached(block);
+    if (this.resident !== undefined || (reader === undefined && isRepeat)) return this.readCached(block);
+    if (this.file.isCompressed)
+      return reader?.purpose === 'scan' ? this.scanBlock(block, reader) : this.readCached(block);
     const cached = this.context.cache.get(table, block);
     if (cached !== undefined) return cached;
     if (reader !== undefined) {
@@ -285,6 +296,19 @@ export class Table {
     const bytes = this.read({ low: block, high: block + 1 }, scratch);
     if (reader !== undefined && bytes.buffer === scratch.buffer)
       latest = { reader, table, low: block, high: block + 1, bytes };
+    return bytes;
+  }
+
+  /** Returns a compressed block for a scan. Few of them enter the cache, so the blocks that other requests need stay there. */
+  private scanBlock(block: number, reader: Reader): Buffer {
+    const table = this.entry.number;
+    if (latest?.reader === reader && latest.table === table && latest.low === block) return latest.bytes;
+    const { cache } = this.context;
+    const cached = cache.get(table, block);
+    if (cached !== undefined) return cached;
+    const bytes = this.read({ low: block, high: block + 1 });
+    latest = { reader, table, low: block, high: block + 1, bytes };
+    if (++this.scanMisses % SCAN_READS_PER_USE === 0) cache.add(table, block, bytes);
     return bytes;
   }
 
@@ -319,10 +343,6 @@ export class Table {
       compareKey(index, this.entries[block] as number, key) >= 0 &&
       compareKey(index, this.entries[block - 1] as number, key) < 0
     );
-  }
-
-  private countOf(block: number): number {
-    return this.summary.index.readUInt16LE(this.fieldAt(block, INDEX_VALUE.count));
   }
 
   private fieldAt(block: number, field: number): number {

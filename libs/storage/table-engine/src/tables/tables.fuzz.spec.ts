@@ -142,15 +142,15 @@ describe('with correct checksums', () => {
   });
 });
 
-describe('a compressed table', () => {
+describe.each(['deflate', 'zstd'] as const)('a table compressed with %s', (codec) => {
   /** Reads a table whose blocks are the output of a faulty compressor, with correct checksums. */
   async function withCompressor(compress: (blocks: BlockList) => Promise<BlockList>): Promise<unknown[]> {
-    const { data, summary } = await compressTable(IMAGE, { ...systemCompression, compress });
+    const { data, summary } = await compressTable(IMAGE, { ...systemCompression, compress }, codec);
     return withSummary(summary, data);
   }
 
   it('gives the answers of the plain table, or none if it is damaged', async () => {
-    const { data, summary } = await compressTable(IMAGE, systemCompression);
+    const { data, summary } = await compressTable(IMAGE, systemCompression, codec);
     expect(await withSummary(summary, data)).toEqual(await withSummary(SUMMARY));
     await fuzz({
       samples: [Buffer.concat([data, summary])],
@@ -161,13 +161,13 @@ describe('a compressed table', () => {
   });
 
   it('is read or reported as corrupt if its summary has changed under a correct checksum', async () => {
-    const { data, summary } = await compressTable(IMAGE, systemCompression);
+    const { data, summary } = await compressTable(IMAGE, systemCompression, codec);
     await fuzz({ samples: [summary], parse: (bytes) => withSummary(bytes, data), isOwnError });
   });
 
   it('is read or reported as corrupt if a block has changed under a correct checksum', async () => {
     let sound: BlockList = { bytes: DATA, ends: [] };
-    await withCompressor(async (blocks) => (sound = await systemCompression.compress(blocks)));
+    await withCompressor(async (blocks) => (sound = await systemCompression.compress(blocks, codec)));
     const parse = (bytes: Buffer): Promise<unknown[]> =>
       withCompressor(async () => ({ ...sound, bytes: Buffer.concat([bytes], sound.bytes.length) }));
     await fuzz({ samples: [sound.bytes], parse, isOwnError });
@@ -175,7 +175,10 @@ describe('a compressed table', () => {
 
   it('is corrupt if a block holds more than its index says', async () => {
     const inflated = ({ bytes, ends }: BlockList): Promise<BlockList> =>
-      systemCompression.compress({ bytes: Buffer.alloc(6_000 * bytes.length), ends: ends.map((end) => 6_000 * end) });
+      systemCompression.compress(
+        { bytes: Buffer.alloc(6_000 * bytes.length), ends: ends.map((end) => 6_000 * end) },
+        codec,
+      );
     await expect(withCompressor(inflated)).rejects.toThrow('is malformed');
   });
 });

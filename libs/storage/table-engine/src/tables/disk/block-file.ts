@@ -1,13 +1,15 @@
-import { type Compression, crc32, type DiskFile, SynodError } from '@synod/runtime';
+import { type BlockCodec, type Compression, crc32, type DiskFile, SynodError } from '@synod/runtime';
 import type { Faults } from '../faults';
 import { areRecords, valueStart } from '../record';
 import { INDEX_VALUE, type Summary } from '../table-format';
 import type { ReadLatency } from './read-latency';
 
-/** Largest factor by which DEFLATE shrinks data. */
-const RATIO_MAX = 1_032;
-/** Size up to which decompressing costs the event loop less than passing the work to another thread. */
-export const INLINE_BYTES_MAX = 32 << 10;
+/** Largest factor by which a codec shrinks data. */
+const RATIO_MAX: Readonly<Record<BlockCodec, number>> = { deflate: 1_032, zstd: 32_768 };
+/** Size up to which decompressing costs less than passing the work to another thread, and holds the event loop for under a millisecond. */
+const INLINE_BYTES_MAX: Readonly<Record<BlockCodec, number>> = { deflate: 32 << 10, zstd: 256 << 10 };
+/** Buffer for the compressed bytes of a synchronous read, which all tables share. */
+const compressedScratch = Buffer.allocUnsafeSlow(256 << 10);
 
 /** Consecutive blocks of a table: from `low` up to, but excluding, `high`. */
 export interface Blocks {
@@ -33,7 +35,7 @@ export class BlockFile {
   /** Flag for each block whose record lengths are checked. On later reads, the checksum proves that they are the same. */
   private readonly wellFormed: Uint8Array;
   /** Undefined for a plain table. */
-  private readonly compression: Compression | undefined;
+  private readonly codec: BlockCodec | undefined;
 
   /** @param entries offset of each block's record in the index */
   constructor(
@@ -43,7 +45,7 @@ export class BlockFile {
     private readonly entries: Int32Array,
     private readonly context: FileContext,
   ) {
-    const { storedEnds } = summary;
+    const storedEnds = summary.stored?.ends;
     const startsOf = (endOf: (block: number) => number): Uint32Array =>
       new Uint32Array(entries.length + 1).map((_, block) => (block === 0 ? 0 : endOf(block - 1)));
     this.starts = startsOf((block) => this.fieldOf(block, INDEX_VALUE.end));
@@ -52,21 +54,27 @@ export class BlockFile {
         ? this.starts
         : startsOf((block) => (storedEnds.length === 4 * entries.length ? storedEnds.readUInt32LE(4 * block) : 0));
     this.wellFormed = new Uint8Array(entries.length);
-    this.compression = storedEnds && context.compression;
-    if (storedEnds !== undefined && this.compression === undefined)
+    this.codec = summary.stored?.codec;
+    if (this.codec !== undefined && context.compression === undefined)
       throw new SynodError('failed-precondition', `${name} is compressed, and only a storage node reads such tables`);
   }
 
   get isCompressed(): boolean {
-    return this.compression !== undefined;
+    return this.codec !== undefined;
+  }
+
+  /** Reports whether another thread should decompress so many bytes of records. */
+  isSlowToDecompress(bytes: number): boolean {
+    return this.codec !== undefined && bytes > INLINE_BYTES_MAX[this.codec];
   }
 
   /** Reports whether the blocks follow each other up to `dataBytes`, and have possible sizes. */
   fills(dataBytes: number): boolean {
+    const ratioMax = this.codec === undefined ? 1 : RATIO_MAX[this.codec];
     for (let low = 0; low < this.entries.length; low++) {
       const block = { low, high: low + 1 };
       const size = this.bytesOf(block);
-      if (size <= 0 || size > RATIO_MAX * sizeIn(this.storedStarts, block)) return false;
+      if (size <= 0 || size > ratioMax * sizeIn(this.storedStarts, block)) return false;
     }
     return dataBytes > 0 && this.storedStarts.at(-1) === dataBytes;
   }
@@ -78,13 +86,14 @@ export class BlockFile {
 
   /**
    * Returns the records of blocks, and blocks the event loop meanwhile.
-   * @param room buffer for the stored bytes, if they fit into it
+   * @param room buffer for the records of a plain table, if they fit into it
    * @throws {SynodError} `corrupt` if a block is damaged; `unavailable` if the disk fails
    */
   read(blocks: Blocks, room?: Buffer): Buffer {
     const { faults, latency } = this.context;
     const size = sizeIn(this.storedStarts, blocks);
-    const target = room !== undefined && size <= room.length ? room.subarray(0, size) : Buffer.allocUnsafe(size);
+    const spare = this.codec === undefined ? room : compressedScratch;
+    const target = spare !== undefined && size <= spare.length ? spare.subarray(0, size) : Buffer.allocUnsafe(size);
     const startUs = latency.nowUs();
     let filled: number;
     try {
@@ -101,10 +110,9 @@ export class BlockFile {
   async fetch(blocks: Blocks, faults: Faults): Promise<Buffer> {
     const stored = await this.fetchStored(blocks, this.file, faults);
     const size = this.bytesOf(blocks);
-    const records =
-      this.compression === undefined || size <= INLINE_BYTES_MAX
-        ? this.decompressNow(blocks, stored)
-        : await this.compression.decompress(stored, size);
+    const records = this.isSlowToDecompress(size)
+      ? await this.context.compression?.decompress(stored, size, this.codec as BlockCodec)
+      : this.decompressNow(blocks, stored);
     return this.checkRecords(blocks, records, faults);
   }
 
@@ -136,11 +144,11 @@ export class BlockFile {
 
   /** Returns undefined if the bytes are malformed. */
   private decompressNow(blocks: Blocks, stored: Buffer): Buffer | undefined {
-    if (this.compression === undefined) return stored;
-    const { latency } = this.context;
+    if (this.codec === undefined) return stored;
+    const { latency, compression } = this.context;
     const startUs = latency.nowUs();
     try {
-      return this.compression.decompressNow(stored, this.bytesOf(blocks));
+      return compression?.decompressNow(stored, this.bytesOf(blocks), this.codec);
     } finally {
       latency.noteWork(startUs);
     }

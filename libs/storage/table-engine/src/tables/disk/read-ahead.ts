@@ -1,5 +1,5 @@
 import type { Table } from '../table';
-import { type Blocks, INLINE_BYTES_MAX } from './block-file';
+import type { Blocks } from './block-file';
 import type { Prefetcher } from './prefetcher';
 
 /** Read of blocks on another thread. */
@@ -30,7 +30,7 @@ export class ReadAhead {
   isWorthwhile(table: Table, bytes: number): boolean {
     if (table.resident !== undefined) return false;
     const { latency } = this.prefetcher;
-    return (table.file.isCompressed && bytes > INLINE_BYTES_MAX) || (latency.isCold && latency.offload());
+    return table.file.isSlowToDecompress(Math.min(bytes, this.bytesMax)) || (latency.isCold && latency.offload());
   }
 
   start(table: Table, blocks: Blocks): Fetch {
