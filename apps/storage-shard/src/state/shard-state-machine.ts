@@ -2,7 +2,7 @@ import { invariant } from '@synod/invariant';
 import type { StateMachine } from '@synod/groups';
 import { type BatchResult, isDefinitionKey, writesOf } from '@synod/messages';
 import { crc32, type PointStore, type PointTransaction, STORE_VERSION } from '@synod/runtime';
-import { Drops } from '@synod/table-engine';
+import { Drops, rowsOfRemoval } from '@synod/table-engine';
 import {
   beganBefore,
   type Change,
@@ -258,7 +258,7 @@ export class ShardStateMachine implements StateMachine<ShardResult> {
     const command = decodeCommand(bytes);
     if (command.kind === 'mutate') return writesOf(command.batch.mutations).map(({ key }) => versions.rowOf(key));
     if (command.kind === 'expire') return command.keys.map((key) => versions.rowOf(key));
-    if (command.kind === 'collect') return command.versions.flatMap((id) => versions.rowsOf(id));
+    if (command.kind === 'collect') return command.versions.flatMap((id) => rowsOfRemoval(versions, id));
     if (!('work' in command)) return [];
     return [...command.work.reads, ...command.work.writes].map(({ key }) => versions.rowOf(keyBytes(key)));
   }

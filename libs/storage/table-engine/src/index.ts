@@ -6,14 +6,19 @@ export {
   Versions,
   type PageOptions,
   type ScanEntry,
-  type GarbagePage,
   type KeyWindow,
-  type VersionId,
-  type WriteSpan,
   type ScanPage,
-  type SurveyOptions,
   type Version,
 } from './mvcc/versions';
+export { keysChangedAfter, visitWrites, type WriteSpan } from './mvcc/changes';
+export {
+  droppedRows,
+  garbageBelow,
+  type GarbagePage,
+  removeVersion,
+  rowsOfRemoval,
+  type VersionId,
+} from './mvcc/garbage';
 export { type Drop, Drops } from './mvcc/drops';
 export {
   type StoredPageOptions,
@@ -23,7 +28,8 @@ export {
   VersionCursor,
 } from './mvcc/stored-reads';
 export { isCold, prefetchNewest } from './mvcc/value-prefetch';
-export type { Piece } from './mvcc/pieces';
+export type { Piece } from './mvcc/sizes/pieces';
+export { sampleKeys, type SurveyOptions, surveyRange } from './mvcc/sizes/survey';
 export { mergedPage, type MergedPageOptions } from './mvcc/merged-page';
-export { type CountedKey, type KeySpan, SizeEstimate } from './mvcc/size-estimate';
+export { type CountedKey, type KeySpan, SizeEstimate } from './mvcc/sizes/size-estimate';
 export type { Part, Parts } from './mvcc/parts-cursor';

@@ -54,7 +54,7 @@ export const FORGETTING_MUTANTS: readonly Mutant[] = [
     name: 'replaced-version-collected-early',
     area: 'forgetting',
     breaks: 'A version stays until the floor has passed the write that replaced the version.',
-    file: 'libs/storage/table-engine/src/mvcc/versions.ts',
+    file: 'libs/storage/table-engine/src/mvcc/garbage.ts',
     find: 'else if (replacedAt <= floor)',
     replace: 'else',
   },

@@ -9,7 +9,7 @@ const SCANS = {
   title: 'a scan returns each key once while ordered shards empty, fill again, split and change their leaders',
 };
 const SAMPLES = {
-  file: 'libs/storage/table-engine/src/mvcc/sample.spec.ts',
+  file: 'libs/storage/table-engine/src/mvcc/sizes/sample.spec.ts',
   title: 'a sample counts no replaced, deleted, collected or moved row',
 };
 
@@ -94,7 +94,7 @@ export const SHARD_CONTENTS_MUTANTS: readonly Mutant[] = [
     name: 'sample-counts-old-values',
     area: 'splits',
     breaks: 'The size of a shard leaves out old versions.',
-    file: 'libs/storage/table-engine/src/mvcc/versions.ts',
+    file: 'libs/storage/table-engine/src/mvcc/sizes/survey.ts',
     find: 'version !== place.version',
     replace: 'false',
     test: SAMPLES,

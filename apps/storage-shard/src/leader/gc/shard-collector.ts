@@ -1,5 +1,5 @@
 import type { Clock, Probes } from '@synod/runtime';
-import type { Drop, VersionId } from '@synod/table-engine';
+import { type Drop, droppedRows, type VersionId } from '@synod/table-engine';
 import type { Timestamp } from '@synod/two-phase-commit';
 import type { Leadership, Term } from '../leadership';
 import type { ShardHostOptions } from '../options';
@@ -75,7 +75,7 @@ export class ShardCollector {
     const mayHaveLeftRows = (): boolean => memory.replacements !== replacements;
     let hasSearched = false;
     for (const drop of ripe) {
-      for await (const hidden of versions.droppedRows(rows.store, drop, WORK.command / WORK.dropped)) {
+      for await (const hidden of droppedRows(versions, rows.store, drop, WORK.command / WORK.dropped)) {
         this.leadership.assertStill(term);
         if (hidden.length > 0 && !hasSearched) {
           // The older versions of a key must go first, or they would reappear once the key is written again.

@@ -8,7 +8,7 @@ import {
   type NewestValue,
 } from '@synod/messages';
 import { type Clock, KEY_COST_BYTES, type Probes, successor, SynodError, tooLarge, type Work } from '@synod/runtime';
-import type { ScanPage, Version } from '@synod/table-engine';
+import { type ScanPage, surveyRange, type Version } from '@synod/table-engine';
 import type { Key, Lock, Timestamp, ShardId } from '@synod/two-phase-commit';
 import type { Gate } from '../gate/gate';
 import type { GuardedRows } from '../gate/guarded-rows';
@@ -184,7 +184,7 @@ export class ShardReads {
     const options = { start, end: end.length === 0 ? undefined : end, limit, pieceBytes };
     await this.slice(work);
     // The footprint is empty, because the scans of the pieces are checked.
-    const pieces = await this.rows.read({}, ({ rows }) => rows.keys.versions.survey(rows.store, options));
+    const pieces = await this.rows.read({}, ({ rows }) => surveyRange(rows.keys.versions, rows.store, options));
     return { kind: 'surveyed', pieces };
   }
 

@@ -1,5 +1,6 @@
 import { type Change, overlapOf, type ScanRange, type ShardDrop } from '@synod/messages';
 import { type Probes, SynodError } from '@synod/runtime';
+import { visitWrites } from '@synod/table-engine';
 import type { Key, Lock, ShardId, Timestamp } from '@synod/two-phase-commit';
 import type { Gate } from '../gate/gate';
 import { type RangeRead, keysIn } from './reads';
@@ -101,7 +102,7 @@ export class ShardChanges {
       limit = 2 * Math.max(bytes, bytesMax);
     };
     const { keys, store } = this.state.rows;
-    await keys.versions.visitWrites(store, { ...bounds, afterTs, throughTs }, (key, ts) => {
+    await visitWrites(keys.versions, store, { ...bounds, afterTs, throughTs }, (key, ts) => {
       if (ts > throughTs) return;
       const id = { key: keyText(key), ts };
       ids.push(id);

@@ -9,6 +9,7 @@ import {
 } from '@synod/messages';
 import { type Probes, SynodError, type Tracer } from '@synod/runtime';
 import { isFinal, type Key, type Refusal, type ShardId, type Timestamp, type Work } from '@synod/two-phase-commit';
+import { keysChangedAfter } from '@synod/table-engine';
 import type { Gate, Yielded } from '../gate/gate';
 import type { GuardedRows, VoteOutcome } from '../gate/guarded-rows';
 import type { ShardWork } from '../../state/commands';
@@ -250,7 +251,7 @@ function reasonOf(refusal: Refusal): string {
  * must hold the range's lock during the check.
  */
 async function isUnchanged(rows: ShardRowsReader, { start, end, readTs }: ReadRange): Promise<boolean> {
-  for await (const key of rows.keys.versions.keysChangedAfter(rows.store, readTs, start, end))
+  for await (const key of keysChangedAfter(rows.keys.versions, rows.store, readTs, start, end))
     if (isJobRowKey(start) || !isJobRowKey(key)) return false;
   // A deletion leaves a version only until the safe point passes it.
   return rows.safePoint <= readTs;

@@ -2,7 +2,7 @@ import { slotPrefix, type SurvivingLog } from '@synod/groups';
 import { InvariantViolation } from '@synod/invariant';
 import { TIMESTAMP_MAX } from '@synod/messages';
 import { type PointStore, type PointTransaction, prefixEnd, readRange, SynodError, withSnapshot } from '@synod/runtime';
-import type { KeyWindow, ScanEntry } from '@synod/table-engine';
+import { keysChangedAfter, type KeyWindow, type ScanEntry } from '@synod/table-engine';
 import {
   beganBefore,
   type Decision,
@@ -174,7 +174,7 @@ export class ShardCopy {
   }
 
   keysChangedAfter(ts: Timestamp): AsyncGenerator<Buffer> {
-    return this.machine.rows.keys.versions.keysChangedAfter(this.store, ts);
+    return keysChangedAfter(this.machine.rows.keys.versions, this.store, ts);
   }
 
   /** Yields the newest values of all keys, in pages of about 1 MiB. */

@@ -1,4 +1,5 @@
 import { withMaintenanceSnapshot } from '@synod/runtime';
+import { sampleKeys } from '@synod/table-engine';
 import { keyText } from '../../state/rows/key-text';
 import type { Stretch } from './cuts';
 import type { LedShard } from './led-shard';
@@ -20,7 +21,7 @@ export function stretchesOf(led: LedShard, splitBytes: number, storedBytes: numb
   return withMaintenanceSnapshot(store, keys.whole, async (snapshot) => {
     const stretches: Stretch[] = [];
     let count = 0;
-    for await (const sample of keys.versions.sample(snapshot, strideBytes)) {
+    for await (const sample of sampleKeys(keys.versions, snapshot, strideBytes)) {
       if (++count % STEP_SAMPLES === 0) await led.rest();
       if (sample !== undefined)
         stretches.push({ start: keyText(sample.key), bytes: sample.bytes, writtenTs: sample.version });

@@ -4,9 +4,11 @@ import { deadlineAt } from '@synod/metadata';
 import {
   type Drop,
   type Drops,
+  garbageBelow,
   type GarbagePage,
   mergedPage,
   type MergedPageOptions,
+  removeVersion,
   type ScanPage,
   type StoredPageOptions,
   storedPages,
@@ -360,7 +362,7 @@ export class ShardRowsReader extends ShardRows {
 
   /** Searches for old versions that are safe to delete. Reads at or above the safe point do not need them. */
   oldVersions(pageRows: number): AsyncGenerator<GarbagePage> {
-    return this.keys.versions.garbage(this.store, this.safePoint, pageRows);
+    return garbageBelow(this.keys.versions, this.store, this.safePoint, pageRows);
   }
 
   /** Yields, in pages, the transactions that began in `[fromTs, toTs)`. Includes only those with a stored decision record or outcome. */
@@ -440,7 +442,7 @@ export class ShardRowsWriter extends ShardRows {
   }
 
   dropVersion(id: VersionId): void {
-    this.keys.versions.remove(this.transaction, id);
+    removeVersion(this.keys.versions, this.transaction, id);
   }
 
   /** @param added drop that is new among `drops`, if any */

@@ -8,9 +8,12 @@ import { DEFAULT_SIZES } from '../tables/sizes';
 import { TableStore } from '../tables/table-store';
 import { type Drop, Drops } from './drops';
 import { mergedPage } from './merged-page';
-import { SizeEstimate } from './size-estimate';
+import { SizeEstimate } from './sizes/size-estimate';
 import { storedPages, VersionCursor } from './stored-reads';
 import { type ScanEntry, Versions } from './versions';
+import { droppedRows, garbageBelow, removeVersion } from './garbage';
+import { keysChangedAfter, visitWrites } from './changes';
+import { surveyRange } from './sizes/survey';
 
 const bytes = (text: string): Buffer => Buffer.from(text, 'latin1');
 const EMPTY = bytes('');
@@ -34,11 +37,11 @@ class Bench {
 
   async collect(floor: bigint): Promise<void> {
     const { store, versions } = this;
-    for await (const { garbage } of versions.garbage(store, floor, 2))
-      for (const id of garbage) store.transaction((tx) => versions.remove(tx, id));
+    for await (const { garbage } of garbageBelow(versions, store, floor, 2))
+      for (const id of garbage) store.transaction((tx) => removeVersion(versions, tx, id));
     for (const drop of versions.drops.all.filter(({ ts }) => ts <= floor))
-      for await (const hidden of versions.droppedRows(store, drop, 2))
-        for (const id of hidden) store.transaction((tx) => versions.remove(tx, id));
+      for await (const hidden of droppedRows(versions, store, drop, 2))
+        for (const id of hidden) store.transaction((tx) => removeVersion(versions, tx, id));
     store.transaction((tx) => versions.putDrops(tx, new Drops(versions.drops.all.filter(({ ts }) => ts > floor))));
   }
 
@@ -67,7 +70,7 @@ class Bench {
       pages: pages.map(({ entries }) => entries.map(plain)),
       located,
       points: await Promise.all(KEYS.map((key) => versions.readAt(store, bytes(key), timestamp))),
-      changed: await Array.fromAsync(versions.keysChangedAfter(store, timestamp, start, end)),
+      changed: await Array.fromAsync(keysChangedAfter(versions, store, timestamp, start, end)),
     };
   }
 
@@ -82,7 +85,7 @@ class Bench {
       versions.liveTimestamp(store, key),
       versions.newestDeadline(store, key),
     ]);
-    return { size, keys, pieces: await versions.survey(store, { ...ALL, pieceBytes: 1 }) };
+    return { size, keys, pieces: await surveyRange(versions, store, { ...ALL, pieceBytes: 1 }) };
   }
 
   rows(): unknown[] {
@@ -154,9 +157,9 @@ it('a key that is written between the search and the removal of dropped rows sta
   const { store, versions } = bench;
   bench.put('a', 1n, LARGE);
   bench.drop(dropOf('a', 'b', 2n, true));
-  const hidden = (await Array.fromAsync(versions.droppedRows(store, dropOf('a', 'b', 2n, true), 9))).flat();
+  const hidden = (await Array.fromAsync(droppedRows(versions, store, dropOf('a', 'b', 2n, true), 9))).flat();
   bench.put('a', 3n, 'new');
-  for (const id of hidden) store.transaction((tx) => versions.remove(tx, id));
+  for (const id of hidden) store.transaction((tx) => removeVersion(versions, tx, id));
   expect([hidden.length, versions.newest(store, bytes('a'))?.version]).toEqual([1, 3n]);
 });
 
@@ -171,7 +174,7 @@ it('the writes of a span include the hidden versions, and no deletion by a drop'
   bench.put('b', 4n, 'v');
   const visits: string[] = [];
   const span = { ...ALL, afterTs: 0n, throughTs: 9n };
-  await bench.versions.visitWrites(bench.store, span, (key, ts) => visits.push(`${key.toString()}${ts}`));
+  await visitWrites(bench.versions, bench.store, span, (key, ts) => visits.push(`${key.toString()}${ts}`));
   expect(visits).toEqual(['a1', 'b4', 'b2']);
 });
 

@@ -1,6 +1,7 @@
 import * as fc from 'fast-check';
 import { MemoryStore } from '@synod/runtime/testing';
 import { type ScanEntry, Versions } from './versions';
+import { garbageBelow, removeVersion } from './garbage';
 
 const bytes = (text: string): Buffer => Buffer.from(text, 'latin1');
 const versions = new Versions(bytes('p'));
@@ -36,10 +37,10 @@ it('every value is stored once', () => {
 
 it('the duplicate of a version stays if the key is overwritten after the search', async () => {
   const store = storeWith([['k', 'old']], 1);
-  for await (const { garbage } of versions.garbage(store, 1n, 10)) {
+  for await (const { garbage } of garbageBelow(versions, store, 1n, 10)) {
     expect(garbage).toMatchObject([{ kind: 'copy' }]);
     store.transaction((tx) => versions.put(tx, bytes('k'), 2n, bytes('new')));
-    for (const id of garbage) store.transaction((tx) => versions.remove(tx, id));
+    for (const id of garbage) store.transaction((tx) => removeVersion(versions, tx, id));
   }
   expect(await versions.readAt(store, bytes('k'), 1n)).toEqual({ value: bytes('old'), version: 1n });
 });
@@ -127,8 +128,8 @@ it('collection changes no read at or above the floor, and leaves only the rows t
         const read = () =>
           Promise.all([floor, floor + 1, 99].map((ts) => versions.page(store, { ...ALL, timestamp: BigInt(ts) })));
         const before = await read();
-        for await (const { garbage } of versions.garbage(store, BigInt(floor), pageRows)) {
-          for (const id of garbage) store.transaction((tx) => versions.remove(tx, id));
+        for await (const { garbage } of garbageBelow(versions, store, BigInt(floor), pageRows)) {
+          for (const id of garbage) store.transaction((tx) => removeVersion(versions, tx, id));
           expect(await read()).toEqual(before);
         }
         const needed = new MemoryStore();

@@ -5,19 +5,26 @@ import {
   type PointSnapshot,
   type PointStore,
   type PointTransaction,
-  readRange,
-  type SampledEntry,
-  successor,
   withSnapshot,
 } from '@synod/runtime';
 import type { EntryCursor } from '../tables/entry-cursor';
-import { HEADER_BYTES as RECORD_HEADER_BYTES } from '../tables/record';
 import { type Drop, Drops, outsideVacant } from './drops';
 import { HistoryReader } from './history-reader';
-import { bisect, joinPieces, picksOf, type Piece, totalBytes } from './pieces';
 import { type DropTime, RowsAfterDrops } from './rows-after-drops';
 import { VersionKeys, type VersionRow } from './version-keys';
-import { HAS_DEADLINE, HEADER_BYTES, missingValue, TAG, tagOf, TIMESTAMP_BYTES } from './version-row';
+import {
+  deadlineOf,
+  deletionTime,
+  HEADER_BYTES,
+  INLINE_BYTES_MAX,
+  lendRow,
+  missingValue,
+  TAG,
+  tagOf,
+  TIMESTAMP_BYTES,
+  timestampIn,
+  tombstoneRow,
+} from './version-row';
 
 /** State of a key after one write. */
 export interface Version {
@@ -50,33 +57,6 @@ export interface PageOptions {
   readonly slice?: Promise<void> | undefined;
 }
 
-/** Key range and limits of a survey, which divides the range into pieces and estimates their sizes. */
-export interface SurveyOptions {
-  readonly start: Buffer;
-  /** Exclusive end of the range. Undefined to include all keys from `start` on. */
-  readonly end: Buffer | undefined;
-  /** Maximum number of rows to read. */
-  readonly limit: number;
-  readonly pieceBytes: number;
-}
-
-/** Live key that stands for others in an estimate. */
-export interface SampledKey {
-  readonly key: Buffer;
-  readonly version: bigint;
-  /** Estimated size of the keys and newest values for which it stands. */
-  readonly bytes: number;
-}
-
-/** Key range `[start, end)`, and the span of time `(afterTs, throughTs]`. */
-export interface WriteSpan {
-  readonly start: Uint8Array;
-  /** Undefined to include all keys from `start` on. */
-  readonly end: Uint8Array | undefined;
-  readonly afterTs: bigint;
-  readonly throughTs: bigint;
-}
-
 /** Selection of keys: those of a range, or those that pass a test. */
 export type KeyWindow = { readonly start: Buffer; readonly end: Buffer } | ((key: Buffer) => boolean);
 
@@ -90,52 +70,12 @@ export interface ScanPage {
   readonly emptySources?: readonly Versions[] | undefined;
 }
 
-/** Entry in the history of a key, without the value. */
-export interface VersionId {
-  readonly key: Buffer;
-  readonly version: bigint;
-  /**
-   * Kind of the version, which determines how it is removed:
-   * - `plain`: a small value, stored in a single row. Removing it needs no read.
-   * - `linked`: a large value or a deletion. Each has a second row in another table.
-   * - `copy`: the duplicate of a newest version, written by `putTwice`. The version itself stays.
-   * - `dropped`: a newest version that a drop hides.
-   */
-  readonly kind: 'plain' | 'linked' | 'copy' | 'dropped';
-}
-
-/** One page of results from a scan for obsolete versions. */
-export interface GarbagePage {
-  /**
-   * Obsolete versions, invisible to all reads at or above the garbage-collection floor. The caller must remove them in the order returned,
-   * page after page.
-   */
-  readonly garbage: readonly VersionId[];
-  /** Number of versions examined. */
-  readonly visited: number;
-}
-
-const timestampBits = new DataView(new ArrayBuffer(TIMESTAMP_BYTES));
-/**
- * Maximum size of a value that is stored inline, in the version's row. An inline value must be copied when its key is overwritten. A
- * separately stored value costs one more row and one more read.
- */
-export const INLINE_BYTES_MAX = 512;
 /** Maximum number of keys that one page examines. Bounds the work for a range with many deleted keys. */
 export const VISITS_MAX = 20_000;
 /** Number of keys that did not exist at the timestamp, after which a page ends. Its client may then take a newer timestamp. */
 export const NEWER_KEYS_MAX = 4_096;
 /** Cost of one read from a key's history, expressed as a number of examined keys. It counts toward the work limit of a page. */
 export const HISTORY_VISITS = 20;
-/** Maximum bytes of large values to read for a size estimate. The remaining large values are assumed to have the mean size. */
-const SAMPLED_BYTES_MAX = 256 << 10;
-/**
- * Ratio of the requested piece size to the size of the subranges that `survey` measures. Subranges are joined into pieces, so a higher
- * ratio gives pieces of more even size.
- */
-const SURVEY_FINENESS = 4;
-/** Lowest ratio of the size of keys and values to the size of their rows that a survey assumes. */
-const SURVEY_SCALE_MIN = 1 / 2;
 
 /**
  * Keeps the versions of every key in a store (multi-version concurrency control). Writing and reading the newest version need
@@ -236,12 +176,6 @@ export class Versions {
   /** Returns the store key that a write of a key reads. */
   rowOf(key: Uint8Array): Buffer {
     return this.keys.newest(key).finish();
-  }
-
-  /** Returns the store keys that `remove` may read. */
-  rowsOf({ key, version, kind }: VersionId): Buffer[] {
-    if (kind === 'dropped') return [this.rowOf(key)];
-    return kind === 'plain' ? [] : [this.rowOf(key), this.keys.history(key, version).finish()];
   }
 
   /** Returns the place of the row with the store key `stored`; undefined if the row belongs to no table. */
@@ -387,165 +321,6 @@ export class Versions {
     return { value: Buffer.alloc(0), version: timestamp, deadline: deadlineOf(row) };
   }
 
-  /**
-   * Calls `visit` once for each write or deletion in a span, but not for the deletions of `drops`. Reads the newest version of every key,
-   * from a snapshot taken at once.
-   */
-  visitWrites(store: PointStore, span: WriteSpan, visit: (key: Buffer, timestamp: bigint) => void): Promise<void> {
-    const { start, end, afterTs, throughTs } = span;
-    const dropTimes = new Set(this.drops.all.map(({ ts }) => ts));
-    return withSnapshot(store, async (snapshot) => {
-      for await (const { key: stored, value: row } of this.shown(snapshot.range(this.shownRange(start, end)))) {
-        const newestTs = row.readBigInt64BE();
-        if (newestTs <= afterTs) continue;
-        const key = this.keys.keyOfNewest(stored);
-        if (newestTs <= throughTs) visit(key, newestTs);
-        // The history may hold a duplicate of the newest version.
-        const from = this.keys.history(key, newestTs <= throughTs ? newestTs - 1n : throughTs).finish();
-        for await (const older of snapshot.range({ start: from, end: this.keys.history(key, afterTs).finish() })) {
-          const version = this.keys.versionOfHistory(older.key);
-          if (!dropTimes.has(version)) visit(key, version);
-        }
-      }
-    });
-  }
-
-  /** Yields the keys in `[start, end)` that were written or deleted after `timestamp`, in order. Reads the newest version of each key. */
-  async *keysChangedAfter(
-    store: PointStore,
-    timestamp: bigint,
-    start: Uint8Array = Buffer.alloc(0),
-    end?: Uint8Array,
-  ): AsyncGenerator<Buffer> {
-    const snapshot = store.snapshot();
-    const { drops } = this;
-    try {
-      for await (const { key: stored, value: row } of this.newestRows(snapshot, { start, end, timestamp })) {
-        const key = this.keys.keyOfNewest(stored);
-        if ((this.dropOf(key, row, drops)?.ts ?? row.readBigInt64BE()) > timestamp) yield key;
-      }
-    } finally {
-      snapshot.release();
-    }
-  }
-
-  /**
-   * Divides a key range into pieces of similar size, counting keys and their newest values. Reads only the first rows of the range, and
-   * uses the store's size estimates for the rest.
-   */
-  async survey(store: PointStore, options: SurveyOptions): Promise<Piece[]> {
-    const { start, end, limit, pieceBytes } = options;
-    const { head, storedBytes } = await withSnapshot(store, (snapshot) => this.measureHead(snapshot, options));
-    const last = head[limit - 1];
-    if (last === undefined) return joinPieces(start, head, pieceBytes);
-    // The store's estimate includes headers and prefixes, and omits the separate values. The first rows may all be deletions.
-    const scale = Math.max(SURVEY_SCALE_MIN, totalBytes(head) / storedBytes);
-    const measure = async (from: Buffer, to: Buffer | undefined): Promise<number> =>
-      (await store.approximateBytes?.(this.shownRange(from, to))) ?? 0;
-    const tail = await bisect(successor(last.start), end, pieceBytes / scale / SURVEY_FINENESS, measure);
-    return joinPieces(start, [...head, ...tail.map((piece) => ({ ...piece, bytes: piece.bytes * scale }))], pieceBytes);
-  }
-
-  /**
-   * Yields about one live key for each `strideBytes` of keys and newest values, in any order, and each at most once. Yields undefined for a
-   * pick that does not count, such as an old version, a deletion, or a key outside the window.
-   */
-  async *sample(snapshot: PointSnapshot, strideBytes: number): AsyncGenerator<SampledKey | undefined> {
-    // A row does not tell the size of its large value, so such keys are picked by their values.
-    for (const range of [this.shownRange(Buffer.alloc(0), undefined), this.keys.valuesRange()])
-      for await (const entry of picksOf(snapshot, range, strideBytes)) yield entry && this.liveKeyOf(snapshot, entry);
-  }
-
-  /**
-   * Yields pages of versions that are safe to delete. Among a key's versions at or below `floor`, only the newest must stay. If that
-   * version is a tombstone, it is safe to delete too. Keeps no snapshot open between pages.
-   */
-  async *garbage(store: PointStore, floor: bigint, pageRows: number): AsyncGenerator<GarbagePage> {
-    /** Most recently scanned key with a version at or below the garbage-collection floor. */
-    let covered: Buffer | undefined;
-    /**
-     * Newest obsolete version of the key being scanned. Its removal is deferred until the key's older versions are removed. Otherwise an
-     * old value would reappear.
-     */
-    const deferred: VersionId[] = [];
-    for (let range = this.keys.historyRange(); ;) {
-      const rows = await readRange(store, { ...range, limit: pageRows });
-      const garbage: VersionId[] = [];
-      for (const { key: stored, value: row } of rows) {
-        const version = this.keys.versionOfHistory(stored);
-        if (version > floor) continue;
-        const tag = tagOf(row);
-        const id: VersionId = {
-          key: this.keys.keyOfHistory(stored),
-          version,
-          kind: tag === TAG.inline ? 'plain' : 'linked',
-        };
-        if (covered?.equals(id.key) === true) {
-          garbage.push(id);
-          continue;
-        }
-        covered = id.key;
-        garbage.push(...deferred.splice(0));
-        const replacedAt = row.readBigInt64BE();
-        if (tag === TAG.deleted) deferred.push(id);
-        else if (replacedAt === version) deferred.push({ ...id, kind: 'copy' });
-        else if (replacedAt <= floor) deferred.push(id);
-      }
-      const last = rows[pageRows - 1];
-      if (last === undefined) garbage.push(...deferred);
-      yield { garbage, visited: rows.length };
-      if (last === undefined) return;
-      range = { ...range, start: successor(last.key) };
-    }
-  }
-
-  /**
-   * Yields pages of the rows that a drop hides. They are safe to delete once the `garbage` at a floor at or above the drop's timestamp is
-   * gone. Before that, an older value would reappear. Keeps no snapshot open between pages.
-   */
-  async *droppedRows(store: PointStore, { start, end, upTo }: Drop, pageRows: number): AsyncGenerator<VersionId[]> {
-    for (let range = this.shownRange(start, end); ;) {
-      const rows = await readRange(store, { ...range, limit: pageRows });
-      const hidden: VersionId[] = [];
-      for (const { key: stored, value: row } of rows) {
-        const [key, version] = [this.keys.keyOfNewest(stored), timestampIn(row, 0, row.length)];
-        if (version <= upTo && tagOf(row) !== TAG.deleted && this.shows(key))
-          hidden.push({ key, version, kind: 'dropped' });
-      }
-      yield hidden;
-      const last = rows[pageRows - 1];
-      if (last === undefined) return;
-      range = { ...range, start: successor(last.key) };
-    }
-  }
-
-  /** Removes an obsolete version that `garbage` or `droppedRows` reported. Does nothing if the version is already gone. */
-  remove(transaction: PointTransaction, { key, version, kind }: VersionId): void {
-    if (kind === 'dropped') return this.removeDropped(transaction, key, version);
-    // After an overwrite, the history has the only copy of the version.
-    if (kind === 'copy' && transaction.get(this.keys.newest(key).lend())?.readBigInt64BE() !== version) return;
-    const row = kind === 'linked' ? transaction.get(this.keys.history(key, version).lend()) : undefined;
-    const tag = row && tagOf(row);
-    transaction.remove(this.keys.history(key, version).lend());
-    if (tag === TAG.separate) transaction.remove(this.keys.value(key, version).lend());
-    // The key may have been written again since the search.
-    if (tag === TAG.deleted && this.newestTimestamp(transaction, key) === version)
-      transaction.remove(this.keys.newest(key).lend());
-  }
-
-  /** Returns undefined if the picked row holds no newest value. */
-  liveKeyOf(reader: PointReader, { key: stored, valueBytes, weight }: SampledEntry): SampledKey | undefined {
-    const place = this.keys.parse(stored);
-    if (place === undefined || !this.shows(place.key)) return undefined;
-    const { table, key } = place;
-    const row = this.newestRow(reader, key);
-    if (row === undefined) return undefined;
-    const version = row.readBigInt64BE();
-    if (table === 'values' ? version !== place.version : tagOf(row) !== TAG.inline) return undefined;
-    const size = table === 'values' ? valueBytes : (this.decode(reader, key, row).value as Buffer).length;
-    return { key, version, bytes: weight * (key.length + size) };
-  }
-
   /** Returns the newest row of a key. In place of a row that a drop at or below `timestamp` hides, returns the drop's tombstone. */
   newestRow(reader: PointReader, key: Uint8Array, timestamp?: bigint): Buffer | undefined {
     const row = reader.get(this.keys.newest(key).lend());
@@ -569,7 +344,7 @@ export class Versions {
   }
 
   /** Returns the drop that hides the newest row of a key, if any. */
-  private dropOf(key: Uint8Array, row: Buffer, drops = this.drops): Drop | undefined {
+  dropOf(key: Uint8Array, row: Buffer, drops = this.drops): Drop | undefined {
     if (drops.all.length === 0 || tagOf(row) === TAG.deleted) return undefined;
     return drops.hiding(key, timestampIn(row, 0, row.length));
   }
@@ -601,16 +376,8 @@ export class Versions {
     this.drops = drops;
   }
 
-  private removeDropped(transaction: PointTransaction, key: Buffer, version: bigint): void {
-    const row = transaction.get(this.keys.newest(key).lend());
-    // The key may have been written again since the search.
-    if (row?.readBigInt64BE() !== version) return;
-    transaction.remove(this.keys.newest(key).lend());
-    if (tagOf(row) === TAG.separate) transaction.remove(this.keys.value(key, version).lend());
-  }
-
   /** Leaves out the newest rows whose keys fail the test of the window. */
-  private shown(rows: AsyncIterable<Entry> | Iterable<Entry>): AsyncIterable<Entry> | Iterable<Entry> {
+  shown(rows: AsyncIterable<Entry> | Iterable<Entry>): AsyncIterable<Entry> | Iterable<Entry> {
     const { window, keys } = this;
     if (typeof window !== 'function') return rows;
     return (async function* () {
@@ -633,31 +400,6 @@ export class Versions {
     return row;
   }
 
-  /**
-   * Measures the first `limit` rows of a key range. Returns each row's start key and size, and the total space that these rows take in
-   * table files.
-   */
-  private async measureHead(snapshot: PointSnapshot, { start, end, limit }: SurveyOptions) {
-    const head: Piece[] = [];
-    const sampled = { count: 0, bytes: 0 };
-    let storedBytes = 0;
-    for await (const { key: stored, value: row } of snapshot.range({ ...this.shownRange(start, end), limit })) {
-      const key = this.keys.keyOfNewest(stored);
-      const drop = this.dropOf(key, row);
-      const shown = drop === undefined ? row : tombstoneRow(drop.ts);
-      const isSeparate = tagOf(shown) === TAG.separate;
-      const isGuessed = isSeparate && sampled.bytes >= SAMPLED_BYTES_MAX;
-      const size = isGuessed ? sampled.bytes / sampled.count : this.decode(snapshot, key, shown).value?.length;
-      if (isSeparate) {
-        sampled.count++;
-        sampled.bytes += size ?? 0;
-      }
-      head.push({ start: key, bytes: size === undefined ? 0 : key.length + size });
-      storedBytes += RECORD_HEADER_BYTES + stored.length + row.length;
-    }
-    return { head, storedBytes };
-  }
-
   /** Returns the version at `timestamp` of a key that has changed since. */
   async readHistory(
     snapshot: PointSnapshot,
@@ -675,12 +417,8 @@ export class Versions {
       ?.then((row) => row && this.decode(values, key, row.value, this.keys.versionOfHistory(row.key)));
   }
 
-  private decode(
-    reader: PointReader,
-    key: Uint8Array,
-    row: Buffer,
-    version = timestampIn(row, 0, row.length),
-  ): Version {
+  /** Returns the version in a row of the tables `newest` and `history`. */
+  decode(reader: PointReader, key: Uint8Array, row: Buffer, version = timestampIn(row, 0, row.length)): Version {
     const deadline = deadlineOf(row);
     const end = deadline === undefined ? row.length : row.length - TIMESTAMP_BYTES;
     if (tagOf(row) === TAG.inline) return { value: row.subarray(HEADER_BYTES, end), version, deadline };
@@ -689,49 +427,4 @@ export class Versions {
     if (value === undefined) throw missingValue(version);
     return { value, version, deadline };
   }
-}
-
-const rowBytes = Buffer.allocUnsafeSlow(HEADER_BYTES + INLINE_BYTES_MAX + TIMESTAMP_BYTES);
-const rowFields = new DataView(rowBytes.buffer, rowBytes.byteOffset);
-/** Views of `rowBytes`, by their length. */
-const lentRows: Buffer[] = [];
-
-/** Returns the row of a version, in a buffer that the next call reuses. A `ByteWriter` would overwrite the store key that it has lent. */
-function lendRow(timestamp: bigint, value: Uint8Array | undefined, deadline: bigint | undefined): Buffer {
-  const flag = deadline === undefined ? 0 : HAS_DEADLINE;
-  let length = HEADER_BYTES;
-  rowFields.setBigInt64(0, timestamp);
-  if (value === undefined) rowBytes[TIMESTAMP_BYTES] = TAG.deleted;
-  else if (value.length > INLINE_BYTES_MAX) rowBytes[TIMESTAMP_BYTES] = TAG.separate | flag;
-  else {
-    rowBytes[TIMESTAMP_BYTES] = TAG.inline | flag;
-    rowBytes.set(value, length);
-    length += value.length;
-  }
-  if (deadline !== undefined) {
-    rowFields.setBigInt64(length, deadline);
-    length += TIMESTAMP_BYTES;
-  }
-  return (lentRows[length] ??= rowBytes.subarray(0, length));
-}
-
-/** Returns the timestamp of the row from `start` to `end`. `readBigInt64BE` would allocate four bigints. */
-function timestampIn(bytes: Buffer, start: number, end: number): bigint {
-  if (end - start < HEADER_BYTES) throw new RangeError('the row of a version is cut off');
-  for (let at = 0; at < TIMESTAMP_BYTES; at++) timestampBits.setUint8(at, bytes[start + at] as number);
-  return timestampBits.getBigInt64(0);
-}
-
-function tombstoneRow(timestamp: bigint): Buffer {
-  return Buffer.from(lendRow(timestamp, undefined, undefined));
-}
-
-function deletionTime(bytes: Buffer, start: number, end: number): bigint | undefined {
-  const isDeletion = end - start >= HEADER_BYTES && bytes[start + TIMESTAMP_BYTES] === TAG.deleted;
-  return isDeletion ? timestampIn(bytes, start, end) : undefined;
-}
-
-function deadlineOf(row: Buffer): bigint | undefined {
-  if ((row.readUInt8(TIMESTAMP_BYTES) & HAS_DEADLINE) === 0) return undefined;
-  return row.readBigInt64BE(row.length - TIMESTAMP_BYTES);
 }

@@ -3,9 +3,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import * as fc from 'fast-check';
 import { openDisk, systemTimers } from '@synod/runtime';
-import { TableStore } from '../tables/table-store';
+import { TableStore } from '../../tables/table-store';
 import { bisect, totalBytes } from './pieces';
-import { Versions } from './versions';
+import { Versions } from '../versions';
+import { surveyRange } from './survey';
 
 /** Returns a size estimator that counts one megabyte for each of the given keys. */
 const measureOf = (keys: readonly Buffer[]) => async (from: Buffer, to: Buffer | undefined) =>
@@ -50,7 +51,7 @@ it.each([100, 600])('a survey that reads 100 of 12,000 rows of %i bytes finds ev
     );
     await store.flush();
     const [start, end] = [Buffer.from('orders/'), Buffer.from('orders0')];
-    const pieces = await versions.survey(store, { start, end, limit: 100, pieceBytes: bytes / 4 });
+    const pieces = await surveyRange(versions, store, { start, end, limit: 100, pieceBytes: bytes / 4 });
     expect(pieces[0]?.start).toEqual(start);
     expect(Math.abs(totalBytes(pieces) / bytes - 1)).toBeLessThan(0.2);
     const firstRows = [...pieces.map((piece) => keys.findIndex((key) => key.compare(piece.start) >= 0)), keys.length];

@@ -2,11 +2,13 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { openDisk, systemTimers, withSnapshot } from '@synod/runtime';
-import { DEFAULT_SIZES } from '../tables/sizes';
-import { Table } from '../tables/table';
-import { TableStore } from '../tables/table-store';
-import { Dice } from '../testing/model-rows';
-import { Versions } from './versions';
+import { DEFAULT_SIZES } from '../../tables/sizes';
+import { Table } from '../../tables/table';
+import { TableStore } from '../../tables/table-store';
+import { Dice } from '../../testing/model-rows';
+import { Versions } from '../versions';
+import { garbageBelow, removeVersion } from '../garbage';
+import { sampleKeys } from './survey';
 
 const keyOf = (index: number) => Buffer.from(String(index).padStart(6, '0'));
 const sum = (sizes: Map<number, number>, from = 0, to = Infinity) =>
@@ -43,7 +45,7 @@ function write(index: number, size: number | undefined) {
 function estimate(strideBytes: number) {
   return withSnapshot(store, async (snapshot) => {
     const sizes = new Map<number, number>();
-    for await (const sample of versions.sample(snapshot, strideBytes))
+    for await (const sample of sampleKeys(versions, snapshot, strideBytes))
       if (sample !== undefined) sizes.set(Number(sample.key), sample.bytes + (sizes.get(Number(sample.key)) ?? 0));
     return sizes;
   });
@@ -56,8 +58,8 @@ it('a sample counts no replaced, deleted, collected or moved row', async () => {
     for (let count = 0; count < 2_000 >> round; count++)
       write(dice.below(800), [undefined, 0, 30, 400, 600, 5_000][dice.below(6)]);
     if (round % 3 === 1)
-      for await (const { garbage } of versions.garbage(store, timestamp, 500))
-        store.transaction((tx) => garbage.forEach((id) => versions.remove(tx, id)));
+      for await (const { garbage } of garbageBelow(versions, store, timestamp, 500))
+        store.transaction((tx) => garbage.forEach((id) => removeVersion(versions, tx, id)));
     // With a point on every byte, the estimate is exact.
     expect(await estimate(1)).toEqual(model);
     expect(Math.abs(sum(await estimate(sum(model) / 4_096)) / sum(model) - 1)).toBeLessThan(0.03);

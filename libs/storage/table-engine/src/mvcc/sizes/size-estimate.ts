@@ -6,8 +6,10 @@
 // Source: the maximum heuristic in Veach & Guibas, "Optimally Combining Sampling Techniques", SIGGRAPH 1995.
 import { type ForwardRange, type PointSnapshot, type PointStore, type SampledEntry, successor } from '@synod/runtime';
 import { picksOf } from './pieces';
-import { HEADER_BYTES, missingValue, TAG, tagOf } from './version-row';
-import { INLINE_BYTES_MAX, type Versions } from './versions';
+import { HEADER_BYTES, missingValue, TAG, tagOf } from '../version-row';
+import { INLINE_BYTES_MAX } from '../version-row';
+import type { Versions } from '../versions';
+import { liveKeyOf } from './survey';
 
 /** Live key, with the keys for which it stands. */
 export interface CountedKey {
@@ -123,7 +125,7 @@ export class SizeEstimate {
   private sampleLargeValues(): Promise<Sample> {
     const { versions, snapshot } = this;
     return this.refined(versions.keys.valuesRange(), PICKS.values, (entry) => {
-      const live = versions.liveKeyOf(snapshot, entry);
+      const live = liveKeyOf(versions, snapshot, entry);
       return live && { key: live.key, size: entry.valueBytes, weight: entry.weight };
     });
   }

@@ -1,10 +1,10 @@
 import { withSnapshot } from '@synod/runtime';
-import { DEFAULT_SIZES } from '../tables/sizes';
-import { Table } from '../tables/table';
-import { Dice } from '../testing/model-rows';
-import { RowBench } from '../testing/row-bench';
+import { DEFAULT_SIZES } from '../../tables/sizes';
+import { Table } from '../../tables/table';
+import { Dice } from '../../testing/model-rows';
+import { RowBench } from '../../testing/row-bench';
 import { SizeEstimate } from './size-estimate';
-import { Versions } from './versions';
+import { Versions } from '../versions';
 
 let bench: RowBench;
 let versions: Versions;
