@@ -79,6 +79,7 @@ export class TableFolder implements TableContext {
     this.residency = new Residency({
       sizes,
       tables: this.tables,
+      cache: this.cache,
       pacer: new Pacer(2 * sizes.stepBytes, pause),
       runs: () => this.runs,
       read: (table) => this.prefetcher.read(table, { low: 0, high: table.blockCount }, faults),
@@ -290,6 +291,7 @@ export class TableFolder implements TableContext {
   private remove(table: Table): void {
     if (!this.tables.delete(table)) return;
     this.residency.drop(table);
+    this.cache.forget(table.entry.number, table.blockCount);
     this.leavingBytes += table.entry.dataBytes;
     this.removed = this.removed
       .then(() => table.file.close())

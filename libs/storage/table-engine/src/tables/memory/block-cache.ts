@@ -34,6 +34,12 @@ export class BlockCache {
     return this.newerBytes + this.olderBytes;
   }
 
+  /** Drops the blocks of a table that is removed or resident. In a large cache, they would stay for a long time. */
+  forget(table: number, blockCount: number): void {
+    this.newerBytes -= removeFrom(this.newer, table, blockCount);
+    this.olderBytes -= removeFrom(this.older, table, blockCount);
+  }
+
   /** Keeps a block if it is small enough. The block must never change. */
   add(table: number, block: number, contents: Buffer): void {
     if (!this.takes(contents.length)) return;
@@ -51,4 +57,16 @@ export class BlockCache {
     this.newer.set(table * BLOCKS_MAX + block, bytes);
     this.newerBytes += size;
   }
+}
+
+/** Removes the blocks of a table from a generation, and returns the memory that they have taken. */
+function removeFrom(generation: Map<number, Buffer>, table: number, blockCount: number): number {
+  let bytes = 0;
+  for (let id = table * BLOCKS_MAX, end = id + blockCount; id < end && generation.size > 0; id++) {
+    const block = generation.get(id);
+    if (block === undefined) continue;
+    generation.delete(id);
+    bytes += block.length + ENTRY_BYTES;
+  }
+  return bytes;
 }

@@ -4,6 +4,7 @@ import { readRange, withMaintenanceSnapshot } from '@synod/runtime';
 import { Dice } from '../../testing/model-rows';
 import { keyOf, rangeOf, RowBench, SIZES, TABLE_ROWS, valueOf } from '../../testing/row-bench';
 import { BlockFile } from '../disk/block-file';
+import type { TableSizes } from '../sizes';
 
 const TABLES = 32;
 const ROWS = TABLES * TABLE_ROWS;
@@ -85,6 +86,19 @@ describe.each(['plain', 'compressed'])('%s tables of four times the budget, afte
     await bench.write(ROWS, ROWS + 10 * TABLE_ROWS);
     expect(await get(1_000, evenlyIn(0, 5))).toBe(0);
     await bench.store.dropRange(rangeOf(0, 2 * ROWS));
+    expect(bench.store.usage.cacheBytes).toBe(0);
+  });
+
+  it('cached blocks leave memory when their table is loaded or removed', async () => {
+    const usedAfterReads = async (sizes: Partial<TableSizes>): Promise<number> => {
+      await bench.reopen({ sizes: { ...SIZES, ...sizes } });
+      await get(TABLE_ROWS, (read) => read);
+      return bench.store.usage.cacheBytes;
+    };
+    const [residentBytes, cacheBytes] = [BUDGET / 2, BUDGET / 2];
+    expect(await usedAfterReads({ residentBytes, cacheBytes })).toBe(await usedAfterReads({ residentBytes }));
+    expect(await usedAfterReads({ cacheBytes })).toBeGreaterThan(SIZES.tableBytes);
+    await bench.store.dropRange(rangeOf(0, ROWS));
     expect(bench.store.usage.cacheBytes).toBe(0);
   });
 

@@ -4,6 +4,7 @@ import { HEADER_BYTES, recordEnd, valueStart } from '../record';
 import type { Run } from '../run';
 import type { TableSizes } from '../sizes';
 import type { Table } from '../table';
+import type { BlockCache } from './block-cache';
 import { ResidentData } from './resident-data';
 
 // Heat counts the reads that a table would need without memory. The constants give it for each block of the table. At a heat of 1, the reads
@@ -24,6 +25,7 @@ export interface ResidencyContext {
   readonly sizes: TableSizes;
   /** All open tables. */
   readonly tables: ReadonlySet<Table>;
+  readonly cache: BlockCache;
   readonly pacer: Pacer;
   /** Returns the present runs, newest first. */
   runs(): readonly Run[];
@@ -153,7 +155,9 @@ export class Residency {
     for (let at = hashKeys(bytes, 0, hashes, pacer); at < bytes.length; at = hashKeys(bytes, at, hashes, pacer))
       await pacer.pause();
     // A merge may have removed the table meanwhile.
-    if (this.hot.has(table)) table.resident = new ResidentData(bytes, hashes);
+    if (!this.hot.has(table)) return;
+    table.resident = new ResidentData(bytes, hashes);
+    this.context.cache.forget(table.entry.number, table.blockCount);
   }
 
   private giveUp(table: Table): void {
