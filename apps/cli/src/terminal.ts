@@ -97,7 +97,8 @@ export function progressBar(stream: NodeJS.WriteStream, firstText: string): Prog
     stream: direct as unknown as NodeJS.WriteStream,
     barCompleteChar: '█',
     barIncompleteChar: '░',
-    barsize: 20,
+    // A narrow terminal needs its room for the text.
+    barsize: Math.min(20, Math.ceil((stream.columns || Infinity) / 4)),
     clearOnComplete: true,
     // Cuts long lines. The default turns off the terminal's line wrapping, and Ctrl-C would leave the wrapping off.
     linewrap: true,
