@@ -9,9 +9,9 @@ import {
 import { cursorOver, type EntryCursor } from '../tables/entry-cursor';
 import type { HistoryReader } from './history-reader';
 import { isCold, PREFETCH_KEYS_MAX, WantedValues } from './value-prefetch';
+import { INLINE_BYTES_MAX } from './version-row';
 import {
   HISTORY_VISITS,
-  INLINE_BYTES_MAX,
   NEWER_KEYS_MAX,
   type PageOptions,
   type ScanEntry,
