@@ -59,6 +59,7 @@ const NODES = [
     'export class NodeWatches { written() {} replaced() {} elected() {} stop() {} awaitsAny() { return false; } }',
   ],
   [/storage-shard.src.node.notifier\.ts$/, 'export class Notifier {}'],
+  [/table-engine.src.mvcc.sizes.survey\.ts$/, EMPTY],
   [/table-engine.src.mvcc.parts-cursor\.ts$/, EMPTY],
 ];
 

@@ -29,7 +29,8 @@ export {
 } from './mvcc/stored-reads';
 export { isCold, prefetchNewest } from './mvcc/value-prefetch';
 export type { Piece } from './mvcc/sizes/pieces';
-export { sampleKeys, type SurveyOptions, surveyRange } from './mvcc/sizes/survey';
+export { sampleKeys } from './mvcc/sizes/sampled-keys';
+export { type SurveyOptions, surveyRange } from './mvcc/sizes/survey';
 export { mergedPage, type MergedPageOptions } from './mvcc/merged-page';
 export { type CountedKey, type KeySpan, SizeEstimate } from './mvcc/sizes/size-estimate';
 export type { Part, Parts } from './mvcc/parts-cursor';

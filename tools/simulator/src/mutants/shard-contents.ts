@@ -94,7 +94,7 @@ export const SHARD_CONTENTS_MUTANTS: readonly Mutant[] = [
     name: 'sample-counts-old-values',
     area: 'splits',
     breaks: 'The size of a shard leaves out old versions.',
-    file: 'libs/storage/table-engine/src/mvcc/sizes/survey.ts',
+    file: 'libs/storage/table-engine/src/mvcc/sizes/sampled-keys.ts',
     find: 'version !== place.version',
     replace: 'false',
     test: SAMPLES,

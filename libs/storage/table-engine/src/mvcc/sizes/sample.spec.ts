@@ -8,7 +8,7 @@ import { TableStore } from '../../tables/table-store';
 import { Dice } from '../../testing/model-rows';
 import { Versions } from '../versions';
 import { garbageBelow, removeVersion } from '../garbage';
-import { sampleKeys } from './survey';
+import { sampleKeys } from './sampled-keys';
 
 const keyOf = (index: number) => Buffer.from(String(index).padStart(6, '0'));
 const sum = (sizes: Map<number, number>, from = 0, to = Infinity) =>

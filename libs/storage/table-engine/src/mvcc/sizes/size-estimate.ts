@@ -9,7 +9,7 @@ import { picksOf } from './pieces';
 import { HEADER_BYTES, missingValue, TAG, tagOf } from '../version-row';
 import { INLINE_BYTES_MAX } from '../version-row';
 import type { Versions } from '../versions';
-import { liveKeyOf } from './survey';
+import { liveKeyOf } from './sampled-keys';
 
 /** Live key, with the keys for which it stands. */
 export interface CountedKey {

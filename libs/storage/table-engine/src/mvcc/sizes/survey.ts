@@ -1,16 +1,8 @@
-// Estimates of where the live keys of a range lie, and how large they are.
-import {
-  type PointReader,
-  type PointSnapshot,
-  type PointStore,
-  type SampledEntry,
-  successor,
-  withSnapshot,
-} from '@synod/runtime';
+import { type PointSnapshot, type PointStore, successor, withSnapshot } from '@synod/runtime';
 import { HEADER_BYTES as RECORD_HEADER_BYTES } from '../../tables/record';
 import { TAG, tagOf, tombstoneRow } from '../version-row';
 import type { Versions } from '../versions';
-import { bisect, joinPieces, picksOf, type Piece, totalBytes } from './pieces';
+import { bisect, joinPieces, type Piece, totalBytes } from './pieces';
 
 /** Key range and limits of a survey, which divides the range into pieces and estimates their sizes. */
 export interface SurveyOptions {
@@ -20,14 +12,6 @@ export interface SurveyOptions {
   /** Maximum number of rows to read. */
   readonly limit: number;
   readonly pieceBytes: number;
-}
-
-/** Live key that stands for others in an estimate. */
-export interface SampledKey {
-  readonly key: Buffer;
-  readonly version: bigint;
-  /** Estimated size of the keys and newest values for which it stands. */
-  readonly bytes: number;
 }
 
 /** Maximum bytes of large values to read for a size estimate. The remaining large values are assumed to have the mean size. */
@@ -80,36 +64,4 @@ async function measureHead(versions: Versions, snapshot: PointSnapshot, { start,
     storedBytes += RECORD_HEADER_BYTES + stored.length + row.length;
   }
   return { head, storedBytes };
-}
-
-/**
- * Yields about one live key for each `strideBytes` of keys and newest values, in any order, and each at most once. Yields undefined for a
- * pick that does not count, such as an old version, a deletion, or a key outside the window.
- */
-export async function* sampleKeys(
-  versions: Versions,
-  snapshot: PointSnapshot,
-  strideBytes: number,
-): AsyncGenerator<SampledKey | undefined> {
-  // A row does not tell the size of its large value, so such keys are picked by their values.
-  for (const range of [versions.shownRange(Buffer.alloc(0), undefined), versions.keys.valuesRange()])
-    for await (const entry of picksOf(snapshot, range, strideBytes))
-      yield entry && liveKeyOf(versions, snapshot, entry);
-}
-
-/** Returns undefined if the picked row holds no newest value. */
-export function liveKeyOf(
-  versions: Versions,
-  reader: PointReader,
-  { key: stored, valueBytes, weight }: SampledEntry,
-): SampledKey | undefined {
-  const place = versions.keys.parse(stored);
-  if (place === undefined || !versions.shows(place.key)) return undefined;
-  const { table, key } = place;
-  const row = versions.newestRow(reader, key);
-  if (row === undefined) return undefined;
-  const version = row.readBigInt64BE();
-  if (table === 'values' ? version !== place.version : tagOf(row) !== TAG.inline) return undefined;
-  const size = table === 'values' ? valueBytes : (versions.decode(reader, key, row).value as Buffer).length;
-  return { key, version, bytes: weight * (key.length + size) };
 }
