@@ -2,6 +2,7 @@ import { World } from '@synod/simulation';
 import { TableStore } from '../tables/table-store';
 import { Dice } from '../testing/model-rows';
 import { SmallDisk } from '../testing/small-disk';
+import { removeVersion } from './garbage';
 import { Versions } from './versions';
 
 // A storage node with two million keys, at 1/128 of all sizes.
