@@ -1,8 +1,8 @@
 import protobuf from 'protobufjs';
 import type { MessageTypes } from '../gen/types';
-import { converterOf } from './converter';
+import { codeOf, type GeneratedCode } from './generated-code';
 import loaderOptions from '../loader-options.json';
-import { messageType } from './schema';
+import { bareType, typesIn } from './schema';
 import { WireWriter } from './wire-writer';
 import { WireError } from './wire-error';
 
@@ -58,47 +58,28 @@ export function messageCodec<Name extends keyof MessageTypes>(
 
 /** Returns a codec that builds its type at the first message. Most programs use only a few of the codecs that they hold. */
 function lazyCodec(name: string): MessageCodec<unknown, unknown> {
-  let codec: MessageCodec<unknown, unknown> | undefined;
-  return {
-    encode: (message) => (codec ??= createCodec(name)).encode(message),
-    decode: (bytes) => (codec ??= createCodec(name)).decode(bytes),
-  };
-}
-
-function createCodec(name: string): MessageCodec<unknown, unknown> {
-  const type = messageType(name);
-  // The encoder accepts our objects as they are, except for the names of enums. So only messages with enums are converted first.
-  const ready = namesEnum(type, new Set())
-    ? (message: unknown) => type.fromObject(message as Record<string, unknown>)
-    : (message: unknown) => message as protobuf.Message;
-  const converter = converterOf(type);
+  let code: GeneratedCode | undefined;
+  let hasEnums: boolean | undefined;
   return {
     encode: (message) => {
-      const bytes = writer.encode(type, ready(message));
+      code ??= codeOf(bareType(name));
+      // The encoder accepts our objects as they are, except for the names of enums. So only messages with enums are converted first.
+      hasEnums ??= typesIn(name).some((type) => type instanceof protobuf.Enum);
+      const bytes = writer.encode(code, hasEnums ? code.fromObject(message as object) : (message as object));
       const pieces = (message as { readonly [ENCODED]?: readonly Buffer[] })[ENCODED];
       return pieces === undefined ? bytes : Buffer.concat([bytes, ...pieces]);
     },
     // protobufjs returns fields as Buffers only if its input is a Buffer. From a plain Uint8Array it returns plain arrays, which print and
     // compare differently.
     decode: (bytes) => {
+      code ??= codeOf(bareType(name));
       try {
-        return converter.toObject(type.decode(asBuffer(bytes)), CONVERSION);
+        return code.toObject(code.decode(asBuffer(bytes)), CONVERSION);
       } catch (cause) {
         throw new WireError((cause as Error).message, { cause });
       }
     },
   };
-}
-
-/** Reports whether this type or a nested message has an enum field. */
-function namesEnum(type: protobuf.Type, seen: Set<protobuf.Type>): boolean {
-  if (seen.has(type)) return false;
-  seen.add(type);
-  return type.fieldsArray.some((field) => {
-    const { resolvedType } = field.resolve();
-    if (resolvedType === null) return false;
-    return resolvedType instanceof protobuf.Enum || namesEnum(resolvedType, seen);
-  });
 }
 
 function asBuffer(bytes: Uint8Array): Buffer {

@@ -24,7 +24,7 @@ export class WireWriter {
   private starts: number[] = [];
 
   /** Encodes a message into a new buffer. */
-  encode(type: protobuf.Type, message: object): Buffer {
+  encode(type: Pick<protobuf.Type, 'encode'>, message: object): Buffer {
     return this.build(() => type.encode(message, this as unknown as protobuf.Writer));
   }
 
