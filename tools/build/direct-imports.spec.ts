@@ -21,6 +21,13 @@ const HEAVY = [
   'apps/cli/src/doctor/',
 ];
 
+/** Parts that only jobs and imports need. */
+const FOR_FILES = [
+  'apps/cli/src/collections/import/import.ts',
+  'libs/files/src/s3/s3-files.ts',
+  'libs/jobs/engine/src/bundle/prepare-program.ts',
+];
+
 let files: Metafile['inputs'];
 
 /** Returns the files that run when a command is loaded, each with the chain of imports that leads to it. */
@@ -39,7 +46,7 @@ beforeAll(() => {
   files = JSON.parse(text) as typeof files;
 }, 60_000);
 
-it.each(HEAVY)('the bundle of the command line contains %s', (part) => {
+it.each([...HEAVY, ...FOR_FILES])('the bundle of the command line contains %s', (part) => {
   expect(Object.keys(files).some((file) => file.includes(part))).toBe(true);
 });
 
@@ -48,5 +55,13 @@ it.each(['collections/collection.ts', 'commands/kv.ts', 'commands/queue.ts', 'sq
   (command) => {
     const chains = [...loadedBy(command)];
     expect(HEAVY.flatMap((part) => chains.find(([file]) => file.includes(part))?.[1] ?? [])).toEqual([]);
+  },
+);
+
+it.each(['collections/collection.ts', 'commands/kv.ts', 'commands/queue.ts'])(
+  'the command in %s starts without the code for jobs and imports',
+  (command) => {
+    const chains = loadedBy(command);
+    expect(FOR_FILES.flatMap((file) => chains.get(file) ?? [])).toEqual([]);
   },
 );

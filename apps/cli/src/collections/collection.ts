@@ -7,7 +7,7 @@ import { countText } from '../units';
 import { dropCollection, dropPart } from './drop';
 import { exportRecords } from './export';
 import { defineFind } from './find';
-import { importRecords } from './import/import';
+import type { importRecords } from './import/import';
 import { parseNames, withFileOptions } from './import/options';
 import { listText } from './list-text';
 
@@ -35,7 +35,7 @@ export function collectionCommand(): Command {
     .option('--raw', "skip the collection's shape, and write although the application derives fields")
     .option('--without-references', 'do not declare the references in the first line of an export')
     .option('--dry-run', 'check the file and report its conversions, but write nothing');
-  withFileOptions(withExistingOptions(importing, 'record')).action(importRecords);
+  withFileOptions(withExistingOptions(importing, 'record')).action(importFile);
   subcommand('check', 'Compare the records with the indexes, checks and references, and fail if they differ.')
     .argument('<name>')
     .option('--repair', 'write the carried values of an index with stores again where they are wrong')
@@ -51,6 +51,11 @@ export function collectionCommand(): Command {
       .option('--yes', 'do not ask')
       .action(dropPart.bind(undefined, kind));
   return collection;
+}
+
+/** Loads the readers of files only for an import. */
+async function importFile(...args: Parameters<typeof importRecords>): Promise<void> {
+  await (await import('./import/import.js')).importRecords(...args);
 }
 
 async function list(options: EndpointOptions & { readonly json?: boolean }): Promise<void> {

@@ -1,11 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import {
-  type CollectionOutput,
-  type JobSettings,
-  type PipelineArguments,
-  type PreparedProgram,
-  prepareProgram,
-} from '@synod/engine';
+import type { CollectionOutput, JobSettings, PipelineArguments, PreparedProgram } from '@synod/engine';
 import { SynodError } from '@synod/runtime';
 import { invalid, wrong } from '../arguments';
 import { conditionAt, placesAt, valuesAt } from './job-time';
@@ -61,8 +55,10 @@ export async function loadProgram(
   { params, time }: PipelineArguments = {},
 ): Promise<JobRequest['program']> {
   if (Object.hasOwn(BUILT_INS, name)) return name as BuiltInProgram;
-  if (/\.[cm]?[jt]sx?$/.test(name))
+  if (/\.[cm]?[jt]sx?$/.test(name)) {
+    const { prepareProgram } = await import('./file-work.js');
     return prepareProgram(name, { params: time ? valuesAt(time, params) : params, time });
+  }
   const builtIns = Object.keys(BUILT_INS).join(', ');
   throw new SynodError('invalid-argument', `unknown program ${name}; one of ${builtIns}, or a TypeScript file`);
 }

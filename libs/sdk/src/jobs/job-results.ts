@@ -1,5 +1,3 @@
-import { resultFiles } from '@synod/engine';
-import { filesOf } from '@synod/files';
 import { SynodError } from '@synod/runtime';
 import type { ResultFile } from '../api/jobs';
 import { invalid } from '../arguments';
@@ -39,6 +37,7 @@ export async function resultsOf({ jobId, state, output }: JobOutput, signal?: Ab
     throw new SynodError('failed-precondition', `job ${jobId} writes to ${output}; query the collection instead`);
   if (state !== 'succeeded')
     throw new SynodError('failed-precondition', `job ${jobId} has no results; its state is ${state}`);
+  const { filesOf, resultFiles } = await import('./file-work.js');
   const files = await resultFiles(filesOf(process.env), output, signal);
   return files.map((file) => ({ ...file, stream: () => endable((ending) => piecesOf(file, ending)) }));
 }

@@ -2,9 +2,9 @@ import { HUFFMAN_BITS } from './hpack-tables';
 
 /**
  * Huffman decoding tree, stored in one array. The children of node `n` are at `2 * n` and `2 * n + 1`. A positive entry is an inner node, a
- * negative entry `~b` is a leaf for the byte `b`, and 0 marks an invalid code.
+ * negative entry `~b` is a leaf for the byte `b`, and 0 marks an invalid code. The first coded string builds the tree.
  */
-const TREE = buildTree();
+let builtTree: Int16Array | undefined;
 /**
  * Limits for the cache of decoded header strings: number of entries, and bytes per entry. A cache helps because clients tend to repeat the
  * same few values.
@@ -43,6 +43,7 @@ export function huffmanDecoded(bytes: Buffer, start: number, end: number): strin
   const key = bytes.toString('latin1', start, end);
   const found = known.get(key);
   if (found !== undefined) return found;
+  const tree = (builtTree ??= buildTree());
   if (scratch.length < 2 * (end - start)) scratch = Buffer.alloc(2 * (end - start)); // The shortest code has 5 bits.
   let length = 0;
   let node = 0;
@@ -53,7 +54,7 @@ export function huffmanDecoded(bytes: Buffer, start: number, end: number): strin
     const byte = bytes[at] as number;
     for (let bit = 7; bit >= 0; bit--) {
       const one = (byte >> bit) & 1;
-      const next = TREE[2 * node + one] as number;
+      const next = tree[2 * node + one] as number;
       if (next > 0) {
         node = next;
         rest++;
