@@ -102,7 +102,7 @@ async function buildWithLoader(options) {
   });
   mkdirSync(options.outdir, { recursive: true });
   for (const { path: file, text } of outputFiles) {
-    writeFileSync(file, asAscii(text));
+    writeFileSync(file, forFastLoading(text));
     if (file.endsWith('.map')) writeFileSync(file.replace(/map$/, 'lines'), lineTable(JSON.parse(text)));
   }
   for (const name of Object.keys(options.entryPoints)) {
@@ -111,11 +111,16 @@ async function buildWithLoader(options) {
 }
 
 /**
- * Escapes the non-ASCII characters that esbuild leaves in comments and patterns. ASCII decodes faster and needs half the memory.
+ * Rewrites the output of esbuild so that it loads faster. Lines keep their numbers, unless `lineLimit` has broken a path.
+ *
+ * - Escapes the non-ASCII characters in comments and patterns. ASCII decodes faster and needs half the memory.
+ * - Gives all wrappers of modules one name. esbuild names each by its path, and V8 would create a hidden class for each name.
  * @param {string} code
  */
-export function asAscii(code) {
-  return code.replaceAll(/[\u0080-\uffff]/g, (each) => `\\u${each.charCodeAt(0).toString(16).padStart(4, '0')}`);
+export function forFastLoading(code) {
+  return code
+    .replaceAll(/[\u0080-\uffff]/g, (each) => `\\u${each.charCodeAt(0).toString(16).padStart(4, '0')}`)
+    .replaceAll(/(\b__(?:esm|commonJS)\(\s*\{\s*)"[^"]+"\(/g, '$1load(');
 }
 
 if (process.argv[1] === fileURLToPath(import.meta.url)) {

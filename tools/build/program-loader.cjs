@@ -3,8 +3,17 @@
 // have no bundle of their own, and share one.
 // Compiling a bundle takes a large part of a start, so the loader keeps V8's compiled code in a file.
 // See docs/internals/decisions/0008-plain-nx-and-esbuild.md.
-const { accessSync, constants, existsSync, readFileSync, writeFileSync } = require('node:fs');
-const { wrap } = require('node:module');
+const {
+  accessSync,
+  closeSync,
+  constants,
+  existsSync,
+  fstatSync,
+  openSync,
+  readFileSync,
+  readSync,
+  writeFileSync,
+} = require('node:fs');
 const path = require('node:path');
 const { cachedDataVersionTag } = require('node:v8');
 const { Script } = require('node:vm');
@@ -12,6 +21,8 @@ const { crc32 } = require('node:zlib');
 
 const OWN_BUNDLE = __filename.replace(/\.js$/, '.bundle.js');
 const BUNDLE = existsSync(OWN_BUNDLE) ? OWN_BUNDLE : path.join(__dirname, '../shared.bundle.js');
+/** Description of a first part of the bundle that is enough for some commands. Only the command line of the package has one. */
+const FIRST_PART = __filename.replace(/\.js$/, '.part.json');
 /**
  * First argument, if it names a command that will do its work. Each command has a cache of its own, because they run different code, and a
  * start takes longer with every function in the cache.
@@ -26,7 +37,11 @@ const CACHE = `${OWN_BUNDLE}.${COMMAND ?? 'main'}.${cachedDataVersionTag()}.cach
  * the cache.
  */
 const WARM_UP_MS = 2_000;
-const CHECKSUM_BYTES = 4;
+/** Room for the checksum before the code. V8 would copy code that does not begin at a multiple of 8. */
+const HEADER_BYTES = 8;
+/** Text around a bundle, which makes it a function of the variables of CommonJS. */
+const PREFIX = '(function (exports, require, module, __filename, __dirname) { ';
+const SUFFIX = '\n});';
 /** Size of Node's pools for small buffers. One kept buffer holds its whole pool, and the nodes' budgets of memory allow for no more. */
 const POOL_BYTES = 8_192;
 /** Oldest Node.js that works, as in `engines` of package.json. npm only warns of an older one. */
@@ -35,16 +50,39 @@ const OLDEST_NODE = '26.15';
 function main() {
   refuseOldNode();
   Buffer.poolSize = POOL_BYTES;
-  const source = readFileSync(BUNDLE);
+  const source = readWrapped(BUNDLE);
   const sourceChecksum = crc32(source);
   const cachedData = readCache(sourceChecksum);
-  const script = new Script(wrap(source.toString()), { filename: BUNDLE, cachedData });
+  const script = new Script(source.toString('latin1'), { filename: BUNDLE, cachedData });
   if (cachedData === undefined || script.cachedDataRejected) {
     afterWarmUp(() => writeCache(script, sourceChecksum));
   }
   if (process.sourceMapsEnabled) mapStackTraces();
   // A program recognizes its own stack frames by `__filename`.
   script.runInThisContext()(exports, require, module, BUNDLE, __dirname);
+}
+
+/** Returns a bundle, which is ASCII, between `PREFIX` and `SUFFIX`. Joining strings would copy all its megabytes once more. */
+function readWrapped(file) {
+  const descriptor = openSync(file);
+  const size = neededBytes(fstatSync(descriptor).size);
+  const source = Buffer.allocUnsafeSlow(PREFIX.length + size + SUFFIX.length);
+  const end = source.write(PREFIX) + size;
+  for (let at = PREFIX.length, count = 0; at < end; at += count) {
+    count = readSync(descriptor, source, at, end - at);
+    if (count === 0) throw new Error(`${file} has changed during the start`);
+  }
+  closeSync(descriptor);
+  source.write(SUFFIX, end);
+  return source;
+}
+
+/** Returns the number of bytes of the bundle that the command needs. See tools/package/shared-bundle.mjs. */
+function neededBytes(bundleSize) {
+  if (!existsSync(FIRST_PART)) return bundleSize;
+  const part = JSON.parse(readFileSync(FIRST_PART, 'utf8'));
+  // In a patched bundle, the part may end elsewhere.
+  return part.commands.includes(COMMAND) && part.bundleSize === bundleSize ? part.size : bundleSize;
 }
 
 function refuseOldNode() {
@@ -63,7 +101,7 @@ function refuseOldNode() {
 function readCache(sourceChecksum) {
   try {
     const file = readFileSync(CACHE);
-    const code = file.subarray(CHECKSUM_BYTES);
+    const code = file.subarray(HEADER_BYTES);
     return file.readUInt32BE() === crc32(code, sourceChecksum) ? code : undefined;
   } catch {
     return undefined;
@@ -74,7 +112,7 @@ function writeCache(script, sourceChecksum) {
   try {
     accessSync(__dirname, constants.W_OK);
     const code = script.createCachedData();
-    const checksum = Buffer.alloc(CHECKSUM_BYTES);
+    const checksum = Buffer.alloc(HEADER_BYTES);
     checksum.writeUInt32BE(crc32(code, sourceChecksum));
     // If several processes write at once, the checksum rejects a mixed file.
     writeFileSync(CACHE, Buffer.concat([checksum, code]), { mode: 0o644 });

@@ -52,6 +52,23 @@ it('each command that succeeds gets a cache of its own', () => {
   expect(commands).toEqual(['kv', 'main', 'sql']);
 });
 
+it('a command of the first part runs only that part, unless the bundle has been patched', () => {
+  const first = 'console.log("first");';
+  const whole = `${first}console.log("second");`;
+  const linesOf = (command: string): string[] =>
+    execFileSync(process.execPath, [at('main.js'), command], { encoding: 'utf8' })
+      .trim()
+      .split('\n');
+  writeFileSync(
+    at('main.part.json'),
+    JSON.stringify({ commands: ['kv'], size: first.length, bundleSize: whole.length }),
+  );
+  writeFileSync(at('main.bundle.js'), whole);
+  expect([linesOf('kv'), linesOf('up')]).toEqual([['first'], ['first', 'second']]);
+  writeFileSync(at('main.bundle.js'), `void 0;${whole}`);
+  expect(linesOf('kv')).toEqual(['first', 'second']);
+});
+
 it('a program starts on the oldest Node.js of package.json, and refuses the one before', () => {
   const [major, minor] = engines.node.slice('>='.length).split('.').map(Number) as [number, number];
   const runAs = (version: string): string => {

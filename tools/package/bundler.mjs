@@ -2,7 +2,7 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { build } from 'esbuild';
-import { asAscii, bundleOptions } from '../build/build.mjs';
+import { bundleOptions, forFastLoading } from '../build/build.mjs';
 import { directImports } from '../build/direct-imports.mjs';
 
 /** Bundles keep their names for stack traces, and lose only spaces and comments. Node prints the whole line of an uncaught error. */
@@ -25,6 +25,6 @@ export class Bundler {
     for (const { inputs } of Object.values(metafile?.outputs ?? {}))
       for (const [input, { bytesInOutput }] of Object.entries(inputs)) if (bytesInOutput > 0) this.inputs.add(input);
     mkdirSync(path.dirname(file), { recursive: true });
-    writeFileSync(file, asAscii(outputFiles[0]?.text ?? ''));
+    writeFileSync(file, forFastLoading(outputFiles[0]?.text ?? ''));
   }
 }

@@ -4,6 +4,7 @@ import { copyFileSync, mkdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { BANNER, entriesOf, WORKSPACE } from '../build/build.mjs';
 import { SIDE_BUNDLES } from '../build/side-bundles.mjs';
+import { addSharedBundle } from './shared-bundle.mjs';
 
 /** Programs with a bundle of their own. They start for each job, and tell their stack frames from the user's by the name of the file. */
 const SEPARATE = ['mapreduce-worker/executor-main', 'mapreduce-worker/watchdog-main'];
@@ -20,7 +21,8 @@ export async function addPrograms(bundler, folder, { bin, commit }) {
     supported: { 'dynamic-import': false },
   };
   const at = (/** @type {string} */ file) => path.join(folder, 'programs', file);
-  const cases = [];
+  /** @type {Map<string, string>} */
+  const shared = new Map();
   mkdirSync(path.join(folder, 'bin'));
   for (const [command, file] of Object.entries(bin)) {
     const app = command === 'synod' ? 'cli' : command.slice('synod-'.length);
@@ -35,11 +37,8 @@ export async function addPrograms(bundler, folder, { bin, commit }) {
       copyFileSync(path.join(WORKSPACE, 'tools/build/program-loader.cjs'), at(`${program}.js`));
       if (SEPARATE.includes(program))
         await bundler.write(at(`${program}.bundle.js`), { ...options, entryPoints: [source] });
-      else cases.push(`if (loader.endsWith('/${program}.js')) require(${JSON.stringify(source)});`);
+      else shared.set(program, source);
     }
   }
-  // A module of the bundle runs only if the chosen program imports it. The banner runs with the `module` of the loader.
-  const contents = `const loader = LOADER.replaceAll('\\\\', '/');\n${cases.join('\n')}`;
-  const banner = { js: `${options.banner.js} var LOADER = module.filename;` };
-  await bundler.write(at('shared.bundle.js'), { ...options, banner, stdin: { contents, resolveDir: WORKSPACE } });
+  await addSharedBundle(bundler, at(''), shared, options);
 }

@@ -42,6 +42,12 @@ it('needs at most 35 MB with everything that it installs', () => {
   expect(installed.installedMb).toBeLessThanOrEqual(SIZE_MAX_MB);
 });
 
+it('the frequent commands load no server', () => {
+  const { size } = JSON.parse(read('node_modules/synod/programs/cli/main.part.json')) as { size: number };
+  const bundle = read('node_modules/synod/programs/shared.bundle.js');
+  expect(bundle.search(/\bGrpcJsEngine=/)).toBeGreaterThan(size);
+});
+
 it('has the licences of the libraries in its programs, its SDK and its pages', () => {
   const notices = read('node_modules/synod/THIRD-PARTY-NOTICES.txt');
   const bundles = [
