@@ -30,8 +30,10 @@ const FIRST_PART = __filename.replace(/\.js$/, '.part.json');
 const COMMAND = process.argv.some((word) => /^(-h|--help)$/.test(word))
   ? undefined
   : /^[a-z]+$/.exec(process.argv[2] ?? '')?.[0];
-/** Path of the V8 code cache file. The name contains a tag that changes with V8's version and flags. */
-const CACHE = `${OWN_BUNDLE}.${COMMAND ?? 'main'}.${cachedDataVersionTag()}.cache`;
+/** Number that changes with V8's version and flags. */
+const TAG = cachedDataVersionTag();
+/** Path of the V8 code cache file. */
+const CACHE = `${OWN_BUNDLE}.${COMMAND ?? 'main'}.${TAG}.cache`;
 /**
  * Delay before a running program saves its V8 code cache. V8 compiles each function on its first call, so waiting puts more functions into
  * the cache.
@@ -123,14 +125,17 @@ function writeCache(script, sourceChecksum) {
 
 /**
  * Calls `action` once, either after `WARM_UP_MS` or on process exit, whichever comes first. A command that fails has not run its usual
- * code, and its name may be a typing error, so its exit does not count.
+ * code, and its name may be a typing error, so its exit does not count. Nor does a moment at which the program has changed
+ * a flag of V8: the next start would reject that cache, and write it again.
  */
 function afterWarmUp(action) {
+  const hasFirstFlags = () => cachedDataVersionTag() === TAG;
   const atExit = (code) => {
-    if (code === 0 || COMMAND === undefined) action();
+    if ((code === 0 || COMMAND === undefined) && hasFirstFlags()) action();
   };
   process.once('exit', atExit);
   setTimeout(() => {
+    if (!hasFirstFlags()) return;
     process.off('exit', atExit);
     action();
   }, WARM_UP_MS).unref();

@@ -44,6 +44,13 @@ it('the second start accepts the cache of the first', () => {
   expect(statSync(cache).mtimeMs).toBe(0);
 });
 
+it('a program that has changed a flag of V8 writes no cache', () => {
+  rmSync(cache);
+  bundle('process.getBuiltinModule("node:v8").setFlagsFromString("--heap-growing-percent=300");');
+  run();
+  expect(readdirSync(folder).filter((name) => name.endsWith('.cache'))).toEqual([]);
+});
+
 it('each command that succeeds gets a cache of its own', () => {
   bundle('if (process.argv[2] === "typo") process.exitCode = 2;');
   for (const line of ['kv get', 'sql', 'typo', 'up --help', '../kv'])
