@@ -19,7 +19,7 @@ const CLIENT = [
   ],
   [/libs.dispatch.src.index\.ts$/, 'module.exports = { DispatchClient: class { close() {} } };'],
   [/store-client.src.queues.executor\.ts$/, 'module.exports = { Executor: class {} };'],
-  [/libs.sdk.src.jobs.job-results\.ts$/, EMPTY],
+  [/libs.sdk.src.jobs.(job-results|file-work)\.ts$/, EMPTY],
   [/libs.sdk.src.jobs.jobs\.ts$/, 'module.exports = { ClusterJobs: class {} };'],
   [/libs.sdk.src.jobs.masters\.ts$/, 'module.exports = { Masters: class { close() {} } };'],
   [/libs.sdk.src.signatures.guard\.ts$/, 'module.exports = { guard: (_calls, _surface, owner) => owner };'],
@@ -88,10 +88,12 @@ const LIBRARIES = [
   ],
   // The page has one copy of each class.
   [/libs.runtime.src.shared-class\.ts$/, 'export function shareClass() {}'],
-  // Each dynamic import of a package for Parquet would become a file.
-  [/jobs.engine.src.input.parquet.library\.ts$/, EMPTY],
   // The schema is compiled, so no .proto file is parsed.
   [/node_modules.protobufjs.src.(parse|tokenize|common)\.js$/, EMPTY],
+  // protobufjs builds only messages and enums, and loads no files.
+  [/node_modules.protobufjs.src.(rpc|method|wrappers)\.js$/, EMPTY],
+  [/node_modules.protobufjs.src.service\.js$/, 'module.exports = class {};'],
+  [/node_modules.@protobufjs.(aspromise|eventemitter|fetch|path).index\.js$/, EMPTY],
   // No codec calls `verify`.
   [/node_modules.protobufjs.src.verifier\.js$/, 'module.exports = () => () => undefined;'],
   [/node_modules.zod.v4.core.(to-json-schema|json-schema-processors)\.js$/, EMPTY],
