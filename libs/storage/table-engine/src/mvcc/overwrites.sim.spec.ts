@@ -44,7 +44,11 @@ it('a writer that is faster than the merges does not grow the store beyond twice
       store.transaction((tx) => {
         shards[number % SHARDS]!.put(tx, keyOf(number), newest[number]!, VALUE);
         if (old)
-          shards[old.number % SHARDS]!.remove(tx, { key: keyOf(old.number), version: old.version, kind: 'plain' });
+          removeVersion(shards[old.number % SHARDS]!, tx, {
+            key: keyOf(old.number),
+            version: old.version,
+            kind: 'plain',
+          });
       });
       if (put % BATCH_PUTS > 0) continue;
       await (store.pendingBytes >= BACKLOG_BYTES ? store.flush() : new Promise<void>((go) => timers.after(0, go)));
