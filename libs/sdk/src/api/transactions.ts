@@ -84,6 +84,11 @@ export interface Transaction extends Snapshot {
 export interface TransactionOptions extends CallOptions {
   /** Maximum number of runs of the function; 100 by default. */
   readonly attemptsMax?: number;
+  /**
+   * Whether the transaction may share one commit with others of this connection that wait for the same keys; true by default. A watch reports
+   * only the last value that a shared commit gives a key.
+   */
+  readonly shareCommit?: boolean;
 }
 
 /** Options of `Synod.snapshot`. */

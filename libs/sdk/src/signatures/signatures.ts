@@ -124,7 +124,7 @@ export const WATCH_OPTIONS = timed('after snapshot keysOnly progress', refuse.NO
 export const SCHEDULED_JOB_OPTIONS = only(`${JOB_NAMES} timeoutMs`, refuse.NOT_FOR_SCHEDULED_JOBS);
 export const JOB_ITERATION_OPTIONS = only('signal');
 const WRITE_OPTIONS = timed('ttlMs expiresAt', refuse.NOT_FOR_WRITES);
-const TRANSACTION_OPTIONS = timed('attemptsMax', refuse.NOT_FOR_TRANSACTIONS);
+const TRANSACTION_OPTIONS = timed('attemptsMax shareCommit', refuse.NOT_FOR_TRANSACTIONS);
 const LOCK_OPTIONS = timed('ttlMs', refuse.NOT_FOR_LOCKS);
 
 export const CONNECT: Signature = {

@@ -80,7 +80,9 @@ export class Transactions {
     const call = this.calls.begin(options);
     const maxAttempts = options?.attemptsMax;
     if (maxAttempts !== undefined && maxAttempts !== Infinity) checkInteger(maxAttempts, 'attemptsMax', 1);
-    return (await this.store.transactions.run(work, { call, maxAttempts })).value;
+    const mayShare = options?.shareCommit ?? true;
+    if (typeof mayShare !== 'boolean') throw wrong(mayShare, 'shareCommit', 'true or false');
+    return (await this.store.transactions.run(work, { call, maxAttempts, mayShare })).value;
   }
 }
 
@@ -115,6 +117,7 @@ export class OpenTransaction implements StoreTransaction {
   ) {}
 
   get timestamp(): bigint {
+    this.buffered.isReadTsShown = true;
     return this.buffered.readTs;
   }
 

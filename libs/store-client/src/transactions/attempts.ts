@@ -1,7 +1,7 @@
 import { invariant } from '@synod/invariant';
 import { checkTransaction, type Footprint, hasSurplusRows, TRANSACTION_RANGES_MAX } from '@synod/messages';
 import { rowText } from '@synod/records';
-import { divide, type SnapshotHold } from '@synod/routing';
+import type { ShardRequestOptions, SnapshotHold } from '@synod/routing';
 import {
   Backoff,
   type Call,
@@ -14,20 +14,23 @@ import {
 } from '@synod/runtime';
 import type { Timestamp, TxnAttempt, TxnHandle } from '@synod/two-phase-commit';
 import { type Abort, afterAbort, isLastRun, type NextAttempt } from './after-abort';
+import { commitAttempt, SETTLE_US } from './commit-attempt';
 import type { AttemptOutcome } from './committer';
 import { newHandle } from './handle';
 import { checkRowsSupported, scanRights } from './large-commit';
-import { commitAtAnchor } from './one-shard-commit';
-import { OutcomeUnknownError } from './outcome-unknown-error';
 import { awaitDeletion, checkNotOutdated, OutdatedRun } from './outdated-run';
+import type { Member } from './sharing/member';
+import { MemberTransaction } from './sharing/member-transaction';
+import { queueTogether, suitsSharing } from './sharing/queue-together';
+import type { SnapshotReader } from './snapshot-reader';
 import type { TimeUse } from './time-use';
 import type { Pace } from './traffic';
 import { BufferedTransaction } from './transaction';
 import { TransactionClaims } from './transaction-claims';
 import type { Committed, SharedParts, TransactionOptions } from './parts';
 
-/** Default time limit for asking for an outcome. */
-export const SETTLE_US = 30_000_000;
+/** Number of shared commits with a conflict after which a transaction goes on alone. The cause may be another member's keys. */
+const SHARED_CONFLICTS_MAX = 3;
 
 /** Time after the end of a call in which a request with the same time limit still reports its own failure. Timers are not exact. */
 const GRACE_US = 5_000;
@@ -56,6 +59,10 @@ export class Attempts<T> {
   /** Number of commits whose answer was lost. */
   private settled = 0;
   private leaveTurnstile: Cancel | undefined;
+  /** Number of further shared commits that may fail before the transaction goes on alone. */
+  private sharesLeft: number;
+  /** Membership of the shared commit in which the function runs next, and the footprint of the run before. */
+  private shared: { readonly member: Member; readonly last: Footprint } | undefined;
 
   constructor(
     private readonly parts: SharedParts,
@@ -73,6 +80,7 @@ export class Attempts<T> {
     };
     const claimParts = { clock: ports.clock, routing, router, timestamps, turns: traffic.turns };
     this.call = options.call ?? UNLIMITED;
+    this.sharesLeft = options.mayShare === true && options.owner === undefined ? SHARED_CONFLICTS_MAX : 0;
     this.backoff = new Backoff(router.waits);
     this.claims = new TransactionClaims(claimParts, beginTs, beginWait, options.mayClaim);
     this.hold = holds.hold(beginTs);
@@ -82,6 +90,10 @@ export class Attempts<T> {
     let committed: Footprint | undefined;
     try {
       for (let run: Run<T> | undefined; ;) {
+        while (this.shared !== undefined) {
+          const result = await this.runShared(this.shared.member, this.shared.last);
+          if (result !== undefined) return result;
+        }
         run ??= await this.runFunction().catch((error: unknown) => this.afterOutdatedRun(error));
         if (run === undefined) continue;
         const { value, footprint, transaction } = run;
@@ -104,6 +116,7 @@ export class Attempts<T> {
         return { value, attempts, ts: ended.outcome.commitTs, settled: this.settled, txn };
       }
     } finally {
+      this.shared?.member.leave();
       this.claims.release(committed);
       this.hold.release();
       this.leaveTurnstile?.();
@@ -114,11 +127,13 @@ export class Attempts<T> {
    * Runs the function once, and makes its footprint fit a commit.
    * @throws {OutdatedRun} in place of the function's result or error, if it needs a newer snapshot
    */
-  private async runFunction(): Promise<Run<T>> {
+  private async runFunction(given?: BufferedTransaction): Promise<Run<T>> {
     const { ports, router, direct, traffic, timestamps } = this.parts;
-    const readTs =
-      this.claims.attempt === 1 ? this.hold.ts : await traffic.send(this.pace, () => timestamps.nextFor(this.call));
-    const transaction = this.open(readTs);
+    const transaction =
+      given ??
+      this.open(
+        this.claims.attempt === 1 ? this.hold.ts : await traffic.send(this.pace, () => timestamps.nextFor(this.call)),
+      );
     const startUs = ports.clock.monotonicUs();
     let run: Run<T> | undefined;
     let failure: unknown;
@@ -143,18 +158,90 @@ export class Attempts<T> {
     return { ...run, footprint: transaction.footprint() };
   }
 
-  private open(readTs: Timestamp): BufferedTransaction {
-    const { call, time, claims } = this;
-    const { ports, reader, traffic } = this.parts;
-    return new BufferedTransaction(
-      {
-        read: (...args) => time.waitingFor(traffic.send(this.pace, () => reader.read(...args))),
-        scan: (...args) => time.waitingFor(reader.scan(...args)),
-      },
-      readTs,
-      { call, timeoutUs: time.limit.deadlineUs - ports.clock.monotonicUs() },
-      { lock: (keys) => time.waitingFor(claims.lock(keys)), holds: (key) => claims.holds(key) },
+  /**
+   * Runs the function within a shared commit, and waits for that commit.
+   * @returns undefined if the function must run again; the transaction has then waited for its next turn
+   */
+  private async runShared(member: Member, last: Footprint): Promise<Committed<T> | undefined> {
+    const snapshot = await member.awaitSnapshot().catch((error: unknown) => {
+      this.time.retryAfterConflict('other transactions had their turns first');
+      throw error;
+    });
+    const transaction = snapshot && new MemberTransaction(this.reader(), snapshot, this.limits());
+    const [ran] = transaction === undefined ? [] : await Promise.allSettled([this.runFunction(transaction)]);
+    const failure: unknown = ran?.status === 'rejected' ? ran.reason : undefined;
+    const run = ran?.status === 'fulfilled' ? ran.value : undefined;
+    if (transaction !== undefined) {
+      const counts = !transaction.needsOwnCommit && !(failure instanceof OutdatedRun);
+      // A function that has thrown writes nothing. Its error rests on its reads, so the commit validates them.
+      member.offer.resolve(counts ? (run?.footprint ?? { ...transaction.footprint(), writes: [] }) : undefined);
+    }
+    const verdict = await member.awaitVerdict(() => this.settling());
+    this.shared = undefined;
+    if (verdict.kind === 'failed') throw verdict.error;
+    if (verdict.kind === 'committed') {
+      if (run === undefined) throw failure;
+      const { ts, txn, settled } = verdict;
+      this.parts.ports.onWrites?.(run.footprint.writes);
+      return {
+        value: run.value,
+        attempts: this.abortCount + 1,
+        ts,
+        settled: this.settled + settled,
+        ...(txn && { txn }),
+      };
+    }
+    if (verdict.kind === 'alone') this.sharesLeft = 0;
+    if (transaction !== undefined) {
+      this.runs++;
+      this.abortCount++;
+    }
+    if (verdict.kind === 'conflict' && transaction !== undefined) {
+      const { key, reason } = verdict.ended;
+      const footprint = transaction.footprint();
+      this.sharesLeft--;
+      this.time.retryAfterConflict(reason);
+      if (key !== undefined)
+        this.claims.learn({ footprint, scanned: transaction.scanned, key, anchor: this.txn?.anchor, workUs: 0 });
+    }
+    await this.queue(run?.footprint ?? last);
+    return undefined;
+  }
+
+  /** Reports whether a run may share its commit. The last run never does, because it may fail for another member's sake. */
+  private mayShare(runs: number, last: Footprint): boolean {
+    return (
+      this.sharesLeft > 0 && !isLastRun({ runs, runsMax: this.options.maxAttempts }) && suitsSharing(last, this.time)
     );
+  }
+
+  /** Waits for the turn of the next run, alone or in a shared commit. */
+  private async queue(last: Footprint): Promise<void> {
+    const { parts, claims, time } = this;
+    if (!this.mayShare(this.runs, last)) return claims.queue();
+    const member = await queueTogether(parts, { priority: this.hold.ts, claims, time, last });
+    this.shared = member && { member, last };
+  }
+
+  private open(readTs: Timestamp): BufferedTransaction {
+    const { time, claims } = this;
+    return new BufferedTransaction(this.reader(), readTs, this.limits(), {
+      lock: (keys) => time.waitingFor(claims.lock(keys)),
+      holds: (key) => claims.holds(key),
+    });
+  }
+
+  private reader(): Pick<SnapshotReader, 'read' | 'scan'> {
+    const { time } = this;
+    const { reader, traffic } = this.parts;
+    return {
+      read: (...args) => time.waitingFor(traffic.send(this.pace, () => reader.read(...args))),
+      scan: (...args) => time.waitingFor(reader.scan(...args)),
+    };
+  }
+
+  private limits(): ShardRequestOptions {
+    return { call: this.call, timeoutUs: this.time.limit.deadlineUs - this.parts.ports.clock.monotonicUs() };
   }
 
   private chooseHandle({ writes }: Footprint): Promise<TxnHandle> {
@@ -170,30 +257,25 @@ export class Attempts<T> {
     checkTransaction({ attempt, ...footprint });
     // A hopeless commit would cost log entries, and its locks would delay the holders of the claims.
     const mayWithdraw = this.runs === 0 && !isLastRun({ runs: 0, runsMax: this.options.maxAttempts });
-    const contended = mayWithdraw ? transaction.contendedKey() : undefined;
+    const contended = mayWithdraw ? (transaction.contendedKey() ?? this.popularKey(footprint)) : undefined;
     if (contended !== undefined) return withdrawn(attempt.attempt, contended);
-    return this.parts.traffic.send(this.pace, () => this.commit(attempt, footprint), 'costly');
+    return this.parts.traffic.send(
+      this.pace,
+      () => commitAttempt(this.parts, attempt, footprint, this.time.limit, this),
+      'costly',
+    );
   }
 
-  /** @throws {OutcomeUnknownError} if the answer is lost, and the outcome cannot be found in time */
-  private async commit(attempt: TxnAttempt, footprint: Footprint): Promise<AttemptOutcome> {
-    const { router, committer, ports } = this.parts;
-    try {
-      const parts = divide(router.routing.map, footprint);
-      const atAnchor = parts.size === 1 ? parts.get(attempt.txn.anchor) : undefined;
-      if (atAnchor !== undefined) return await commitAtAnchor(router, attempt, atAnchor, this.time.limit);
-      return await committer.commit(attempt, footprint, this.time.limit);
-    } catch (error) {
-      // Invariant `unknown-is-never-reported-as-aborted`: if the transaction may have committed, ask for its outcome instead of running it
-      // again.
-      if (!(error instanceof SynodError) || error.kind !== 'outcome-unknown') throw error;
-      this.settled++;
-      ports.log.debug('the answer to a commit was lost; asking for its outcome', { txn: attempt.txn.id });
-      const call = orWithin(this.call, ports.clock, this.options.settleUs ?? SETTLE_US);
-      return await committer.outcome(attempt.txn, attempt.attempt, call).catch((failure: unknown) => {
-        throw failure instanceof SynodError ? new OutcomeUnknownError(attempt.txn, attempt.attempt, error) : failure;
-      });
-    }
+  /** Returns a key at which the transaction should join others of its client, instead of competing with them. */
+  private popularKey(footprint: Footprint): Buffer | undefined {
+    const key = this.parts.traffic.popular.among(footprint);
+    return key !== undefined && !this.claims.holds(key) && this.mayShare(1, footprint) ? key : undefined;
+  }
+
+  /** Notes that the answer to a commit is lost or late, and returns the limits for learning its outcome. */
+  settling(): Call {
+    this.settled++;
+    return orWithin(this.call, this.parts.ports.clock, this.options.settleUs ?? SETTLE_US);
   }
 
   /** Ends the present attempt with its claims, and returns the decision about the next one. */
@@ -238,7 +320,7 @@ export class Attempts<T> {
         throw this.call.signal?.aborted === true || router.closed.aborted ? error : aborted(ended, this.abortCount);
       }
     }
-    await claims.queue();
+    await (action === 'run-again' ? this.queue(run.footprint) : claims.queue());
     if (ports.clock.monotonicUs() >= time.limit.deadlineUs) throw aborted(ended, this.abortCount);
     if (ended.conflict) time.retryAfterConflict(ended.reason);
     return action === 'commit-again' ? run : undefined;

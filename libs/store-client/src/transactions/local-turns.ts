@@ -1,8 +1,11 @@
 import { type Call, type Cancel, waitFor, type WaitPorts } from '@synod/runtime';
 import type { Timestamp } from '@synod/two-phase-commit';
 
-interface Waiter {
-  readonly keys: readonly string[];
+interface Waiter<Member> {
+  /** Keys of the turn. It grows by those of the waiters that it gathers. */
+  keys: readonly string[];
+  /** Absent if the transaction shares no turn. */
+  readonly member: Member | undefined;
   readonly priority: Timestamp;
   readonly leaseUs: number;
   readonly begin: () => void;
@@ -20,11 +23,11 @@ const CANDIDATES_MAX = 64;
  *
  * Younger transactions overtake, but never at a key of the oldest waiter, so nobody starves. Turns affect speed only.
  */
-export class LocalTurns {
+export class LocalTurns<Member = unknown> {
   private readonly used = new Set<string>();
-  private readonly running = new Set<Waiter>();
+  private readonly running = new Set<Waiter<Member>>();
   /** Waiters, oldest first. */
-  private readonly waiting: Waiter[] = [];
+  private readonly waiting: Waiter<Member>[] = [];
 
   constructor(private readonly ports: WaitPorts) {}
 
@@ -35,12 +38,19 @@ export class LocalTurns {
   /**
    * Waits for a turn at all keys.
    * @param leaseUs time after which the turn ends by itself
+   * @param member name of the waiter for `gather`
    * @returns function that ends the turn
    * @throws the errors of `waitFor`
    */
-  async take(keys: readonly string[], priority: Timestamp, leaseUs: number, call: Call): Promise<Cancel> {
-    let waiter!: Waiter;
-    const begun = new Promise<void>((begin) => (waiter = { keys, priority, leaseUs, begin }));
+  async take(
+    keys: readonly string[],
+    priority: Timestamp,
+    leaseUs: number,
+    call: Call,
+    member?: Member,
+  ): Promise<Cancel> {
+    let waiter!: Waiter<Member>;
+    const begun = new Promise<void>((begin) => (waiter = { keys, member, priority, leaseUs, begin }));
     this.waiting.splice(this.waiting.findLastIndex((other) => other.priority <= priority) + 1, 0, waiter);
     this.admit();
     try {
@@ -52,7 +62,37 @@ export class LocalTurns {
     return () => this.end(waiter);
   }
 
-  private end(waiter: Waiter): void {
+  /**
+   * Adds to a running turn the waiters that need one of its keys, or one of theirs in turn. Their calls of `take` return, and the turn lasts
+   * until its holder ends it. A waiter stays behind if another turn has one of its keys, or if the oldest waiter needs one that is free.
+   */
+  gather(holder: Member, accepts: (member: Member) => boolean, countMax: number): Member[] {
+    const { waiting, used } = this;
+    const turn = [...this.running].find(({ member }) => member === holder);
+    if (turn === undefined) return [];
+    const own = new Set(turn.keys);
+    const gathered: Member[] = [];
+    for (let before = -1; gathered.length > before;) {
+      before = gathered.length;
+      for (let index = 0; index < Math.min(waiting.length, CANDIDATES_MAX) && gathered.length < countMax; index++) {
+        const waiter = waiting[index] as Waiter<Member>;
+        const { keys, member } = waiter;
+        const reserved = index === 0 ? [] : (waiting[0] as Waiter<Member>).keys;
+        const further = keys.filter((key) => !own.has(key));
+        if (member === undefined || further.length === keys.length || !accepts(member)) continue;
+        if (further.some((key) => used.has(key) || reserved.includes(key))) continue;
+        waiting.splice(index--, 1);
+        for (const key of further) for (const set of [own, used]) set.add(key);
+        gathered.push(member);
+        waiter.cancelLease = () => undefined;
+        waiter.begin();
+      }
+    }
+    turn.keys = [...own];
+    return gathered;
+  }
+
+  private end(waiter: Waiter<Member>): void {
     waiter.cancelLease?.();
     if (this.running.delete(waiter)) for (const key of waiter.keys) this.used.delete(key);
     else if (waiter.cancelLease === undefined) this.waiting.splice(this.waiting.indexOf(waiter), 1);
@@ -64,7 +104,7 @@ export class LocalTurns {
     let reserved: ReadonlySet<string> | undefined;
     const isTaken = (key: string): boolean => used.has(key) || reserved?.has(key) === true;
     for (let index = 0; index < Math.min(waiting.length, CANDIDATES_MAX); index++) {
-      const waiter = waiting[index] as Waiter;
+      const waiter = waiting[index] as Waiter<Member>;
       if (waiter.keys.some(isTaken)) {
         reserved ??= new Set(waiter.keys);
         continue;

@@ -15,6 +15,11 @@ export interface TransactionOptions {
   readonly timeoutUs?: number;
   /** Timeout for querying a transaction's outcome after a lost commit response; 30 s by default. */
   readonly settleUs?: number;
+  /**
+   * Whether the transaction may share its commit with others that wait for the same keys. A later one may then replace its writes, so
+   * `Committed.ts` is no version of them. It has no effect together with `owner`.
+   */
+  readonly mayShare?: boolean | undefined;
   /** User for whom a coordinator runs the transaction. By default, the transaction belongs to the client's own user. */
   readonly owner?: string | undefined;
   /** Reports whether `owner` has the right to a claim. */

@@ -4,7 +4,7 @@ import { type Call, type Clock, SynodError } from '@synod/runtime';
 export class TimeUse {
   private readonly startUs: number;
   /** Time in which the function ran, and did not wait for the cluster. */
-  private functionUs = 0;
+  functionUs = 0;
   private markUs = 0;
   private runCount = 0;
   private requestCount = 0;

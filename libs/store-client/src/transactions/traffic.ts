@@ -1,6 +1,8 @@
 import { BUSY_CALLS, type ClientPorts, type Cost, type ShardRouter, Waves } from '@synod/routing';
 import { Turnstiles } from '@synod/runtime';
 import { LocalTurns } from './local-turns';
+import type { Member } from './sharing/member';
+import { PopularKeys } from './sharing/popular-keys';
 
 /** State of one transaction that decides whether its requests travel in waves. */
 export interface Pace {
@@ -11,7 +13,8 @@ export interface Pace {
 export class Traffic {
   /** Admission of the transactions that have met a conflict, by its key. */
   readonly contended: Turnstiles;
-  readonly turns: LocalTurns;
+  readonly turns: LocalTurns<Member>;
+  readonly popular: PopularKeys;
   /** Number of running transactions that have met no contention. */
   private uncontendedCount = 0;
   private readonly waves: Waves;
@@ -19,6 +22,7 @@ export class Traffic {
   constructor(ports: ClientPorts, { waits, roundTripUs }: ShardRouter) {
     this.contended = new Turnstiles(waits);
     this.turns = new LocalTurns(waits);
+    this.popular = new PopularKeys(ports.clock);
     this.waves = new Waves(ports, roundTripUs, ports.tracer);
   }
 

@@ -37,6 +37,8 @@ const LEASE_ROUND_TRIPS = 16;
 /** Number of conflicts after which a transaction claims all that it has read, and shares no turn. */
 const CONFLICTS_BEFORE_ALL = 3;
 const RELEASE_TIMEOUT_US = 1_000_000;
+/** Number of leases after which a shared commit gives up on a silent shard. A sound shard answers each request within about one. */
+const JOINT_REQUEST_LEASES = 3;
 
 /**
  * Claims of one transaction: its turns at contended keys. Invariant `claims-wait-in-order`: a transaction waits only for a claim that sorts
@@ -60,6 +62,8 @@ export class TransactionClaims {
   private endTurn: Cancel | undefined;
   /** Key of a conflict that no shard knows of yet. The next claim of the key reports it, for `synod top`. */
   private unreported: Buffer | undefined;
+  /** Whether these are the claims of a shared commit. */
+  private isJoint = false;
 
   constructor(
     private readonly parts: {
@@ -68,7 +72,7 @@ export class TransactionClaims {
       readonly router: ShardRouter;
       readonly timestamps: { nextFor(call: Call): Promise<Timestamp> };
       /** Absent for a transaction that has only one attempt. */
-      readonly turns?: LocalTurns;
+      readonly turns?: Pick<LocalTurns<never>, 'take'> | undefined;
     },
     private readonly priority: Timestamp,
     /** Returns the limits of a wait that begins now. */
@@ -81,6 +85,28 @@ export class TransactionClaims {
     // The claim at the first shard of a range must outlast the requests to all others.
     const networkMs = Math.floor(((LEASE_ROUND_TRIPS + this.widestRange) * this.parts.router.roundTripUs()) / 1_000);
     return Math.min(CLAIM_LEASE_MS_MAX, this.workMs + networkMs);
+  }
+
+  get leaseUs(): number {
+    return this.leaseMs * 1_000;
+  }
+
+  /** Returns the names of the keys and ranges that the next attempt needs to itself. */
+  exclusiveNames(): string[] {
+    return [...this.wanted].flatMap(([name, { shared }]) => (shared ? [] : name));
+  }
+
+  /** Returns claims that want all that `members` want. They have this transaction's priority, and continue its attempts. */
+  joinedWith(members: readonly TransactionClaims[], call: Call): TransactionClaims {
+    const joint = new TransactionClaims({ ...this.parts, turns: undefined }, this.priority, () => call, this.mayClaim);
+    joint.attempt = this.attempt;
+    joint.unreported = this.unreported;
+    joint.isJoint = true;
+    for (const { wanted, widestRange } of members) {
+      for (const claim of wanted.values()) joint.want(claim);
+      joint.widestRange = Math.max(joint.widestRange, widestRange);
+    }
+    return joint;
   }
 
   holds(key: Buffer): boolean {
@@ -121,12 +147,16 @@ export class TransactionClaims {
     }
   }
 
-  /** Waits for the turns of the next attempt. Ends early if a shard fails or the time is over. */
-  async queue(): Promise<void> {
+  /**
+   * Waits for the turns of the next attempt. Ends early if a shard fails or the time is over.
+   * @param endTurn end of the transaction's turn within its client, if it has one already
+   */
+  async queue(endTurn?: Cancel): Promise<void> {
+    this.endTurn = endTurn;
     if (this.wanted.size > 0) {
       const call = this.call();
       const claims = [...this.wanted.values()];
-      await this.takeLocalTurn(call);
+      if (endTurn === undefined) await this.takeLocalTurn(call);
       await this.takeAhead(claims, call);
     }
     this.waitedUs = 0;
@@ -159,9 +189,9 @@ export class TransactionClaims {
 
   /** Waits for the client's other transactions. With one key, the shard's queue is quicker, and the transaction holds nothing in it. */
   private async takeLocalTurn(call: Call): Promise<void> {
-    const keys = [...this.wanted].flatMap(([name, { shared }]) => (shared ? [] : name));
+    const keys = this.exclusiveNames();
     if (keys.length < 2) return;
-    this.endTurn = await this.parts.turns?.take(keys, this.priority, this.leaseMs * 1_000, call).catch(unlessBug);
+    this.endTurn = await this.parts.turns?.take(keys, this.priority, this.leaseUs, call).catch(unlessBug);
   }
 
   private want(claim: Claim): void {
@@ -263,7 +293,10 @@ export class TransactionClaims {
       this.asked.add(shard);
       // A refused request may have taken some of its claims.
       for (const claim of claims) if (this.last === undefined || inClaimOrder(this.last, claim) < 0) this.last = claim;
-      const answer = await this.parts.router.send(request, { call }).catch(unlessBug);
+      // The shard may concern only one member of a shared commit, and must not keep the others waiting.
+      const deadlineUs = this.isJoint ? this.parts.clock.monotonicUs() + JOINT_REQUEST_LEASES * this.leaseUs : Infinity;
+      const limited = deadlineUs < call.deadlineUs ? { ...call, deadlineUs } : call;
+      const answer = await this.parts.router.send(request, { call: limited }).catch(unlessBug);
       if (answer === undefined) return false;
       if (answer.granted || !wait) return answer.granted && attempt === this.attempt;
     }
@@ -272,7 +305,7 @@ export class TransactionClaims {
 }
 
 /** Ignores a failure, because an attempt can do without turns and claims. If the failure lasts, its next request reports it. */
-function unlessBug(error: unknown): undefined {
+export function unlessBug(error: unknown): undefined {
   if (!(error instanceof SynodError)) throw error;
 }
 

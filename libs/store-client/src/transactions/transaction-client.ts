@@ -1,7 +1,8 @@
 import { type ClientPorts, readTimestamp } from '@synod/routing';
 import { callWithin, orWithin, SynodError, UNLIMITED } from '@synod/runtime';
 import type { Timestamp, TxnHandle } from '@synod/two-phase-commit';
-import { Attempts, callFunction, SETTLE_US } from './attempts';
+import { Attempts, callFunction } from './attempts';
+import { SETTLE_US } from './commit-attempt';
 import type { AttemptOutcome } from './committer';
 import type { Committed, Parts, SharedParts, TransactionOptions } from './parts';
 import type { SnapshotReader } from './snapshot-reader';

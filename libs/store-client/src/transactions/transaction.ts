@@ -111,6 +111,8 @@ export class BufferedTransaction implements Transaction {
   private ended = false;
   /** Whether the function has used a collection or an index that is newer than the snapshot. It then runs again. */
   needsNewerDefinition = false;
+  /** Whether the application has seen `readTs`, and may take it for the name of the state that it reads. */
+  isReadTsShown = false;
   /** Ranges that the scans have asked for, or that they were merged into. */
   scanned: ScanRange[] = [];
   /** Keys that the transaction has read after their deadline. */
@@ -128,6 +130,8 @@ export class BufferedTransaction implements Transaction {
   admitBytes: ((bytes: number) => void) | undefined;
   /** Called after the function has returned. It may read, and fails the transaction if it throws. */
   beforeCommit: (() => Promise<void>) | undefined;
+  /** Replaces a stored row by the one that the transaction must see. */
+  protected readonly overlay?: (key: Buffer, stored?: TransactionRow) => TransactionRow | undefined;
 
   constructor(
     private readonly reader: Pick<SnapshotReader, 'read' | 'scan'>,
@@ -169,7 +173,8 @@ export class BufferedTransaction implements Transaction {
       this.checkOpen();
     }
     const { value, version, deadline } = await (this.seen.get(text) ?? this.fetch(bytes, text));
-    const row = value && { key: bytes, value, version, deadline };
+    const stored = value && { key: bytes, value, version, deadline };
+    const row = this.overlay === undefined ? stored : this.overlay(bytes, stored);
     return own === undefined ? row : this.rowAfter(own, row);
   }
 
@@ -289,7 +294,7 @@ export class BufferedTransaction implements Transaction {
   }
 
   /** Returns the row that one of the transaction's own writes leaves. */
-  private rowAfter(write: Write, before: Partial<TransactionRow> | undefined): TransactionRow | undefined {
+  protected rowAfter(write: Write, before: Partial<TransactionRow> | undefined): TransactionRow | undefined {
     const value = applied(write, before?.value);
     const kept = write.by === undefined ? undefined : before?.deadline;
     const deadline = kept ?? (write.ttlMs === undefined ? write.deadline : deadlineAt(this.readTs, write));

@@ -13,7 +13,7 @@ export type Target =
 /** Message that makes a client process run a load. The process answers with a `Sample`. */
 export interface Order {
   readonly target: Target;
-  readonly workload: WorkloadName;
+  readonly workload: WorkloadName | 'transfer';
   /** Number of keys from which each operation draws one. */
   readonly keys: number;
   readonly inflight: number;

@@ -3,14 +3,17 @@ import { shardOf } from '@synod/consistent-hashing';
 import type { Synod } from '@synod/sdk';
 import type { Pool, PoolClient } from 'pg';
 import { closedLoop } from '../measure';
+import { ClientProcesses, type Target } from './client-processes';
 import { Comparison, type Side } from './comparison';
 import { fill, uniform, zipf, type Draw } from './keys';
-import { startPostgres } from './peers';
-import { startBothSettings } from './synod-cluster';
+import { type Postgres, startPostgres } from './peers';
+import { startBothSettings, type NamedCluster } from './synod-cluster';
+import { keyOf, pair, transferOnPostgres, transferOnSynod } from './transfers';
 
 const ACCOUNTS = 100_000;
 const CLIENTS = [1, 32];
 const POPULAR_ACCOUNTS = 10;
+const FROM_PROCESSES = `transfer among ${POPULAR_ACCOUNTS} accounts, 32 in flight, 4 processes`;
 /** Duration of the warm-up. V8 needs this long to optimize eight processes on two cores. */
 const WARM_UP_SECONDS = 30;
 
@@ -58,6 +61,7 @@ export async function txnArea(say: (text: string) => void, only: RegExp, account
     for (const count of CLIENTS) await comparison.run(`transfer, ${count} in flight`, count, transfers(any));
     const popular = transfers(uniform(POPULAR_ACCOUNTS));
     await comparison.run(`transfer among ${POPULAR_ACCOUNTS} accounts, 32 in flight`, 32, popular);
+    if (only.test(FROM_PROCESSES)) await compareFromProcesses(comparison, servers[0], clusters);
     await comparison.run('orders that share a counter, 32 in flight', 32, [
       first && { name: 'postgres', system, operation: () => orderOnPostgres(first) },
       ...onBoth((synod) => orderOnSynod(synod)),
@@ -73,15 +77,28 @@ export async function txnArea(say: (text: string) => void, only: RegExp, account
   }
 }
 
-/** Returns the key of an account. Accounts 2n and 2n + 1 have the same hash tag, so they are on the same shard. */
-function keyOf(id: number): string {
-  return `{${id >> 1}}/${id}`;
-}
-
-/** Draws two different accounts. */
-function pair(draw: Draw): [from: number, to: number] {
-  const [from, to] = [draw(), draw()];
-  return from === to ? pair(draw) : [from, to];
+/** Compares transfers among the popular accounts, which come from four processes. */
+async function compareFromProcesses(
+  comparison: Comparison,
+  postgres: Postgres | undefined,
+  clusters: readonly NamedCluster[],
+): Promise<void> {
+  const clients = new ClientProcesses(4);
+  const sideOf = (name: string, system: Side['system'], target: Target) => ({
+    name,
+    system: { processes: () => [...clients.processes(), ...system.processes()] },
+    load: (inflight: number, seconds: number) =>
+      clients.run({ target, workload: 'transfer', keys: POPULAR_ACCOUNTS, inflight, seconds }),
+  });
+  const sides = clusters.map((each) => sideOf(each.name, each, { system: 'synod', endpoints: each.endpoints }));
+  if (postgres !== undefined) sides.unshift(sideOf('postgres', postgres, { system: 'postgres', port: postgres.port }));
+  try {
+    // The new processes must compile their code first.
+    for (const { load } of sides) await load(32, WARM_UP_SECONDS / 3);
+    await comparison.run(FROM_PROCESSES, 32, sides);
+  } finally {
+    await clients.remove();
+  }
 }
 
 /** Draws two accounts on the same shard. */
@@ -95,25 +112,6 @@ function apart(draw: Draw, shards: number): number[] {
   const ids = [draw(), draw()];
   const [a, b] = ids.map((id) => shardOf(Buffer.from(keyOf(id)), shards));
   return a === b ? apart(draw, shards) : ids;
-}
-
-function transferOnSynod(synod: Synod, [from, to]: readonly [number, number]): Promise<unknown> {
-  return synod.transaction(async (tx) => {
-    const [source, target] = await Promise.all([tx.get(keyOf(from)), tx.get(keyOf(to))]);
-    tx.put(keyOf(from), String(Number(source) - 1));
-    tx.put(keyOf(to), String(Number(target) + 1));
-  });
-}
-
-/** Locks both rows with one statement, in the order of their ids, so that no deadlock occurs. */
-async function transferOnPostgres(pool: Pool, ids: readonly [number, number]): Promise<void> {
-  const client = await pool.connect();
-  await client.query('BEGIN');
-  const lock = 'SELECT id, balance FROM accounts WHERE id = ANY($1) ORDER BY id FOR UPDATE';
-  for (const { id, balance } of (await client.query<{ id: number; balance: number }>(lock, [ids])).rows)
-    await client.query('UPDATE accounts SET balance = $2 WHERE id = $1', [id, balance + (id === ids[0] ? -1 : 1)]);
-  await client.query('COMMIT');
-  client.release();
 }
 
 function orderOnSynod(synod: Synod): Promise<unknown> {

@@ -1,6 +1,7 @@
 import { Draws } from '@synod/simulation';
 import { drawLogLimits } from '../log-limits';
 import type { Scenario } from '../scenarios';
+import { Crowds } from './crowds';
 import { Deadlines } from './deadlines';
 import { Ledger } from './ledger';
 
@@ -28,6 +29,6 @@ export function contentionScenario(seed: number): Scenario {
     workUs: 4_000_000,
     thinkUsMax: 20_000,
     turbulent: draws.chance(2, 3),
-    workloads: (context) => [new Ledger(context, 12), new Deadlines(context)],
+    workloads: (context) => [new Ledger(context, 12), new Deadlines(context), new Crowds(context, 2)],
   };
 }

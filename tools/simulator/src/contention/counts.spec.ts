@@ -1,57 +1,8 @@
-import { DEFAULT_LOG_LIMITS } from '@synod/groups';
 import type { ListResult, StorageRequest } from '@synod/messages';
 import { FailoverClient } from '@synod/routing';
-import { calmBut, World } from '@synod/simulation';
-import type { Committed, Transaction } from '@synod/store-client';
-import { SimulatedCluster } from '../simulated-cluster';
-import { type ClientHost, sleep } from '../workload/workload';
-
-const SECOND_US = 1_000_000;
-const SHAPE = {
-  consensus: 1,
-  storage: 3,
-  coordinators: 2,
-  clients: 4,
-  shards: 8,
-  sessionRetentionMs: 600_000,
-  logLimits: DEFAULT_LOG_LIMITS,
-};
-
-type Work = (transaction: Transaction, index: number, host: ClientHost) => Promise<unknown>;
-
-/** Starts a cluster without faults, on virtual time. */
-async function started() {
-  const world = new World({ seed: 1, shape: calmBut({}) });
-  const cluster = new SimulatedCluster(world, SHAPE);
-  cluster.start();
-  expect(await world.run(() => cluster.healthy, 60 * SECOND_US)).toBe(true);
-  const hosts = cluster.clients.map(({ host }) => host as ClientHost);
-  const host = hosts[0] as ClientHost;
-  async function until<T>(work: Promise<T>): Promise<T> {
-    let isDone = false;
-    void Promise.allSettled([work]).then(() => (isDone = true));
-    expect(await world.run(() => isDone, 60 * SECOND_US)).toBe(true);
-    return work;
-  }
-  /** Runs transactions at the same time on all clients, and counts the runs of their functions and their attempts. */
-  async function race(count: number, work: Work) {
-    let runs = 0;
-    const start = (index: number): Promise<Committed<unknown>> => {
-      const own = hosts[index % hosts.length] as ClientHost;
-      return own.client.store.transactions.run((transaction) => {
-        runs++;
-        return work(transaction, index, own);
-      });
-    };
-    const attempts = (await until(Promise.all(Array.from({ length: count }, (_, index) => start(index))))).map(
-      (each) => each.attempts,
-    );
-    return { runs, attempts: attempts.reduce((a, b) => a + b), most: Math.max(...attempts) };
-  }
-  const valueOf = async (key: string): Promise<number> => Number(await until(host.client.kv.get(key)));
-  const expiries = (): number => world.probes.counts().get('claim-expired') ?? 0;
-  return { world, cluster, host, client: host.client, until, race, valueOf, expiries };
-}
+import type { Transaction } from '@synod/store-client';
+import { sleep } from '../workload/workload';
+import { SECOND_US, started, type Work } from './calm-cluster';
 
 async function add(transaction: Transaction, key: string, by: number, lock = false): Promise<void> {
   transaction.put(key, String(Number((await transaction.get(key, { lock })) ?? 0) + by));

@@ -47,8 +47,8 @@ export const CLUSTER_MUTANTS: readonly Mutant[] = [
     name: 'unknown-reported-as-aborted',
     area: 'cluster',
     breaks: 'A failed call reports an unknown outcome if the operation may have taken effect.',
-    file: 'libs/store-client/src/transactions/attempts.ts',
-    find: "if (!(error instanceof SynodError) || error.kind !== 'outcome-unknown') throw error;\n      this.settled++;",
+    file: 'libs/store-client/src/transactions/commit-attempt.ts',
+    find: "if (!(error instanceof SynodError) || error.kind !== 'outcome-unknown') throw error;",
     replace:
       "if (!(error instanceof SynodError)) throw error;\n      if (error.kind === 'outcome-unknown') throw new SynodError('unavailable', error.message);",
   },

@@ -13,7 +13,7 @@ export const SPANS_MUTANTS: readonly Mutant[] = [
     name: 'wide-range-commits-at-its-anchor',
     area: 'spans',
     breaks: 'A transaction whose range lies on several shards needs a coordinator.',
-    file: 'libs/store-client/src/transactions/attempts.ts',
+    file: 'libs/store-client/src/transactions/commit-attempt.ts',
     find: 'parts.size === 1 ?',
     replace:
       '[...parts].every(([shard, part]) => shard === attempt.txn.anchor || part.reads.length + part.writes.length === 0) ?',

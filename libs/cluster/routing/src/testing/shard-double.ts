@@ -257,8 +257,11 @@ function answer(outcome: PrepareOutcome): StorageResponse {
       return outcome;
     case 'decided':
       return { kind: 'record', record: outcome.record };
-    case 'refused':
-      return { kind: 'conflict', reason: outcome.refusal.kind, final: isFinal(outcome.refusal) };
+    case 'refused': {
+      const { refusal } = outcome;
+      const cause = 'key' in refusal && { key: Buffer.from(refusal.key, 'latin1') };
+      return { kind: 'conflict', reason: refusal.kind, final: isFinal(refusal), ...cause };
+    }
   }
 }
 
