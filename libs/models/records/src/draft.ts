@@ -4,8 +4,7 @@ import { hasNested } from './conditions/unclear-paths';
 import type { Declaration } from './definition';
 import { FieldError, naming } from './field-error';
 import type { Layout, Place } from './layout';
-import { type Fields, isPlain, parseStored, stringifyNewRecord } from './record-json';
-import { simpleCopyOf, stringifySimple } from './simple-record';
+import { encodeNewRecord, type Fields, isPlain } from './record-json';
 import { refuseOperators } from './update-operators';
 
 /** Checked record, ready to be written. It shares nothing with the caller, who could otherwise change it before its entries are computed. */
@@ -25,11 +24,9 @@ export interface Change {
 const OPERATOR_OR_PATH = /^\$|\./;
 
 export function encodeDraft(layout: Layout, declared: Declaration, value: unknown): Draft {
-  const copy = simpleCopyOf(value);
-  const json = copy ? stringifySimple(copy) : naming(layout.name, () => stringifyNewRecord(value));
-  // An oversized record is refused before it is parsed, and before its entries are planned.
+  const { record, json } = naming(layout.name, () => encodeNewRecord(value));
+  // An oversized record is refused before its entries are planned.
   if (json.length > VALUE_BYTES_MAX) layout.recordValue(json, []);
-  const record = copy ?? parseStored(json);
   return { place: layout.recordPlace(declared.key, record), json, record };
 }
 

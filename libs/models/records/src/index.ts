@@ -1,6 +1,8 @@
 // Values.
 export {
+  copyOfStored,
   DEPTH_MAX,
+  encodeNewRecord,
   type Fields,
   isPlain,
   isTag,
@@ -11,7 +13,6 @@ export {
   parseWholeRecord,
   STORED_LENGTH_MAX,
   stringifyName,
-  stringifyNewRecord,
   stringifyPlain,
   stringifyRecord,
   stringifyTagged,
@@ -179,7 +180,6 @@ export {
 export { newCursorSecret } from './queries/cursor-seal';
 export { type FoundPage, PAGE_RECORDS, type PageRequest, readFirst, readPage } from './queries/page';
 export { countMatches, Execution, explainQuery, type QueryScope, rehearse, WASTE } from './queries/execution';
-export { simpleCopyOf } from './simple-record';
 export type { Match } from './queries/step';
 export { type Spent, StepRecord } from './queries/step-record';
 export { decodeStep, type RemoteStep, runStep } from './queries/remote-step';

@@ -1,16 +1,14 @@
 // Records as JSON. A value that JSON lacks becomes an object with one tag, such as {"$date":"2030-01-01T00:00:00.000Z"}. A field of the
 // application whose name looks like a tag gets one more dollar sign. The store, exports and gRPC all use this text.
-import { isDate, isUint8Array } from 'node:util/types';
 import { AMOUNTS_BYTES_MAX, VALUE_BYTES_MAX } from '@synod/messages';
 import { SynodError } from '@synod/runtime';
+import { checkedCopyOf, type Dialect, encode, type Fields, isPlain, isTag } from './checked-copy';
 import { describe, FieldError } from './field-error';
 import { dateOf, inexactNumber, isBase64, isInteger, parseJson, survivesParsing } from './foreign-json';
 import { jsonSizeOf } from './json-size';
-import { unfitProblem, valueError } from './unfit-values';
 
-export type Fields = Record<string, unknown>;
+export { type Fields, isPlain, isTag };
 
-const TAG = /^\$+(date|bigint|bytes|buffer)$/;
 const TAG_START = /\{\s*"\$(?:date|bigint|bytes|buffer)"/y;
 /** Valid time as `toISOString` prints it. Matching is much faster than printing. */
 const PRINTED_DATE = /^\d{4}-\d\d-\d\dT(?!24)\d\d:\d\d:\d\d\.\d{3}Z$/;
@@ -38,34 +36,10 @@ const TOKEN = /("[^"\\]*(?:\\.[^"\\]*)*")\s*(:)?|[{}[\]]|-?\d[\d.eE+-]*/g;
 /** Function that converts an object with a tag to its value. */
 export type Untag = (tag: string, tagged: Fields, field: string) => unknown;
 
-/** Rules by which a value becomes text. */
-interface Dialect {
-  /** Whether Dates, bigints and bytes get tags. Otherwise they are refused. */
-  readonly hasTags: boolean;
-  readonly depthMax: number;
-  /** Name of the value in an error; undefined for a record. */
-  readonly name?: string;
-  /** Returns the text of an object that a record cannot hold; undefined to refuse it. */
-  readonly textOfOther?: ((value: unknown) => string | undefined) | undefined;
-}
-
-/** Progress of one conversion to text. */
-interface Writing {
-  readonly dialect: Dialect;
-  readonly path: (string | number)[];
-  readonly lengthMax: number;
-  /** Lower bound for the length of the text so far. */
-  length: number;
-}
-
-const RECORD: Dialect = { hasTags: true, depthMax: DEPTH_MAX };
-
-/** Reports whether a value is an object literal, of any realm. */
-export function isPlain(value: unknown): value is Fields {
-  if (typeof value !== 'object' || value === null) return false;
-  const prototype: unknown = Object.getPrototypeOf(value);
-  return prototype === null || Object.getPrototypeOf(prototype) === null;
-}
+const RECORD: Dialect = { hasTags: true, depthMax: DEPTH_MAX, lengthMax: LENGTH_MAX };
+/** Rules for a record that has been accepted already. */
+const STORED: Dialect = { ...RECORD, depthMax: Infinity };
+const NEW_RECORD: Dialect = { ...RECORD, lengthMax: STORED_LENGTH_MAX };
 
 /** Symbol with which the SDK marks the objects of a stored record for an update's function. It is no field, and is never stored. */
 export const STORED_MARK: unique symbol = Symbol.for('synod.stored');
@@ -75,12 +49,21 @@ export const STORED_MARK: unique symbol = Symbol.for('synod.stored');
  * @throws {FieldError} for a value that would not come back as it is
  */
 export function stringifyRecord(record: unknown): string {
-  return stringify(plainRecord(record), RECORD, LENGTH_MAX);
+  return encode(plainRecord(record), RECORD).text;
 }
 
-/** Converts as `stringifyRecord` does, but gives up as soon as the store could not hold the record. */
-export function stringifyNewRecord(record: unknown): string {
-  return stringify(plainRecord(record), RECORD, STORED_LENGTH_MAX);
+/**
+ * Converts as `stringifyRecord` does, but gives up as soon as the store could not hold the record.
+ * @returns the text, and the record as it would come back from it
+ */
+export function encodeNewRecord(given: unknown): { readonly record: Fields; readonly json: string } {
+  const { copy, text } = encode(plainRecord(given), NEW_RECORD);
+  return { record: copy as Fields, json: text };
+}
+
+/** Returns a deep copy of a result of `parseStored`, which costs less than a second parse. */
+export function copyOfStored(record: Fields): Fields {
+  return checkedCopyOf(record, STORED) as Fields;
 }
 
 function plainRecord(record: unknown): Fields {
@@ -89,12 +72,12 @@ function plainRecord(record: unknown): Fields {
 }
 
 export function stringifyValue(value: unknown): string {
-  return stringify(value, RECORD, LENGTH_MAX);
+  return encode(value, RECORD).text;
 }
 
-/** Converts as `stringifyValue` does, but asks a function for the text of each object that a record cannot hold. */
-export function stringifyWithTags(value: unknown, textOfOther: Dialect['textOfOther']): string {
-  return stringify(value, { ...RECORD, textOfOther }, LENGTH_MAX);
+/** Converts as `stringifyValue` does, but asks a function for the tagged form of each object that a record cannot hold. */
+export function stringifyWithTags(value: unknown, taggedOther: (value: unknown) => object | undefined): string {
+  return encode(value, { ...RECORD, taggedOther }).text;
 }
 
 /**
@@ -104,12 +87,12 @@ export function stringifyWithTags(value: unknown, textOfOther: Dialect['textOfOt
  * @throws {SynodError} `invalid-argument` for a value that would not come back as it is
  */
 export function stringifyTagged(value: unknown, name: string, lengthMax = LENGTH_MAX): string {
-  return stringify(value, { hasTags: true, depthMax: DEPTH_MAX, name }, lengthMax);
+  return encode(value, { hasTags: true, depthMax: DEPTH_MAX, lengthMax, name }).text;
 }
 
 /** Converts as `stringifyTagged` does, but to text for `JSON.parse`. So it refuses Dates, bigints and bytes, and escapes no name. */
 export function stringifyPlain(value: unknown, name: string): string {
-  return stringify(value, { hasTags: false, depthMax: PLAIN_DEPTH_MAX, name }, STORED_LENGTH_MAX);
+  return encode(value, { hasTags: false, depthMax: PLAIN_DEPTH_MAX, lengthMax: STORED_LENGTH_MAX, name }).text;
 }
 
 export function stringifyName(name: string): string {
@@ -200,86 +183,6 @@ function checkValueCount(text: string, name: string): void {
     throw new SynodError('invalid-argument', `${name} has more values than fit into ${VALUE_BYTES_MAX} bytes`, {
       reason: 'value-too-large',
     });
-}
-
-function stringify(value: unknown, dialect: Dialect, lengthMax: number): string {
-  return textOf(value, { dialect, path: [], lengthMax, length: 0 });
-}
-
-function textOf(value: unknown, writing: Writing): string {
-  const { dialect, path } = writing;
-  const { hasTags, depthMax } = dialect;
-  if (typeof value === 'string') {
-    count(writing, value.length + 2);
-    return JSON.stringify(value);
-  }
-  if (typeof value === 'number' && Number.isFinite(value))
-    return counted(writing, Object.is(value, -0) ? '-0' : String(value));
-  if (typeof value === 'boolean' || value === null) return counted(writing, String(value));
-  if (typeof value === 'bigint' && hasTags) return counted(writing, `{"$bigint":"${value}"}`);
-  const isArray = Array.isArray(value);
-  if (!isArray && !isPlain(value)) return counted(writing, taggedTextOf(value, writing));
-  if (path.length >= depthMax)
-    throw refusal(dialect, String(path[0]), `contains itself, or has over ${depthMax} levels`);
-  count(writing, 2);
-  if (isArray) return `[${Array.from(value, (item, at) => textAt(item, at, writing)).join(',')}]`;
-  let text = '';
-  for (const name of Object.keys(value)) {
-    const item = value[name];
-    if (item === undefined) continue;
-    count(writing, name.length + 3);
-    const quoted = hasTags ? stringifyName(name) : JSON.stringify(name);
-    text += `${text && ','}${quoted}:${textAt(item, name, writing)}`;
-  }
-  return `{${text}}`;
-}
-
-function taggedTextOf(value: unknown, writing: Writing): string {
-  const { dialect, path } = writing;
-  const other = dialect.textOfOther?.(value);
-  if (other !== undefined) return other;
-  if (!dialect.hasTags || !(isDate(value) || isUint8Array(value))) throw unfit(dialect, path.join('.'), value);
-  if (isUint8Array(value) && value.length > writing.lengthMax) throw tooLong(writing);
-  if (Buffer.isBuffer(value)) return `{"$buffer":"${value.toString('base64')}"}`;
-  if (isUint8Array(value)) return `{"$bytes":"${Buffer.from(value).toString('base64')}"}`;
-  if (Number.isNaN(value.getTime())) throw refusal(dialect, path.join('.'), 'is an invalid Date');
-  return `{"$date":"${value.toISOString()}"}`;
-}
-
-function textAt(value: unknown, step: string | number, writing: Writing): string {
-  writing.path.push(step);
-  const text = textOf(value, writing);
-  writing.path.pop();
-  return text;
-}
-
-function count(writing: Writing, length: number): void {
-  if ((writing.length += length) > writing.lengthMax) throw tooLong(writing);
-}
-
-function counted(writing: Writing, text: string): string {
-  count(writing, text.length);
-  return text;
-}
-
-function tooLong({ dialect: { name }, lengthMax }: Writing): SynodError {
-  const problem = `has over ${lengthMax} bytes as JSON, which is too large`;
-  if (name === undefined) return new FieldError('', problem, 'value-too-large');
-  return new SynodError('invalid-argument', `${name} ${problem}`, { reason: 'value-too-large' });
-}
-
-function unfit({ name }: Dialect, field: string, value: unknown): SynodError {
-  if (name !== undefined) return valueError(name, field, unfitProblem(value));
-  return new FieldError(field, `is ${describe(value)}: a record holds JSON values, Dates, bigints and bytes`);
-}
-
-function refusal({ name }: Dialect, field: string, problem: string): SynodError {
-  return name === undefined ? new FieldError(field, problem) : valueError(name, field, problem);
-}
-
-/** Reports whether a name is a tag, or a name of the application that must be escaped. */
-export function isTag(name: string): boolean {
-  return name.startsWith('$') && TAG.test(name);
 }
 
 /** Replaces the tags in a parsed value, in place where it can. */

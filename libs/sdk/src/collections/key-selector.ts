@@ -3,14 +3,13 @@ import {
   conditionOf,
   EVERYTHING,
   FieldError,
+  encodeNewRecord,
   type Fields,
   isOperator,
   isPlain,
   matches,
   naming,
-  parseStored,
   type Place,
-  stringifyNewRecord,
   stringifyRecord,
 } from '@synod/records';
 import { childOf, isSame } from '../schema/paths';
@@ -60,7 +59,7 @@ export class KeySelector {
       if (missing !== undefined)
         throw new FieldError(missing, 'is undefined beside the key: leave it out, or pass null for a missing value');
       conditionOf(operators);
-      return parseStored(stringifyNewRecord(values));
+      return encodeNewRecord(values).record;
     });
   }
 

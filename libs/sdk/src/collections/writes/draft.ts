@@ -1,6 +1,7 @@
 import type { Row } from '@synod/messages';
 import {
   allEnded,
+  copyOfStored,
   type Draft,
   encodeDraft,
   FieldError,
@@ -8,7 +9,6 @@ import {
   isPlain,
   naming,
   recordOf,
-  simpleCopyOf,
 } from '@synod/records';
 import { SynodError } from '@synod/runtime';
 import { carryOverOf, covers, markIfUnfit } from '../../schema/carry-over';
@@ -59,7 +59,7 @@ export function draftOver(context: Context, draft: Draft, row: Row | undefined):
  */
 export async function argumentOf(context: Context, row: Row, stored?: Fields): Promise<Fields> {
   const schemas = schemasOf(context);
-  const record = simpleCopyOf(stored) ?? recordOf(row);
+  const record = stored === undefined ? recordOf(row) : copyOfStored(stored);
   if (schemas !== undefined) await markIfUnfit(schemas, { record, row });
   return record;
 }

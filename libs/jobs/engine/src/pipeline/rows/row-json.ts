@@ -23,7 +23,7 @@ export function encodeRow(row: unknown): string {
   if (row === undefined)
     throw new TypeError('a row is undefined; a function has returned nothing, or a field is missing');
   try {
-    return stringifyWithTags(row, textOfOther);
+    return stringifyWithTags(row, taggedOther);
   } catch (error) {
     if (!(error instanceof FieldError)) throw error;
     throw new TypeError(
@@ -40,7 +40,7 @@ export function decodeRow(text: string): unknown {
 
 /** Returns the same text for equal rows, whatever the order of their fields and the forms of their numbers and instants. A null field equals a missing one. */
 export function canonicalRow(row: unknown): string {
-  return stringifyWithTags(canonical(row), textOfOther);
+  return stringifyWithTags(canonical(row), taggedOther);
 }
 
 function canonical(value: unknown): unknown {
@@ -71,10 +71,6 @@ function taggedOther(value: unknown): object | undefined {
   return { $date: [kind, kind === 'day' ? daysOf(value as Temporal.PlainDate) : String(nanosOf(value as Time))] };
 }
 
-function textOfOther(value: unknown): string | undefined {
-  return JSON.stringify(taggedOther(value));
-}
-
 function valueOfTag(tag: string, tagged: Record<string, unknown>): unknown {
   const parts = tagged[tag];
   if (!Array.isArray(parts)) return untag(tag, tagged);
@@ -87,7 +83,7 @@ function valueOfTag(tag: string, tagged: Record<string, unknown>): unknown {
 }
 
 /**
- * Returns data for `JSON.stringify`, which is several times faster than `stringifyWithTags`. Copies only the objects that need a tag.
+ * Returns data for `JSON.stringify`, without the full copy that `stringifyWithTags` makes. Copies only the objects that need a tag.
  * Returns undefined if the value needs anything else.
  */
 function quickJson(value: unknown, depth: number): unknown {
