@@ -186,7 +186,7 @@ async function evaluate(name: string, expressions: readonly string[]): Promise<u
       await posts.put(${JSON.stringify(TEA)});
       const result = await Promise.resolve()
         .then(call)
-        .then((value: any) => value?.toArray?.() ?? value)
+        .then((value) => (value as { toArray?(): unknown } | undefined)?.toArray?.() ?? value)
         .catch((error: SynodError) => error.kind ?? error.message);
       console.log(JSON.stringify(result, (field, value) => (field === 'createdAt' ? undefined : value)));
     }
