@@ -1,10 +1,16 @@
 import type { ShardReport, StoreSettings } from '../store-records';
-import type { SpannedState } from './shard-outlines';
+import type { SpanPlacement } from './spans';
 
 /** Size and load at which a shard is due to split. */
 export interface SplitLimits {
   readonly splitBytes: number;
   readonly splitLoad: number;
+}
+
+/** Part of the store's state from which the limits follow. */
+interface SizedStore {
+  readonly settings: StoreSettings;
+  readonly shards: readonly { readonly report: ShardReport }[];
 }
 
 /** Rules by which a leader cuts its shard without an operator's order. */
@@ -35,13 +41,7 @@ export function hasSpareNodes({ lastingNodes = 0, replicas }: StoreSettings): bo
 }
 
 /** Returns the limits that are in effect: the operator's, or else the defaults for the store's nodes and data. */
-export function splitLimitsOf({
-  settings,
-  shards,
-}: {
-  readonly settings: StoreSettings;
-  readonly shards: readonly { readonly report: ShardReport }[];
-}): SplitLimits {
+export function splitLimitsOf({ settings, shards }: SizedStore): SplitLimits {
   return splitLimitsFor(
     settings,
     shards.map(({ report }) => report.bytes),
@@ -78,7 +78,7 @@ export function cutRulesOf(settings: StoreSettings, { splitBytes }: SplitLimits,
 }
 
 /** Returns the shards above the split size that a default keeps from being divided for now. */
-export function delayedShards(state: SpannedState): number[] {
+export function delayedShards(state: SizedStore & { readonly descriptors: readonly SpanPlacement[] }): number[] {
   const limits = splitLimitsOf(state);
   const pending = state.descriptors.filter((each) => each.pending === true);
   const splitting = new Set(pending.flatMap(({ shard, parent }) => [shard, parent]));
