@@ -158,6 +158,7 @@ export const STORE_VERSIONS = [
       'collection-rules',
       'replaced-outputs',
       'range-drops',
+      'query-batches',
       'stored-fields',
     ],
   },

@@ -26,7 +26,7 @@ interface Facts<R> {
    * Cost for the scheduler. `read` and `write` are weighed by their keys. `urgent` is for a request that releases keys for which running
    * requests may wait, or that keeps the cluster itself working.
    */
-  readonly cost: 'urgent' | 'read' | 'write' | Demand;
+  readonly cost: 'urgent' | 'read' | 'write' | Demand | ((request: R) => Demand);
   /** Reports whether this one request is urgent in spite of its `cost`. */
   readonly isUrgent?: (request: R) => boolean;
   /** Returns the further shards that must exist. The node updates its map first if one of them may be new. */
@@ -60,7 +60,7 @@ export type Declaration<K extends Kind> = ShardRequest<K> | NodeRequest<K>;
 export interface RequestNode {
   readonly replicas: { readonly hosts: ReadonlyMap<ShardId, RequestHost> };
   readonly groups: ReadonlyMap<ShardId, Pick<Group<unknown>, 'status'>>;
-  readonly router: Pick<ShardRouter, 'send' | 'listHere' | 'divider' | 'waits'>;
+  readonly router: Pick<ShardRouter, 'send' | 'listHere' | 'divider' | 'waits' | 'routing'>;
   readonly watches: NodeWatches;
   readonly accounts: Pick<NodeAccounts, 'steps'>;
   readonly admission: { readonly pong: AnswerTo<'ping'> };

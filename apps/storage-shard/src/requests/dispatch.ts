@@ -12,7 +12,7 @@ const USERS: ReadonlySet<Audience> = new Set(['user', 'store-user', 'job', 'admi
 export function demandOf(request: StorageRequest): Demand | undefined {
   const { cost, isUrgent, keys } = declarationOf(request);
   if (cost === 'urgent' || isUrgent?.(request) === true) return undefined;
-  if (typeof cost === 'object') return cost;
+  if (typeof cost !== 'string') return typeof cost === 'object' ? cost : cost(request);
   let bytes = (keys.reads?.(request).length ?? 0) * KEY_COST_BYTES;
   for (const write of keys.writes?.(request) ?? [])
     bytes += KEY_COST_BYTES + ('kind' in write ? mutationBytes(write) : (write.value?.length ?? 0));

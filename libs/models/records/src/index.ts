@@ -162,6 +162,7 @@ export {
   keyOfPlace,
   placeInKey,
   type RowCursor,
+  type Holders,
   type StepView,
   stepViewOf,
   type RangeList,
@@ -180,9 +181,10 @@ export {
 export { newCursorSecret } from './queries/cursor-seal';
 export { type FoundPage, PAGE_RECORDS, type PageRequest, readFirst, readPage } from './queries/page';
 export { countMatches, Execution, explainQuery, type QueryScope, rehearse, WASTE } from './queries/execution';
-export type { Match } from './queries/step';
-export { type Spent, StepRecord } from './queries/step-record';
-export { decodeStep, type RemoteStep, runStep } from './queries/remote-step';
+export type { Match, Spent } from './queries/step';
+export { StepRecord } from './queries/step-record';
+export { decodeStep, type RemoteStep } from './queries/step-text';
+export { runBatch, runStep } from './queries/remote-step';
 export { checkCollection } from './check';
 export { readableRecord, recordsPrefix, standInRows } from './job-input';
 export { planJobQuery, type QueryPart, type QuerySpan, readQueryPart } from './job-query';

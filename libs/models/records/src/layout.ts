@@ -181,7 +181,7 @@ export class Layout {
   private readonly packedPrefix: Packed;
 
   /** @param qualifiedName name as `Namespace.qualify` gives it */
-  constructor(qualifiedName: string) {
+  constructor(readonly qualifiedName: string) {
     this.name = Namespace.split(qualifiedName).name;
     checkName(this.name, 'a collection');
     this.prefix = collectionPrefix(qualifiedName);

@@ -29,19 +29,32 @@ export interface RangesPage {
 }
 
 /** Rows at a list of places, in its order. */
-export interface RowCursor {
+export interface RowCursor<Found = StoredRow> {
   /** Number of places that the cursor covers: all, or the first ones if the rows are large. */
   readonly length: number;
   /**
    * Returns the row at the next place; undefined if there is none. The row is valid only until the caller's next call or `await`.
    * @returns a promise if the row is not at hand. The caller must await it, and then call again.
    */
-  next(): StoredRow | undefined | Promise<void>;
+  next(): Found | undefined | Promise<void>;
   close(): void;
+}
+
+/** Nodes that lead the shards of a collection that has split. Their map may be outdated, which costs only time. */
+export interface Holders {
+  shardOf(place: ByteRange): number;
+  /** Returns the address of a shard's probable leader; undefined if this node leads the shard. */
+  nodeOf(shard: number): string | undefined;
+  /** Prepares the reading of rows at this node. Returns undefined unless it can serve them all. */
+  locateHere(rows: readonly { readonly place: ByteRange; readonly shard: number }[]): Promise<RowCursor | undefined>;
+  /** Has the leader of some shards call `runBatch`, and returns the result. */
+  ask(shards: readonly number[], step: string, batch: Buffer): Promise<Buffer>;
 }
 
 /** Rows of one collection, as a step of a query reads them. */
 export interface StepView extends Pick<RowView, 'isWritable' | 'hides'> {
+  /** Present if other nodes may hold records, and can examine them. */
+  readonly holders?: Holders | undefined;
   /** Returns about `limit` rows. */
   scan(range: ViewRange, limit: number): Promise<StoredPage>;
   /** Returns up to `limit` rows from one pass over several ranges; undefined if each range needs a scan of its own. */

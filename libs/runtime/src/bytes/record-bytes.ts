@@ -212,7 +212,8 @@ export class ByteReader {
     if (this.offset !== this.size) throw this.malformed(`${this.size - this.offset} bytes follow its last field`);
   }
 
-  private advance(size: number): number {
+  /** Passes over some bytes, and returns the offset of the first. */
+  advance(size: number): number {
     const start = this.offset;
     if (start + size > this.size) this.cutOff();
     this.offset = start + size;

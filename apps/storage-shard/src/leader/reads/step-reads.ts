@@ -70,9 +70,10 @@ export class StepReads {
       await host.gate.awaitIntents(names, readTs);
     }
     host.leadership.assertStill(this.term);
-    const mayLackKeys = state.dispute !== undefined || !state.ownership.ownsCollection(layout.prefix);
+    const inDoubt =
+      state.dispute !== undefined ? places : state.ownership.ownsCollection(layout.prefix) ? undefined : endsOf(places);
     // The cursor has a snapshot of the store, so checks at this moment hold for all its rows.
-    return host.rows.read(mayLackKeys ? { keys: places.map((place) => keyOfPlace(layout, place)) } : {}, ({ rows }) => {
+    return host.rows.read(inDoubt ? { keys: inDoubt.map((place) => keyOfPlace(layout, place)) } : {}, ({ rows }) => {
       if (readTs < rows.safePoint) throw snapshotExpired(readTs);
       return rows.cursorAt(readTs, layout.prefix, places);
     });
@@ -134,6 +135,27 @@ export async function arrive(host: RequestHost, attested: true | undefined): Pro
   const { latches } = host.pipeline;
   const { safePoint } = host.stateMachine.limits;
   return { term, latches, safePoint, lead: await host.gate.afterLatches([], attested) };
+}
+
+/** Returns the lowest and the highest of some places. A span that has both has all. */
+function endsOf(places: readonly ByteRange[]): ByteRange[] {
+  let [lowest] = places;
+  if (lowest === undefined) return [];
+  let highest = lowest;
+  for (const place of places) {
+    if (isBelow(highest, place)) highest = place;
+    else if (isBelow(place, lowest)) lowest = place;
+  }
+  return [lowest, highest];
+}
+
+function isBelow(a: ByteRange, b: ByteRange): boolean {
+  const length = Math.min(a.end - a.start, b.end - b.start);
+  for (let at = 0; at < length; at++) {
+    const order = (a.bytes[a.start + at] as number) - (b.bytes[b.start + at] as number);
+    if (order !== 0) return order < 0;
+  }
+  return a.end - a.start < b.end - b.start;
 }
 
 export function namesOf({ prefix }: Layout, places: readonly ByteRange[]): Key[] {

@@ -69,7 +69,7 @@ export class NodeAccounts {
     bill.elapsedUs = served.answeredUs - served.arrivedUs;
     bill.cpuUs = RATES.request + served.slicedUs;
     bill.isRefused = failure !== undefined && REFUSALS.has(failure);
-    if ((bill.payers[0] as Payer).origin.partOf !== '') this.chargePart(request);
+    if ((bill.payers[0] as Payer).origin.partOf !== '') this.chargePart(request, served);
     else if (kind === 'get' || kind === 'get-recent' || kind === 'read') chargeGets(bill, request, answer);
     else if (kind === 'mutate') chargeMutations(bill, request, answer);
     else if (kind === 'prepare' || kind === 'commit-one-phase') chargeVote(bill, request, answer);
@@ -98,11 +98,15 @@ export class NodeAccounts {
   }
 
   /** Charges a read for a query that runs at another node. That node counts the call, its time and its rows. */
-  private chargePart(request: StorageRequest): void {
+  private chargePart(request: StorageRequest, { work }: ServedRequest): void {
     const payer = this.bill.payers[0] as Payer;
-    const keys = request.kind === 'read' ? request.keys : request.kind === 'list' ? [request.start] : [];
-    if (keys[0] !== undefined)
-      payer.accountOf(keys[0], clipped(payer.origin.partOf)).cpuUs += this.bill.cpuUs + keys.length * RATES.readRow;
+    const charge = (key: Buffer | undefined, rowCount: number): void => {
+      if (key !== undefined)
+        payer.accountOf(key, clipped(payer.origin.partOf)).cpuUs += this.bill.cpuUs + rowCount * RATES.readRow;
+    };
+    if (request.kind === 'read') charge(request.keys[0], request.keys.length);
+    else if (request.kind === 'list') charge(request.start, 1);
+    else if (request.kind === 'query') charge(prefixOf(request.collection), this.steps.get(work)?.examined ?? 0);
   }
 
   private chargeStep({ collection }: RequestOf<'query'>, answer: StorageResponse, served: ServedRequest): void {
@@ -110,8 +114,7 @@ export class NodeAccounts {
     // The client repeats a step with an empty result, with a timestamp or a newer definition.
     const isRepeated = answer.kind === 'queried' && answer.result.length === 0;
     if (isRepeated && step?.plan === undefined) return;
-    const prefix = Buffer.from(`${ORDERED_PREFIX}${clipped(collection)}/`);
-    const account = this.bill.call(prefix, clipped(step?.shape ?? 'query'), 0, 1);
+    const account = this.bill.call(prefixOf(collection), clipped(step?.shape ?? 'query'), 0, 1);
     if (step === undefined) return;
     if (step.plan !== undefined) this.usedIndexes.addPlan(collection, step.plan);
     if (isRepeated || step.earlier !== undefined) account.calls--;
@@ -157,4 +160,8 @@ export class NodeAccounts {
       if (isFrequent || attempt >= CONTENDED.attempt) this.slowLog.noteConflicts(account, peer);
     }
   }
+}
+
+function prefixOf(collection: string): Buffer {
+  return Buffer.from(`${ORDERED_PREFIX}${clipped(collection)}/`);
 }

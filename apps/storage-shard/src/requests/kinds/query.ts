@@ -1,23 +1,28 @@
 import { type AnswerTo, checkTimestamp, type RequestOf } from '@synod/messages';
-import { decodeStep, Layout, type RemoteStep, runStep, StepRecord } from '@synod/records';
-import { SynodError, type Work } from '@synod/runtime';
+import { decodeStep, Layout, type RemoteStep, runBatch, runStep, StepRecord } from '@synod/records';
+import { type Demand, SynodError, type Work } from '@synod/runtime';
 import { ChosenSnapshot, Outdated, type Overlap } from '../../leader/reads/chosen-snapshot';
 import { type Arrival, arrive, StepReads } from '../../leader/reads/step-reads';
 import { keyText } from '../../state/rows/key-text';
 import type { NodeRequest, RequestNode } from '../declaration';
-import { NodeView, type StepScope } from './node-view';
+import { LedShards } from '../queries/led-shards';
+import { NodeView, type StepScope } from '../queries/node-view';
 
-type Result = Pick<AnswerTo<'query'>, 'result' | 'readTs'>;
+type Result = Pick<AnswerTo<'query'>, 'result' | 'readTs' | 'leads'>;
 
 /** Answer to a step without a timestamp, if the leader cannot choose one. */
 const NEEDS_TIMESTAMP: Result = { result: Buffer.alloc(0) };
 /** Number of snapshots that a leader chooses for one step. Each earlier transaction could spoil one. */
 const CHOICES_MAX = 3;
+/**
+ * Between its slices, a step holds one batch of records and its results. A batch for another node takes the lane of reads: steps wait for
+ * it, and could otherwise fill the lanes of all nodes.
+ */
+const STEP: Demand = { lane: 'long', bytes: 128 << 10 };
 
 export const query: NodeRequest<'query'> = {
   callers: ['store-user', 'txn-coordinator', 'storage-shard'],
-  // Between its slices, a step holds one batch of records and its results.
-  cost: { lane: 'long', bytes: 128 << 10 },
+  cost: ({ batch }) => (batch === undefined ? STEP : { lane: 'read', bytes: STEP.bytes + batch.length }),
   runAtNode: answer,
 };
 
@@ -32,13 +37,16 @@ async function answer(node: RequestNode, request: RequestOf<'query'>, work: Work
   const arrival = await arrive(host, request.attested);
   const scope = { node, host, layout, work, record, hidesOverdue: request.hidesOverdue };
   try {
-    const { result, readTs } = await (request.newest
-      ? runOnNewest(scope, arrival, step)
-      : runAt(request.readTs, scope, arrival, step));
-    return { kind: 'queried', result, readTs, leads: arrival.lead && [{ shard, ...arrival.lead }] };
+    const { result, readTs, leads } = await (request.batch !== undefined
+      ? examineBatch(request, request.batch, scope, arrival, step)
+      : request.newest
+        ? runOnNewest(scope, arrival, step)
+        : runAt(request.readTs, scope, arrival, step));
+    const own = arrival.lead && [{ shard, ...arrival.lead }];
+    return { kind: 'queried', result, readTs, leads: leads === undefined ? own : [...(own ?? []), ...leads] };
   } catch (error) {
     const isAboutRows = error instanceof SynodError && (error.kind === 'corrupt' || error.kind === 'invalid-argument');
-    if (!isAboutRows || arrival.lead === undefined) throw error;
+    if (!isAboutRows || request.attested === undefined) throw error;
     // No attester confirms an error, and the rows of a deposed leader may be outdated.
     return answer(node, { ...request, attested: undefined }, work);
   }
@@ -47,8 +55,20 @@ async function answer(node: RequestNode, request: RequestOf<'query'>, work: Work
 async function runAt(readTs: bigint, scope: StepScope, { term, latches }: Arrival, step: RemoteStep): Promise<Result> {
   const reads = new StepReads(scope.host, term, readTs, latches);
   if (step.goal.positions !== undefined) await reads.awaitLatches((keys) => overlapWith(scope.layout)(keys).length > 0);
-  const view = new NodeView(scope, reads);
+  const view = new NodeView(scope, new LedShards(scope, reads));
   return { result: await runStep(view, scope.layout, step, scope.record) };
+}
+
+async function examineBatch(
+  { readTs, attested, otherShards }: RequestOf<'query'>,
+  batch: Buffer,
+  scope: StepScope,
+  { term, latches }: Arrival,
+  step: RemoteStep,
+): Promise<Result> {
+  const shards = new LedShards(scope, new StepReads(scope.host, term, readTs, latches), attested && otherShards);
+  const result = await runBatch(new NodeView(scope, shards), scope.layout, step, batch, scope.record);
+  return { result, leads: shards.leads };
 }
 
 /** Runs a step on a snapshot that is chosen when the step has its slice. So the step never falls behind the writers while it waits. */
@@ -67,7 +87,7 @@ async function runOnNewest(scope: StepScope, arrival: Arrival, step: RemoteStep)
     if (dispute !== undefined || host.expiry.due.mayBeOverdue()) break;
     const readTs = snapshot.choose();
     try {
-      const view = new NodeView(scope, new StepReads(host, arrival.term, readTs, []), snapshot);
+      const view = new NodeView(scope, new LedShards(scope, new StepReads(host, arrival.term, readTs, [])), snapshot);
       const result = await runStep(view, layout, step, scope.record);
       // Further steps would not notice an earlier write.
       return snapshot.misses(inCollection) ? { result } : { result, readTs };

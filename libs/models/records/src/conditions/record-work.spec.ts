@@ -2,7 +2,8 @@ import { encodeDraft } from '../draft';
 import { incremented } from '../increment';
 import { Layout } from '../layout';
 import { adviceFor } from '../plans/advice';
-import { decodeResult, encodeStep } from '../queries/remote-step';
+import { decodeResult } from '../queries/remote-step';
+import { encodeStep } from '../queries/step-text';
 import type { Goal } from '../queries/step';
 import {
   type Fields,

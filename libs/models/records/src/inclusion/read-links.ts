@@ -11,7 +11,7 @@ import { recordOf } from '../layout';
 import { type Choice, chosenPlan, fitsOneStep, type Plan, planOf } from '../plans/planner';
 import { Execution, settlesCall, stepLimits } from '../queries/execution';
 import { firstKeyOf, type QueryScope, WrongGuess } from '../queries/plan-steps';
-import { encodeStep } from '../queries/remote-step';
+import { encodeStep } from '../queries/step-text';
 import { type Goal, type Match, sortMatches, type StepResult } from '../queries/step';
 import type { Fields } from '../record-json';
 import { decodeResults, encodeLinks, type LinkResult } from '../queries/link-steps';

@@ -1,8 +1,11 @@
 import type { Row } from '@synod/messages';
 import { WorkLimit } from '../conditions/record-work';
+import { topNamesOf } from '../conditions/unclear-paths';
+import { naming } from '../field-error';
 import type { Layout } from '../layout';
 import { type Plan, sortsInMemory } from '../plans/planner';
 import { type Position, sortedPosition, unsortedPosition } from '../plans/positions';
+import type { Report } from './pushdown/batch';
 import { type Fields, stringifyRecord } from '../record-json';
 import { keyOfPlace, type StoredRow } from '../step-view';
 import { pathsOf } from '../totals/aggregation';
@@ -13,7 +16,7 @@ import type { PathGuard } from './path-guard';
 import { type Goal, type Match, sizeOf, sortMatches } from './step';
 
 /** Size of the results at which a step ends. */
-const RESULT_BYTES = 2 << 20;
+export const RESULT_BYTES = 2 << 20;
 /** Number of groups at which a step ends. A node encodes them in one piece, during which it answers nobody. */
 const GROUPS_MAX = 4_096;
 const EMPTY = Buffer.alloc(0);
@@ -32,6 +35,8 @@ export class Collector {
   /** Latest match, if the goal needs only the last position. */
   private lastPassed: Entry | undefined;
   private readonly picker: FieldPicker;
+  /** Fields that a holder sends of a match; undefined for all. */
+  private reducedNames: readonly string[] | undefined;
   private sortLimit: WorkLimit | undefined;
 
   constructor(
@@ -58,13 +63,12 @@ export class Collector {
 
   /** @param whole the record, if the caller has parsed it already */
   add(entry: Entry, row: StoredRow, whole: Fields | undefined): void {
-    const { plan, goal, guard } = this;
-    let parsed = whole;
-    if (guard?.suspects(row) === true) {
-      parsed ??= this.picker.pick(row);
-      this.checkSortWork(row, parsed);
-      guard.check(row, parsed, guard.unfiltered);
-    }
+    this.addChecked(entry, row, this.check(row, whole));
+  }
+
+  /** Adds a match that has passed the guard, here or in `reduce`. */
+  addChecked(entry: Entry, row: StoredRow, parsed: Fields | undefined): void {
+    const { plan, goal } = this;
     if (sortsInMemory(plan)) return this.addUnsorted(entry, row, parsed ?? this.picker.pick(row));
     this.count++;
     if (this.totals !== undefined) return this.addToTotals(this.totals, row, parsed ?? this.picker.pick(row));
@@ -73,11 +77,49 @@ export class Collector {
     else this.push({ position: this.positionOf(entry), row: this.resultRow(entry, row, parsed) });
   }
 
+  /** Handles a match at its holder. Returns the part of its row that `addChecked` needs; undefined if it only counts, or is in the totals now. */
+  reduce(row: StoredRow, whole: Fields | undefined): Row | undefined {
+    const { plan, goal, totals } = this;
+    const parsed = this.check(row, whole);
+    if (totals !== undefined) this.addToTotals(totals, row, parsed ?? this.picker.pick(row));
+    if (totals !== undefined || goal.output === 'count') return undefined;
+    const shown = goal.output === 'keys' || goal.positions !== undefined ? [] : plan.query.select;
+    if (shown === undefined) return row.keep();
+    const sorted = sortsInMemory(plan) ? plan.order : [];
+    this.reducedNames ??= [...shown, ...sorted.flatMap(({ field }) => topNamesOf(field))];
+    return this.rowWith(this.reducedNames, row, parsed);
+  }
+
+  /** Reports whether the subtotals of some holders are small enough for one step. */
+  hasRoomFor(reports: readonly Report[]): boolean {
+    const bytes = reports.reduce((sum, { totalsBytes }) => sum + totalsBytes, 0);
+    return bytes <= RESULT_BYTES && reports.reduce((sum, { subtotals }) => sum + subtotals.length, 0) <= GROUPS_MAX;
+  }
+
+  /** Adds the subtotals of some holders. Returns false, and adds none, if a holder has other rules for a time zone. */
+  addSubtotals(reports: readonly Report[]): boolean {
+    const totals = this.totals as Totals;
+    if (!reports.every(({ subtotals }) => totals.hasSameCalendar(subtotals))) return false;
+    for (const { subtotals } of reports)
+      naming(this.layout.name, () => subtotals.forEach((each) => totals.merge(each)));
+    return true;
+  }
+
   /** Completes the matches at the end of the step. */
   finish(): void {
     const { lastPassed } = this;
     if (lastPassed !== undefined) this.push({ position: this.positionOf(lastPassed), row: this.keyRow(lastPassed) });
     this.trim();
+  }
+
+  /** Runs the guard on a match. Returns its fields, if they are parsed by now. */
+  private check(row: StoredRow, whole: Fields | undefined): Fields | undefined {
+    const { guard } = this;
+    if (guard?.suspects(row) !== true) return whole;
+    const parsed = whole ?? this.picker.pick(row);
+    this.checkSortWork(row, parsed);
+    guard.check(row, parsed, guard.unfiltered);
+    return parsed;
   }
 
   private positionOf(entry: Entry): Position {
@@ -143,9 +185,12 @@ export class Collector {
   private resultRow(entry: Entry, row: StoredRow, parsed: Fields | undefined): Row {
     const { select } = this.plan.query;
     if (this.goal.output === 'keys' || this.goal.positions !== undefined) return this.keyRow(entry);
-    if (select === undefined) return row.keep();
+    return select === undefined ? row.keep() : this.rowWith(select, row, parsed);
+  }
+
+  private rowWith(names: readonly string[], row: StoredRow, parsed: Fields | undefined): Row {
     const record = parsed ?? this.picker.pick(row);
-    const chosen = select.filter((field) => Object.hasOwn(record, field)).map((field) => [field, record[field]]);
+    const chosen = names.filter((field) => Object.hasOwn(record, field)).map((field) => [field, record[field]]);
     return { ...row.keep(), value: this.layout.recordValue(stringifyRecord(Object.fromEntries(chosen)), []) };
   }
 }

@@ -67,7 +67,7 @@ export class MergedEntries {
   /** Readings with entries. The one with the next entry stands last. */
   private readonly heads: Reading[] = [];
   private readonly empty: Reading[];
-  private readonly runCount: number;
+  readonly runCount: number;
   private readonly direction: number;
   private words: WordJoin | undefined;
 

@@ -6,8 +6,9 @@ import { fitsOneStep, type Plan } from '../plans/planner';
 import { type Course, type Mark, markAt, runsOf } from '../plans/runs';
 import type { RowView } from '../row-view';
 import { stepViewOf } from '../step-view';
-import { decodeResult, encodeStep } from './remote-step';
+import { decodeResult } from './remote-step';
 import type { Goal, StepLimits, StepResult } from './step';
+import { encodeStep } from './step-text';
 import { Walk } from './walk';
 
 /** Snapshot of one collection, as a query reads it. */

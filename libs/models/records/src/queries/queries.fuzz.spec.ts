@@ -7,7 +7,8 @@ import { planOf } from '../plans/planner';
 import { stringifyRecord } from '../record-json';
 import { ArrayCollection } from '../testing/array-collection';
 import { stepViewOf } from '../step-view';
-import { decodeStep, encodeStep, runStep } from './remote-step';
+import { runStep } from './remote-step';
+import { decodeStep, encodeStep } from './step-text';
 import { aggregationOf } from '../totals/aggregation';
 
 const things = new ArrayCollection(

@@ -5,16 +5,8 @@ import type { Plan } from '../plans/planner';
 import { planText, shapeOf } from '../plans/shape';
 import { aggregationShape } from '../totals/aggregation';
 import { sampleOf } from './sample';
-import type { Goal, StepLimits, StepResult } from './step';
+import type { Goal, Spent, StepLimits, StepResult } from './step';
 import type { Walk } from './walk';
-
-/** Cost of the steps of one call. It travels in the mark, because a node keeps nothing between two steps. */
-export interface Spent {
-  readonly timeUs: number;
-  readonly cpuUs: number;
-  readonly examined: number;
-  readonly returned: number;
-}
 
 const SAMPLE_MATCHES = 20;
 

@@ -51,6 +51,14 @@ export interface StepResult {
   readonly resume: Mark | undefined;
 }
 
+/** Cost of the steps of one call. It travels in the mark, because a node keeps nothing between two steps. */
+export interface Spent {
+  readonly timeUs: number;
+  readonly cpuUs: number;
+  readonly examined: number;
+  readonly returned: number;
+}
+
 /** Sorts matches, and drops those beyond `keep`. */
 export function sortMatches(matches: Match[], { reverse, keep = Infinity }: Goal): void {
   matches.sort((a, b) => (reverse ? compareText(b.position, a.position) : compareText(a.position, b.position)));

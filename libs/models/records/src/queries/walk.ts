@@ -1,43 +1,36 @@
 import type { Row } from '@synod/messages';
-import { compoundPathsOf, firstMatch, hasPart, matchesAsIndexed, testsOf } from '../conditions/condition';
-import { valuesAt } from '../conditions/field-values';
-import { type Range, rangeWith } from '../conditions/ranges';
-import { weightOf, WorkLimit } from '../conditions/record-work';
 import { listsUnclearRecords } from '../index-paths';
-import { type ByteRange, decodeEntry, isFirstEntry, type Layout, recordOf } from '../layout';
+import { type Layout, recordOf } from '../layout';
 import { LARGE_RECORD_BYTES } from '../plans/covering-advice';
 import { hasFilter, type Plan, sortsInMemory } from '../plans/planner';
-import { listingPlace } from '../plans/positions';
-import { type Mark, undirectedPlacesOf } from '../plans/runs';
-import type { Source } from '../plans/source';
-import type { Fields } from '../record-json';
-import type { RowCursor, StepView, StoredRow } from '../step-view';
+import type { Mark } from '../plans/runs';
+import { Finding, type Item, ITEMS_MAX } from './pushdown/batch';
+import { Pushdown } from './pushdown/pushdown';
+import { type Holders, placeInKey, type RowCursor, type StepView, type StoredRow, storedRowOf } from '../step-view';
 import { Collector } from './collector';
-import { FieldPicker } from './field-picker';
 import { type Entry, MergedEntries } from './merged-entries';
 import { PathGuard } from './path-guard';
 import { RecordCopy } from './record-copy';
+import { RECORDS_PER_LOOK, RecordTest, type TestResult, WORK } from './record-test';
 import { SAMPLE_RECORDS } from './sample';
 import type { Goal, StepLimits, StepResult } from './step';
+import { type Verdict, Verdicts } from './verdicts';
 
-/**
- * Knowledge that an entry gives without its record. The record `matches` here; counts here if it passes the filter (`untested`); counts at
- * another entry or at none (`repeats`); or only the whole record can tell (`unsure`).
- */
-type Verdict = 'matches' | 'untested' | 'repeats' | 'unsure';
-
-/** Units of work: an entry has a fixed cost, and a record costs its bytes for the parser and for each test. */
-const WORK = { entry: 256, record: 1_024, splitByte: 8, slice: 1_500_000, step: 32 << 20 } as const;
 /** Number of entries that a step takes at a time, if it needs no record. */
 const ENTRIES_MAX = 10_000;
+/** Number of entries that the walk of a parent takes first. Most parents have few, and a node fits only so many rows into a slice. */
+const PARENT_ENTRIES = 32;
+/** Number of entries that cost as much as a request to a holder. A filtered batch takes so many more, and its holders stop in time. */
+const REQUEST_ENTRIES = 256;
 /** Number of records in the first read, and limits of the later ones, which know the records' size. */
-const READ = { firstRows: 128, rowsMax: 2_000, bytes: 1 << 20 } as const;
+const READ = { firstRows: 128, rowsMax: ITEMS_MAX, bytes: 1 << 20 } as const;
 /** Factor by which a batch overestimates the entries that will not match. A few more rows cost less than another read. */
 const WASTE_MARGIN = 1.1;
-/** Number of records after which a step looks at the clock. Each may have waited for the disk. */
-const RECORDS_PER_LOOK = 4;
 /** Number of rejected records of which one joins the sample. */
 const REJECTED_PER_SAMPLE = 1_024;
+
+/** Records of some entries, or the findings of their holders. */
+type Records = RowCursor<StoredRow | Finding>;
 
 /** Progress of one step. */
 interface Progress extends StepLimits {
@@ -50,6 +43,10 @@ interface Progress extends StepLimits {
   /** Number and size of the records that the latest cursor has shown. */
   located: number;
   locatedBytes: number;
+  /** Number of the cursor's records that are in the totals already, and that the step must therefore pass before it ends. */
+  owed: number;
+  /** Whether the entries go on at another node, to which the client should send the next step. */
+  hasLeft: boolean;
   last: Entry | undefined;
 }
 
@@ -67,52 +64,48 @@ export class Walk {
   private readonly keepsSample: boolean;
   /** Whether the copies in the entries may stand for their records. */
   private readonly readsCopies: boolean;
-  private readonly workPerByte: number;
-  /** Size up to which no record has too many values for the condition. */
-  private readonly smallBytes: number;
-  /** For each source: the verdict at a record's first entry in its ranges. */
-  private readonly firstVerdicts: readonly Verdict[];
-  /** For each source: the parser of the fields that its filter tests. */
-  private readonly pickers: readonly FieldPicker[];
-  /** For each source: the compound paths of its filter. */
-  private readonly filteredPaths: readonly (readonly string[])[];
+  private readonly verdicts: Verdicts;
   private readonly guard: PathGuard;
-  private readonly places: (readonly Range[] | undefined)[] = [];
+  private readonly test: RecordTest;
+  /** Present if the holders of the records would send less than the records. */
+  private readonly pushdown: Pushdown | undefined;
+  /** Number of entries by which a batch exceeds its estimate. */
+  private readonly spareEntries: number = 0;
+  /** Number of entries to take next, if the walk needs no record. */
+  private entriesMax: number;
   /** Entries that were taken, and the number of the next one to examine. */
   private batch: Entry[] = [];
   private next = 0;
   private readRows: number = READ.firstRows;
 
-  /** @param entriesMax number of entries that the walk takes first, if it needs no record */
+  /** @param role `parent` for one of the many walks of a relation's step */
   constructor(
     private readonly view: StepView,
     private readonly layout: Layout,
     private readonly plan: Plan,
     private readonly goal: Goal,
     private mark: Mark | undefined,
-    private entriesMax: number = ENTRIES_MAX,
+    private readonly role: 'step' | 'parent' = 'step',
   ) {
     const { output, reverse } = goal;
-    this.firstVerdicts = plan.sources.map((source, at) =>
-      at > 0 || restrictsBeyondRanges(source) ? 'unsure' : hasFilter(source) ? 'untested' : 'matches',
-    );
-    this.pickers = plan.sources.map(({ filter }) => new FieldPicker(testsOf(filter).map(({ field }) => field)));
-    this.filteredPaths = plan.sources.map(({ filter }) => compoundPathsOf(filter));
+    this.entriesMax = role === 'parent' ? PARENT_ENTRIES : ENTRIES_MAX;
+    this.verdicts = new Verdicts(layout, plan);
     this.guard = new PathGuard(layout, plan);
     this.needsRecords = this.outputNeedsRecords() || plan.sources.some(({ index }) => listsUnclearRecords(index));
-    this.readsRecords = this.needsRecords || this.firstVerdicts.some((verdict) => verdict !== 'matches');
+    this.readsRecords = this.needsRecords || !this.verdicts.allMatch;
     // The loop of a transaction scans the entries as they were at its start, but must see its own later writes in the records.
     const mayBeStale = view.isWritable === true && (output === 'records' || output === 'keys');
     this.readsCopies = !mayBeStale && plan.sources.some(({ covers }) => covers !== 'nothing');
     if (this.readsCopies && plan.sources.every(({ covers }) => covers === 'call')) this.readRows = READ.rowsMax;
     this.keepsSample = view.isWritable === true && (this.needsRecords || plan.sources.every(hasFilter));
-    const measured = typeof output === 'object' ? Object.values(output).flat() : [];
-    const splitsWords = plan.sources.some(({ filter, condition }, at, { length }) =>
-      hasPart(at < length - 1 ? condition : filter, 'words'),
-    );
-    const tested = testsOf(plan.query.condition).map(({ field }) => field);
-    this.workPerByte = (splitsWords ? WORK.splitByte : 1) + (weightOf(tested) + measured.length) / 4;
-    this.smallBytes = new WorkLimit(tested, 'comparisons').smallBytes;
+    this.test = new RecordTest(view, plan, goal, this.guard, this.needsRecords);
+    const filters = plan.sources.some(hasFilter);
+    if (view.holders !== undefined && (filters || output !== 'records' || plan.query.select !== undefined)) {
+      this.pushdown = new Pushdown(view, view.holders, layout, plan, goal);
+      // A filter that reads copies needs no request for a record that it rejects.
+      if (filters && role === 'step' && !this.readsCopies) this.spareEntries = REQUEST_ENTRIES;
+      this.readRows += this.spareEntries;
+    }
     this.entries = new MergedEntries(
       view,
       layout,
@@ -135,6 +128,8 @@ export class Walk {
       rejected: 0,
       located: 0,
       locatedBytes: 0,
+      owed: 0,
+      hasLeft: false,
       last: undefined,
     };
     for (;;) {
@@ -149,6 +144,7 @@ export class Walk {
       }
       if (this.next === this.batch.length || this.isDone(step)) break;
       await this.examineNext(step, count);
+      if (this.view.holders !== undefined) step.hasLeft = this.hasLeft(this.view.holders, step);
     }
     const { last, rejected } = step;
     const isGroupOpen = this.isGroupOpen(step);
@@ -179,13 +175,21 @@ export class Walk {
   private batchSize(missing: number, matched: number, examined: number): number {
     const wastePerMatch = (WASTE_MARGIN * (examined - matched)) / Math.max(1, matched);
     const estimate = missing > 0 ? Math.ceil(missing * (1 + wastePerMatch)) : examined + 1;
-    return Math.min(estimate, this.readsRecords ? this.readRows : this.entriesMax);
+    return Math.min(estimate + this.spareEntries, this.readsRecords ? this.readRows : this.entriesMax);
   }
 
   private isDone(step: Progress): boolean {
     const { collector } = step;
-    if (step.work >= WORK.step || step.rejected > step.rejectedMax || collector.isFull) return true;
+    if (step.owed > 0) return false;
+    if (step.work >= WORK.step || step.rejected > step.rejectedMax || collector.isFull || step.hasLeft) return true;
     return collector.count >= step.wanted && !this.isGroupOpen(step);
+  }
+
+  /** Reports whether the batch has ended at another node. A step begins at the node with the rows after its mark, if it has one run. */
+  private hasLeft(holders: Holders, { last }: Progress): boolean {
+    if (last === undefined || this.next < this.batch.length || this.role === 'parent' || this.entries.runCount > 1)
+      return false;
+    return holders.nodeOf(holders.shardOf(placeInKey(this.layout, last.row.key))) !== undefined;
   }
 
   private isGroupOpen({ last }: Progress): boolean {
@@ -205,7 +209,10 @@ export class Walk {
     // Most counts need no record at all.
     for (let wait; (wait = this.examineUntilWait(step, end, undefined)) !== undefined;) await wait;
     if (this.next === end || this.isDone(step)) return;
-    const records = await this.view.locate(this.missingPlaces(end));
+    const lacking = this.lackingEntries(end);
+    const records =
+      (this.pushdown && (await this.findings(this.pushdown, lacking, step))) ??
+      (await this.view.locate(lacking.map(({ recordPlace }) => recordPlace)));
     [step.located, step.locatedBytes] = [0, 1];
     try {
       for (let wait; (wait = this.examineUntilWait(step, end, records)) !== undefined;) await wait;
@@ -215,23 +222,41 @@ export class Walk {
     this.readRows = Math.min(READ.rowsMax, Math.ceil((READ.bytes * step.located) / step.locatedBytes));
   }
 
-  /** Returns the places of the first records that the entries before `end` need. */
-  private missingPlaces(end: number): ByteRange[] {
-    const places: ByteRange[] = [];
-    for (let at = this.next; at < end && places.length < this.readRows; at++) {
+  /** Returns the first entries before `end` that need their records. */
+  private lackingEntries(end: number): Entry[] {
+    const entries: Entry[] = [];
+    for (let at = this.next; at < end && entries.length < this.readRows; at++) {
       const entry = this.batch[at] as Entry;
-      if (this.lacksRecord(entry, this.verdictOf(entry))) places.push(entry.recordPlace);
+      if (this.lacksRecord(entry, this.verdicts.of(entry))) entries.push(entry);
     }
-    return places;
+    return entries;
+  }
+
+  /** Has the holders examine the records of the first entries. Returns undefined if the walk must read them. */
+  private async findings(pushdown: Pushdown, entries: readonly Entry[], step: Progress): Promise<Records | undefined> {
+    const { collector } = step;
+    const holders = this.view.holders as Holders;
+    const samples = this.wantsSample(step) || this.wantsLargeSample(step, step.locatedBytes / Math.max(1, step.located));
+    const items = entries.map((entry, at): Item => {
+      const place = entry.recordPlace;
+      const verdict = at === 0 && samples ? 'sample' : (this.verdicts.of(entry) as Item['verdict']);
+      return { place, shard: holders.shardOf(place), sourceNumber: entry.run.sourceNumber, verdict };
+    });
+    const wanted = sortsInMemory(this.plan) ? items.length : Math.max(1, step.wanted - collector.count);
+    const findings = await pushdown.examine({ items, needsRecords: this.needsRecords, wanted }, collector);
+    if (findings.length === 0) return undefined;
+    if (collector.totals !== undefined) step.owed = findings.length;
+    let at = 0;
+    return { length: findings.length, next: () => findings[at++], close: () => undefined };
   }
 
   /** The loop of every query. Returns a promise if it must wait; the caller then calls it again. */
-  private examineUntilWait(step: Progress, end: number, records: RowCursor | undefined): Promise<void> | undefined {
+  private examineUntilWait(step: Progress, end: number, records: Records | undefined): Promise<void> | undefined {
     const { view, batch } = this;
     while (this.next < end) {
       const entry = batch[this.next] as Entry;
-      const verdict = this.verdictOf(entry);
-      let row = verdict === 'repeats' ? undefined : entry.row;
+      const verdict = this.verdicts.of(entry);
+      let row: StoredRow | Finding | undefined = verdict === 'repeats' ? undefined : entry.row;
       let isLate = false;
       if (this.lacksRecord(entry, verdict)) {
         if (records === undefined || step.located === records.length) break;
@@ -239,26 +264,22 @@ export class Walk {
         if (found instanceof Promise) return found;
         row = found;
         if (row === undefined) this.checkMayLack(entry);
-        else step.locatedBytes += row.end - row.start;
+        else step.locatedBytes += sizeOf(row);
+        if (step.owed > 0) step.owed--;
         isLate = ++step.located % RECORDS_PER_LOOK === 0 && view.isLate?.() === true;
       } else if (entry.copy) row = entry.copy;
       this.next++;
       step.last = entry;
       step.examined++;
       this.examined++;
-      step.work +=
-        row === undefined || !this.readsRecords ? WORK.entry : WORK.record + (row.end - row.start) * this.workPerByte;
-      if (row !== undefined && this.examine(entry, verdict, row, step.collector) === 'rejected') this.reject(step, row);
+      step.work += row === undefined || !this.readsRecords ? WORK.entry : this.test.workOf(sizeOf(row));
+      if (row instanceof Finding) this.accept(step, entry, verdict, row);
+      else if (row !== undefined) this.examine(step, entry, verdict, row);
       if (this.isDone(step)) break;
       const pause = isLate || step.work - step.pausedAt >= WORK.slice ? this.pause(step) : undefined;
       if (pause !== undefined) return pause;
     }
     return undefined;
-  }
-
-  private reject(step: Progress, row: StoredRow): void {
-    if (++step.rejected % REJECTED_PER_SAMPLE === 1 && this.sample.length < SAMPLE_RECORDS)
-      this.sample.push(row.keep());
   }
 
   private lacksRecord(entry: Entry, verdict: Verdict): boolean {
@@ -274,8 +295,7 @@ export class Walk {
   private sufficientCopy({ run: { source, sourceNumber }, row }: Entry): StoredRow | undefined {
     const copy = source.covers === 'nothing' ? undefined : RecordCopy.in(this.layout, row);
     if (copy === undefined || source.covers === 'call' || !this.needsRecords) return copy;
-    const picker = this.pickers[sourceNumber] as FieldPicker;
-    return hasFilter(source) && !matchesAsIndexed(source.filter, picker.pick(copy)) ? copy : undefined;
+    return hasFilter(source) && this.test.failsFilter(copy, sourceNumber) ? copy : undefined;
   }
 
   /** @throws {SynodError} `corrupt` unless the record of an entry may be missing */
@@ -286,52 +306,43 @@ export class Walk {
     throw this.layout.error('corrupt', `the index ${index.name} lists a missing record; run "synod collection check"`);
   }
 
-  private verdictOf(entry: Entry): Verdict {
-    const standing = this.standingOf(entry);
-    const isPlain = standing === 'first' || restrictsBeyondRanges(entry.run.source);
-    return isPlain ? (this.firstVerdicts[entry.run.sourceNumber] as Verdict) : standing;
-  }
-
-  /** Reports whether an entry is its record's first in the ranges. Each entry names the previous one, so this mostly needs no record. */
-  private standingOf({ run: { source, sourceNumber }, row, record }: Entry): 'first' | 'repeats' | 'unsure' {
-    if (source.search !== undefined) return record === 'skipped' ? 'repeats' : 'first';
-    if (source.index === undefined || isFirstEntry(row)) return 'first';
-    const places = (this.places[sourceNumber] ??= undirectedPlacesOf(source));
-    const { previous } = decodeEntry(row.value);
-    if (previous < (places[0] as Range).start) return 'first';
-    return rangeWith(places, previous) === undefined ? 'unsure' : 'repeats';
-  }
-
-  private examine(entry: Entry, verdict: Verdict, row: StoredRow, collector: Collector): 'rejected' | void {
+  private examine(step: Progress, entry: Entry, verdict: Verdict, row: StoredRow): void {
     if (this.keepsSample && this.sample.length < SAMPLE_RECORDS) this.sample.push(row.keep());
-    // A report returns no record that could show the slow log how large the records are.
-    else if (collector.totals && this.sample.length === 0 && row.end - row.start >= LARGE_RECORD_BYTES)
-      this.sample.push(row.keep());
-    if (row.deadline !== undefined && this.view.hides?.(row) === true) return;
-    const isLarge = row.end - row.start > this.smallBytes && (verdict !== 'matches' || this.needsRecords);
-    if (isLarge && this.guard.excludesLarge(row)) return 'rejected';
-    if (verdict === 'matches') return collector.add(entry, row, undefined);
-    const { source, sourceNumber } = entry.run;
-    const picked = (this.pickers[sourceNumber] as FieldPicker).pick(row);
-    const paths = this.filteredPaths[sourceNumber] as readonly string[];
-    if (paths.length > 0) this.guard.check(row, picked, paths);
-    if (!matchesAsIndexed(source.filter, picked))
-      return verdict === 'unsure' && this.standingOf(entry) === 'repeats' ? undefined : 'rejected';
-    if (verdict === 'untested') return collector.add(entry, row, undefined);
-    const record = recordOf(row);
-    if (this.countsAt(entry, row, record)) collector.add(entry, row, record);
+    else if (this.wantsLargeSample(step, row.end - row.start)) this.sample.push(row.keep());
+    const result = this.test.run(row, entry.run.sourceNumber, verdict);
+    if (result !== 'passes') return this.reject(step, entry, verdict, result, row);
+    const record = verdict === 'unsure' ? recordOf(row) : undefined;
+    if (record === undefined || this.verdicts.countsAt(entry, row, record)) step.collector.add(entry, row, record);
   }
 
-  /** Enforces the invariant `each-record-once`: of all entries that list a matching record, exactly one passes. */
-  private countsAt({ run: { source, sourceNumber }, row: listing }: Entry, row: Row, record: Fields): boolean {
-    const { layout, plan } = this;
-    if (firstMatch(plan.sources.slice(0, sourceNumber), record) >= 0) return false;
-    const hasSeveral = source.index?.fields.some((field) => valuesAt(record, field).length > 1) === true;
-    return !hasSeveral || listingPlace(source, layout.placeOf(row.key), record) === layout.placeOf(listing.key);
+  /** Takes the finding of a holder in place of `examine`. */
+  private accept(step: Progress, entry: Entry, verdict: Verdict, { outcome, row }: Finding): void {
+    if (outcome === 'missing') this.checkMayLack(entry);
+    else if (outcome === 'counted') step.collector.count++;
+    else if (outcome === 'reduced') step.collector.addChecked(entry, storedRowOf(row as Row), undefined);
+    else if (outcome === 'whole') this.examine(step, entry, verdict, storedRowOf(row as Row));
+    else this.reject(step, entry, verdict, outcome, undefined);
+  }
+
+  /** Counts a record that does not match, unless it is hidden or has been counted at an earlier entry. */
+  private reject(step: Progress, entry: Entry, verdict: Verdict, result: TestResult, row: StoredRow | undefined): void {
+    const isRepeated = result === 'fails' && verdict === 'unsure' && this.verdicts.standingOf(entry) === 'repeats';
+    if (result === 'hidden' || isRepeated) return;
+    step.rejected++;
+    if (row !== undefined && this.wantsSample(step)) this.sample.push(row.keep());
+  }
+
+  /** A report returns no record that could show the slow log how large the records are. */
+  private wantsLargeSample({ collector }: Progress, bytes: number): boolean {
+    return bytes >= LARGE_RECORD_BYTES && collector.totals !== undefined && this.sample.length === 0;
+  }
+
+  private wantsSample({ rejected }: Progress): boolean {
+    const { length } = this.sample;
+    return length * REJECTED_PER_SAMPLE < rejected && length < SAMPLE_RECORDS;
   }
 }
 
-/** Reports whether the entry at which a record counts may differ from its first entry in the ranges. */
-function restrictsBeyondRanges({ index, columns, depth }: Source): boolean {
-  return columns.slice(depth, index?.fields.length ?? 0).some(({ restriction }) => restriction !== undefined);
+function sizeOf(record: StoredRow | Finding): number {
+  return record instanceof Finding ? record.size : record.end - record.start;
 }

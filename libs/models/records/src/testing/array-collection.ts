@@ -7,12 +7,14 @@ import { Layout } from '../layout';
 import { type Plan, planOf } from '../plans/planner';
 import { queryOf } from '../plans/query';
 import type { QueryScope } from '../queries/execution';
-import { decodeStep, runStep } from '../queries/remote-step';
+import { runStep } from '../queries/remote-step';
+import { decodeStep } from '../queries/step-text';
 import { StepRecord } from '../queries/step-record';
 import { type Fields, stringifyRecord } from '../record-json';
 import type { RowView } from '../row-view';
 import { type StepView, stepViewOf } from '../step-view';
 import { packed, unpacked } from '../tuple';
+import { SpreadRecords } from './spread-records';
 
 export type Indexes = Readonly<Record<string, string[] | (Pick<DeclaredIndex, 'fields'> & Partial<DeclaredIndex>)>>;
 
@@ -29,6 +31,8 @@ export class ArrayCollection implements QueryScope {
   readonly warnings: string[] = [];
   /** Work so far: steps, pauses, rows that were read, and the size of all answers. */
   readonly work = { steps: 0, pauses: 0, rows: 0, answerBytes: 0 };
+  /** View of the node that runs the steps. */
+  private atNode: StepView;
 
   constructor(indexes: Indexes, records: readonly Fields[] = []) {
     const { layout, work } = this;
@@ -57,11 +61,11 @@ export class ArrayCollection implements QueryScope {
         return Promise.resolve({ rows: page, after: range.length > limit ? page.at(-1)?.key : undefined });
       },
     };
-    const atNode: StepView = { ...stepViewOf(view, layout), pause: () => void work.pauses++ };
+    this.atNode = { ...stepViewOf(view, layout), pause: () => void work.pauses++ };
     const delegate = async (_key: Buffer, step: string): Promise<Buffer> => {
       const decoded = decodeStep(layout, step);
       this.latestStep = new StepRecord(layout, decoded.spent, () => ({ timeUs: 1_000, cpuUs: 100 }));
-      const answer = await runStep(atNode, layout, decoded, this.latestStep);
+      const answer = await runStep(this.atNode, layout, decoded, this.latestStep);
       work.steps++;
       work.answerBytes += answer.length;
       return answer;
@@ -70,6 +74,13 @@ export class ArrayCollection implements QueryScope {
   }
 
   readonly warn = (_name: string, problem: string): void => void this.warnings.push(problem);
+
+  /** Moves the records to several nodes. */
+  split(): SpreadRecords {
+    const spread = new SpreadRecords(this.atNode, this.layout);
+    this.atNode = spread.view;
+    return spread;
+  }
 
   /** @param where condition in its JSON form */
   plan(where: Fields, options?: object): Plan {

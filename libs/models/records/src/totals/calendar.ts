@@ -57,16 +57,21 @@ export class Calendar {
     return used;
   }
 
+  /** The days then count as used, because a node passes the totals of other nodes on as its own. */
   agreesWith(used: UsedOffsets): boolean {
-    return Object.entries(used).every(([text, days]) => days.every((day) => this.zone.offsetsOn(day).join() === text));
+    return Object.entries(used).every(([text, days]) => days.every((day) => this.offsetsOn(day).join() === text));
+  }
+
+  private offsetsOn(day: number): DayOffsets {
+    let offsets = this.used.get(day);
+    if (offsets === undefined) this.used.set(day, (offsets = this.zone.offsetsOn(day)));
+    return offsets;
   }
 
   private localDayOf(timeMs: number): number {
     const day = Math.floor(timeMs / DAY_MS);
-    let offsets = this.used.get(day);
-    if (offsets === undefined) this.used.set(day, (offsets = this.zone.offsetsOn(day)));
     const sinceMidnight = timeMs - day * DAY_MS;
-    const [before, changeAt, after] = offsets;
+    const [before, changeAt, after] = this.offsetsOn(day);
     return day + Math.floor((sinceMidnight + (sinceMidnight < changeAt ? before : after)) / DAY_MS);
   }
 }

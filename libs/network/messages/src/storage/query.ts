@@ -12,6 +12,10 @@ export interface QueryRequest {
   readonly newest?: true | undefined;
   /** Step as @synod/records encodes it. */
   readonly step: string;
+  /** Records that the node examines for a step that runs at the sender, as @synod/records encodes them. */
+  readonly batch?: Buffer | undefined;
+  /** Further shards of the batch. */
+  readonly otherShards?: readonly ShardId[] | undefined;
   /** Whether to leave out expired records whose deletion is late. */
   readonly hidesOverdue: boolean;
   /** Whether the client asks an attester. */
@@ -33,6 +37,8 @@ export function queryToWire({
   readTs,
   newest,
   step,
+  batch,
+  otherShards = [],
   hidesOverdue,
   attested,
 }: QueryRequest): storageV1.QueryRequest {
@@ -44,13 +50,15 @@ export function queryToWire({
     hidesOverdue,
     newest: newest ?? false,
     attested: attested ?? false,
+    ...(batch && { batch, otherShards: [...otherShards] }),
   };
 }
 
 export function queryFromWire(message: storageV1.QueryRequest__Output): QueryRequest {
   const { shard, collection, step, hidesOverdue } = message;
   const [newest, attested] = [message.newest || undefined, message.attested || undefined];
-  return { shard, collection, readTs: BigInt(message.readTs), step, hidesOverdue, newest, attested };
+  const request = { shard, collection, readTs: BigInt(message.readTs), step, hidesOverdue, newest, attested };
+  return message.batch.length === 0 ? request : { ...request, batch: message.batch, otherShards: message.otherShards };
 }
 
 export function queriedToWire({ result, readTs, leads }: QueryResult): storageV1.QueryResult {

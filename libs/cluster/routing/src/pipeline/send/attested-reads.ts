@@ -147,7 +147,7 @@ export class AttestedReads {
   /** Chooses an attester for each shard of a request. Reports whether all have one. */
   private assign(request: ReadRequest, inquiries: Map<string, Inquiry>, byShard: Map<ShardId, Inquiry>): boolean {
     const leader = this.routing.firstNodeOf(request.shard);
-    for (const shard of 'otherShards' in request ? [request.shard, ...request.otherShards] : [request.shard]) {
+    for (const shard of 'otherShards' in request ? [request.shard, ...(request.otherShards ?? [])] : [request.shard]) {
       if (byShard.has(shard)) continue;
       const attester = this.attesters.choose(this.routing.shard(shard).candidates(), leader, inquiries);
       if (attester === undefined) return false;

@@ -11,6 +11,7 @@ import {
   type ByteRange,
   cursorOverRows,
   HIGHEST,
+  type Holders,
   keepRows,
   keyOfPlace,
   type Layout,
@@ -43,18 +44,18 @@ import type { ShardId } from '@synod/two-phase-commit';
 import type { ChosenSnapshot } from '../../leader/reads/chosen-snapshot';
 import { keysIn } from '../../leader/reads/reads';
 import {
-  arrive,
   covers,
   hullOf,
   namesOf,
   type PausingWork,
-  StepReads,
+  type StepReads,
   type WantedPage,
 } from '../../leader/reads/step-reads';
 import type { RequestHost } from '../../leader/shard-host';
 import { keyBytes, keyText } from '../../state/rows/key-text';
 import type { RequestNode } from '../declaration';
-import { listAtNode } from './list';
+import { listAtNode } from '../kinds/list';
+import type { LedShards } from './led-shards';
 
 /** Time limit for the reads of one step at other nodes, unless the caller leaves sooner. */
 const STEP_US = 30_000_000;
@@ -83,8 +84,9 @@ type Listed = Pick<ListResult, 'resume' | 'skippedShards'> & { readonly rows: re
  * store before it waits (invariant `waiting-adds-no-work`).
  */
 export class NodeView implements StepView {
-  /** Reads of the further shards that this node leads. */
-  private readonly others = new Map<ShardId, Promise<StepReads>>();
+  readonly holders: Holders | undefined;
+  /** Reads of the addressed shard. */
+  private readonly home: StepReads;
   private readonly options: { readonly call: Call };
   private readonly clock: Clock;
   private sliceEndUs: number;
@@ -92,15 +94,14 @@ export class NodeView implements StepView {
   /** Pages of the addressed shard that the step has asked for in this turn. */
   private due: { readonly wanted: WantedPage[]; readonly pages: Promise<StoredVersions[] | undefined> } | undefined;
 
-  /**
-   * @param home reads of the addressed shard
-   * @param chosen present if this leader has chosen the snapshot
-   */
+  /** @param chosen present if this leader has chosen the snapshot */
   constructor(
     private readonly scope: StepScope,
-    private readonly home: StepReads,
+    private readonly shards: LedShards,
     private readonly chosen?: ChosenSnapshot,
   ) {
+    this.home = shards.home;
+    this.holders = chosen === undefined && !this.ownsCollection() ? this.findHolders() : undefined;
     this.clock = scope.node.router.waits.clock;
     const nowUs = this.clock.monotonicUs();
     this.options = { call: callWithin(this.clock, Math.min(STEP_US, (scope.work.deadlineUs ?? Infinity) - nowUs)) };
@@ -143,14 +144,16 @@ export class NodeView implements StepView {
     // Every shard of a collection has a copy of its definition, whose place is empty.
     const isDefinition = places.every(({ start, end }) => start === end);
     if (!isDefinition && this.isLate()) await this.pause();
-    if (host.parts.owns(layout.prefix) && (isDefinition || host.stateMachine.ownership.ownsCollection(layout.prefix)))
+    if (isDefinition ? host.parts.owns(layout.prefix) : this.ownsCollection())
       try {
         if (!isDefinition) host.load.recordRead(() => places.map((place) => keyOfPlace(layout, place)));
         return await this.home.locate(layout, places);
       } catch (error) {
         if (!hasKind(error, 'wrong-shard')) throw error;
       }
-    return cursorOverRows(await this.readAtOwners(places.map((place) => keyOfPlace(layout, place))));
+    const { holders } = this;
+    const here = await holders?.locateHere(places.map((place) => ({ place, shard: holders.shardOf(place) })));
+    return here ?? cursorOverRows(await this.readAtOwners(places.map((place) => keyOfPlace(layout, place))));
   }
 
   hides(row: Row): boolean {
@@ -173,6 +176,30 @@ export class NodeView implements StepView {
     await this.scope.work.slice();
     this.sliceEndUs = this.clock.monotonicUs() + SLICE.us;
     this.sliceRows = 0;
+  }
+
+  private ownsCollection(): boolean {
+    const { host, layout } = this.scope;
+    return host.parts.owns(layout.prefix) && host.stateMachine.ownership.ownsCollection(layout.prefix);
+  }
+
+  private findHolders(): Holders | undefined {
+    const { node, layout, hidesOverdue } = this.scope;
+    const { routing } = node.router;
+    // A node of release 0.5.0 would ignore the batch, and run the step.
+    if (!routing.store.supports('query-batches')) return undefined;
+    const [root, head] = [routing.map.rootOf(layout.prefix), keyText(layout.prefix)];
+    const { readTs } = this.home;
+    return {
+      shardOf: ({ bytes, start, end }) => routing.map.heirAt(root, head + bytes.toString('latin1', start, end)),
+      nodeOf: (shard) => (this.shards.hostOf(shard) === undefined ? routing.firstNodeOf(shard) : undefined),
+      locateHere: (rows) => this.shards.locate(rows).catch(unlessMoved),
+      ask: async ([shard, ...otherShards], step, batch) => {
+        const { qualifiedName: collection } = layout;
+        const request = { shard: shard as ShardId, otherShards, collection, readTs, step, batch, hidesOverdue };
+        return (await this.send({ kind: 'query', ...request, attested: undefined })).result;
+      },
+    };
   }
 
   /** Reports whether the addressed shard has all keys of a range. */
@@ -321,31 +348,23 @@ export class NodeView implements StepView {
     request: RequestOf<'read' | 'list'>,
     read: (reads: StepReads) => Promise<T>,
   ): Promise<T | undefined> {
-    const { shard } = request;
-    const isHome = shard === this.scope.host.parts.shard;
-    const host = isHome ? this.scope.host : this.scope.node.replicas.hosts.get(shard);
-    if (host === undefined || !(isHome || host.serves)) return undefined;
+    const host = this.shards.hostOf(request.shard);
+    if (host === undefined) return undefined;
     host.load.record(request);
-    if (isHome) return read(this.home);
-    const reads = this.others.get(shard) ?? this.open(host);
-    this.others.set(shard, reads);
-    return reads.then(read).catch((error: unknown) => {
+    try {
+      return await read(await this.shards.readsOf(host));
+    } catch (error) {
       // The client would take this error as news about the shard that it has addressed.
-      if (!hasKind(error, 'not-leader')) throw error;
+      if (host === this.scope.host || !hasKind(error, 'not-leader')) throw error;
       return undefined;
-    });
+    }
   }
 
   /** Asks another node, which charges its work to this query. */
-  private send<const R extends RequestOf<'read' | 'list'>>(request: R): Promise<AnswerTo<R>> {
+  private send<const R extends RequestOf<'read' | 'list' | 'query'>>(request: R): Promise<AnswerTo<R>> {
     const { node, work, record } = this.scope;
     const origin = originOfPart(work.origin ?? '', clipped(record.shape));
     return node.router.send(request, { call: { ...this.options.call, origin } });
-  }
-
-  private async open(host: RequestHost): Promise<StepReads> {
-    const { term, latches } = await arrive(host, undefined);
-    return new StepReads(host, term, this.home.readTs, latches);
   }
 }
 
@@ -355,6 +374,11 @@ function listedIn({ entries, resume }: StoredVersions): Listed {
 
 function listedOf({ rows, resume, skippedShards }: ListResult): Listed {
   return { rows: rows.map(storedRowOf), resume, skippedShards };
+}
+
+/** Returns undefined for an error after which a plain read may still succeed, or fail for a better reason. */
+function unlessMoved(error: unknown): undefined {
+  if (!hasKind(error, 'wrong-shard') && !hasKind(error, 'not-leader') && !hasKind(error, 'disputed')) throw error;
 }
 
 function hasKind(error: unknown, kind: SynodError['kind']): boolean {
