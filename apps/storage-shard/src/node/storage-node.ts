@@ -38,6 +38,7 @@ import { QuotaMeter } from '../maintenance/usage/quota-meter';
 import { NodeAccounts } from '../requests/accounts/node-accounts';
 import { authorize, countRefused, demandOf, runAtShard } from '../requests/dispatch';
 import type { RequestNode } from '../requests/declaration';
+import { attestationsOf } from '../requests/kinds/get';
 import { declarationOf } from '../requests/table';
 import { NodeWatches } from '../requests/watches/node-watches';
 import { DispatchService } from './dispatch-service';
@@ -97,7 +98,13 @@ export class StorageNode implements RequestNode {
     this.accounts = new NodeAccounts(ports, options.answered);
     this.routing = new Routing({ ...ports, coordination });
     this.timestamps = new TimestampClient(ports, () => this.oracleAddresses(), this.routing);
-    this.router = new ShardRouter(ports, this.routing);
+    this.router = new ShardRouter(ports, this.routing, {
+      address: advertised.address,
+      attest: (shards) =>
+        this.hosting && !this.stopped && this.withdrawal.obstacle === undefined
+          ? attestationsOf(this.groups, shards)
+          : undefined,
+    });
     this.direct = new DirectClient(ports, this.router, this.timestamps);
     this.recent = new RecentReader(ports, this.router, { cacheBytes: 0 });
     this.groupCommit = new GroupCommit(this.timestamps, this.flow, ports, this.roundTripUs);

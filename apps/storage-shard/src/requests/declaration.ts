@@ -60,7 +60,7 @@ export type Declaration<K extends Kind> = ShardRequest<K> | NodeRequest<K>;
 export interface RequestNode {
   readonly replicas: { readonly hosts: ReadonlyMap<ShardId, RequestHost> };
   readonly groups: ReadonlyMap<ShardId, Pick<Group<unknown>, 'status'>>;
-  readonly router: Pick<ShardRouter, 'send' | 'listHere' | 'divider' | 'waits' | 'routing'>;
+  readonly router: Pick<ShardRouter, 'send' | 'readHere' | 'divider' | 'waits' | 'routing'>;
   readonly watches: NodeWatches;
   readonly accounts: Pick<NodeAccounts, 'steps'>;
   readonly admission: { readonly pong: AnswerTo<'ping'> };

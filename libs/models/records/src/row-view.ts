@@ -19,8 +19,11 @@ export interface RowView {
   readonly isWritable?: boolean;
   /** Reports whether a query must leave out a record that has a deadline. */
   hides?(row: Row): boolean;
-  /** Has the node that holds `key` run a step of a query, and returns the encoded result. Absent if the view must see each row itself. */
-  delegate?(key: Buffer, step: string): Promise<Buffer>;
+  /**
+   * Has the node that holds `key` run a step of a query, and returns the encoded result. Absent if the view must see each row itself.
+   * @param length `short` if the step reads few records, and will probably be the call's last
+   */
+  delegate?(key: Buffer, step: string, length?: 'short' | 'long'): Promise<Buffer>;
 }
 
 /** Rows of one snapshot. */

@@ -59,9 +59,7 @@ export function ownScope(context: Context): Scope {
     insertMany: (edits, call) => insertTogether(context, edits, call),
     increment: (increment, call) => incrementAlone(context, increment, call),
     async query(nextCall, read) {
-      const newest = store.reader.hasOneLeader(context.layout.prefix)
-        ? await readNewest(store, nextCall, read)
-        : undefined;
+      const newest = await readNewest(store, context.layout, nextCall, read);
       if (newest !== undefined) return newest.result;
       const { view, close } = await this.open(nextCall);
       return read(view).finally(close);

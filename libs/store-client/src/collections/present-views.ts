@@ -1,7 +1,7 @@
-// Views for the queries outside any snapshot or transaction. Both get their timestamp as late as they can, because a node must step over
+// Views for the queries outside any snapshot or transaction. They get their timestamp as late as they can, because a node must step over
 // every row that is written after it.
 import type { Row } from '@synod/messages';
-import type { RowView, ViewPage, ViewRange } from '@synod/records';
+import type { Layout, RowView, ViewPage, ViewRange } from '@synod/records';
 import type { SnapshotHold, SnapshotHolds, TimestampClient } from '@synod/routing';
 import { type Call, type Cancel, onAbort, SynodError } from '@synod/runtime';
 import type { SnapshotReader } from '../transactions/snapshot-reader';
@@ -10,7 +10,7 @@ import { PresentView, TIMEOUT_US } from './row-view';
 interface Store {
   readonly reader: SnapshotReader;
   readonly holds: SnapshotHolds;
-  readonly timestamps: Pick<TimestampClient, 'nextFor'>;
+  readonly timestamps: Pick<TimestampClient, 'nextFor' | 'latest'>;
 }
 
 /** Rows at a timestamp of the oracle, which the first read takes (invariant `timestamp-after-the-queue`). The caller must close it. */
@@ -21,8 +21,8 @@ export class LateView implements RowView {
   private isClosed = false;
 
   constructor(
-    private readonly store: Store,
-    private readonly nextCall: () => Call,
+    protected readonly store: Store,
+    protected readonly nextCall: () => Call,
   ) {}
 
   async delegate(key: Buffer, step: string): Promise<Buffer> {
@@ -48,7 +48,7 @@ export class LateView implements RowView {
     for (const release of this.releases.splice(0)) release();
   };
 
-  private open(): Promise<PresentView> {
+  protected open(): Promise<PresentView> {
     return (this.opening ??= this.takeTimestamp());
   }
 
@@ -71,10 +71,13 @@ class NeedsTimestamp extends Error {}
  */
 export async function readNewest<T>(
   store: Store,
+  layout: Layout,
   nextCall: () => Call,
   read: (view: RowView) => Promise<T>,
 ): Promise<{ readonly result: T } | undefined> {
-  const view = new NewestView(store.reader, store.holds, nextCall);
+  const view = store.reader.hasOneLeader(layout.prefix)
+    ? new NewestView(store.reader, store.holds, nextCall)
+    : new SplitView(store, layout, nextCall);
   try {
     return { result: await read(view) };
   } catch (error) {
@@ -132,5 +135,62 @@ class NewestView implements RowView {
     if (this.readTs === undefined) throw new NeedsTimestamp();
     this.hold ??= this.holds.hold(this.readTs);
     return new PresentView(this.reader, this.readTs, this.nextCall);
+  }
+}
+
+/**
+ * Number of short queries that ask the oracle after a leader has chosen in vain. Records that change all the time then waste one request
+ * in so many.
+ */
+const RESTING_QUERIES = 16;
+/** Number of those queries that are left, for each open collection. */
+const rests = new WeakMap<Layout, number>();
+
+/** Rows of a collection that has split. A leader may choose the snapshot for one short step; all else takes a timestamp of the oracle. */
+class SplitView extends LateView {
+  private snapshot: 'none' | 'chosen' | 'stamped' = 'none';
+
+  constructor(
+    store: Store,
+    private readonly layout: Layout,
+    nextCall: () => Call,
+  ) {
+    super(store, nextCall);
+  }
+
+  override async delegate(key: Buffer, step: string, length?: 'short' | 'long'): Promise<Buffer> {
+    const { store, layout } = this;
+    const floorTs = store.timestamps.latest.ts;
+    if (this.snapshot === 'none' && length === 'short' && floorTs > 0n && !this.takeRest()) {
+      this.snapshot = 'chosen';
+      const options = { call: this.nextCall(), timeoutUs: TIMEOUT_US };
+      const { result } = await store.reader.query(key, { step, hidesOverdue: true, at: 'newest', floorTs }, options);
+      if (result.length > 0) return result;
+      rests.set(layout, RESTING_QUERIES);
+      this.snapshot = 'none';
+    }
+    this.stamp();
+    return super.delegate(key, step);
+  }
+
+  protected override open(): Promise<PresentView> {
+    this.stamp();
+    return super.open();
+  }
+
+  /** @throws {NeedsTimestamp} after a step on a chosen snapshot, which holds only for the rows of that step */
+  private stamp(): void {
+    if (this.snapshot === 'chosen') {
+      rests.set(this.layout, RESTING_QUERIES);
+      throw new NeedsTimestamp();
+    }
+    this.snapshot = 'stamped';
+  }
+
+  /** Reports whether this query must ask the oracle, and counts it. */
+  private takeRest(): boolean {
+    const left = rests.get(this.layout) ?? 0;
+    if (left > 0) rests.set(this.layout, left - 1);
+    return left > 0;
   }
 }

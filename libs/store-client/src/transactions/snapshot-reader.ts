@@ -19,6 +19,8 @@ import type { Timestamp } from '@synod/two-phase-commit';
 interface StepAt extends Pick<RequestOf<'query'>, 'step' | 'hidesOverdue'> {
   /** Snapshot: a timestamp, a function that takes one after the wait in the client's queue, or the choice of the leader. */
   readonly at: Timestamp | (() => Promise<Timestamp>) | 'newest';
+  /** With `newest`: a timestamp that the oracle has issued. It lets the leader choose for a collection that has split. */
+  readonly floorTs?: Timestamp;
 }
 
 /** Reads keys from all shards at one timestamp. The result includes every transaction that committed at or below this timestamp. */
@@ -62,7 +64,7 @@ export class SnapshotReader {
   /** Has the node that holds `key` run a step of a query. */
   async query(
     key: Buffer,
-    { step, hidesOverdue, at }: StepAt,
+    { step, hidesOverdue, at, floorTs = 0n }: StepAt,
     options: ShardRequestOptions,
   ): Promise<AnswerTo<'query'>> {
     const { router } = this;
@@ -70,7 +72,7 @@ export class SnapshotReader {
     await router.ready(options);
     return router.pages.run(options.call ?? UNLIMITED, async () => {
       const newest = at === 'newest' || undefined;
-      const readTs = at === 'newest' ? 0n : typeof at === 'bigint' ? at : await at();
+      const readTs = at === 'newest' ? floorTs : typeof at === 'bigint' ? at : await at();
       // The node follows splits itself, so an outdated map costs only time.
       const shard = router.routing.shardOf(key);
       return router.send(

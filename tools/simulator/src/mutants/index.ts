@@ -30,6 +30,7 @@ import { SHARED_WRITE_MUTANTS } from './shared-writes';
 import { SPACE_MUTANTS } from './space';
 import { SPANS_MUTANTS } from './spans';
 import { SHARD_CONTENTS_MUTANTS } from './shard-contents';
+import { SPLIT_QUERY_MUTANTS } from './split-queries';
 import { SPLITS_MUTANTS } from './splits';
 import { STORE_MUTANTS } from './store';
 import { STORED_FIELD_MUTANTS } from './stored-fields';
@@ -70,6 +71,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...SDK_MUTANTS,
   ...COLLECTION_MUTANTS,
   ...QUERY_MUTANTS,
+  ...SPLIT_QUERY_MUTANTS,
   ...STORED_FIELD_MUTANTS,
   ...RELATION_MUTANTS,
   ...INCREMENT_MUTANTS,

@@ -89,7 +89,7 @@ export const QUERY_MUTANTS: readonly Mutant[] = [
   {
     name: 'snapshot-chosen-after-a-split',
     area: 'collections',
-    breaks: 'A leader chooses a snapshot only for a collection that it has whole.',
+    breaks: 'A leader chooses a snapshot for a collection that has split only if the client asks for that.',
     file: `${NODE}/requests/kinds/query.ts`,
     find: '!ownership.ownsCollection(layout.prefix)',
     replace: '!ownership.owns(layout.prefix)',

@@ -7,6 +7,10 @@
 //
 // Invariant `chosen-snapshots-see-earlier-writes`: a step that meets an earlier write, which was open when the snapshot was chosen, waits
 // for that write and starts again. Later writes never make it start again, so writers cannot starve it.
+//
+// After a split, a short step also needs a few records of other shards. It reads their newest versions, which include every write up to T
+// and up to the chosen timestamp. Invariant `chosen-snapshots-meet-no-newer-row`: the step counts only if none of these versions lies above
+// the chosen timestamp. The records are then the same at both timestamps too.
 import type { Key, Timestamp } from '@synod/two-phase-commit';
 import type { Prepared } from '../../state/rows/lock-table';
 import { later } from '../../state/rows/timestamps';
@@ -16,6 +20,9 @@ import type { Arrival } from './step-reads';
 
 /** Signal that a step must start again on a newer snapshot. */
 export class Outdated extends Error {}
+
+/** Signal that no chosen snapshot holds for all rows of a step. */
+export class NeedsOracle extends Error {}
 
 /** Returns those of some written keys that a read has covered. */
 export type Overlap = (written: ReadonlySet<Key>) => Key[];

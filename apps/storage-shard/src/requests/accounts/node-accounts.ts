@@ -104,7 +104,7 @@ export class NodeAccounts {
       if (key !== undefined)
         payer.accountOf(key, clipped(payer.origin.partOf)).cpuUs += this.bill.cpuUs + rowCount * RATES.readRow;
     };
-    if (request.kind === 'read') charge(request.keys[0], request.keys.length);
+    if (request.kind === 'read' || request.kind === 'get') charge(request.keys[0], request.keys.length);
     else if (request.kind === 'list') charge(request.start, 1);
     else if (request.kind === 'query') charge(prefixOf(request.collection), this.steps.get(work)?.examined ?? 0);
   }

@@ -6,7 +6,8 @@ import {
   TRANSACTION_KEYS_MAX,
 } from '@synod/messages';
 import { tooLarge } from '@synod/runtime';
-import type { NodeRequest, ShardRequest } from '../declaration';
+import type { ShardId } from '@synod/two-phase-commit';
+import type { NodeRequest, RequestNode, ShardRequest } from '../declaration';
 import { checkKeys } from './checks';
 
 const NEWEST: Pick<ShardRequest<'get' | 'get-recent'>, 'callers' | 'cost' | 'countsAs' | 'validate'> = {
@@ -55,15 +56,17 @@ export const read: ShardRequest<'read'> = {
 export const attest: NodeRequest<'attest'> = {
   callers: ['user', 'job', 'txn-coordinator', 'storage-shard'],
   cost: 'urgent',
-  runAtNode({ groups }, { shards }) {
-    const attestations: Attestation[] = [];
-    // Each replica answers once, however long the request is.
-    for (const shard of new Set(shards)) {
-      const status = groups.get(shard)?.status();
-      if (status === undefined) continue;
-      const { round, replica } = status.promised;
-      attestations.push({ shard, attester: status.replicaId, round, replica });
-    }
-    return { kind: 'attestations', attestations };
-  },
+  runAtNode: ({ groups }, { shards }) => attestationsOf(groups, shards),
 };
+
+export function attestationsOf(groups: RequestNode['groups'], shards: readonly ShardId[]): AnswerTo<'attest'> {
+  const attestations: Attestation[] = [];
+  // Each replica answers once, however long the request is.
+  for (const shard of new Set(shards)) {
+    const status = groups.get(shard)?.status();
+    if (status === undefined) continue;
+    const { round, replica } = status.promised;
+    attestations.push({ shard, attester: status.replicaId, round, replica });
+  }
+  return { kind: 'attestations', attestations };
+}

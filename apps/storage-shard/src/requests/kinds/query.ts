@@ -1,9 +1,10 @@
 import { type AnswerTo, checkTimestamp, type RequestOf } from '@synod/messages';
 import { decodeStep, Layout, type RemoteStep, runBatch, runStep, StepRecord } from '@synod/records';
 import { type Demand, SynodError, type Work } from '@synod/runtime';
-import { ChosenSnapshot, Outdated, type Overlap } from '../../leader/reads/chosen-snapshot';
+import { ChosenSnapshot, NeedsOracle, Outdated, type Overlap } from '../../leader/reads/chosen-snapshot';
 import { type Arrival, arrive, StepReads } from '../../leader/reads/step-reads';
 import { keyText } from '../../state/rows/key-text';
+import { later } from '../../state/rows/timestamps';
 import type { NodeRequest, RequestNode } from '../declaration';
 import { LedShards } from '../queries/led-shards';
 import { NodeView, type StepScope } from '../queries/node-view';
@@ -40,7 +41,7 @@ async function answer(node: RequestNode, request: RequestOf<'query'>, work: Work
     const { result, readTs, leads } = await (request.batch !== undefined
       ? examineBatch(request, request.batch, scope, arrival, step)
       : request.newest
-        ? runOnNewest(scope, arrival, step)
+        ? runOnNewest(request.readTs, scope, arrival, step)
         : runAt(request.readTs, scope, arrival, step));
     const own = arrival.lead && [{ shard, ...arrival.lead }];
     return { kind: 'queried', result, readTs, leads: leads === undefined ? own : [...(own ?? []), ...leads] };
@@ -71,8 +72,11 @@ async function examineBatch(
   return { result, leads: shards.leads };
 }
 
-/** Runs a step on a snapshot that is chosen when the step has its slice. So the step never falls behind the writers while it waits. */
-async function runOnNewest(scope: StepScope, arrival: Arrival, step: RemoteStep): Promise<Result> {
+/**
+ * Runs a step on a snapshot that is chosen when the step has its slice. So the step never falls behind the writers while it waits.
+ * @param floorTs timestamp that was issued before the request, or 0. An index that rarely changes would choose one below most records.
+ */
+async function runOnNewest(floorTs: bigint, scope: StepScope, arrival: Arrival, step: RemoteStep): Promise<Result> {
   const { host, layout, work } = scope;
   const snapshot = new ChosenSnapshot(host, arrival);
   const inCollection = overlapWith(layout);
@@ -82,16 +86,18 @@ async function runOnNewest(scope: StepScope, arrival: Arrival, step: RemoteStep)
   for (let choices = 0; choices < CHOICES_MAX; choices++) {
     await work.slice();
     const { ownership, dispute } = host.stateMachine;
-    if (!host.parts.owns(layout.prefix) || !ownership.ownsCollection(layout.prefix)) break;
+    const hasSplit = !ownership.ownsCollection(layout.prefix);
+    if (!host.parts.owns(layout.prefix) || (hasSplit && floorTs === 0n)) break;
     // Only the oracle's time may hide an expired record.
     if (dispute !== undefined || host.expiry.due.mayBeOverdue()) break;
-    const readTs = snapshot.choose();
+    const readTs = later(snapshot.choose(), floorTs);
     try {
       const view = new NodeView(scope, new LedShards(scope, new StepReads(host, arrival.term, readTs, [])), snapshot);
       const result = await runStep(view, layout, step, scope.record);
-      // Further steps would not notice an earlier write.
-      return snapshot.misses(inCollection) ? { result } : { result, readTs };
+      // Further steps would not notice an earlier write, or a newer one at another shard.
+      return hasSplit || snapshot.misses(inCollection) ? { result } : { result, readTs };
     } catch (error) {
+      if (error instanceof NeedsOracle) break;
       if (!(error instanceof Outdated)) throw error;
     }
   }

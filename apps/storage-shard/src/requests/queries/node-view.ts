@@ -1,6 +1,7 @@
 import { clipped } from '@synod/accounts';
 import {
   type AnswerTo,
+  BATCH_OPERATIONS_MAX,
   type ListResult,
   type RequestOf,
   type Row,
@@ -41,7 +42,7 @@ import {
 } from '@synod/runtime';
 import { isCold, type Part, type StoredVersions } from '@synod/table-engine';
 import type { ShardId } from '@synod/two-phase-commit';
-import type { ChosenSnapshot } from '../../leader/reads/chosen-snapshot';
+import { type ChosenSnapshot, NeedsOracle } from '../../leader/reads/chosen-snapshot';
 import { keysIn } from '../../leader/reads/reads';
 import {
   covers,
@@ -281,6 +282,8 @@ export class NodeView implements StepView {
 
   private async list(request: RequestOf<'list'>): Promise<Listed> {
     const limit = Math.min(request.limit, PAGE_ROWS);
+    const isHome = request.shard === this.scope.host.parts.shard && request.otherShards.length === 0;
+    if (this.chosen !== undefined && !isHome) throw new NeedsOracle();
     if (request.otherShards.length > 0) return listedOf(await this.listSeveral(request, limit));
     const work = this.workFor(limit);
     const epoch = request.epochs?.[0] ?? 0;
@@ -297,7 +300,7 @@ export class NodeView implements StepView {
     if (host?.serves === true)
       try {
         host.load.record(request);
-        return await router.listHere({ ...request, limit }, (list) => listAtNode(replicas.hosts, list, work));
+        return await router.readHere({ ...request, limit }, (list) => listAtNode(replicas.hosts, list, work));
       } catch (error) {
         if (!hasKind(error, 'not-leader')) throw error;
       }
@@ -318,6 +321,7 @@ export class NodeView implements StepView {
   }
 
   private async readAt(shard: ShardId, keys: readonly Buffer[]): Promise<(Row | undefined)[]> {
+    if (this.chosen !== undefined && shard !== this.scope.host.parts.shard) return this.readUnchanged(shard, keys);
     const request = { kind: 'read', shard, keys, readTs: this.home.readTs } as const;
     const rows = await this.ifLedHere(request, (reads) => this.copyRows(reads, keys));
     if (rows !== undefined) return rows;
@@ -325,6 +329,33 @@ export class NodeView implements StepView {
     return values.map(
       ({ value, version, deadline }, at) => value && { key: keys[at] as Buffer, value, version, deadline },
     );
+  }
+
+  /** Reads rows of another shard for a chosen snapshot (invariant `chosen-snapshots-meet-no-newer-row`). */
+  private async readUnchanged(shard: ShardId, keys: readonly Buffer[]): Promise<Row[]> {
+    if (keys.length > BATCH_OPERATIONS_MAX) throw new NeedsOracle();
+    const { values } = await this.getNewest({ kind: 'get', shard, keys, wait: true });
+    return keys.map((key, at) => {
+      const found = values[at];
+      // The time of a deletion may be forgotten.
+      if (found === undefined || found === 'locked' || found.value === undefined) throw new NeedsOracle();
+      if (found.version > this.home.readTs) throw new NeedsOracle();
+      return { key, value: found.value, version: found.version, deadline: found.deadline };
+    });
+  }
+
+  private async getNewest(request: RequestOf<'get'>): Promise<AnswerTo<'get'>> {
+    const { node, layout, work } = this.scope;
+    const host = this.shards.hostOf(request.shard);
+    if (host?.parts.owns(layout.prefix) === true)
+      try {
+        host.checkHasSpan();
+        host.load.record(request);
+        return await node.router.readHere(request, (get) => host.reads.get(get, work));
+      } catch (error) {
+        if (!hasKind(error, 'not-leader')) throw error;
+      }
+    return this.send(request);
   }
 
   /** Reads rows that must outlast the wait for the answers of other shards. */
@@ -361,7 +392,7 @@ export class NodeView implements StepView {
   }
 
   /** Asks another node, which charges its work to this query. */
-  private send<const R extends RequestOf<'read' | 'list' | 'query'>>(request: R): Promise<AnswerTo<R>> {
+  private send<const R extends RequestOf<'get' | 'read' | 'list' | 'query'>>(request: R): Promise<AnswerTo<R>> {
     const { node, work, record } = this.scope;
     const origin = originOfPart(work.origin ?? '', clipped(record.shape));
     return node.router.send(request, { call: { ...this.options.call, origin } });

@@ -31,7 +31,7 @@ import type { Routing } from '../routing/routing';
 import type { ShardMap } from '../routing/shard-map';
 import { callOf, type Limits } from './admit/limits';
 import { Divider } from './divide/divider';
-import { AttestedReads, wantsAttester } from './send/attested-reads';
+import { AttestedReads, type OwnReplicas, type ReadRequest, wantsAttester } from './send/attested-reads';
 import { FailoverClient } from './send/failover-client';
 
 export interface ShardRequestOptions extends Limits {
@@ -61,6 +61,7 @@ export class ShardRouter {
   constructor(
     private readonly ports: ClientPorts,
     readonly routing: Routing,
+    own?: OwnReplicas,
   ) {
     this.failover = new FailoverClient(
       { ...ports, routes: routing.routes },
@@ -72,8 +73,11 @@ export class ShardRouter {
     this.waits = { clock: ports.clock, timers: ports.timers, random: ports.random, closed: this.closed };
     this.pages = new Turnstile(this.waits, PAGES_MAX);
     this.divider = new Divider(this.waits, routing);
-    this.attested = new AttestedReads(ports, routing, (address, request, timeoutUs) =>
-      this.failover.askAt(address, request, timeoutUs),
+    this.attested = new AttestedReads(
+      ports,
+      routing,
+      (address, request, timeoutUs) => this.failover.askAt(address, request, timeoutUs),
+      own,
     );
   }
 
@@ -100,12 +104,13 @@ export class ShardRouter {
     return failover.ask(target, request, call, rules);
   }
 
-  /** Runs a list of shards that this very process leads. One attester confirms them all, so that none has to ask its followers. */
-  listHere(
-    request: RequestOf<'list'>,
-    run: (request: RequestOf<'list'>) => Promise<AnswerTo<'list'>>,
-  ): Promise<AnswerTo<'list'>> {
-    return this.attested.read(request, async (read) => run(read as RequestOf<'list'>)) as Promise<AnswerTo<'list'>>;
+  /** Runs a read of shards that this very process leads. One attester confirms them all, so that none has to ask its followers. */
+  readHere<R extends RequestOf<'get' | 'list'>>(
+    request: R,
+    run: (request: R) => Promise<AnswerTo<R['kind']>>,
+  ): Promise<AnswerTo<R['kind']>> {
+    const send = async (read: ReadRequest): Promise<AnswerTo<'get' | 'list'>> => run(read as R);
+    return this.attested.read(request, send) as Promise<AnswerTo<R['kind']>>;
   }
 
   /**

@@ -9,7 +9,7 @@ import type { Report } from './pushdown/batch';
 import { type Fields, stringifyRecord } from '../record-json';
 import { keyOfPlace, type StoredRow } from '../step-view';
 import { pathsOf } from '../totals/aggregation';
-import { Totals } from '../totals/totals';
+import { dependsOnOrder, Totals } from '../totals/totals';
 import { FieldPicker } from './field-picker';
 import type { Entry } from './merged-entries';
 import type { PathGuard } from './path-guard';
@@ -96,10 +96,11 @@ export class Collector {
     return bytes <= RESULT_BYTES && reports.reduce((sum, { subtotals }) => sum + subtotals.length, 0) <= GROUPS_MAX;
   }
 
-  /** Adds the subtotals of some holders. Returns false, and adds none, if a holder has other rules for a time zone. */
+  /** Adds the subtotals of some holders. Returns false, and adds none, if the totals could then differ from those of the records. */
   addSubtotals(reports: readonly Report[]): boolean {
     const totals = this.totals as Totals;
     if (!reports.every(({ subtotals }) => totals.hasSameCalendar(subtotals))) return false;
+    if (reports.some(({ subtotals }) => subtotals.some(dependsOnOrder))) return false;
     for (const { subtotals } of reports)
       naming(this.layout.name, () => subtotals.forEach((each) => totals.merge(each)));
     return true;

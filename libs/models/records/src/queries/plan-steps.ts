@@ -2,7 +2,7 @@ import type { Row } from '@synod/messages';
 import type { Timestamp } from '@synod/two-phase-commit';
 import type { Warn } from '@synod/runtime';
 import type { Layout } from '../layout';
-import { fitsOneStep, type Plan } from '../plans/planner';
+import { fitsOneStep, hasFilter, type Plan, sortsInMemory } from '../plans/planner';
 import { type Course, type Mark, markAt, runsOf } from '../plans/runs';
 import type { RowView } from '../row-view';
 import { stepViewOf } from '../step-view';
@@ -26,6 +26,9 @@ export interface QueryScope {
   /** Result of the first step, if a node has run it along with those of other queries. */
   readonly firstStep?: StepResult | undefined;
 }
+
+/** Number of matches in a short step: a page of the default size, and the match after it. */
+const SHORT_STEP_MATCHES = 101;
 
 /** Signal that the snapshot has another definition than the guessed one. */
 export class WrongGuess extends Error {}
@@ -75,6 +78,7 @@ export class PlanSteps implements Steps {
       ? await view.delegate?.(
           firstKeyOf(layout, plan, { reverse: goal.reverse, after: mark }),
           encodeStep(plan, guess, { goal, limits, mark }),
+          isShort(plan, goal, limits) ? 'short' : 'long',
         )
       : undefined;
     if (answer !== undefined && answer.length > 0) {
@@ -86,6 +90,11 @@ export class PlanSteps implements Steps {
     this.walk = new Walk(stepViewOf(view, layout), layout, plan, goal, mark);
     return this.walk.step(limits);
   }
+}
+
+function isShort(plan: Plan, { output, positions }: Goal, { wanted }: StepLimits): boolean {
+  const readsOnlyMatches = !plan.sources.some(hasFilter) && !sortsInMemory(plan);
+  return output === 'records' && positions === undefined && wanted <= SHORT_STEP_MATCHES && readsOnlyMatches;
 }
 
 /** Returns the key at which a step begins. */

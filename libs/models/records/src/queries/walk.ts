@@ -236,7 +236,8 @@ export class Walk {
   private async findings(pushdown: Pushdown, entries: readonly Entry[], step: Progress): Promise<Records | undefined> {
     const { collector } = step;
     const holders = this.view.holders as Holders;
-    const samples = this.wantsSample(step) || this.wantsLargeSample(step, step.locatedBytes / Math.max(1, step.located));
+    const samples =
+      this.wantsSample(step) || this.wantsLargeSample(step, step.locatedBytes / Math.max(1, step.located));
     const items = entries.map((entry, at): Item => {
       const place = entry.recordPlace;
       const verdict = at === 0 && samples ? 'sample' : (this.verdicts.of(entry) as Item['verdict']);

@@ -239,6 +239,13 @@ export class Totals {
   }
 }
 
+/** Reports whether a subtotal shows a value that compares equal to a different one, as -0 does. Totals show the first of such values. */
+export function dependsOnOrder({ by, min, max }: Subtotal): boolean {
+  const hasTwin = (value: unknown): boolean =>
+    Object.is(value, -0) || (typeof value === 'string' && !value.isWellFormed());
+  return by.some(hasTwin) || min.some(hasTwin) || max.some(hasTwin);
+}
+
 function cellOf({ cells }: Group, { index, measure, field }: Column): Accumulator {
   return (cells[index] ??= accumulatorOf(measure, field));
 }

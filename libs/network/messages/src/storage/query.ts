@@ -8,7 +8,7 @@ export interface QueryRequest {
   readonly shard: ShardId;
   readonly collection: string;
   readonly readTs: Timestamp;
-  /** Whether the leader chooses the snapshot. `readTs` is then 0. */
+  /** Whether the leader chooses the snapshot. `readTs` is then 0, or the least timestamp to choose. */
   readonly newest?: true | undefined;
   /** Step as @synod/records encodes it. */
   readonly step: string;

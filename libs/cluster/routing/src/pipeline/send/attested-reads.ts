@@ -32,6 +32,13 @@ interface Inquiry {
   attestations?: ReadonlyMap<ShardId, Attestation>;
 }
 
+/** Replicas of a storage node that reads from other nodes. They attest without a request. */
+export interface OwnReplicas {
+  readonly address: string;
+  /** Returns undefined while the node serves no requests. */
+  attest(shards: readonly ShardId[]): Attested | undefined;
+}
+
 const PROBE: RequestOf<'attest'> = { kind: 'attest', shard: 0, shards: [] };
 const PROBE_TIMEOUT_US = 2_000_000;
 /**
@@ -69,6 +76,7 @@ export class AttestedReads {
     private readonly routing: Pick<Routing, 'shard' | 'zones' | 'avoids' | 'firstNodeOf'>,
     /** Sends a request to one node, once. */
     private readonly ask: (address: string, request: RequestOf<'attest'>, timeoutUs: number) => Promise<Attested>,
+    private readonly own?: OwnReplicas,
   ) {
     this.attesters = new Attesters(
       ports.clock,
@@ -130,6 +138,7 @@ export class AttestedReads {
     /** Inquiries by address. Every node that gets a read has an entry, so that the choice wakes as few further nodes as it can. */
     const inquiries = new Map<string, Inquiry>();
     for (const { request } of gathered) inquiries.set(this.routing.firstNodeOf(request.shard), { shards: [] });
+    if (this.own !== undefined) inquiries.set(this.own.address, { shards: [] });
     const byShard = new Map<ShardId, Inquiry>();
     const isAttested = gathered.map(({ request }) => this.assign(request, inquiries, byShard));
     const send = (read: Read, index: number): void => {
@@ -160,7 +169,9 @@ export class AttestedReads {
   }
 
   private inquire(address: string, shards: ShardId[], reads: readonly Read[]): Promise<Attested | undefined> {
-    const { attesters } = this;
+    const { attesters, own } = this;
+    const attested = address === own?.address ? own.attest(shards) : undefined;
+    if (attested !== undefined) return Promise.resolve(attested);
     const timeoutUs = reads.every(isWatch) ? WATCH_TIMEOUT_US : attesters.timeoutUs;
     const ask = (): Promise<Attested> => this.ask(address, { kind: 'attest', shard: 0, shards }, timeoutUs);
     const { tracer } = this.ports;

@@ -138,6 +138,12 @@ it('a holder with other rules for a time zone adds up nothing', async () => {
   expect(await call(things)).toEqual(await call(thingsOf(900)));
 });
 
+it.each([0, 3, 6])('of 0 and -0, totals show the first, which the record %i has', async (first) => {
+  const things = thingsOf(90, (id) => ({ level: 0, n: id < first ? null : id === first ? -0 : 0, group: id % 3 }));
+  things.split();
+  expect(await totals({ min: ['n'] }, { group: 0 })(things)).toEqual([{ group: {}, count: 30, min: { n: -0 } }]);
+});
+
 it('the limit on rejected records is exact, and the slow log has a sample', async () => {
   const things = thingsOf(10_010, (id) => ({ group: 0, level: 0, n: id }));
   things.split();
