@@ -144,15 +144,18 @@ async function compareAll(process: TestProcess, seed: number, kind: RandomQuerie
 }
 
 describe.each(SEEDS)('seed %i', (seed) => {
+  // Only several nodes send batches of records to each other.
+  const shape = { storage: seed % 2 === 0 ? 3 : 1 };
+
   it(
     'queries agree with an array: whole, split, in a transaction and after bulk changes',
-    onCluster((process) => compareAll(process, seed, 'plain')),
+    onCluster((process) => compareAll(process, seed, 'plain'), shape),
     120_000,
   );
 
   it(
     'queries of indexes with stores agree with an array',
-    onCluster((process) => compareAll(process, seed, 'storing')),
+    onCluster((process) => compareAll(process, seed, 'storing'), shape),
     120_000,
   );
 });

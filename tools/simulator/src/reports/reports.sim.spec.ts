@@ -24,25 +24,28 @@ async function compare(orders: Pick<ReturnType<Collection['in']>, 'find'>, recor
 describe.each(SEEDS)('seed %i', (seed) => {
   it(
     'reports agree with an array: whole, split, in a snapshot and in a transaction',
-    onCluster(async (process) => {
-      const { other, warnings } = process;
-      const draws = new World({ seed }).draws('test', 'reports');
-      const orders: Collection = await other.collection('orders', { key: ['id'], indexes: { byTag: ['tags'] } });
-      const records = Array.from({ length: 60 }, (_, id) => randomOrder(draws, id));
-      await orders.insertMany(records);
-      await compare(orders, records, draws);
-      await splitAtRandom(process, 'orders', draws);
-      await compare(orders, records, draws);
-      await other.snapshot(async (before) => {
-        await other.transaction(async (tx) => {
-          const written = Array.from({ length: 20 }, (_, at) => randomOrder(draws, 50 + at));
-          await Promise.all(written.map((record) => orders.in(tx).put(record)));
-          await compare(orders.in(tx), [...records.slice(0, 50), ...written], draws);
+    onCluster(
+      async (process) => {
+        const { other, warnings } = process;
+        const draws = new World({ seed }).draws('test', 'reports');
+        const orders: Collection = await other.collection('orders', { key: ['id'], indexes: { byTag: ['tags'] } });
+        const records = Array.from({ length: 60 }, (_, id) => randomOrder(draws, id));
+        await orders.insertMany(records);
+        await compare(orders, records, draws);
+        await splitAtRandom(process, 'orders', draws);
+        await compare(orders, records, draws);
+        await other.snapshot(async (before) => {
+          await other.transaction(async (tx) => {
+            const written = Array.from({ length: 20 }, (_, at) => randomOrder(draws, 50 + at));
+            await Promise.all(written.map((record) => orders.in(tx).put(record)));
+            await compare(orders.in(tx), [...records.slice(0, 50), ...written], draws);
+          });
+          await compare(orders.in(before), records, draws);
         });
-        await compare(orders.in(before), records, draws);
-      });
-      expect(warnings).toEqual([]);
-    }),
+        expect(warnings).toEqual([]);
+      },
+      { storage: seed % 2 === 0 ? 3 : 1 },
+    ),
   );
 });
 
