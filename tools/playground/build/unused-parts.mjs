@@ -28,6 +28,10 @@ const CLIENT = [
   [/libs.sdk.src.store.watch\.ts$/, EMPTY],
   [/store-client.src.watches.store-watches\.ts$/, 'export class StoreWatches {}'],
   [/store-client.src.spread.spread-writes\.ts$/, 'export class SpreadWrites {}'],
+  // A chapter's transaction has one run and no scan, so it takes no turn and shares no commit.
+  [/transactions.local-turns\.ts$/, 'export class LocalTurns { waitingCount = 0 }'],
+  [/transactions.sharing.popular-keys\.ts$/, 'export class PopularKeys {}'],
+  [/transactions.(sharing.(member-transaction|queue-together)|read-ranges)\.ts$/, EMPTY],
   [/store-client.src.(write-check|range-deletion)\.ts$/, EMPTY],
   [/(sdk.src.store|store-client.src.transactions).one-shot\.ts$/, EMPTY],
   [/libs.sdk.src.stories\.ts$/, 'module.exports = { openStories: () => ({}) };'],

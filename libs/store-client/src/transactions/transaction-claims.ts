@@ -96,8 +96,11 @@ export class TransactionClaims {
     return [...this.wanted].flatMap(([name, { shared }]) => (shared ? [] : name));
   }
 
-  /** Returns claims that want all that `members` want. They have this transaction's priority, and continue its attempts. */
-  joinedWith(members: readonly TransactionClaims[], call: Call): TransactionClaims {
+  /**
+   * Returns claims that want all that `members` want. They have this transaction's priority, and continue its attempts.
+   * @param further names of further keys and ranges to claim
+   */
+  joinedWith(members: readonly TransactionClaims[], further: readonly string[], call: Call): TransactionClaims {
     const joint = new TransactionClaims({ ...this.parts, turns: undefined }, this.priority, () => call, this.mayClaim);
     joint.attempt = this.attempt;
     joint.unreported = this.unreported;
@@ -106,6 +109,7 @@ export class TransactionClaims {
       for (const claim of wanted.values()) joint.want(claim);
       joint.widestRange = Math.max(joint.widestRange, widestRange);
     }
+    for (const name of further) joint.want(claimNamed(name));
     return joint;
   }
 
@@ -322,4 +326,9 @@ function inClaimOrder(a: Placed, b: Placed): number {
 /** Returns a string that names a claimed key or range. No byte is read as the separator. */
 function nameOf({ key, end }: Pick<Claim, 'key' | 'end'>): string {
   return end === undefined ? key.toString('latin1') : `${key.toString('latin1')}\u0100${end.toString('latin1')}`;
+}
+
+function claimNamed(name: string): Claim {
+  const [key, end] = name.split('\u0100').map((part) => Buffer.from(part, 'latin1')) as [Buffer, Buffer?];
+  return end === undefined ? { key, shared: false } : { key, end, shared: false };
 }

@@ -8,7 +8,8 @@ interface Popularity {
   readonly untilUs: number;
 }
 
-const KEYS_MAX = 4_096;
+const KEYS_MAX = 1_024;
+const LANE_KEYS_MAX = 32;
 
 /**
  * Keys that several members of a recent shared commit have wanted. Callers often start their next transactions when a shared commit ends.
@@ -38,6 +39,13 @@ export class PopularKeys {
   lanesOf(names: readonly string[]): string[] {
     this.forgetOld();
     return [...new Set(names.flatMap((name) => this.keys.get(name)?.lane ?? []))];
+  }
+
+  /** Returns the names of the keys of some lanes; none if they are more than one turn should claim. */
+  keysOf(lanes: readonly string[]): string[] {
+    if (lanes.length === 0) return [];
+    const names = [...this.keys].flatMap(([name, { lane }]) => (lanes.includes(lane) ? name : []));
+    return names.length > LANE_KEYS_MAX ? [] : names;
   }
 
   /** Returns a popular key that a transaction has read and writes. */

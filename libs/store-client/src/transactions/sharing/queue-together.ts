@@ -51,15 +51,29 @@ export async function queueTogether(
       throw error;
     });
   if (member.onLeave !== undefined) return member;
-  const others = turns.gather(member, (other) => other.candidate.party === member.candidate.party, MEMBERS_MAX - 1);
-  if (others.length === 0) {
+  const isOfParty = (other: Member): boolean => other.candidate.party === member.candidate.party;
+  const members = [member, ...turns.gather(member, isOfParty, MEMBERS_MAX - 1)];
+  // While the claims are on their way, more transactions arrive. With all popular keys claimed, they can still join.
+  const further = endTurn === undefined ? [] : popular.keysOf(popular.lanesOf(keys));
+  if (members.length === 1 && further.length === 0) {
     await claims.queue(endTurn);
     return undefined;
   }
-  const members = [member, ...others].sort((a, b) => Number(a.candidate.priority - b.candidate.priority));
-  const wanted = members.map(({ candidate }) => candidate.claims.exclusiveNames());
-  popular.note(wanted, POPULAR.us + POPULAR.roundTrips * parts.router.roundTripUs());
-  void new SharedCommit(parts, members).run().finally(endTurn);
+  const notePopular = (): void =>
+    popular.note(
+      members.map(({ candidate }) => candidate.claims.exclusiveNames()),
+      POPULAR.us + POPULAR.roundTrips * parts.router.roundTripUs(),
+    );
+  const gatherLate = (claimed: ReadonlySet<string>): Member[] => {
+    const isCovered = (other: Member): boolean =>
+      isOfParty(other) && other.candidate.claims.exclusiveNames().every((name) => claimed.has(name));
+    const late = turns.gather(member, isCovered, MEMBERS_MAX - members.length);
+    members.push(...late);
+    notePopular();
+    return late;
+  };
+  notePopular();
+  void new SharedCommit(parts, members, further).run(gatherLate).finally(endTurn);
   return member;
 }
 

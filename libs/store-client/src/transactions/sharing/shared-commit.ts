@@ -1,6 +1,6 @@
 // Transactions of one client that wait for the same keys commit as one transaction:
 //
-//   1. prepare  claims the keys of all members, takes one snapshot, and reads the keys that they read last time
+//   1. prepare  claims the keys of all members, admits late ones, takes one snapshot, and reads the keys that they read last time
 //   2. run      lets the members call their functions, oldest first. Each sees the writes of those before it.
 //   3. commit   sends all reads and the last write of each key. The shards validate them as for any transaction.
 //   4. end      gives each member its verdict
@@ -37,40 +37,41 @@ interface Share {
 
 /** One attempt for several transactions. It has its own id, and lasts as long as any member waits for it. */
 export class SharedCommit {
-  private readonly oldest: Member;
-  private readonly call: Call;
+  /** Members of one party, oldest first. */
+  private readonly members: Member[] = [];
+  /** Member whose priority the claims and the commit have. */
+  private readonly lender: Member;
+  private readonly abandoned = new AbortController();
+  private call!: Call;
   private readonly claims: TransactionClaims;
   private readonly verdicts = new Map<Member, Verdict>();
   private shares: Share[] = [];
   private committed: Footprint | undefined;
 
-  /** @param members members of one party, oldest first */
+  /** @param further names of keys to claim that no member wants yet */
   constructor(
     private readonly parts: SharedParts,
-    private readonly members: readonly Member[],
+    members: readonly Member[],
+    further: readonly string[],
   ) {
-    this.oldest = members[0] as Member;
-    const abandoned = new AbortController();
-    const latest = members
-      .map(({ candidate }) => candidate.limit)
-      .reduce((a, b) => (b.deadlineUs > a.deadlineUs ? b : a));
-    this.call = { ...latest, signal: abandoned.signal };
+    this.admit(members);
+    this.lender = this.members[0] as Member;
     const all = members.map(({ candidate }) => candidate.claims);
-    this.claims = this.oldest.candidate.claims.joinedWith(all, this.call);
-    const present = new Set(members);
-    for (const member of members)
-      member.onLeave = () => {
-        if (present.delete(member) && present.size === 0 && !this.verdicts.has(member))
-          abandoned.abort(new SynodError('unavailable', 'no transaction waits for the shared commit'));
-      };
+    this.claims = this.lender.candidate.claims.joinedWith(all, further, this.call);
   }
 
-  /** Runs the four stages. Never rejects. */
-  async run(): Promise<void> {
+  /**
+   * Runs the four stages. Never rejects.
+   * @param gatherLate returns the transactions that have arrived meanwhile, and need only the claimed keys
+   */
+  async run(gatherLate: (claimed: ReadonlySet<string>) => Member[]): Promise<void> {
     const { members, verdicts, claims } = this;
     let others = AGAIN;
     try {
-      const snapshot = await this.prepare();
+      await claims.queue();
+      // A member must see every write that ended before its call began, so none joins after the snapshot is requested.
+      if (!this.abandoned.signal.aborted) this.admit(gatherLate(new Set(claims.exclusiveNames())));
+      const snapshot = await this.takeSnapshot();
       await this.runMembers(snapshot);
       await this.commit(snapshot.readTs);
     } catch (error) {
@@ -78,14 +79,26 @@ export class SharedCommit {
       others = error instanceof SynodError ? ALONE : { kind: 'failed', error };
     }
     claims.release(this.committed);
-    // The claims had the priority of the oldest member, and a shard refuses the attempts that it has released.
-    this.oldest.candidate.claims.attempt = claims.attempt;
+    // The claims had the priority of the lender, and a shard refuses the attempts that it has released.
+    this.lender.candidate.claims.attempt = claims.attempt;
     for (const member of members) member.end(verdicts.getOrInsert(member, others));
   }
 
-  private async prepare(): Promise<Omit<SharedSnapshot, 'earlier'>> {
+  private admit(arrived: readonly Member[]): void {
+    const { members, abandoned } = this;
+    members.push(...arrived);
+    members.sort((a, b) => Number(a.candidate.priority - b.candidate.priority));
+    const limits = members.map(({ candidate }) => candidate.limit);
+    this.call = { ...limits.reduce((a, b) => (b.deadlineUs > a.deadlineUs ? b : a)), signal: abandoned.signal };
+    for (const member of arrived)
+      member.onLeave = () => {
+        if (!this.verdicts.has(member) && members.every(({ hasLeft }) => hasLeft))
+          abandoned.abort(new SynodError('unavailable', 'no transaction waits for the shared commit'));
+      };
+  }
+
+  private async takeSnapshot(): Promise<Omit<SharedSnapshot, 'earlier'>> {
     const { ports, timestamps, reader } = this.parts;
-    await this.claims.queue();
     const readTs = await timestamps.nextFor(this.call);
     const reads = this.members.flatMap(({ candidate }) => candidate.lastReads);
     const keys = [...new Map(reads.map(({ key }) => [nameOf(key), key])).values()].slice(0, READ_AHEAD_KEYS_MAX);
@@ -128,7 +141,7 @@ export class SharedCommit {
     const txn = await newHandle(parts, { writes: footprint.writes, beginTs: readTs }, call);
     if (this.shares.some(isWithdrawn)) return this.commit(readTs);
 
-    const attempt = { txn, attempt: claims.attempt, priority: this.oldest.candidate.priority };
+    const attempt = { txn, attempt: claims.attempt, priority: this.lender.candidate.priority };
     for (const share of this.shares) if (hasWrites(share)) share.member.sentIn = attempt;
     let settled = 0;
     const settling = (): Call => {
