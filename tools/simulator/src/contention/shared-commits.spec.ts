@@ -60,7 +60,7 @@ describe('transactions of one connection that wait for one key', () => {
     expect(new Set(ends).size).toBe(COUNT);
   });
 
-  it('keep unique indexes and the results of queries exact', async () => {
+  it('keep a unique index exact', async () => {
     const { crowd, client, until } = await crowded();
     const indexes = { bySeat: { fields: ['seat'], unique: true } } as const;
     const guests = await until(client.collection('guests', { key: ['id'], indexes }));
@@ -68,22 +68,37 @@ describe('transactions of one connection that wait for one key', () => {
       const seated = guests.in(tx);
       if (n > 1) await seated.update({ id: n - 1 }, { seat: n - 1 });
       await seated.insert({ id: n, seat: 0 });
-      const twice = await seated.insert({ id: -n, seat: Math.max(0, n - 1) }).catch((error: unknown) => error);
-      return [(twice as { kind: string }).kind, (await seated.find({}).count()) - n];
+      return seated.insert({ id: -n, seat: n - 1 }).catch((error: unknown) => error);
     });
-    expect(ends).toEqual(Array.from({ length: COUNT }, () => ['already-exists', 0]));
+    expect(ends).toMatchObject(upTo(COUNT).map(() => ({ kind: 'already-exists' })));
     expect(values.length).toBeLessThan(COUNT / 2);
     expect(await until(guests.find({ seat: 0 }).toArray())).toEqual([{ id: COUNT, seat: 0 }]);
   });
 
-  it('enqueue each message once, and drop a duplicate of an earlier member', async () => {
+  it('find the records of all earlier ones with a query', async () => {
+    const { crowd, client, until } = await crowded();
+    const guests = await until(client.collection('guests', { key: ['id'] }));
+    const { ends } = await crowd(async (tx, n) => {
+      await guests.in(tx).insert({ id: n });
+      return (await guests.in(tx).find({}).count()) - n;
+    });
+    expect(ends).toEqual(upTo(COUNT).map(() => 0));
+  });
+
+  it('enqueue each message once', async () => {
     const { crowd, client, until } = await crowded();
     const { values } = await crowd((tx, n) => {
       tx.enqueue('mails', n);
-      tx.enqueue('mails', n, { id: `pair-${n >> 1}` });
+      tx.enqueue('mails', n, { id: `mail-${n}` });
     });
     expect(values.length).toBeLessThan(COUNT / 2);
-    expect(await until(client.queues.counts('mails'))).toMatchObject({ waiting: COUNT + COUNT / 2 + 1 });
+    expect(await until(client.queues.counts('mails'))).toMatchObject({ waiting: 2 * COUNT });
+  });
+
+  it('drop a message whose id an earlier one has taken', async () => {
+    const { crowd, client, until } = await crowded();
+    await crowd((tx, n) => tx.enqueue('mails', n, { id: `pair-${n >> 1}` }));
+    expect(await until(client.queues.counts('mails'))).toMatchObject({ waiting: COUNT / 2 + 1 });
   });
 
   it('add all their increments, and only the one whose increment fails writes nothing', async () => {
