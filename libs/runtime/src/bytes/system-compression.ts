@@ -29,6 +29,8 @@ parentPort.on('message', ({ bytes, ends, codec }) => {
   blocks.forEach((block, index) => result.bytes.set(block, result.ends[index] - block.length));
   parentPort.postMessage(result, [result.bytes.buffer]);
 });`;
+/** Small young generation, whose frequent collections free the thread's dead buffers. That saves about 40 MB. */
+const THREAD_LIMITS = { maxYoungGenerationSizeMb: 2 };
 /** Time without work after which the thread ends, and so frees its memory. */
 const IDLE_MS = 5_000;
 /** Codes of the errors that bytes can cause. */
@@ -37,7 +39,7 @@ const MALFORMED = /^(Z_DATA_ERROR|Z_BUF_ERROR|ERR_BUFFER_TOO_LARGE|ZSTD_error_(?
 /** Thread that compresses lists of blocks in the order of the calls. */
 class CompressionThread {
   hasEnded = false;
-  private readonly worker = new Worker(THREAD, { eval: true, execArgv: [] });
+  private readonly worker = new Worker(THREAD, { eval: true, execArgv: [], resourceLimits: THREAD_LIMITS });
   private readonly waiting: { resolve(blocks: BlockList): void; reject(error: unknown): void }[] = [];
   private readonly idleTimer = setTimeout(() => this.endIfIdle(), IDLE_MS).unref();
 
