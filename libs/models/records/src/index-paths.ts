@@ -7,7 +7,7 @@ import { checkPaths, mayNameElements } from './conditions/unclear-paths';
 import { type DeclaredIndex, whereOf } from './definition';
 import { FieldError, naming } from './field-error';
 import { type Layout, recordOf } from './layout';
-import { FieldPicker } from './queries/field-picker';
+import { FieldPicker } from './field-picker';
 import type { Fields } from './record-json';
 
 /** Number of comparisons for which the splitting of a field into words counts. */

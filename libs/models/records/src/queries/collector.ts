@@ -10,7 +10,7 @@ import { type Fields, stringifyRecord } from '../record-json';
 import { keyOfPlace, type StoredRow } from '../step-view';
 import { pathsOf } from '../totals/aggregation';
 import { dependsOnOrder, Totals } from '../totals/totals';
-import { FieldPicker } from './field-picker';
+import { FieldPicker } from '../field-picker';
 import type { Entry } from './merged-entries';
 import type { PathGuard } from './path-guard';
 import { type Goal, type Match, sizeOf, sortMatches } from './step';

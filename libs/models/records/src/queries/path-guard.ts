@@ -6,7 +6,7 @@ import { type Layout, recordOf } from '../layout';
 import type { Plan } from '../plans/planner';
 import type { Fields } from '../record-json';
 import type { StoredRow } from '../step-view';
-import { FieldPicker } from './field-picker';
+import { FieldPicker } from '../field-picker';
 
 /** Enforces the invariants `one-reading` and `bounded-record-work` for the records that a step meets. A query with a few plain fields pays nothing. */
 export class PathGuard {

@@ -3,7 +3,7 @@ import { weightOf, WorkLimit } from '../conditions/record-work';
 import type { Plan } from '../plans/planner';
 import type { Source } from '../plans/source';
 import type { StepView, StoredRow } from '../step-view';
-import { FieldPicker } from './field-picker';
+import { FieldPicker } from '../field-picker';
 import type { PathGuard } from './path-guard';
 import type { Goal } from './step';
 import type { Verdict } from './verdicts';

@@ -1,10 +1,10 @@
 import { isDeepStrictEqual } from 'node:util';
 import { fuzz, JSON_TOKENS, ofKind } from '@synod/harness';
 import * as fc from 'fast-check';
-import { valuesAt } from '../conditions/field-values';
-import { doubtAbout } from '../conditions/unclear-paths';
-import { Layout, recordOf } from '../layout';
-import { type Fields, stringifyRecord } from '../record-json';
+import { valuesAt } from './conditions/field-values';
+import { doubtAbout } from './conditions/unclear-paths';
+import { Layout, recordOf } from './layout';
+import { type Fields, stringifyRecord } from './record-json';
 import { FieldPicker } from './field-picker';
 
 const layout = new Layout('things');

@@ -1,9 +1,9 @@
 import { decodeDependents } from '@synod/messages';
-import { topNamesOf } from '../conditions/unclear-paths';
-import { flatMapped } from '../flat-mapped';
-import { recordOf } from '../layout';
-import { type Fields, parseStored, stringifyName } from '../record-json';
-import type { StoredRow } from '../step-view';
+import { topNamesOf } from './conditions/unclear-paths';
+import { flatMapped } from './flat-mapped';
+import { recordOf } from './layout';
+import { type Fields, parseStored, stringifyName } from './record-json';
+import type { StoredRow } from './step-view';
 
 interface Name {
   readonly text: string;
