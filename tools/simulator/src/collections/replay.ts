@@ -17,6 +17,13 @@ import { CAPPED, CAPPED_MAX, type Item, ITEMS } from './items';
 /** Fields that the entries of `byTag` carry. */
 const COPIED = ['id', 'group', 'tags', 'log'];
 
+/** Returns the bytes that such an entry holds after the place of its record. */
+function copyOf(item: Item): string {
+  const fields = Object.entries(item).filter(([field]) => COPIED.includes(field));
+  const value = `\0${JSON.stringify(Object.fromEntries(fields))}`;
+  return `s${String.fromCharCode(value.length >> 8, value.length & 0xff)}${value}`;
+}
+
 /** Replays the rows of the collection commit by commit, and checks the state at every timestamp. */
 export class Replay {
   readonly layout = new Layout(ITEMS);
@@ -25,6 +32,7 @@ export class Replay {
   private readonly rows = new Map<Place, Buffer>();
   private readonly items = new Map<Place, Item>();
   private readonly expiring = new Set<Place>();
+  private readonly copies = new WeakMap<Item, string>();
   private readonly states: { readonly ts: bigint; readonly items: readonly Item[] }[] = [];
 
   constructor(private readonly probes: Probes) {}
@@ -75,17 +83,12 @@ export class Replay {
     item: Item,
   ): ReturnType<Layout['entriesOf']> {
     const plain = { name, fields, unique, id, state };
-    if (name === 'byTag')
-      return this.layout.entriesOf(plain, place, { ...item }).map((entry) => {
-        const copy = `\0${JSON.stringify(
-          item,
-          Object.keys(item).filter((field) => COPIED.includes(field)),
-        )}`;
-        const pointerLength = 2 + place.length;
-        const head =
-          entry.value.slice(0, pointerLength) + String.fromCharCode(0x73, copy.length >> 8, copy.length & 0xff);
-        return this.expiring.has(place) ? entry : { ...entry, value: head + copy + entry.value.slice(pointerLength) };
-      });
+    if (name === 'byTag' && !this.expiring.has(place)) {
+      const copy = this.copies.getOrInsertComputed(item, copyOf);
+      const at = 2 + place.length;
+      const entries = this.layout.entriesOf(plain, place, { ...item });
+      return entries.map((entry) => ({ ...entry, value: entry.value.slice(0, at) + copy + entry.value.slice(at) }));
+    }
     if (name !== 'byMailbox') return this.layout.entriesOf(plain, place, { ...item });
     return item.group === 0 ? [] : this.layout.entriesOf(plain, place, { email: item.email?.toLowerCase() });
   }
