@@ -68,7 +68,7 @@ it.each([
 
 it('a report over records in the order of their keys reads each block once', async () => {
   await restart({});
-  expect(await blocksReadBy(() => lookUp(3_000, (index) => index))).toBeLessThan(1_020);
+  expect(await blocksReadBy(() => lookUp(3_000, (index) => index))).toBeLessThan(610);
 });
 
 it.each([false, true])('a page reads only the blocks of its rows (reverse: %s)', async (reverse) => {
@@ -79,6 +79,6 @@ it.each([false, true])('a page reads only the blocks of its rows (reverse: %s)',
     const [page] = await storedPages(bench.store, versions, [options], reading);
     expect(page?.entries).toHaveLength(3_000);
   });
-  // A block holds three rows.
-  expect(blocks).toBeLessThan(1_020);
+  // A block holds five rows.
+  expect(blocks).toBeLessThan(610);
 });
