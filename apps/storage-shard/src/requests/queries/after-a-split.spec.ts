@@ -26,7 +26,7 @@ beforeEach(async () => {
   sent = [];
   const writes = [...things.rowsOf([1, 2, 3].map(thing)).values()];
   for (const shard of [0, 1]) {
-    bench.host(shard).parts.owns = () => true;
+    jest.spyOn(bench.host(shard).parts, 'owns').mockReturnValue(true);
     const load = onePhaseOf(shard, { txn: `load ${shard}` });
     await bench.ask({ ...load, reads: [{ key: layout.prefix, version: 0n }], writes });
   }
