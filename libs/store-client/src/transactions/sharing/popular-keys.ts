@@ -50,8 +50,8 @@ export class PopularKeys {
 
   /** Returns a popular key that a transaction has read and writes. */
   among({ reads, writes }: Footprint): Buffer | undefined {
-    this.forgetOld();
     if (this.keys.size === 0) return undefined;
+    this.forgetOld();
     const read = new Set(reads.map(({ key }) => nameOf(key)).filter((name) => this.keys.has(name)));
     return writes.find(({ key }) => read.has(nameOf(key)))?.key;
   }
