@@ -149,7 +149,7 @@ function endsOf(places: readonly ByteRange[]): ByteRange[] {
   return [lowest, highest];
 }
 
-function isBelow(a: ByteRange, b: ByteRange): boolean {
+export function isBelow(a: ByteRange, b: ByteRange): boolean {
   const length = Math.min(a.end - a.start, b.end - b.start);
   for (let at = 0; at < length; at++) {
     const order = (a.bytes[a.start + at] as number) - (b.bytes[b.start + at] as number);

@@ -64,7 +64,7 @@ function run(request: RequestOf<'query'>, far?: NewestValue, storeVersion = 8) {
   };
   const routing = {
     store: { supports: () => storeVersion >= 8 },
-    map: { rootOf: () => 0, heirAt: (_root: number, key: string) => shardOf(key) },
+    map: { shardsOf: () => [0, 2], spanOf: () => ({ start: keyText(layout.keyAt(RECORDS)) }) },
     firstNodeOf: () => 'far',
   };
   const node = {

@@ -56,6 +56,7 @@ import type { RequestHost } from '../../leader/shard-host';
 import { keyBytes, keyText } from '../../state/rows/key-text';
 import type { RequestNode } from '../declaration';
 import { listAtNode } from '../kinds/list';
+import { CollectionShards } from './collection-shards';
 import type { LedShards } from './led-shards';
 
 /** Time limit for the reads of one step at other nodes, unless the caller leaves sooner. */
@@ -189,10 +190,10 @@ export class NodeView implements StepView {
     const { routing } = node.router;
     // A node of release 0.5.0 would ignore the batch, and run the step.
     if (!routing.store.supports('query-batches')) return undefined;
-    const [root, head] = [routing.map.rootOf(layout.prefix), keyText(layout.prefix)];
+    let shards: CollectionShards | undefined;
     const { readTs } = this.home;
     return {
-      shardOf: ({ bytes, start, end }) => routing.map.heirAt(root, head + bytes.toString('latin1', start, end)),
+      shardOf: (place) => (shards ??= CollectionShards.in(routing.map, layout.prefix)).shardOf(place),
       nodeOf: (shard) => (this.shards.hostOf(shard) === undefined ? routing.firstNodeOf(shard) : undefined),
       locateHere: (rows) => this.shards.locate(rows).catch(unlessMoved),
       ask: async ([shard, ...otherShards], step, batch) => {

@@ -234,6 +234,8 @@ export class Walk {
 
   /** Has the holders examine the records of the first entries. Returns undefined if the walk must read them. */
   private async findings(pushdown: Pushdown, entries: readonly Entry[], step: Progress): Promise<Records | undefined> {
+    // A relation would pay for a plan at the holder for each of its many parents.
+    if (this.role === 'parent' && entries.length < PARENT_ENTRIES) return undefined;
     const { collector } = step;
     const holders = this.view.holders as Holders;
     const samples =
