@@ -75,13 +75,15 @@ export function entriesOf(source: RowSource, args: EntriesArguments<object>): En
       ending,
       options,
     )) {
-      for (const [index, { key: stored, value, version, deadline }] of rows.entries()) {
+      for (const [index, row] of rows.entries()) {
+        // A transaction that looks at a version may lose its place in a shared commit, so only `metadata` does.
+        const { key: stored, value, deadline } = row;
         const key = source.prefix.remove(stored);
         source.check?.(options);
         position = more || index + 1 < rows.length ? { order, key } : null;
         const entry = keysOnly ? { key: key.toString(), keyBytes: asBytes(key, key) } : entryOf(key, value);
         // The version is an option, because `JSON.stringify` refuses an entry with a bigint.
-        yield metadata ? Object.assign(entry, { version, expiresAt: expiresAtOf(deadline) }) : entry;
+        yield metadata ? Object.assign(entry, { version: row.version, expiresAt: expiresAtOf(deadline) }) : entry;
         if (--left === 0) return;
       }
     }
