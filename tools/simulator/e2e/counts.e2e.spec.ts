@@ -65,12 +65,12 @@ const LIMITS: Readonly<Record<string, Partial<Record<keyof Counts['services'], L
     closures: 391,
   },
   'transfer among 10 accounts, 32 in flight': {
-    client: [6.5, 7.3, 5.2, 11, 0, 250, 43],
-    storage: [27, 42, 20, 30, 6.6, 320, 410],
-    consensus: [3.6, 3.9, 3.6, 3.6, 0.11, 12, 17],
-    coordinator: [3.3, 4.1, 3.2, 5.4, 0, 54, 16],
-    calls: 19700,
-    closures: 962,
+    client: [1.5, 1.5, 1.2, 4.3, 0, 200, 31],
+    storage: [4.7, 7.6, 3.7, 9.3, 1.2, 110, 94],
+    consensus: [0.62, 0.66, 0.61, 0.62, 0.012, 2.1, 2.6],
+    coordinator: [0.59, 0.64, 0.51, 1.1, 0, 11, 2.9],
+    calls: 6800,
+    closures: 440,
   },
   'coordination.put, 16 in flight': {
     client: [0.11, 0.17, 0.093, 0.093, 0, 11, 2.6],
