@@ -168,7 +168,7 @@ describe('a record that a query refuses', () => {
     const call = pages({ group: 1, 'owner.name': 'n6' }, {}, { limit: 1 });
     const things = flawed();
     things.split();
-    expect(await call(things)).toEqual(await call(flawed()));
+    await expect(call(things)).resolves.toEqual(await call(flawed()));
     await expect(pages({ group: 1, 'owner.name': 'n6' })(things)).rejects.toThrow('(at the record {"id":604})');
   });
 });
