@@ -295,7 +295,7 @@ it('a leader chooses no snapshot once the collection has split', async () => {
     await bench.propose(0, { kind: 'split', step: { kind: 'begin', child: 2, kept, given } });
     await bench.propose(0, { kind: 'split', step: { kind: 'commit', child: 2 } });
   };
-  expect(await askAround(split, {})).toEqual({ texts: 'needs a timestamp' });
+  await expect(askAround(split, {})).resolves.toEqual({ texts: 'needs a timestamp' });
 });
 
 it('a leader chooses no snapshot while the deletion of an expired record is late', async () => {
