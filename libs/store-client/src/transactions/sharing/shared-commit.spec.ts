@@ -234,6 +234,8 @@ describe('a shared commit', () => {
   it('reports an unknown outcome to every member with writes, and runs none of them again', async () => {
     const { crowd, cluster, time } = bench();
     const cut: Work = (tx, n) => {
+      // A commit across shards gives up on its coordinator while the members still wait.
+      for (const key of ['a', 'b', 'x-far']) tx.put(key, '');
       cluster.network.fate = ({ direction }) => (direction === 'down' ? 'lost' : 'delivered');
       return add(tx, n);
     };
