@@ -102,6 +102,19 @@ it.each([NaN, new Date(NaN), new Map(), new (class Decimal {})(), () => 1, undef
   },
 );
 
+it('a subclass of Array or Date is refused if it has fields that would be lost', () => {
+  class Cart extends Array {
+    coupon = 'X';
+  }
+  class ZonedDate extends Date {
+    zone = 'Europe/Oslo';
+  }
+  class Rows extends Array {}
+  expect(() => encodeNewRecord({ cart: Cart.of(1) })).toThrow('"cart" is of type Cart');
+  expect(() => encodeNewRecord({ at: new ZonedDate(0) })).toThrow('"at" is of type ZonedDate');
+  expect(encodeNewRecord({ rows: Rows.of(1) })).toEqual(encodeNewRecord({ rows: [1] }));
+});
+
 it('the walk gives up on shared parts before their copy fills the memory', () => {
   const shared = Array.from({ length: 40 }).reduce((part) => new Array<unknown>(1_000).fill(part), 0);
   expect(() => stringifyValue(shared)).toThrow('has over 8388608 values');

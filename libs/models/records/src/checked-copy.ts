@@ -92,6 +92,7 @@ function copyOf(value: unknown, depth: number, walk: Walk): unknown {
     throw refusal(dialect, String(path[0]), `contains itself, or has over ${dialect.depthMax} levels`);
   const { specialCount } = walk;
   if (isArray) {
+    if (isListWithFields(value)) throw unfit(dialect, fieldAt(walk, depth), value);
     const items: unknown[] = [];
     for (let at = 0; at < value.length; at++) {
       path[depth] = at;
@@ -116,11 +117,22 @@ function copyOf(value: unknown, depth: number, walk: Walk): unknown {
   return fields;
 }
 
+/** Reports whether an array belongs to a class of its own, and has fields besides its elements. */
+function isListWithFields(list: readonly unknown[]): boolean {
+  // In every realm, `Array.prototype` is itself an array, and the prototype of a subclass is not.
+  return !Array.isArray(Object.getPrototypeOf(list)) && Object.keys(list).length > list.length;
+}
+
+function isData(value: unknown): boolean {
+  return typeof value !== 'function';
+}
+
 /** Copies a value that JSON lacks. */
 function copyOfTagged(value: unknown, depth: number, walk: Walk): unknown {
   const { dialect } = walk;
   walk.specialCount++;
   if (dialect.hasTags && isDate(value)) {
+    if (Object.values(value).some(isData)) throw unfit(dialect, fieldAt(walk, depth), value);
     const time = value.getTime();
     if (Number.isNaN(time)) throw refusal(dialect, fieldAt(walk, depth), 'is an invalid Date');
     walk.length += '{"$date":"2030-01-01T00:00:00.000Z"'.length;
