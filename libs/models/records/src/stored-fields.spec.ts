@@ -175,6 +175,12 @@ describe('the plan of a query', () => {
     const unfit = [...ORDERS, { id: 99, ...OPEN, cents: 'x'.repeat(8_200) }];
     expect(await advice(unfit, ['cents'])).toBeUndefined();
   });
+
+  it('advises no path that lies within another', async () => {
+    const indexes = { byStatus: { fields: ['status'], stores: ['buyer.city'] } };
+    const { advice } = await explained(indexes, ORDERS, OPEN, { select: ['buyer'] });
+    expect(advice).toContain('stores: ["buyer"]');
+  });
 });
 
 describe('a write', () => {

@@ -46,8 +46,9 @@ function coveringIndex({ definition, query, order }: Plan, { index }: Source, te
   const base = { ...asDeclared(index ?? { name: '', fields: key, unique: false }), unique: false, stores: [] };
   const used = [...(query.uses ?? []), ...[...testsOf(tested), ...order].map(({ field }) => field)];
   const further = [...(index?.stores ?? []), ...used].filter((path) => !copiesHave(base, key, [path]));
+  const outermost = [...new Set(further)].filter((path) => !further.some((other) => path.startsWith(`${other}.`)));
   // A list cannot be empty, although the key and the indexed fields may be all that the query uses.
-  const stores = further.length === 0 ? base.fields.slice(0, 1) : [...new Set(further)].sort();
+  const stores = outermost.length === 0 ? base.fields.slice(0, 1) : outermost.sort();
   const name = freeName([...base.fields, 'with', ...stores], indexes);
   return { ...base, name, stores, id: nextId, state: 'ready' };
 }
