@@ -303,7 +303,7 @@ export class Attempts<T> {
     const { claims, time } = this;
     const { ports, router, traffic } = this.parts;
     const { action, pauses, queuesAt } = this.abort({ kind: 'refused', footprint: run.footprint, key: ended.key });
-    if (action === 'give-up') throw aborted(ended, this.abortCount);
+    if (action === 'give-up') throw aborted(ended, this.abortCount, 'aborted');
     traffic.leave(this.pace);
     if (pauses) await this.backoff.pause(time.limit);
     if (queuesAt !== undefined) {
@@ -317,11 +317,13 @@ export class Attempts<T> {
       try {
         this.leaveTurnstile ??= await traffic.contended.of(queuesAt.toString('latin1')).enter(time.limit);
       } catch (error) {
-        throw this.call.signal?.aborted === true || router.closed.aborted ? error : aborted(ended, this.abortCount);
+        throw this.call.signal?.aborted === true || router.closed.aborted
+          ? error
+          : aborted(ended, this.abortCount, 'ran out of time');
       }
     }
     await (action === 'run-again' ? this.queue(run.footprint) : claims.queue());
-    if (ports.clock.monotonicUs() >= time.limit.deadlineUs) throw aborted(ended, this.abortCount);
+    if (ports.clock.monotonicUs() >= time.limit.deadlineUs) throw aborted(ended, this.abortCount, 'ran out of time');
     if (ended.conflict) time.retryAfterConflict(ended.reason);
     return action === 'commit-again' ? run : undefined;
   }
@@ -374,10 +376,14 @@ function idReused(): SynodError {
   );
 }
 
-function aborted({ conflict, reason }: AttemptOutcome, attempts: number): SynodError {
+function aborted(
+  { conflict, reason }: AttemptOutcome,
+  attempts: number,
+  end: 'aborted' | 'ran out of time',
+): SynodError {
   const times = attempts === 1 ? 'once' : `${attempts} times`;
   return new SynodError(
     conflict ? 'conflict' : 'unavailable',
-    `the transaction was tried ${times} and aborted: ${reason}`,
+    `the transaction was tried ${times} and ${end}: ${reason}`,
   );
 }

@@ -122,3 +122,19 @@ describe('transactions of one connection that wait for one key', () => {
     expect(runs).toBe(2 * COUNT - 1);
   });
 });
+
+it('a transaction says that its time has run out while it waited for a turn', async () => {
+  const { client, until, host } = await started();
+  const holder = client.transaction(async (tx) => {
+    await tx.get('n', { lock: true });
+    await sleep(host, 900_000);
+    tx.put('n', '1');
+  });
+  await until(sleep(host, 150_000));
+  const waiter = client.transaction(async (tx) => tx.put('n', `${await tx.get('n')}2`), { timeoutMs: 400 });
+  await expect(until(waiter)).rejects.toMatchObject({
+    kind: 'conflict',
+    message: expect.stringContaining('ran out of time') as string,
+  });
+  await until(holder);
+});
