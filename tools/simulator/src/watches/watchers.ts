@@ -96,7 +96,7 @@ export class Watchers implements Workload {
     if (chance < 5) return this.putAll(host, [...new Set([pick(), pick(), pick()])], pick());
     const put = this.attempt(host, [pick()]);
     const options = chance === 5 ? { ttlMs: 1 + random.below(1_000) } : {};
-    await judged(() => put, client.kv.put(put.keys[0] as string, put.value, options));
+    await this.judged(() => put, client.kv.put(put.keys[0] as string, put.value, options));
   }
 
   /** Writes keys in a transaction. Each attempt has its own value, so that a watch cannot show an aborted attempt unnoticed. */
@@ -104,19 +104,33 @@ export class Watchers implements Workload {
     let last: AttemptedPut | undefined;
     const committing = host.client.transaction(async (transaction) => {
       if (last !== undefined) last.outcome = 'no';
-      const put = (last = this.attempt(host, keys));
+      const put = (last = this.attempt(host, keys, host.client));
       if (read !== undefined) await transaction.get(read);
       for (const key of keys) transaction.put(key, put.value);
     });
-    return judged(() => last, committing);
+    return this.judged(() => last, committing);
   }
 
-  private attempt({ random }: ClientHost, keys: readonly string[]): AttemptedPut {
+  private attempt({ random }: ClientHost, keys: readonly string[], connection?: object): AttemptedPut {
     // The store keeps a large value apart from its row.
     const value = `v${this.puts.length}`.padEnd(random.below(10) === 0 ? 600 : 0, '.');
-    const put: AttemptedPut = { keys, value, beganUs: this.context.world.now, outcome: 'unknown' };
+    const put: AttemptedPut = { keys, value, beganUs: this.context.world.now, outcome: 'unknown', connection };
     this.puts.push(put);
     return put;
+  }
+
+  /** Waits for a write, and records its outcome in its last attempt. */
+  private async judged(last: () => AttemptedPut | undefined, write: Promise<unknown>): Promise<void> {
+    let outcome: AttemptedPut['outcome'] = 'yes';
+    try {
+      await write;
+    } catch (error) {
+      outcome = endOfFailure(error) === 'fail' ? 'no' : 'unknown';
+      throw error;
+    } finally {
+      const put = last();
+      if (put !== undefined) Object.assign(put, { outcome, endedUs: this.context.world.now });
+    }
   }
 
   private async watch(index: number, keys: string | { readonly key: string }, manner: Manner): Promise<void> {
@@ -184,20 +198,6 @@ export class Watchers implements Workload {
       if (behind === undefined) return;
       if (world.now > deadlineUs) throw new Broken('liveness', 'watches-catch-up', `${behind.name} stays behind`);
     }
-  }
-}
-
-/** Waits for a write, and records its outcome in its last attempt. */
-async function judged(last: () => AttemptedPut | undefined, write: Promise<unknown>): Promise<void> {
-  let outcome: AttemptedPut['outcome'] = 'yes';
-  try {
-    await write;
-  } catch (error) {
-    outcome = endOfFailure(error) === 'fail' ? 'no' : 'unknown';
-    throw error;
-  } finally {
-    const put = last();
-    if (put !== undefined) put.outcome = outcome;
   }
 }
 

@@ -35,16 +35,18 @@ export class StoreWatches implements Workload {
     const { random, tally } = this.context;
     const pick = (): string => `${this.context.prefix}${random.below(KEYS)}`;
     const [keys, deleted] = [[...new Set([pick(), pick()])], pick()];
-    const put = this.attempt(keys);
+    const deletes = keys.includes(deleted) ? undefined : deleted;
+    const put = this.attempt(keys, { connection: synod, deletes });
     const run = async (): Promise<object> => {
       await synod.transaction(async (tx) => {
-        if (!keys.includes(deleted)) tx.delete(deleted);
+        if (deletes !== undefined) tx.delete(deletes);
         for (const key of keys) tx.put(key, put.value, random.below(4) === 0 ? { ttlMs: 1_500 } : {});
       }, CALL);
       return {};
     };
     const answer = await tally.record(this.history, { input: keys, wrote: () => true, run });
     put.outcome = typeof answer === 'string' ? answer : 'yes';
+    put.endedUs = nowUs();
   }
 
   /** Writes once more, and ends the watches when they have delivered that write. */
@@ -113,8 +115,8 @@ export class StoreWatches implements Workload {
     return copy;
   }
 
-  private attempt(keys: readonly string[]): AttemptedPut {
-    const put: AttemptedPut = { keys, value: `v${this.puts.length}`, beganUs: nowUs(), outcome: 'unknown' };
+  private attempt(keys: readonly string[], sharing?: Pick<AttemptedPut, 'connection' | 'deletes'>): AttemptedPut {
+    const put: AttemptedPut = { keys, value: `v${this.puts.length}`, beganUs: nowUs(), outcome: 'unknown', ...sharing };
     this.puts.push(put);
     return put;
   }

@@ -38,6 +38,31 @@ it.each([
   expect(failed(copyOf(...batches))).toEqual(checks);
 });
 
+describe('transactions that may share a commit', () => {
+  const connection = {};
+  const FIRST: AttemptedPut = { keys: ['a', 'b'], value: '1', beganUs: 1, endedUs: 5, outcome: 'yes', connection };
+  const judged = (batch: string, second: Partial<AttemptedPut>): string[] =>
+    Object.entries(checkWatchCopies([copyOf(batch)], [FIRST, { ...FIRST, value: '2', ...second }])).flatMap(
+      ([name, { verdict }]) => (verdict === 'legal' ? [] : name),
+    );
+  const [TORN, MISSED] = [['only-whole-commits-are-shown'], ['commits-are-shown']];
+
+  it.each<[string, Partial<AttemptedPut>, string[]]>([
+    ['3: a=2@2 b=1@2', { keys: ['a'] }, []],
+    ['3: a=2@2 b=2@2', {}, []],
+    ['3: b=1@2 c=2@2', { keys: ['c'], deletes: 'a' }, []],
+    ['3: b=1@2 c=2@2', { keys: ['c'] }, TORN],
+    ['3: a=2@2 b=1@2', {}, TORN],
+    ['3: b=1@2 a=2@3', { keys: ['a'] }, TORN],
+    ['3: a=2@2 b=1@2', { keys: ['a'], connection: {} }, TORN],
+    ['3: a=2@2 b=1@2', { keys: ['a'], beganUs: 6, endedUs: 7 }, TORN],
+    ['3: a=2@2', { keys: ['a'] }, MISSED],
+    ['3: a=2@2 b=2@2', { connection: undefined }, MISSED],
+  ])('the batch %j, with a second one %j, fails the checks %j', (batch, second, checks) => {
+    expect(judged(batch, second)).toEqual(checks);
+  });
+});
+
 it('two copies must agree where their spans overlap', () => {
   const whole = copyOf('5: a=1@2 b=1@2 a=2@4');
   expect(failed(whole, copyOf('3: a=1@2 b=1@2'))).toEqual([]);

@@ -20,7 +20,13 @@ export interface AttemptedPut {
   readonly keys: readonly string[];
   readonly value: string;
   readonly beganUs: number;
+  /** Time at which the caller learned the outcome. */
+  endedUs?: number;
   outcome: 'yes' | 'no' | 'unknown';
+  /** Connection of a transaction, which may share a commit with that connection's others. Undefined for a write that commits alone. */
+  readonly connection?: object | undefined;
+  /** Key that the same transaction deletes. */
+  readonly deletes?: string | undefined;
 }
 
 const CHECKS = [
@@ -111,22 +117,48 @@ export function checkWatchCopies(copies: readonly WatchCopy[], puts: readonly At
 }
 
 function* faultsAgainst(copy: WatchCopy, puts: readonly AttemptedPut[]): Generator<[Check, string]> {
-  const byValue = new Map<string | undefined, ShownChange[]>();
-  for (const change of copy.changes)
-    if (byValue.get(change.value)?.push(change) === undefined) byValue.set(change.value, [change]);
-  for (const { keys: all, value, beganUs, outcome } of puts) {
-    const [keys, shown] = [all.filter(copy.covers), byValue.get(value) ?? []];
-    const put = `the put of ${short(value)} into ${all.join(', ')}`;
+  const byValue = Map.groupBy(copy.changes, ({ value }) => value);
+  const commits = Map.groupBy(copy.changes, ({ version }) => version);
+  const commitOf = ({ value }: AttemptedPut): readonly ShownChange[] =>
+    commits.get(byValue.get(value)?.[0]?.version ?? -1n) ?? [];
+  for (const put of puts) {
+    const { value, beganUs, outcome } = put;
+    const [keys, shown] = [put.keys.filter(copy.covers), byValue.get(value) ?? []];
+    const text = `the put of ${short(value)} into ${put.keys.join(', ')}`;
+    const companions = (): AttemptedPut[] => puts.filter((other) => mayShareCommit(put, other));
+    const isWholeIn = (commit: readonly ShownChange[]): boolean =>
+      keys.every(
+        (key) =>
+          commit.some((change) => change.key === key && change.value === value) ||
+          companions().some((later) => overwrites(later, put, key, commit)),
+      );
     if (shown.length > 0) {
-      const isWhole = shown.length === keys.length && shown.every(({ version }) => version === shown[0]?.version);
-      if (outcome === 'no' || !isWhole)
+      const isOneCommit = shown.every(({ version }) => version === shown[0]?.version);
+      const hasOwnKeys = shown.length === keys.filter((key) => shown.some((change) => change.key === key)).length;
+      if (outcome === 'no' || !isOneCommit || !hasOwnKeys || !isWholeIn(commitOf(put)))
         yield [
           'only-whole-commits-are-shown',
-          `${copy.name} shows ${shown.map(textOf).join(', ')}; ${put}: ${outcome}`,
+          `${copy.name} shows ${shown.map(textOf).join(', ')}; ${text}: ${outcome}`,
         ];
-    } else if (outcome === 'yes' && keys.length > 0 && copy.isFinal && beganUs > (copy.start?.atUs ?? Infinity))
-      yield ['commits-are-shown', `${copy.name} misses ${put}`];
+    } else if (outcome === 'yes' && keys.length > 0 && copy.isFinal && beganUs > (copy.start?.atUs ?? Infinity)) {
+      if (!companions().map(commitOf).some(isWholeIn)) yield ['commits-are-shown', `${copy.name} misses ${text}`];
+    }
   }
+}
+
+/** Reports whether two transactions of one connection were in progress at the same time. */
+function mayShareCommit(put: AttemptedPut, other: AttemptedPut): boolean {
+  if (put === other || put.connection === undefined || put.connection !== other.connection) return false;
+  const overlaps = put.beganUs <= (other.endedUs ?? Infinity) && other.beganUs <= (put.endedUs ?? Infinity);
+  return overlaps && other.outcome !== 'no';
+}
+
+/** Reports whether a shared commit shows that `later` has run after `earlier`, and has written the last value of a key. */
+function overwrites(later: AttemptedPut, earlier: AttemptedPut, key: string, commit: readonly ShownChange[]): boolean {
+  if (commit.some((change) => change.value === earlier.value && later.keys.includes(change.key))) return false;
+  const value = commit.find((change) => change.key === key)?.value;
+  // The deletion of a key that had no value before the commit is no change.
+  return value === undefined ? later.deletes === key : value === later.value;
 }
 
 /** Returns a line that only one list has; undefined if there is none. */
