@@ -157,7 +157,7 @@ export class ScopedRecords<S extends Scope = Scope>
         this.checkExists(place, row);
         this.checkBesideKey(selector, row);
         this.checkVersion(place, row, version);
-        this.checkCondition(place, row, condition);
+        this.checkCondition(selector, row, condition);
         const argument = isPlain(given) ? recordOf(row) : await argumentOf(context, row);
         const changed = this.returned(change.apply(argument), 'an update');
         refuseIncluded(context, changed);
@@ -204,7 +204,11 @@ export class ScopedRecords<S extends Scope = Scope>
         );
       };
       const edit = { place, decide: this.fitted(selector, EVERYTHING, call, decide) };
-      return (await this.edit(edit, expiry, call))?.draft?.record as Fields;
+      try {
+        return (await this.edit(edit, expiry, call))?.draft?.record as Fields;
+      } catch (error) {
+        return this.refuse(error, call);
+      }
     });
   }
 
@@ -220,7 +224,7 @@ export class ScopedRecords<S extends Scope = Scope>
       const decide = (row: Row | undefined): { draft: Draft; expiry: Expiry } => {
         this.checkExists(place, row);
         this.checkBesideKey(selector, row);
-        this.checkCondition(place, row, condition);
+        this.checkCondition(selector, row, condition);
         return { draft: incremented(layout, row, recordOf(row), amounts), expiry: { deadline: row.deadline } };
       };
       const decideAsUpdate = async (row: Row | undefined): Promise<Replacement> => {
@@ -258,7 +262,7 @@ export class ScopedRecords<S extends Scope = Scope>
         this.checkVersion(place, row, version);
         if (row === undefined) return undefined;
         this.checkBesideKey(selector, row);
-        this.checkCondition(place, row, condition);
+        this.checkCondition(selector, row, condition);
         return { draft: undefined };
       };
       const edit = { place, decide: this.fitted(selector, condition, call, decide) };
@@ -322,10 +326,9 @@ export class ScopedRecords<S extends Scope = Scope>
     }
   }
 
-  /** Throws the error of a write. If the record is missing or does not match, the wrong key may be the real error. */
+  /** Throws the error of a write. If the record is missing, the wrong key may be the real error. */
   private async refuse(error: unknown, call: Call): Promise<never> {
-    const reason = error instanceof SynodError ? error.details.reason : undefined;
-    if (reason === 'record-not-found' || reason === 'condition-failed') await this.confirmKey(call);
+    if (error instanceof SynodError && error.details.reason === 'record-not-found') await this.confirmKey(call);
     throw error;
   }
 
@@ -409,11 +412,21 @@ export class ScopedRecords<S extends Scope = Scope>
       });
   }
 
-  private checkCondition(place: Place, row: Row, condition: Condition): void {
-    if (condition !== EVERYTHING && !matches(condition, recordOf(row)))
-      throw this.context.layout.error('failed-precondition', `${this.nameOf(place)} does not match the condition`, {
+  private checkCondition(selector: KeySelector, row: Row, condition: Condition): void {
+    if (condition === EVERYTHING || matches(condition, recordOf(row))) return;
+    this.checkOwnKey(selector, row);
+    throw this.context.layout.error(
+      'failed-precondition',
+      `${this.nameOf(selector.place)} does not match the condition`,
+      {
         reason: 'condition-failed',
-      });
+      },
+    );
+  }
+
+  /** Counts a record as missing if it has taken the place under another key of the collection. */
+  private checkOwnKey(selector: KeySelector, row: Row): void {
+    this.checkExists(selector.place, selector.isKeyOf(recordOf(row)) ? row : undefined);
   }
 
   private checkVersion(place: Place, row: Row | undefined, ifVersion: bigint | undefined): void {
@@ -428,6 +441,7 @@ export class ScopedRecords<S extends Scope = Scope>
   private checkBesideKey(selector: KeySelector, row: Row): void {
     const field = selector.isBare ? undefined : selector.mismatchIn(recordOf(row));
     if (field === undefined) return;
+    this.checkOwnKey(selector, row);
     const { layout, declared } = this.context;
     const rule = `a field beside the key is a condition, so pass only ${declared.key.join(', ')} to write without one`;
     throw layout.error(
