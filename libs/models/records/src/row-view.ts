@@ -21,9 +21,9 @@ export interface RowView {
   hides?(row: Row): boolean;
   /**
    * Has the node that holds `key` run a step of a query, and returns the encoded result. Absent if the view must see each row itself.
-   * @param length `short` if the step reads few records, and will probably be the call's last
+   * @param lastKey key up to which a short step may read. A step is short if it reads few records, and will probably be the call's last.
    */
-  delegate?(key: Buffer, step: string, length?: 'short' | 'long'): Promise<Buffer>;
+  delegate?(key: Buffer, step: string, lastKey?: () => Buffer): Promise<Buffer>;
 }
 
 /** Rows of one snapshot. */

@@ -158,10 +158,12 @@ class SplitView extends LateView {
     super(store, nextCall);
   }
 
-  override async delegate(key: Buffer, step: string, length?: 'short' | 'long'): Promise<Buffer> {
+  override async delegate(key: Buffer, step: string, lastKey?: () => Buffer): Promise<Buffer> {
     const { store, layout } = this;
     const floorTs = store.timestamps.latest.ts;
-    if (this.snapshot === 'none' && length === 'short' && floorTs > 0n && !this.takeRest()) {
+    // A leader cannot choose a snapshot for the ranges of another shard.
+    const mayChoose = this.snapshot === 'none' && lastKey !== undefined && store.reader.isOneShard(key, lastKey());
+    if (mayChoose && floorTs > 0n && !this.takeRest()) {
       this.snapshot = 'chosen';
       const options = { call: this.nextCall(), timeoutUs: TIMEOUT_US };
       const { result } = await store.reader.query(key, { step, hidesOverdue: true, at: 'newest', floorTs }, options);

@@ -61,6 +61,12 @@ export class SnapshotReader {
     );
   }
 
+  /** Reports whether two keys probably lie on the same shard. */
+  isOneShard(a: Buffer, b: Buffer): boolean {
+    const { routing } = this.router;
+    return routing.cluster !== undefined && routing.shardOf(a) === routing.shardOf(b);
+  }
+
   /** Has the node that holds `key` run a step of a query. */
   async query(
     key: Buffer,

@@ -78,7 +78,9 @@ export class PlanSteps implements Steps {
       ? await view.delegate?.(
           firstKeyOf(layout, plan, { reverse: goal.reverse, after: mark }),
           encodeStep(plan, guess, { goal, limits, mark }),
-          isShort(plan, goal, limits) ? 'short' : 'long',
+          isShort(plan, goal, limits)
+            ? () => lastKeyOf(layout, plan, { reverse: goal.reverse, after: mark })
+            : undefined,
         )
       : undefined;
     if (answer !== undefined && answer.length > 0) {
@@ -101,4 +103,10 @@ function isShort(plan: Plan, { output, positions }: Goal, { wanted }: StepLimits
 export function firstKeyOf(layout: Layout, plan: Plan, course: Course): Buffer {
   const [run] = runsOf(layout, plan, course);
   return layout.keyAt(run?.ranges[0]?.[run.reverse ? 'end' : 'start'] ?? '');
+}
+
+/** Returns the key at which the ranges of a step end. */
+function lastKeyOf(layout: Layout, plan: Plan, course: Course): Buffer {
+  const run = runsOf(layout, plan, course).at(-1);
+  return layout.keyAt(run?.ranges.at(-1)?.[run.reverse ? 'start' : 'end'] ?? '');
 }
