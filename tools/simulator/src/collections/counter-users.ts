@@ -16,6 +16,8 @@ interface Counter {
 }
 
 interface Attempt {
+  /** Connection of an attempt that is a transaction, and so may share a commit. */
+  connection?: object;
   readonly amounts: Omit<Counter, 'id'>;
   readonly startUs: number;
   end?: { readonly us: number; readonly outcome: Outcome<Counter> };
@@ -127,6 +129,7 @@ export class CounterUsers implements Workload<Application> {
       // The key of `kv` makes this a commit in two phases.
       (options) =>
         synod.transaction((tx) => {
+          attempt.connection = synod;
           tx.increment('orders');
           return counters.in(tx).increment(key, amounts, guard);
         }, options),
@@ -165,7 +168,8 @@ interface Step {
 /** Checks that each new state adds exactly one attempt, and none twice. */
 function orderOf({ attempts, states }: History): Step[] {
   const order: Step[] = [{ state: states[0] as Counter }];
-  for (const state of states) {
+  const all = states.flatMap((state, at) => [...statesWithin(states[at - 1] ?? state, state, attempts), state]);
+  for (const state of all) {
     const before = (order.at(-1) as Step).state;
     // The build of an index writes an expiring record again.
     if (isDeepStrictEqual(before, state)) continue;
@@ -184,6 +188,21 @@ function orderOf({ attempts, states }: History): Step[] {
     order.push({ state, attempt });
   }
   return order;
+}
+
+/**
+ * Returns the states between two stored ones, if transactions of one connection have shared that commit. Their results give their order.
+ */
+function statesWithin(before: Counter, after: Counter, attempts: History['attempts']): Counter[] {
+  const has = ({ marks }: Counter, { amounts }: Attempt): boolean => (marks & amounts.marks) !== 0n;
+  const members = [...attempts.values()].filter((attempt) => has(after, attempt) && !has(before, attempt));
+  if (members.some(({ connection }) => connection === undefined || connection !== members[0]?.connection)) return [];
+  const results = members.flatMap(({ end }) => (end?.outcome.kind === 'yes' ? [end.outcome.value] : []));
+  const followers = (attempt: Attempt): number => results.filter((result) => has(result, attempt)).length;
+  // Without results any order will do in which the stock lasts.
+  members.sort((a, b) => followers(b) - followers(a) || b.amounts.left - a.amounts.left);
+  let state = before;
+  return members.slice(0, -1).map((attempt) => (state = sumOf(state, attempt)));
 }
 
 function checkOutcome(attempt: Attempt, order: readonly Step[]): void {
