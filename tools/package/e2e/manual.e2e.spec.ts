@@ -160,13 +160,15 @@ it('the examples of collections, schemas and live queries compile strictly, and 
   symlinkSync(path.join(WORKSPACE, 'node_modules/zod'), path.join(folder, 'collections/node_modules/zod'));
   const schemas = page('develop/schemas');
   const others = page('develop/collections') + page('develop/live-queries');
-  const [first = '', partial = '', live = '', liveCount = '', ...rest] = codeIn(others);
+  const [first = '', partial = '', stored = '', live = '', liveCount = '', ...rest] = codeIn(others);
   const recipes = program('collections/recipes.ts', codeIn(schemas).join(''));
   const [file, accounts] = [program('collections/issues.ts', first), program('collections/accounts.ts', partial)];
   // The loops never end, so they are only compiled.
   const loops = program('collections/live.ts', `${first}declare const signal: AbortSignal;\n${live}${liveCount}`);
   expect(rest).toEqual([]);
-  await typeCheck(file, accounts, loops, recipes);
+  const invoices = program('collections/invoices.ts', stored);
+  await typeCheck(file, accounts, invoices, loops, recipes);
+  expect(await runProgram(invoices)).toMatch(/cents: 500.*\nquery\n$/s);
   expect((await runProgram(recipes)).trim().split('\n')).toEqual(schemas.match(/(?<=^console\.log.*; \/\/ ).*/gm));
   expect(await runProgram(accounts)).toBe("{ id: 2, mail: 'Ada@example.com' }\n");
   expect(await runProgram(file)).toMatch(/title: 'Slow',\s+status: 'closed',.*\] undefined 1\n$/s);
