@@ -162,6 +162,13 @@ describe('a handle of a collection that has returned with another key', () => {
   );
 
   it(
+    'fails also when it reads the definition beside the record',
+    withOld(async (old) => {
+      for (let miss = 0; miss < 3; miss++) await expect(old.get({ id: 'b' })).rejects.toMatchObject(DIFFERS);
+    }),
+  );
+
+  it(
     'does not test a condition on the record that has taken the place',
     withOld(async (old) => {
       for (const write of [WRITES[0], ...WRITES.slice(2)])

@@ -45,6 +45,8 @@ import { refuseSelected } from './writes/selected-writes';
 type WriteOptions = ExpiryOptions & VersionOptions;
 type Convert<T> = (row: Row, record: Fields) => T;
 
+/** Number of gets that read the definition beside their record after a miss, so that a further miss takes no second round trip. */
+const CONFIRMING_GETS = 8;
 const INSERT_OPTIONS = ['ttlMs', 'expiresAt'];
 const WRITE_OPTIONS = [...INSERT_OPTIONS, 'ifVersion'];
 const UPDATE_OPTIONS = [...WRITE_OPTIONS, 'if'];
@@ -56,6 +58,9 @@ export class ScopedRecords<S extends Scope = Scope>
   static {
     conceal(this, 'Collection');
   }
+
+  /** Number of further gets that confirm the key beside their read, because a recent one has missed. */
+  private confirmingGets = 0;
 
   constructor(
     protected readonly context: Context,
@@ -74,6 +79,7 @@ export class ScopedRecords<S extends Scope = Scope>
       const lock = flagOf(options, 'lock');
       const rowKeys = selectors.map(({ place }) => context.layout.keyAt(place));
       const rows = rowKeys.length === 0 ? [] : await scope.getMany(rowKeys, call, { lock });
+      if (rows.includes(undefined)) await this.confirmKey(call);
       return this.selected(selectors, rows, call, (_row, record) => record);
     });
   }
@@ -282,7 +288,11 @@ export class ScopedRecords<S extends Scope = Scope>
     return scope.run(async () => {
       const call = begin(context, options, ['lock']);
       const selector = new KeySelector(context, key);
-      const row = await scope.get(context.layout.keyAt(selector.place), call, { lock: flagOf(options, 'lock') });
+      const reading = scope.get(context.layout.keyAt(selector.place), call, { lock: flagOf(options, 'lock') });
+      const isConfirmed = this.confirmingGets > 0;
+      const row = isConfirmed ? (await Promise.all([reading, this.confirmKey(call)]))[0] : await reading;
+      this.confirmingGets = row === undefined ? CONFIRMING_GETS : Math.max(0, this.confirmingGets - 1);
+      if (row === undefined && !isConfirmed) await this.confirmKey(call);
       return (await this.selected([selector], [row], call, convert))[0];
     });
   }
@@ -296,7 +306,7 @@ export class ScopedRecords<S extends Scope = Scope>
   ): Promise<(T | undefined)[]> {
     const { context } = this;
     const records = rows.map((row) => row && handedOut(context, row));
-    if (records.some((record, at) => record === undefined || selectors[at]?.isKeyOf(record) === false))
+    if (records.some((record, at) => record !== undefined && selectors[at]?.isKeyOf(record) === false))
       await this.confirmKey(call);
     await fitting([context], call, () => {
       for (const [at, selector] of selectors.entries()) {
