@@ -58,7 +58,7 @@ export class WireReader {
     if (!this.takeTag(field, VARINT)) return 0n;
     // The first four bytes have 28 bits, and the other six fit a number too.
     let low = 0;
-    for (let shift = 0; shift < 28 && !this.isAtEnd; shift += 7) {
+    for (let shift = 0; shift < 28 && this.at < this.end; shift += 7) {
       const byte = this.bytes[this.at++] ?? 0;
       low |= (byte & 0x7f) << shift;
       if (byte < 0x80) return BigInt(low);
@@ -142,7 +142,7 @@ export class WireReader {
   }
 
   private varint(): number {
-    for (let value = 0, factor = 1; !this.isAtEnd && factor < 2 ** 64; factor *= 0x80) {
+    for (let value = 0, factor = 1; this.at < this.end && factor < 2 ** 64; factor *= 0x80) {
       const byte = this.bytes[this.at++] ?? 0;
       value += (byte & 0x7f) * factor;
       if (byte < 0x80 && value <= Number.MAX_SAFE_INTEGER) return value;
