@@ -102,7 +102,7 @@ it.each([NaN, new Date(NaN), new Map(), new (class Decimal {})(), () => 1, undef
   },
 );
 
-it('a subclass of Array or Date is refused if it has fields that would be lost', () => {
+it('an array or a Date is refused if it has fields that would be lost', () => {
   class Cart extends Array {
     coupon = 'X';
   }
@@ -110,8 +110,13 @@ it('a subclass of Array or Date is refused if it has fields that would be lost',
     zone = 'Europe/Oslo';
   }
   class Rows extends Array {}
-  expect(() => encodeNewRecord({ cart: Cart.of(1) })).toThrow('"cart" is of type Cart');
-  expect(() => encodeNewRecord({ at: new ZonedDate(0) })).toThrow('"at" is of type ZonedDate');
+  expect(() => encodeNewRecord({ cart: Cart.of(1) })).toThrow('"cart" is an array with the field "coupon"');
+  expect(() => encodeNewRecord({ a: [{ b: 1 }, /(?<year>\d+)/.exec('2030')] })).toThrow(
+    '"a.1" is an array with the field "index", which would be lost: write [...list]',
+  );
+  expect(() => encodeNewRecord({ none: Object.assign([], { total: 7 }) })).toThrow('the field "total"');
+  expect(encodeNewRecord({ rows: Object.assign([1], { next: undefined }) })).toEqual(encodeNewRecord({ rows: [1] }));
+  expect(() => encodeNewRecord({ at: new ZonedDate(0) })).toThrow('"at" is a Date with the field "zone"');
   expect(encodeNewRecord({ rows: Rows.of(1) })).toEqual(encodeNewRecord({ rows: [1] }));
 });
 

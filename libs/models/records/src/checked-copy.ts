@@ -92,12 +92,12 @@ function copyOf(value: unknown, depth: number, walk: Walk): unknown {
     throw refusal(dialect, String(path[0]), `contains itself, or has over ${dialect.depthMax} levels`);
   const { specialCount } = walk;
   if (isArray) {
-    if (isListWithFields(value)) throw unfit(dialect, fieldAt(walk, depth), value);
     const items: unknown[] = [];
     for (let at = 0; at < value.length; at++) {
       path[depth] = at;
       items.push(copyOf(value[at], depth + 1, walk));
     }
+    checkNoSurplus(value, depth, walk);
     if (walk.specialCount > specialCount) (walk.holders ??= new Set()).add(items);
     return items;
   }
@@ -117,14 +117,22 @@ function copyOf(value: unknown, depth: number, walk: Walk): unknown {
   return fields;
 }
 
-/** Reports whether an array belongs to a class of its own, and has fields besides its elements. */
-function isListWithFields(list: readonly unknown[]): boolean {
-  // In every realm, `Array.prototype` is itself an array, and the prototype of a subclass is not.
-  return !Array.isArray(Object.getPrototypeOf(list)) && Object.keys(list).length > list.length;
+/** Returns the name of a field that an array or a Date has besides its content, as the match of a regular expression has. No text keeps it. */
+export function surplusFieldOf(value: readonly unknown[] | Date): string | undefined {
+  const names = Object.keys(value);
+  for (let at = Array.isArray(value) ? value.length : 0; at < names.length; at++) {
+    const item: unknown = Reflect.get(value, names[at] as string);
+    if (item !== undefined && typeof item !== 'function') return names[at];
+  }
+  return undefined;
 }
 
-function isData(value: unknown): boolean {
-  return typeof value !== 'function';
+function checkNoSurplus(value: readonly unknown[] | Date, depth: number, walk: Walk): void {
+  const name = surplusFieldOf(value);
+  if (name === undefined) return;
+  const [kind, copy] = Array.isArray(value) ? ['an array', '[...list]'] : ['a Date', 'new Date(date)'];
+  const problem = `is ${kind} with the field ${JSON.stringify(name)}, which would be lost`;
+  throw refusal(walk.dialect, fieldAt(walk, depth), `${problem}: write ${copy}, and store the field beside it`);
 }
 
 /** Copies a value that JSON lacks. */
@@ -132,7 +140,7 @@ function copyOfTagged(value: unknown, depth: number, walk: Walk): unknown {
   const { dialect } = walk;
   walk.specialCount++;
   if (dialect.hasTags && isDate(value)) {
-    if (Object.values(value).some(isData)) throw unfit(dialect, fieldAt(walk, depth), value);
+    checkNoSurplus(value, depth, walk);
     const time = value.getTime();
     if (Number.isNaN(time)) throw refusal(dialect, fieldAt(walk, depth), 'is an invalid Date');
     walk.length += '{"$date":"2030-01-01T00:00:00.000Z"'.length;

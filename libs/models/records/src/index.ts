@@ -19,6 +19,7 @@ export {
   stringifyValue,
   STORED_MARK,
 } from './record-json';
+export { surplusFieldOf } from './checked-copy';
 export { HIGHEST, NULL, packed } from './tuple';
 export { describe, FieldError, naming } from './field-error';
 

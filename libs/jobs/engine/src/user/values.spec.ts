@@ -53,6 +53,8 @@ describe('a value between map and reduce', () => {
     ["in the field '1', not undefined", [0, undefined]],
     ["in the field 'f', not [Function", { f: Date.now }],
     ["in the field 'mean', not NaN", { mean: NaN }],
+    ["its field 'index' would be lost", { match: /a/.exec('a') }],
+    ["its field 'zone' would be lost", [Object.assign(new Date(0), { zone: 'UTC' })]],
     ['contains itself', circle],
   ])('is refused by map and by combine with "%s"', async (message, value) => {
     await expect(run({ map: emitting(value), reduce: first })).rejects.toThrow(message);

@@ -1,5 +1,6 @@
 import { isUtf8 } from 'node:buffer';
 import { types } from 'node:util';
+import { surplusFieldOf } from '@synod/records';
 import { isDecimal, trimmed } from './decimal';
 import { stringifyJson, stringifyWithTimes } from './exact-json';
 import { shown } from './shown';
@@ -79,6 +80,9 @@ export function refusePart(value: unknown, kinds: number, needs: string): never 
 }
 
 function remedyFor(part: unknown): string {
+  const surplus = Array.isArray(part) || types.isDate(part) ? surplusFieldOf(part) : undefined;
+  if (surplus !== undefined)
+    return `; its field ${shown(surplus)} would be lost, so emit a copy without it, or a plain object`;
   if (typeof part === 'object' && part !== null && Symbol.iterator in part) return '; copy it into an array';
   if (isDecimal(part) || timeKindOf(part) !== undefined) return '; convert it with toString(), or write a folder';
   return partsIn(part) === PART.instance ? '; use a plain object' : '';

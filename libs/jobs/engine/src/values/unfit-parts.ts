@@ -1,6 +1,6 @@
 // Finds the parts of a value that `JSON.stringify` and `JSON.parse` would not bring back.
 import { types } from 'node:util';
-import { isPlain } from '@synod/records';
+import { isPlain, surplusFieldOf } from '@synod/records';
 
 /** Depth at which the search gives up, as for a value that contains itself. */
 const DEPTH_MAX = 1_000;
@@ -15,7 +15,7 @@ export const PART = {
   typed: 4,
   /** Instance of a class, which JSON writes by its fields or its `toJSON`. */
   instance: 8,
-  /** Value of which JSON keeps nothing, such as NaN, a function, a Map or an invalid Date. */
+  /** Value whose content JSON drops, such as NaN, a function, a Map, an invalid Date, or an array with named fields. */
   lost: 16,
 } as const;
 
@@ -28,7 +28,7 @@ export function partsIn(value: unknown, depth = 0): number {
   let parts = 0;
   if (Array.isArray(value)) {
     for (let at = 0; at < value.length; at++) parts |= partsIn(value[at], depth + 1);
-    return parts;
+    return surplusFieldOf(value) === undefined ? parts : parts | PART.lost;
   }
   if (value.constructor !== Object && !isPlain(value)) {
     parts = kindOfInstance(value);
@@ -72,7 +72,8 @@ function kindOfPrimitive(value: unknown): number {
 }
 
 function kindOfInstance(value: object): number {
-  if (types.isDate(value)) return Number.isNaN(value.getTime()) ? PART.lost : PART.typed;
+  if (types.isDate(value))
+    return Number.isNaN(value.getTime()) || surplusFieldOf(value) !== undefined ? PART.lost : PART.typed;
   if (types.isUint8Array(value)) return PART.typed;
   // A Map, a promise or an error keeps its content outside its fields.
   const isOrdinary = 'toJSON' in value || Object.prototype.toString.call(value) === '[object Object]';

@@ -50,3 +50,8 @@ it('for distinct, a null field equals a missing one, but an array keeps its null
   expect(canonicalRow({ card: { brand: 'v', last: null } })).toBe(canonicalRow({ card: { brand: 'v' } }));
   expect(canonicalRow({ tags: [null] })).not.toBe(canonicalRow({ tags: [] }));
 });
+
+it('a row is refused if an array or a Date in it has a field that would be lost', () => {
+  expect(() => encodeRow(/(?<ip>\d+)/.exec('10'))).toThrow('a row is an array with the field "index"');
+  expect(() => encodeRow({ at: Object.assign(new Date(0), { zone: 'UTC' }) })).toThrow('a Date with the field "zone"');
+});

@@ -3,7 +3,7 @@
 // The other values of a row use the same tags with an array, which no record has: {"$bigint":[110,2]} is the decimal 1.10, and
 // {"$date":["day",20484]} a day. So no further name of a field needs an escape.
 import { types } from 'node:util';
-import { FieldError, isPlain, parseWithTags, stringifyWithTags, untag } from '@synod/records';
+import { FieldError, isPlain, parseWithTags, stringifyWithTags, surplusFieldOf, untag } from '@synod/records';
 import { decimalOfKey } from '../../values/compare';
 import { Decimal, exactNumber, isDecimal, trimmed } from '../../values/decimal';
 import { narrowed } from '../../values/exact-json';
@@ -97,10 +97,9 @@ function quickJson(value: unknown, depth: number): unknown {
       if (json === undefined) return undefined;
       if (json !== value[at]) (items = items === value ? [...items] : items)[at] = json;
     }
-    return items;
+    return surplusFieldOf(value) === undefined ? items : undefined;
   }
-  if (!isPlain(value))
-    return types.isDate(value) && !Number.isNaN(value.getTime()) ? { $date: value.getTime() } : taggedOther(value);
+  if (!isPlain(value)) return types.isDate(value) ? quickDate(value) : taggedOther(value);
   let fields = value;
   for (const name in value) {
     const field = value[name];
@@ -109,4 +108,9 @@ function quickJson(value: unknown, depth: number): unknown {
     if (json !== field) (fields = fields === value ? { ...value } : fields)[name] = json;
   }
   return fields;
+}
+
+function quickDate(date: Date): object | undefined {
+  const time = date.getTime();
+  return Number.isNaN(time) || surplusFieldOf(date) !== undefined ? undefined : { $date: time };
 }

@@ -9,7 +9,7 @@ async function typesOf(t: TestTable): Promise<Record<string, unknown>> {
   return Object.fromEntries(described.map((row) => [String(row['column_name']), row['column_type']]));
 }
 
-it.each([new Map(), () => 1, new Date(NaN), { '\ud800': 1 }])('a row with %p is refused', (value) => {
+it.each([new Map(), () => 1, new Date(NaN), /a/.exec('a'), { '\ud800': 1 }])('a row with %p is refused', (value) => {
   expect(() => prepareRow({ value })).toThrow(/^SQL cannot hold/);
 });
 

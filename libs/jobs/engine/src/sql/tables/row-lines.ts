@@ -1,6 +1,6 @@
 // Rows reach DuckDB as lines of JSON. The types come from their `Shape`, so a line needs no marks for decimals, times or bytes.
 import { types } from 'node:util';
-import { isPlain } from '@synod/records';
+import { isPlain, surplusFieldOf } from '@synod/records';
 import { isDecimal } from '../../values/decimal';
 import { type Time, timeKindOf, timeText } from '../../values/times';
 
@@ -73,6 +73,8 @@ function textOf(value: unknown): string | undefined {
 }
 
 function objectJson(value: object): string {
+  const surplus = Array.isArray(value) ? surplusFieldOf(value) : undefined;
+  if (surplus !== undefined) throw new TypeError(`SQL cannot hold an array with the field ${JSON.stringify(surplus)}`);
   if (Array.isArray(value)) return `[${Array.from(value, jsonOf).join()}]`;
   if (types.isUint8Array(value)) return `"${Buffer.from(value).toString('hex').replaceAll(/../g, '\\\\x$&')}"`;
   const text = textOf(value);
