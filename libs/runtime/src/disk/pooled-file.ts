@@ -2,6 +2,7 @@ import { closeSync, existsSync, fstat, open, openSync, read, readFileSync, readS
 import { promisify } from 'node:util';
 import type { DiskFile } from './disk';
 
+const readAt = promisify(read);
 const LIMITS = '/proc/self/limits';
 /** Limit on open files that is assumed outside Linux. */
 const ASSUMED_LIMIT = 4_096;
@@ -50,7 +51,7 @@ class PooledFile implements DiskFile {
       const buffer = Buffer.allocUnsafe(length);
       let filled = 0;
       for (let count = -1; filled < length && count !== 0; filled += count)
-        count = (await promisify(read)(fd, buffer, filled, length - filled, offset + filled)).bytesRead;
+        count = (await readAt(fd, buffer, filled, length - filled, offset + filled)).bytesRead;
       return buffer.subarray(0, filled);
     });
   }

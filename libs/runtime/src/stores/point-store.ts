@@ -79,6 +79,11 @@ export interface PointSnapshot extends PointReader {
   locate(key: Uint8Array, into: StoredValue): boolean;
   /** Like `PointStore.prefetch`, for the reads of this snapshot. */
   prefetch?(keys: () => readonly Uint8Array[]): Promise<void> | undefined;
+  /**
+   * Decompresses the data of some keys together, which costs less than one by one. The snapshot holds the result until the next call.
+   * Does not call `keys` while most reads find their data in memory.
+   */
+  unpack?(keys: () => readonly Uint8Array[]): void;
   /** Returns the entries of a range in order. Read them with `for await`. */
   range(range: KeyRange): AsyncIterable<Entry> | Iterable<Entry>;
   /**

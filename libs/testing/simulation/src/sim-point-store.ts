@@ -14,6 +14,7 @@ export function withRanges(snapshot: PointSnapshot, range: PointSnapshot['range'
     locate: (key, into) => snapshot.locate(key, into),
     release: () => snapshot.release(),
     ...(snapshot.prefetch && { prefetch: snapshot.prefetch.bind(snapshot) }),
+    ...(snapshot.unpack && { unpack: snapshot.unpack.bind(snapshot) }),
     ...(snapshot.sample && { sample: snapshot.sample.bind(snapshot) }),
   };
 }

@@ -14,6 +14,8 @@ import { HISTORY_VISITS, type ScanPage, type Versions, VISITS_MAX } from './vers
 const PREFETCH_ROWS = 128;
 /** Number of rows after which a cursor offers its keys again, if the store has declined them. These rows may show that the disk is cold. */
 const OFFER_ROWS = 16;
+/** Number of rows whose blocks are decompressed together. Blocks of 4 KiB then hold the event loop for about half a millisecond. */
+const UNPACK_ROWS = { min: 4, max: 60 } as const;
 /** Number of keys from which a cursor counts as a scan. The records of an ordinary page stay below it. */
 const SCAN_KEYS_MIN = 512;
 
@@ -182,8 +184,8 @@ export class VersionCursor {
   /** Buffer for the store keys of each length of a suffix. */
   private readonly storeKeys: (Buffer | undefined)[] = [];
   private at = 0;
-  /** Number of the key at which to prefetch again: the rows, and the large values that they name. */
-  private readonly due = { rows: 0, values: 0 };
+  /** Number of the key at which to prefetch the next rows and the large values that they name, and to decompress the next blocks. */
+  private readonly due = { rows: 0, values: 0, blocks: 0 };
   /** Version of the next key, if it has come from the history. */
   private earlier: StoredVersion | undefined;
 
@@ -209,6 +211,7 @@ export class VersionCursor {
   next(): StoredVersion | undefined | Promise<void> {
     const fetching = this.at >= this.due.rows ? this.prefetch('rows') : undefined;
     if (fetching !== undefined) return fetching;
+    if (this.at >= this.due.blocks) this.unpack();
     const row = this.earlier ?? this.newest(this.suffixes[this.at] as StoredValue);
     if (this.earlier === undefined && row?.isAfter(this.time) === true) return this.findEarlier(row);
     if (row?.tag === TAG.separate && this.at >= this.due.values) return this.prefetch('values') ?? this.next();
@@ -242,10 +245,21 @@ export class VersionCursor {
     return this.snapshot.prefetch?.(() => {
       // Only the rows that are fetched can name their values without a wait for the disk.
       due[part] = part === 'rows' ? at + PREFETCH_ROWS : Math.min(due.rows, valuesEnd(at));
-      const ahead = this.suffixes.slice(at, due[part]);
-      if (part === 'rows') return ahead.map((suffix) => Buffer.from(this.lendKey(suffix)));
-      return ahead.flatMap((suffix) => largeValueKey(this.versions, this.newest(suffix)));
+      if (part === 'rows') return this.keysUpTo(due.rows);
+      return this.suffixes.slice(at, due.values).flatMap((suffix) => largeValueKey(this.versions, this.newest(suffix)));
     });
+  }
+
+  private unpack(): void {
+    const { at, due } = this;
+    due.blocks = at + OFFER_ROWS;
+    if (this.length - at >= UNPACK_ROWS.min)
+      this.snapshot.unpack?.(() => this.keysUpTo((due.blocks = at + UNPACK_ROWS.max)));
+  }
+
+  /** Returns the store keys from the next one on. */
+  private keysUpTo(end: number): Buffer[] {
+    return this.suffixes.slice(this.at, end).map((suffix) => Buffer.from(this.lendKey(suffix)));
   }
 
   /** Returns the store key for a suffix. The next call may overwrite it. */

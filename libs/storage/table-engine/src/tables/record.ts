@@ -131,10 +131,24 @@ export function compareRecords(a: Buffer, atA: number, b: Buffer, atB: number, s
 /** Returns how many of the sorted records at `offsets` have a key below `key`. */
 export function countBelow(bytes: Buffer, offsets: Int32Array, key: Uint8Array, count = offsets.length): number {
   let low = 0;
+  // Keys have long common prefixes. Bytes that both bounds share with `key` are the same in all records between them, and are skipped.
+  let sharedBelow = 0;
+  let sharedAbove = 0;
   for (let high = count; low < high;) {
     const middle = (low + high) >> 1;
-    if (compareKey(bytes, offsets[middle] as number, key) < 0) low = middle + 1;
-    else high = middle;
+    const at = offsets[middle] as number;
+    const length = keyLength(bytes, at);
+    const from = at + HEADER_BYTES;
+    const common = Math.min(length, key.length);
+    let i = Math.min(sharedBelow, sharedAbove);
+    while (i < common && bytes[from + i] === key[i]) i++;
+    if (i < common ? (bytes[from + i] as number) < (key[i] as number) : length < key.length) {
+      low = middle + 1;
+      sharedBelow = i;
+    } else {
+      high = middle;
+      sharedAbove = i;
+    }
   }
   return low;
 }

@@ -3,6 +3,7 @@ import { BlockCache } from './memory/block-cache';
 import { type Faults, isMissing } from './faults';
 import { decodeManifest, encodeManifest, MANIFEST, type RunEntry } from './manifest';
 import { Prefetcher } from './disk/prefetcher';
+import { Unpacker } from './disk/unpacker';
 import { ReadLatency } from './disk/read-latency';
 import { Residency } from './memory/residency';
 import { Pacer } from './pacer';
@@ -62,6 +63,7 @@ export class TableFolder implements TableContext {
   readonly latency: ReadLatency;
   readonly cache: BlockCache;
   readonly prefetcher: Prefetcher;
+  readonly unpacker: Unpacker;
   readonly residency: Residency;
 
   constructor(
@@ -76,6 +78,7 @@ export class TableFolder implements TableContext {
     this.latency = new ReadLatency(clock);
     this.cache = new BlockCache(sizes.cacheBytes);
     this.prefetcher = new Prefetcher(this.latency, this.cache);
+    this.unpacker = new Unpacker(this.latency, this.cache, this.compression);
     this.residency = new Residency({
       sizes,
       tables: this.tables,

@@ -9,6 +9,7 @@ import {
   type StoreSnapshot,
   SynodError,
 } from '@synod/runtime';
+import type { Unpacker } from './disk/unpacker';
 import { type Bounds, boundsOf, copyOf } from './record';
 import { sampleOf } from './sample';
 import type { Reader } from './table';
@@ -33,6 +34,7 @@ export class TableSnapshot implements StoreSnapshot {
     private readonly version: Version,
     private readonly bounds: Bounds | undefined,
     private readonly reader: Reader,
+    private readonly unpacker: Unpacker,
   ) {}
 
   get(key: Uint8Array): Buffer | undefined {
@@ -51,6 +53,13 @@ export class TableSnapshot implements StoreSnapshot {
     return this.view && this.store.prefetch(this.view, keys);
   }
 
+  unpack(keys: () => readonly Uint8Array[]): void {
+    const { view, unpacker, reader } = this;
+    if (view === undefined || !unpacker.isNeeded) return;
+    const wanted = keys();
+    unpacker.unpack(reader, view.blocksOf(wanted), wanted.length);
+  }
+
   range(range: KeyRange): Iterable<Entry> {
     this.checkInside(range);
     return this.store.read(range, () => this.held(), this.reader.purpose);
@@ -63,6 +72,7 @@ export class TableSnapshot implements StoreSnapshot {
 
   release(): void {
     if (this.view !== undefined) this.store.release(this.version);
+    this.unpacker.release(this.reader);
     this.view = undefined;
   }
 

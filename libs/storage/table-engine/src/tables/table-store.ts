@@ -260,7 +260,7 @@ export class TableStore implements Store {
     const bounds = within && boundsOf(within);
     const version = this.folder.hold(bounds);
     const view = bounds === undefined ? this.view : new View(this.memtables, version.runs, this.view.moment);
-    return new TableSnapshot(this.snapshotContext, view, version, bounds, { purpose });
+    return new TableSnapshot(this.snapshotContext, view, version, bounds, { purpose }, this.folder.unpacker);
   }
 
   /** Drops the tables inside a range, and writes those at its edges again. A few keys get tombstones instead. */

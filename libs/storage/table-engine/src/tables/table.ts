@@ -1,7 +1,8 @@
 import { compareBytes, crc32, type DiskFile, type ReadPurpose, type StoredValue } from '@synod/runtime';
-import type { BlockCache } from './memory/block-cache';
+import { type BlockCache, blockId } from './memory/block-cache';
 import { mayContain } from './bloom-filter';
 import { BlockFile, type Blocks, type FileContext } from './disk/block-file';
+import type { Unpacker, Unpacking } from './disk/unpacker';
 import {
   areRecords,
   compareKey,
@@ -35,13 +36,14 @@ const SCAN_READS_PER_USE = 16;
 const EVEN_MARKS = 16;
 
 /** Identity of a snapshot. */
-export interface Reader {
+export interface Reader extends Unpacking {
   readonly purpose: ReadPurpose;
 }
 
 /** Parts of the store that all its tables share. */
 export interface TableContext extends FileContext {
   readonly cache: BlockCache;
+  readonly unpacker: Pick<Unpacker, 'noteMiss'>;
   readonly sizes: { readonly blockBytes: number };
   readonly residency: { touch(table: Table, bytes: number): void };
 }
@@ -278,8 +280,7 @@ export class Table {
     // Deletions of a range and garbage collection read neighbouring keys, in turns with those of other tables.
     const isRepeat = block === this.finger.block || block === this.otherFinger.block;
     if (this.resident !== undefined || (reader === undefined && isRepeat)) return this.readCached(block);
-    if (this.file.isCompressed)
-      return reader?.purpose === 'scan' ? this.scanBlock(block, reader) : this.readCached(block);
+    if (this.file.isCompressed) return reader === undefined ? this.readCached(block) : this.unpackBlock(block, reader);
     const cached = this.context.cache.get(table, block);
     if (cached !== undefined) return cached;
     if (reader !== undefined) {
@@ -299,16 +300,18 @@ export class Table {
     return bytes;
   }
 
-  /** Returns a compressed block for a scan. Few of them enter the cache, so the blocks that other requests need stay there. */
-  private scanBlock(block: number, reader: Reader): Buffer {
+  /** Returns a compressed block for a snapshot. Few blocks of a scan enter the cache, so those that other requests need stay there. */
+  private unpackBlock(block: number, reader: Reader): Buffer {
     const table = this.entry.number;
     if (latest?.reader === reader && latest.table === table && latest.low === block) return latest.bytes;
-    const { cache } = this.context;
+    const { cache, unpacker } = this.context;
     const cached = cache.get(table, block);
     if (cached !== undefined) return cached;
-    const bytes = this.read({ low: block, high: block + 1 });
+    const unpacked = reader.unpacked?.blocks.get(blockId(table, block));
+    if (unpacked === undefined) unpacker.noteMiss();
+    const bytes = unpacked ?? this.read({ low: block, high: block + 1 });
     latest = { reader, table, low: block, high: block + 1, bytes };
-    if (++this.scanMisses % SCAN_READS_PER_USE === 0) cache.add(table, block, bytes);
+    if (reader.purpose !== 'scan' || ++this.scanMisses % SCAN_READS_PER_USE === 0) cache.add(table, block, bytes);
     return bytes;
   }
 

@@ -7,7 +7,7 @@ import type { ReadLatency } from './read-latency';
 /** Largest factor by which a codec shrinks data. */
 const RATIO_MAX: Readonly<Record<BlockCodec, number>> = { deflate: 1_032, zstd: 32_768 };
 /** Size up to which decompressing costs less than passing the work to another thread, and holds the event loop for under a millisecond. */
-const INLINE_BYTES_MAX: Readonly<Record<BlockCodec, number>> = { deflate: 32 << 10, zstd: 256 << 10 };
+export const INLINE_BYTES_MAX: Readonly<Record<BlockCodec, number>> = { deflate: 32 << 10, zstd: 256 << 10 };
 /** Buffer for the compressed bytes of a synchronous read, which all tables share. */
 const compressedScratch = Buffer.allocUnsafeSlow(256 << 10);
 
@@ -35,7 +35,7 @@ export class BlockFile {
   /** Flag for each block whose record lengths are checked. On later reads, the checksum proves that they are the same. */
   private readonly wellFormed: Uint8Array;
   /** Undefined for a plain table. */
-  private readonly codec: BlockCodec | undefined;
+  readonly codec: BlockCodec | undefined;
 
   /** @param entries offset of each block's record in the index */
   constructor(
@@ -90,10 +90,16 @@ export class BlockFile {
    * @throws {SynodError} `corrupt` if a block is damaged; `unavailable` if the disk fails
    */
   read(blocks: Blocks, room?: Buffer): Buffer {
-    const { faults, latency } = this.context;
+    const { faults } = this.context;
+    const stored = this.readStored(blocks, this.codec === undefined ? room : compressedScratch, faults);
+    return this.checkRecords(blocks, this.decompressNow(blocks, stored), faults);
+  }
+
+  /** Returns the verified bytes of blocks, as they lie in the file. It blocks the event loop, and throws as `read` does. */
+  readStored(blocks: Blocks, room: Buffer | undefined, faults: Faults): Buffer {
+    const { latency } = this.context;
     const size = sizeIn(this.storedStarts, blocks);
-    const spare = this.codec === undefined ? room : compressedScratch;
-    const target = spare !== undefined && size <= spare.length ? spare.subarray(0, size) : Buffer.allocUnsafe(size);
+    const target = room !== undefined && size <= room.length ? room.subarray(0, size) : Buffer.allocUnsafe(size);
     const startUs = latency.nowUs();
     let filled: number;
     try {
@@ -103,7 +109,7 @@ export class BlockFile {
     }
     latency.noteRead(size, startUs);
     this.verify(blocks, filled === size ? target : target.subarray(0, filled), faults);
-    return this.checkRecords(blocks, this.decompressNow(blocks, target), faults);
+    return target;
   }
 
   /** Like `read`, but leaves the waiting to other threads. */

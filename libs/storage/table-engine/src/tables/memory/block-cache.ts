@@ -3,6 +3,11 @@ const BLOCKS_MAX = 2 ** 24;
 /** Memory for an entry besides its block, in bytes. */
 const ENTRY_BYTES = 256;
 
+/** Returns a number that names one block of a store. */
+export function blockId(table: number, block: number): number {
+  return table * BLOCKS_MAX + block;
+}
+
 /**
  * Verified, decompressed blocks of the tables that are not resident: prefetched ones, those at which range reads began, and those that
  * point reads needed twice. The cache keeps two generations, and drops the older one when the newer one is full.
@@ -21,7 +26,7 @@ export class BlockCache {
   }
 
   get(table: number, block: number): Buffer | undefined {
-    const id = table * BLOCKS_MAX + block;
+    const id = blockId(table, block);
     const recent = this.newer.get(id);
     if (recent !== undefined) return recent;
     const old = this.older.get(id);
@@ -54,7 +59,7 @@ export class BlockCache {
       this.newer = new Map();
       this.newerBytes = 0;
     }
-    this.newer.set(table * BLOCKS_MAX + block, bytes);
+    this.newer.set(blockId(table, block), bytes);
     this.newerBytes += size;
   }
 }
@@ -62,7 +67,7 @@ export class BlockCache {
 /** Removes the blocks of a table from a generation, and returns the memory that they have taken. */
 function removeFrom(generation: Map<number, Buffer>, table: number, blockCount: number): number {
   let bytes = 0;
-  for (let id = table * BLOCKS_MAX, end = id + blockCount; id < end && generation.size > 0; id++) {
+  for (let id = blockId(table, 0), end = id + blockCount; id < end && generation.size > 0; id++) {
     const block = generation.get(id);
     if (block === undefined) continue;
     generation.delete(id);
