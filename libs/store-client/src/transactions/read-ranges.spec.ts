@@ -46,6 +46,8 @@ it('merged ranges fit a commit, cover all that was read, and need no further rig
       expect(ranges.filter((read) => !merged.some((wide) => validates(wide, read)))).toEqual([]);
       expect(merged.filter((wide) => !mayScan(wide) || wide.readTs !== 7n)).toEqual([]);
     }),
+    // To shrink hundreds of ranges takes minutes.
+    { endOnFailure: true },
   );
 });
 

@@ -31,12 +31,13 @@ export function judgeTest(
   return { caught: true, by: 'test', how: `by ${file}` };
 }
 
+/** Judges all tests with a title, which `describe.each` may have repeated. One failure is enough. */
 function outcomeOf(title: string, { testResults }: JestReport): 'passed' | 'failed' | 'timed out' | 'did not run' {
-  const test = testResults.flatMap(({ assertionResults }) => assertionResults).find((each) => each.title === title);
-  if (test?.status === 'passed') return 'passed';
-  if (test?.status !== 'failed') return 'did not run';
+  const tests = testResults.flatMap(({ assertionResults }) => assertionResults).filter((each) => each.title === title);
+  const failures = tests.filter(({ status }) => status === 'failed');
+  if (failures.length === 0) return tests.some(({ status }) => status === 'passed') ? 'passed' : 'did not run';
   // A timer may fire a little early.
-  return (test.duration ?? 0) < 0.99 * TEST_MS_MAX ? 'failed' : 'timed out';
+  return failures.some(({ duration }) => (duration ?? 0) < 0.99 * TEST_MS_MAX) ? 'failed' : 'timed out';
 }
 
 function runJest({ file, title }: DirectedTest, mutant?: Mutant): Promise<JestReport> {

@@ -44,6 +44,12 @@ describe('a directed test', () => {
     expect(judgeTest(test, { withoutBug: report('passed'), withBug: report('failed') }).caught).toBe(true);
   });
 
+  it('is judged by all tests with its title', () => {
+    const both = { testResults: [...report('passed').testResults, ...report('failed').testResults] };
+    expect(judgeTest(test, { withoutBug: report('passed'), withBug: both }).caught).toBe(true);
+    expect(judgeTest(test, { withoutBug: both, withBug: both }).caught).toBe(false);
+  });
+
   it.each([
     ['passed with', report('passed'), report('passed')],
     ['failed without', report('failed'), report('failed')],
