@@ -6,7 +6,7 @@ import { Broken } from '../broken';
 import type { Application, Outcome } from '../sdk/application';
 import type { Workload } from '../workload/workload';
 
-interface Counter {
+export interface Counter {
   readonly id: number;
   /** Sum of the marks of all writes. Each write of a record has its own power of two. */
   readonly marks: bigint;
@@ -15,7 +15,7 @@ interface Counter {
   readonly seat: number;
 }
 
-interface Attempt {
+export interface Attempt {
   /** Connection of an attempt that is a transaction, and so may share a commit. */
   connection?: object;
   readonly amounts: Omit<Counter, 'id'>;
@@ -96,10 +96,7 @@ export class CounterUsers implements Workload<Application> {
   }
 
   check(): [] {
-    for (const history of this.histories) {
-      const order = orderOf(history);
-      for (const attempt of history.attempts.values()) checkOutcome(attempt, order);
-    }
+    for (const history of this.histories) checkHistory(history);
     return [];
   }
 
@@ -163,6 +160,12 @@ export class CounterUsers implements Workload<Application> {
 interface Step {
   readonly state: Counter;
   readonly attempt?: Attempt;
+}
+
+/** @throws {Broken} unless the states and the outcomes fit one order of the attempts */
+export function checkHistory(history: History): void {
+  const order = orderOf(history);
+  for (const attempt of history.attempts.values()) checkOutcome(attempt, order);
 }
 
 /** Checks that each new state adds exactly one attempt, and none twice. */
