@@ -1,22 +1,25 @@
-import type { Transaction, TransactionOptions } from '@synod/sdk';
+import { SynodError } from '@synod/runtime';
+import { gte, ref, type Transaction, type TransactionOptions } from '@synod/sdk';
 import { sleep } from '../workload/workload';
-import { started } from './calm-cluster';
+import { SECOND_US, started } from './calm-cluster';
 
 const COUNT = 24;
+/** Number of pairs among the calls of a crowd, without the first pair. */
+const PAIRS = COUNT / 2 - 1;
 
 /** Starts a cluster whose first client runs transactions that all count on one key. */
 async function crowded() {
   const cluster = await started();
   const { client, until } = cluster;
   /** Returns the results or errors of the transactions, and the number of commits that have written the counter. */
-  async function crowd(work: (tx: Transaction, n: number) => unknown, options?: TransactionOptions) {
+  async function crowd(work: (tx: Transaction, n: number, call: number) => unknown, options?: TransactionOptions) {
     const watch = client.kv.watch({ key: 'n' });
     await until(watch.ready);
-    const run = (): Promise<unknown> =>
+    const run = (_: unknown, call: number): Promise<unknown> =>
       client.transaction(async (tx) => {
         const n = Number((await tx.get('n')) ?? 0) + 1;
         tx.put('n', String(n));
-        return (await work(tx, n)) ?? n;
+        return (await work(tx, n, call)) ?? n;
       }, options);
     const ends = await until(Promise.allSettled(Array.from({ length: COUNT }, run)));
     await until(client.kv.put('n', 'end'));
@@ -110,6 +113,78 @@ describe('transactions of one connection that wait for one key', () => {
     });
     expect(ends.filter((end) => typeof end !== 'number')).toMatchObject([{ kind: 'failed-precondition' }]);
     expect(await valueOf('sum')).toBe(2 * (COUNT - 1));
+  });
+
+  it.each([
+    ['stays', undefined],
+    ['expires', { ttlMs: 60_000 }],
+  ])('take effect once for each request id, whose key %s', async (_, expiry) => {
+    const { crowd, valueOf } = await crowded();
+    const { ends, values } = await crowd(async (tx, n, call) => {
+      const key = `requests/${call >> 1}`;
+      const answer = await tx.get(key);
+      if (answer !== undefined) return answer;
+      tx.increment('charges');
+      tx.put(key, `charge ${n}`, expiry);
+      return `charge ${n}`;
+    });
+    expect(await valueOf('charges')).toBe(COUNT / 2);
+    expect(ends).toEqual(ends.map((_end, call) => ends[call ^ 1]));
+    expect(values.length).toBeLessThan(expiry === undefined ? COUNT / 4 : COUNT);
+  });
+
+  it.each([
+    ['restrict', 'delete', 'parent-missing', [0, 0]],
+    ['restrict', 'insert', 'record-referenced', [PAIRS, PAIRS]],
+    ['cascade', 'delete', 'parent-missing', [0, 0]],
+    ['cascade', 'insert', 'done', [0, 0]],
+    ['setNull', 'insert', 'done', [0, PAIRS]],
+  ] as const)('leave no orphan with %s, if the %s comes first', async (onDelete, first, secondEnd, counts) => {
+    const { crowd, client, until } = await crowded();
+    const references = { customer: ref('customers', { id: 'customerId' }, { onDelete }) };
+    const customers = await until(client.collection('customers', { key: ['id'] }));
+    const orders = await until(client.collection('orders', { key: ['id'], references }));
+    await until(customers.insertMany(upTo(PAIRS).map((id) => ({ id }))));
+    const begun = new Set<number>();
+    const { ends, values } = await crowd(async (tx, _n, call) => {
+      const id = call >> 1;
+      // First runs only count, so that the calls queue in their order. The two oldest calls commit before the others gather.
+      if (!begun.has(call) || id === 0) return void begun.add(call);
+      if ((call % 2 === 0) === (first === 'delete')) await customers.in(tx).delete({ id });
+      else await orders.in(tx).insert({ id, customerId: id });
+      return 'done';
+    });
+    const reasons = ends.slice(2).map((end) => (end instanceof SynodError ? end.details.reason : end));
+    expect(reasons).toEqual(upTo(PAIRS).flatMap(() => ['done', secondEnd]));
+    expect(values.length).toBeLessThan(PAIRS);
+    const checks = await until(Promise.all([customers.check(), orders.check()]));
+    expect(checks).toMatchObject(counts.map((records) => ({ records, problems: [] })));
+  });
+
+  it('bring a live page and a live count to their final results', async () => {
+    const { crowd, client, until, host } = await crowded();
+    const indexes = { bySeat: { fields: ['seat'], stores: ['name'] } } as const;
+    const guests = await until(client.collection('guests', { key: ['id'], indexes }));
+    const seated = guests.find({ seat: gte(1) }, { select: ['name'], sort: { seat: 'asc' } });
+    const stop = new AbortController();
+    const latest: { page?: unknown; count?: number } = {};
+    const following = Promise.all([
+      Array.fromAsync(seated.live({ signal: stop.signal }), ({ records }) => (latest.page = records)),
+      Array.fromAsync(seated.liveCount({ signal: stop.signal }), (count) => (latest.count = count)),
+    ]);
+    await until(sleep(host, SECOND_US));
+    expect(latest).toEqual({ page: [], count: 0 });
+    // Most records enter the result, change, and leave it within one commit.
+    const { values } = await crowd(async (tx, n) => {
+      await guests.in(tx).insert({ id: n, seat: n, name: 'new' });
+      if (n > 1) await guests.in(tx).update({ id: n - 1 }, { name: `guest ${n - 1}` });
+      if (n > 2 && n !== 10) await guests.in(tx).delete({ id: n - 2 });
+    });
+    await until(sleep(host, SECOND_US));
+    expect(values.length).toBeLessThan(COUNT / 4);
+    expect(latest).toEqual({ page: ['guest 8', `guest ${COUNT - 1}`, 'new'].map((name) => ({ name })), count: 3 });
+    stop.abort();
+    await until(following);
   });
 
   it('run twice at most if their functions are slow', async () => {
