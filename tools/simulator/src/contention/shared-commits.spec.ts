@@ -198,6 +198,19 @@ describe('transactions of one connection that wait for one key', () => {
   });
 });
 
+it('transactions that wait for a key that they only read each get a timestamp of their own', async () => {
+  const { client, until } = await started();
+  let change: Promise<unknown> | undefined;
+  const sell = (): Promise<void> =>
+    client.transaction(async (tx) => {
+      const price = await tx.get('price');
+      await (change ??= tx.outside(() => client.kv.put('price', '2')));
+      tx.put(`sales/${tx.timestamp}`, price ?? '1');
+    });
+  await until(Promise.all(upTo(COUNT).map(sell)));
+  expect(await until(client.kv.entries('sales/').toArray())).toHaveLength(COUNT);
+});
+
 it('a transaction says that its time has run out while it waited for a turn', async () => {
   const { client, until, host } = await started();
   const holder = client.transaction(async (tx) => {

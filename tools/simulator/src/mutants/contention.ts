@@ -173,7 +173,7 @@ export const CONTENTION_MUTANTS: readonly Mutant[] = [
     area: 'contention',
     breaks: 'The timestamp of a transaction names the state that it has read.',
     file: 'libs/store-client/src/transactions/sharing/member-transaction.ts',
-    find: 'this.hasMetEarlierWrite && this.isReadTsShown',
+    find: 'this.isReadTsShown && !this.isFirst',
     replace: 'false',
   },
   {

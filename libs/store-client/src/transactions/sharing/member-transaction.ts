@@ -15,6 +15,8 @@ export interface SharedSnapshot {
   readonly values: Map<string, VersionedValue>;
   /** Writes of the members before. They do not change while a member runs. */
   readonly earlier: Pick<JointFootprint, 'writeOf' | 'within'>;
+  /** Whether the commit holds no run of another member yet. */
+  readonly isFirst: boolean;
 }
 
 /** The shared commit has taken the claims, and its snapshot never moves. */
@@ -26,21 +28,23 @@ const ALL_CLAIMED = { lock: () => Promise.resolve(undefined), holds: () => true 
  */
 export class MemberTransaction extends BufferedTransaction {
   private readonly earlier: SharedSnapshot['earlier'];
-  private hasMetEarlierWrite = false;
+  private readonly isFirst: boolean;
   /** Whether the function has seen a version, a deadline or a sum that only the commit decides. */
   private hasSeenUndecided = false;
 
   constructor(reader: Reader, snapshot: SharedSnapshot, limits: ShardRequestOptions) {
     super(cached(reader, snapshot.values), snapshot.readTs, limits, ALL_CLAIMED);
     this.earlier = snapshot.earlier;
+    this.isFirst = snapshot.isFirst;
   }
 
   /**
    * Whether the run must not count. Invariant `one-version-per-value`: the write of an earlier member has no version, because a later member
-   * may replace it in the same commit. For the same reason, no timestamp names the state that the function has read.
+   * may replace it in the same commit. Only the first member may use the timestamp. It does not name the state that a later member reads,
+   * and two members that build a key from it would overwrite each other.
    */
   get needsOwnCommit(): boolean {
-    return this.hasSeenUndecided || (this.hasMetEarlierWrite && this.isReadTsShown);
+    return this.hasSeenUndecided || (this.isReadTsShown && !this.isFirst);
   }
 
   override async scan(
@@ -67,7 +71,6 @@ export class MemberTransaction extends BufferedTransaction {
   private meet({ by, ttlMs, deadline }: Write, stored: TransactionRow | undefined): void {
     // After the end of this run, later members add their writes.
     this.checkOpen();
-    this.hasMetEarlierWrite = true;
     // A new deadline may have passed already.
     const hasNewDeadline = ttlMs !== undefined || (deadline !== undefined && deadline !== stored?.deadline);
     if (by !== undefined || hasNewDeadline) this.hasSeenUndecided = true;

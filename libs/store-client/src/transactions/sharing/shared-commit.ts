@@ -97,7 +97,7 @@ export class SharedCommit {
       };
   }
 
-  private async takeSnapshot(): Promise<Omit<SharedSnapshot, 'earlier'>> {
+  private async takeSnapshot(): Promise<Pick<SharedSnapshot, 'readTs' | 'values'>> {
     const { ports, timestamps, reader } = this.parts;
     const readTs = await timestamps.nextFor(this.call);
     const reads = this.members.flatMap(({ candidate }) => candidate.lastReads);
@@ -110,7 +110,7 @@ export class SharedCommit {
     return { readTs, values: new Map(found.map((value, index) => [nameOf(keys[index] as Buffer), value])) };
   }
 
-  private async runMembers(snapshot: Omit<SharedSnapshot, 'earlier'>): Promise<void> {
+  private async runMembers(snapshot: Pick<SharedSnapshot, 'readTs' | 'values'>): Promise<void> {
     const { clock, timers } = this.parts.ports;
     const earlier = new JointFootprint();
     const openUs = FUNCTIONS_US + Math.ceil(FUNCTIONS_ROUND_TRIPS * this.parts.router.roundTripUs());
@@ -125,7 +125,7 @@ export class SharedCommit {
     for (const member of this.members) {
       if (member.hasLeft) continue;
       running = member;
-      member.snapshot.resolve({ ...snapshot, earlier });
+      member.snapshot.resolve({ ...snapshot, earlier, isFirst: this.shares.length === 0 });
       const footprint = await member.offer.promise;
       if (footprint !== undefined && earlier.add(footprint)) this.shares.push({ member, footprint });
       else this.verdicts.set(member, ALONE);
