@@ -102,7 +102,7 @@ it.each([NaN, new Date(NaN), new Map(), new (class Decimal {})(), () => 1, undef
   },
 );
 
-it('an array or a Date is refused if it has fields that would be lost', () => {
+it('an array, bytes or a Date is refused if it has fields that would be lost', () => {
   class Cart extends Array {
     coupon = 'X';
   }
@@ -114,6 +114,10 @@ it('an array or a Date is refused if it has fields that would be lost', () => {
   expect(() => encodeNewRecord({ a: [{ b: 1 }, /(?<year>\d+)/.exec('2030')] })).toThrow(
     '"a.1" is an array with the field "index", which would be lost: write [...list]',
   );
+  for (const bytes of [Buffer.from('a'), new Uint8Array(0)])
+    expect(() => encodeNewRecord({ file: Object.assign(bytes, { name: 'a.pdf' }) })).toThrow(
+      '"file" is bytes with the field "name"',
+    );
   expect(() => encodeNewRecord({ none: Object.assign([], { total: 7 }) })).toThrow('the field "total"');
   expect(encodeNewRecord({ rows: Object.assign([1], { next: undefined }) })).toEqual(encodeNewRecord({ rows: [1] }));
   expect(() => encodeNewRecord({ at: new ZonedDate(0) })).toThrow('"at" is a Date with the field "zone"');

@@ -1,11 +1,15 @@
 // A value becomes text in two steps. One walk checks and copies it, and reads each part once, so no getter or proxy can show the check one
 // value and the text another. `JSON.stringify` then prints the copy, which is several times faster than joining the text by hand.
+import { isDeepStrictEqual } from 'node:util';
 import { isDate, isUint8Array } from 'node:util/types';
 import { SynodError } from '@synod/runtime';
 import { describe, FieldError } from './field-error';
 import { unfitProblem, valueError } from './unfit-values';
 
 export type Fields = Record<string, unknown>;
+
+/** Object whose text has no place for named fields. */
+type Content = readonly unknown[] | Uint8Array | Date;
 
 /** Rules by which a value becomes text. */
 export interface Dialect {
@@ -117,20 +121,24 @@ function copyOf(value: unknown, depth: number, walk: Walk): unknown {
   return fields;
 }
 
-/** Returns the name of a field that an array or a Date has besides its content, as the match of a regular expression has. No text keeps it. */
-export function surplusFieldOf(value: readonly unknown[] | Date): string | undefined {
+/** Returns the name of a field that a value has besides its content, as the match of a regular expression has. No text keeps such a field. */
+export function surplusFieldOf(value: Content): string | undefined {
   const names = Object.keys(value);
-  for (let at = Array.isArray(value) ? value.length : 0; at < names.length; at++) {
+  for (let at = isDate(value) ? 0 : value.length; at < names.length; at++) {
     const item: unknown = Reflect.get(value, names[at] as string);
     if (item !== undefined && typeof item !== 'function') return names[at];
   }
   return undefined;
 }
 
-function checkNoSurplus(value: readonly unknown[] | Date, depth: number, walk: Walk): void {
+function checkNoSurplus(value: Content, depth: number, walk: Walk): void {
   const name = surplusFieldOf(value);
   if (name === undefined) return;
-  const [kind, copy] = Array.isArray(value) ? ['an array', '[...list]'] : ['a Date', 'new Date(date)'];
+  const [kind, copy] = isDate(value)
+    ? ['a Date', 'new Date(date)']
+    : isUint8Array(value)
+      ? ['bytes', 'Buffer.from(bytes)']
+      : ['an array', '[...list]'];
   const problem = `is ${kind} with the field ${JSON.stringify(name)}, which would be lost`;
   throw refusal(walk.dialect, fieldAt(walk, depth), `${problem}: write ${copy}, and store the field beside it`);
 }
@@ -154,6 +162,8 @@ function copyOfTagged(value: unknown, depth: number, walk: Walk): unknown {
   if (dialect.hasTags && isUint8Array(value)) {
     count(walk, (4 * value.length) / 3);
     const bytes = new Uint8Array(value);
+    // Listing the keys takes a string for each byte. The comparison sees named fields without that.
+    if (!isDeepStrictEqual(value, bytes, { skipPrototype: true })) checkNoSurplus(value, depth, walk);
     return Buffer.isBuffer(value) ? Buffer.from(bytes.buffer) : bytes;
   }
   const tagged = dialect.taggedOther?.(value);
