@@ -80,6 +80,10 @@ export const COLLECTION_MUTANTS: readonly Mutant[] = [
     file: 'apps/mapreduce-worker/src/store/collection-sink.ts',
     find: '(part.at(-1) as Step).checkpoint',
     replace: '(part[0] as Step).checkpoint',
+    test: {
+      file: 'apps/mapreduce-worker/src/store/collection-sink.spec.ts',
+      title: 'the next attempt resumes after the last record that a dead attempt has committed',
+    },
   },
   {
     name: 'job-skips-the-record-at-a-cut',
