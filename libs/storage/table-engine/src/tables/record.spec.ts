@@ -5,8 +5,8 @@ import { countBelow, HEADER_BYTES, recordOffsets, writeRecord } from './record';
 const key = fc.array(fc.constantFrom(0, 1, 255), { maxLength: 7 }).map((bytes) => Buffer.from(bytes));
 const keys = fc.uniqueArray(key, { maxLength: 60, size: 'max', selector: (each) => each.toString('hex') });
 
-it('a search counts the records below a key', () => {
-  fc.assert(
+it('a search counts the records below a key', async () => {
+  await fc.assert(
     fc.property(keys, key, (stored, wanted) => {
       const bytes = Buffer.alloc(stored.length * (HEADER_BYTES + 8));
       const end = stored

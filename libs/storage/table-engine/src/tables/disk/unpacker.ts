@@ -5,8 +5,7 @@ import type { Compression } from '@synod/runtime';
 import { Faults } from '../faults';
 import { type BlockCache, blockId } from '../memory/block-cache';
 import { areRecords } from '../record';
-import { INLINE_BYTES_MAX } from './block-file';
-import type { BlockAddress } from './prefetcher';
+import { type BlockFile, INLINE_BYTES_MAX } from './block-file';
 import type { ReadLatency } from './read-latency';
 
 /** Number of blocks that point reads decompress one by one before readers look ahead. Looking ahead is wasted on data in memory. */
@@ -20,6 +19,11 @@ const HELD_BYTES_MAX = 16 << 20;
 export interface Unpacking {
   /** Verified records by `blockId`, and their size. */
   unpacked?: { readonly blocks: ReadonlyMap<number, Buffer>; readonly bytes: number } | undefined;
+}
+
+interface BlockAddress {
+  readonly table: { readonly file: BlockFile; readonly entry: { readonly number: number } };
+  readonly block: number;
 }
 
 interface Packed {
