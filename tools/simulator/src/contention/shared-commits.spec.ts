@@ -149,7 +149,9 @@ describe('transactions of one connection that wait for one key', () => {
     const { ends, values } = await crowd(async (tx, _n, call) => {
       const id = call >> 1;
       // First runs only count, so that the calls queue in their order. The two oldest calls commit before the others gather.
-      if (!begun.has(call) || id === 0) return void begun.add(call);
+      const onlyCounts = !begun.has(call) || id === 0;
+      begun.add(call);
+      if (onlyCounts) return undefined;
       if ((call % 2 === 0) === (first === 'delete')) await customers.in(tx).delete({ id });
       else await orders.in(tx).insert({ id, customerId: id });
       return 'done';
