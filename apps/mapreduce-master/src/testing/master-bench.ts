@@ -117,8 +117,8 @@ export class MasterBench {
     return master;
   }
 
-  async addWorker(name: string): Promise<ScriptedWorker> {
-    const worker = new ScriptedWorker(name, this.time);
+  async addWorker(name: string, slots?: number): Promise<ScriptedWorker> {
+    const worker = new ScriptedWorker(name, this.time, slots);
     this.workers.push(worker);
     for (const { sessions } of this.masters.values()) worker.connect(sessions);
     await this.time.settle();

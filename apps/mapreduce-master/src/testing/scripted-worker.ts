@@ -9,7 +9,7 @@ const DOWN = messageCodec('synod.mapreduce.v1.MasterMessage');
 
 type Order = mapreduceV1.RunMap__Output | mapreduceV1.RunReduce__Output;
 
-/** Test double of a worker with two slots. The test decides when each attempt ends. */
+/** Test double of a worker. The test decides when each attempt ends. */
 export class ScriptedWorker {
   /** Every order that the worker has received. */
   readonly orders: Order[] = [];
@@ -23,6 +23,7 @@ export class ScriptedWorker {
   constructor(
     readonly nodeId: string,
     private readonly timers: Timers,
+    private readonly slots = 2,
   ) {}
 
   connect(sessions: WorkerSessions): void {
@@ -72,11 +73,11 @@ export class ScriptedWorker {
 
   private receive(stream: ConnectionHandler<WorkerMessage>, message: mapreduceV1.MasterMessage__Output): void {
     const { welcome, runMap, runReduce, acknowledge, forgetJob, readLogs } = message;
-    const { nodeId, outputs } = this;
+    const { nodeId, outputs, slots } = this;
     if (welcome) {
       this.stream = stream;
       const state = { running: [...this.running.keys()], outputs, reports: [...this.reports.values()] };
-      this.send({ register: { nodeId, address: nodeId, slots: 2, ...state } });
+      this.send({ register: { nodeId, address: nodeId, slots, ...state } });
     }
     if (stream !== this.stream) return;
     const order = runMap ?? runReduce;

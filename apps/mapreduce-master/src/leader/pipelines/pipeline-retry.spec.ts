@@ -16,7 +16,8 @@ let worker: ScriptedWorker;
 beforeEach(async () => {
   bench = new MasterBench();
   master = await bench.addMaster('master1');
-  worker = await bench.addWorker('w1');
+  // A stage that is to fail holds its slots until the others have ended, and may be planned before them.
+  worker = await bench.addWorker('w1', 8);
 });
 afterEach(() => bench.close());
 
