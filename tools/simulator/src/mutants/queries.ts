@@ -169,7 +169,7 @@ export const QUERY_MUTANTS: readonly Mutant[] = [
     name: 'index-answers-for-a-position',
     area: 'collections',
     breaks: 'A partial index does not settle a path that can mean a position.',
-    file: `${RECORDS}/queries/walk.ts`,
+    file: `${RECORDS}/queries/record-needs.ts`,
     find: 'listsUnclearRecords(index))',
     replace: 'listsUnclearRecords(index) && false)',
     test: {
