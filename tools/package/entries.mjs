@@ -15,7 +15,7 @@ import { EMBEDDABLE } from './embeddable.mjs';
  * @property {string[]} [onlyTypes] files whose exported types are public, but whose values are not
  */
 
-const PERIODS = ['dayOf', 'weekOf', 'monthOf'];
+const PERIODS = ['hourOf', 'dayOf', 'weekOf', 'monthOf', 'yearOf'];
 const OPERATORS = 'allOf anyOf between contains endsWith equals gt gte hasWords lt lte not oneOf some startsWith'.split(
   ' ',
 );

@@ -107,6 +107,10 @@ describe('a condition on any field', () => {
     expect(await find(SOME, '--by', 'monthOf(at,Asia/Shanghai)', ...top)).toMatch(
       /^at +COUNT +AVG\(id\)\n"2031-\d\d" +3 +3\n$/,
     );
+    expect(await find(SOME, '--distinct', 'at,id')).toMatch(/^COUNT +DISTINCT\(at\) +DISTINCT\(id\)\n5 +2 +5\n$/);
+    expect(await find(SOME, '--by', 'hourOf(at,+05:30)', '--distinct', 'id', '--sort', 'distinct.id:desc')).toMatch(
+      /\n"2031\S+:00\+05:30" +3 +3\n"2030\S+:00\+05:30" +2 +2\n$/,
+    );
     expect(JSON.parse(await find(SOME, '--sum', 'cents', '--min', 'id', '--max', 'id', '--json'))).toEqual([
       { group: {}, count: 5, sum: { cents: { $bigint: '15' } }, min: { id: 1 }, max: { id: 5 } },
     ]);

@@ -135,7 +135,7 @@ export type {
 export type { FindOptions, QueryPlan, RelationPlan, SelectedRecord } from './api/queries';
 export type { DryRun, RefusedRecord } from './api/dry-runs';
 export type { AggregateOptions, EachPath, GroupTotals, Period, PeriodField } from './api/totals';
-export { dayOf, monthOf, weekOf } from './collections/periods';
+export { dayOf, hourOf, monthOf, weekOf, yearOf } from './collections/periods';
 export { ref } from './collections/rules/ref';
 export { countOf, many, one } from './collections/relations/builders';
 export type {

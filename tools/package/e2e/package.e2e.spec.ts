@@ -387,7 +387,7 @@ it('every exported name is documented, and the examples in the documentation com
   const examples = codeIn(declarations).map((code) => code.replace(/^import .* from 'synod';\n/, ''));
   expect(examples.length).toBeGreaterThanOrEqual(7);
   const operators =
-    'allOf, anyOf, between, contains, endsWith, equals, gt, gte, lt, lte, not, oneOf, startsWith, hasWords, some, asc, desc, dayOf, weekOf, monthOf';
+    'allOf, anyOf, between, contains, endsWith, equals, gt, gte, lt, lte, not, oneOf, startsWith, hasWords, some, asc, desc, hourOf, dayOf, weekOf, monthOf, yearOf';
   // These examples need the global setup of a test runner, so they are only compiled.
   const needsRunner = (code: string): boolean => /shareCluster|testNamespace/.test(code);
   const forRunner = program(

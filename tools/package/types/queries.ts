@@ -13,6 +13,7 @@ import {
   gt,
   gte,
   hasWords,
+  hourOf,
   lt,
   not,
   oneOf,
@@ -174,6 +175,16 @@ export async function results(options: FindOptions<Issue, object>): Promise<void
   }
   for (const { group } of await titles.aggregate({ by: [dayOf('createdAt')] }))
     typeOf(group).is<{ createdAt: string }>() satisfies true;
+  for (const totals of await titles.aggregate({
+    by: [hourOf('createdAt')],
+    distinct: ['status'],
+    sort: { 'distinct.status': 'desc' },
+  }))
+    typeOf(totals.distinct).is<{ status: number }>() satisfies true;
+  // @ts-expect-error a misspelt field
+  await titles.aggregate({ distinct: ['ownr'] });
+  // @ts-expect-error not counted
+  await titles.aggregate({ distinct: ['status'], sort: { 'distinct.title': 'asc' } });
   // @ts-expect-error no date
   await titles.aggregate({ by: [dayOf('title')] });
   // @ts-expect-error no array

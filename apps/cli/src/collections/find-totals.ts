@@ -4,7 +4,7 @@ import { type Command, Option } from 'commander';
 import { table } from '../format';
 import { parseNames } from './import/options';
 
-export interface TotalsFlags extends Partial<Record<'sum' | 'avg' | 'min' | 'max', string[]>> {
+export interface TotalsFlags extends Partial<Record<'sum' | 'avg' | 'min' | 'max' | 'distinct', string[]>> {
   readonly each?: string;
   readonly by?: string;
   readonly sort?: string | undefined;
@@ -22,12 +22,15 @@ export function defineTotals(command: Command): Command {
     .addOption(flag('--avg <fields>', 'print the averages of these fields').argParser(parseNames))
     .addOption(flag('--min <fields>', 'print the lowest values of these fields').argParser(parseNames))
     .addOption(flag('--max <fields>', 'print the highest values of these fields').argParser(parseNames))
+    .addOption(
+      flag('--distinct <fields>', 'print the numbers of different values in these fields').argParser(parseNames),
+    )
     .addOption(flag('--each <field>', 'print totals of the elements of this array'));
 }
 
 /** Returns checked options for `aggregate`; undefined if no flag asks for totals. */
-export function parseTotals({ each, by, sum, avg, min, max, sort, limit }: TotalsFlags): Fields | undefined {
-  if ((each ?? by ?? sum ?? avg ?? min ?? max) === undefined) return undefined;
+export function parseTotals({ each, by, sum, avg, min, max, distinct, sort, limit }: TotalsFlags): Fields | undefined {
+  if ((each ?? by ?? sum ?? avg ?? min ?? max ?? distinct) === undefined) return undefined;
   const report = {
     each,
     by: by === undefined ? undefined : parseGroups(by),
@@ -35,6 +38,7 @@ export function parseTotals({ each, by, sum, avg, min, max, sort, limit }: Total
     avg,
     min,
     max,
+    distinct,
     sort: sort === undefined ? undefined : parseSort(sort),
     limit: limit === undefined ? undefined : Number(limit),
   };

@@ -45,12 +45,13 @@ Options of a field in --sort, after its direction:
   :ignore-case :nulls-first :nulls-last
 
 Periods for --by:
-  dayOf(FIELD,ZONE) weekOf(FIELD,ZONE) monthOf(FIELD,ZONE)
+  hourOf(FIELD,ZONE) dayOf(FIELD,ZONE) weekOf(FIELD,ZONE) monthOf(FIELD,ZONE) yearOf(FIELD,ZONE)
 
 Examples:
   ${SYNOD} collection find issues '{"status":{"$oneOf":["new","open"]}}' --sort createdAt:desc
   ${SYNOD} collection find issues '{"owner":{"$not":null}}' --by owner --sum hours
   ${SYNOD} collection find issues --by 'weekOf(createdAt,Asia/Shanghai)' --sort count:desc --limit 3
+  ${SYNOD} collection find issues --by 'yearOf(createdAt)' --distinct owner
   ${SYNOD} collection find issues key '{"project":"web","number":{"gte":7}}'`;
 
 /** Gives `collection find` its arguments and its action. */

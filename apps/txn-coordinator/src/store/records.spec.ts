@@ -151,8 +151,25 @@ it(
     expect(await report({ period: 'month', timeZone: 'Asia/Shanghai' })).toEqual({
       groups: ['{"group":{"at":"2030-02"},"count":2,"avg":{"prices":0.15}}'],
     });
-    for (const by of [{ period: 'year' }, { timeZone: 'UTC' }])
-      expect(await refusal(report(by))).toBe('invalid-argument: by[0].period must be day, week or month');
+    for (const by of [{ period: 'quarter' }, { timeZone: 'UTC' }])
+      expect(await refusal(report(by))).toBe('invalid-argument: by[0].period must be hour, day, week, month or year');
+  }),
+);
+
+it(
+  'a report has hours, years and distinct counts',
+  onBench(async (bench) => {
+    const at = { $date: '2030-12-31T20:00:00Z' };
+    await declare(bench, { id: 1, at, tags: ['a', 'b'] }, { id: 2, at, tags: ['b', 'c', null] });
+    for (const [period, name] of [
+      ['hour', '2031-01-01T01:00+05:30'],
+      ['year', '2031'],
+    ]) {
+      const by = [{ field: 'at', period, timeZone: 'Asia/Kolkata' }];
+      expect(await bench.call('ReportRecords', { query: { collection }, by, distinct: ['tags'] })).toEqual({
+        groups: [`{"group":{"at":"${name}"},"count":2,"distinct":{"tags":3}}`],
+      });
+    }
   }),
 );
 

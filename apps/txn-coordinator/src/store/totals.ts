@@ -1,5 +1,5 @@
 import type { storeV1 } from '@synod/messages';
-import { type Fields, periodCall, sortOptionOf, stringifyRecord } from '@synod/records';
+import { DISTINCT_BYTES_MAX, type Fields, periodCall, sortOptionOf, stringifyRecord, UNITS } from '@synod/records';
 import { ANSWER_BYTES_MAX, invalid, type Plan } from './plan';
 import { querying, stepReserver } from './records';
 import { answerTooLarge } from './request-ids';
@@ -22,7 +22,7 @@ export function aggregateRecords(
 }
 
 export function reportRecords(
-  { query, each, by, sum, avg, min, max, sort, limit }: storeV1.ReportRecordsRequest__Output,
+  { query, each, by, sum, avg, min, max, distinct, sort, limit }: storeV1.ReportRecordsRequest__Output,
   rights: CallRights,
 ): Plan<storeV1.ReportRecordsResponse> {
   return totalling(query, rights, {
@@ -32,25 +32,29 @@ export function reportRecords(
     avg,
     min,
     max,
+    distinct,
     sort: sortOptionOf(sort.map(({ descending, ...order }) => ({ ...order, isDescending: descending }))),
     limit: limit || undefined,
   });
 }
 
 function groupOf({ field, period, timeZone }: storeV1.GroupField__Output, at: number): unknown {
-  if (period === 'day' || period === 'week' || period === 'month') return periodCall(period, field, timeZone || 'UTC');
+  const unit = UNITS.find((known) => known === period);
+  if (unit !== undefined) return periodCall(unit, field, timeZone || 'UTC');
   if (period === '' && timeZone === '') return field;
-  throw invalid(`by[${at}].period must be day, week or month`);
+  throw invalid(`by[${at}].period must be hour, day, week, month or year`);
 }
 
 function totalling(
   query: storeV1.Query__Output | null,
   rights: CallRights,
-  totals: Fields,
+  totals: Fields & { readonly distinct?: readonly string[] },
 ): Plan<{ groups: string[] }> {
+  // Distinct values take memory, but only their number is in the answer.
+  const bytesMax = TOTALS_BYTES_MAX + ((totals.distinct ?? []).length > 0 ? DISTINCT_BYTES_MAX : 0);
   return querying(query, rights, {}, async (found, limits, call) => {
     const admit = (groupCount: number, bytes: number): void => {
-      if (groupCount * GROUP_BYTES.text > ANSWER_BYTES_MAX || bytes > TOTALS_BYTES_MAX) throw answerTooLarge();
+      if (groupCount * GROUP_BYTES.text > ANSWER_BYTES_MAX || bytes > bytesMax) throw answerTooLarge();
       const memoryBytes = groupCount * GROUP_BYTES.memory + bytes;
       call.reserve(memoryBytes);
       if (memoryBytes > LARGE_TOTALS_BYTES) call.claimLargeTotals();

@@ -191,7 +191,8 @@ export { readableRecord, recordsPrefix, standInRows } from './job-input';
 export { planJobQuery, type QueryPart, type QuerySpan, readQueryPart } from './job-query';
 
 // Totals.
-export { pathsOf } from './totals/aggregation';
+export { pathsOf, UNITS } from './totals/aggregation';
+export { DISTINCT_BYTES_MAX } from './totals/distinct-budget';
 export { AGGREGATE_OPTIONS, periodCall, reportOf } from './totals/report';
 export { totalsOf } from './queries/totals-of';
 export { parseGroups, totalsTable } from './totals/report-text';

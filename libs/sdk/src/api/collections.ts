@@ -235,13 +235,14 @@ export interface RecordQuery<T, Options = unknown, Whole = T> extends AsyncItera
   /** Counts at the storage nodes. The time grows with the result. Stops at `limit`. */
   count(options?: { readonly limit?: number | undefined } & Options): Promise<number>;
   /**
-   * Returns the count, sums, averages, minima and maxima of each group. Without `sort`, the groups come in the order of their values.
+   * Returns the count, sums, averages, minima, maxima and distinct counts of each group. Without `sort`, the groups come in the order of their values.
    * @example
    * ```ts
    * const books = await synod.collection('books', { key: ['id'] });
    * const totals = await books.find({ year: gte(1800) }).aggregate({ by: ['author'], sum: ['pages'], max: ['year'] });
    * for (const { group, count, sum, max } of totals) console.log(group.author, count, sum.pages, max.year);
    * console.log(await books.find({}).aggregate({ each: 'loans', by: ['loans.reader'], sort: { count: 'desc' }, limit: 3 }));
+   * console.log(await books.find({}).aggregate({ by: ['year'], distinct: ['author'] }));
    * ```
    */
   aggregate<
@@ -251,10 +252,11 @@ export interface RecordQuery<T, Options = unknown, Whole = T> extends AsyncItera
     Max extends QueryPath<Whole> = never,
     Avg extends QueryPath<Whole, number | bigint> = never,
     Each extends EachPath<Whole> = never,
+    Distinct extends QueryPath<Whole> = never,
   >(
-    options?: AggregateOptions<By, Sum, Min, Max, Avg, Each> & Options,
-  ): Promise<GroupTotals<Whole, By, Sum, Min, Max, Avg>[]>;
-  /** Returns totals whose groups include `dayOf`, `weekOf` or `monthOf`. */
+    options?: AggregateOptions<By, Sum, Min, Max, Avg, Each, Distinct> & Options,
+  ): Promise<GroupTotals<Whole, By, Sum, Min, Max, Avg, never, Distinct>[]>;
+  /** Returns totals whose groups include a period, such as `dayOf`. */
   aggregate<
     By extends QueryPath<Whole> | Period<QueryPath<Whole, Date>> = never,
     Sum extends QueryPath<Whole, number | bigint> = never,
@@ -262,9 +264,10 @@ export interface RecordQuery<T, Options = unknown, Whole = T> extends AsyncItera
     Max extends QueryPath<Whole> = never,
     Avg extends QueryPath<Whole, number | bigint> = never,
     Each extends EachPath<Whole> = never,
+    Distinct extends QueryPath<Whole> = never,
   >(
-    options?: AggregateOptions<By, Sum, Min, Max, Avg, Each> & Options,
-  ): Promise<GroupTotals<Whole, Extract<By, string>, Sum, Min, Max, Avg, PeriodField<By>>[]>;
+    options?: AggregateOptions<By, Sum, Min, Max, Avg, Each, Distinct> & Options,
+  ): Promise<GroupTotals<Whole, Extract<By, string>, Sum, Min, Max, Avg, PeriodField<By>, Distinct>[]>;
   /**
    * Returns the plan of the query, and reads no record.
    * @example

@@ -1,9 +1,9 @@
 import type { FieldElement, QueryValue, Sortable } from './conditions';
 
-/** Result of `dayOf`, `weekOf` or `monthOf`. JSON cannot express it, so no request can contain one. */
+/** Result of `hourOf`, `dayOf`, `weekOf`, `monthOf` or `yearOf`. JSON cannot express it, so no request can contain one. */
 export interface Period<Field> {
   readonly 'synod.period': () => {
-    readonly unit: 'day' | 'week' | 'month';
+    readonly unit: 'hour' | 'day' | 'week' | 'month' | 'year';
     readonly field: Field;
     readonly zone: string;
   };
@@ -25,7 +25,7 @@ export type EachPath<T, Depth extends unknown[] = []> = Depth['length'] extends 
 export type PeriodField<By> = By extends Period<infer Field extends string> ? Field : never;
 
 /** Options of `aggregate`. */
-export interface AggregateOptions<By, Sum, Min, Max, Avg = never, Each = never> {
+export interface AggregateOptions<By, Sum, Min, Max, Avg = never, Each = never, Distinct = never> {
   /** Array whose elements count in place of their record. A path into the array then means the value of one element. */
   readonly each?: Each | undefined;
   /** Fields or periods whose values form the groups. A record with an array counts once for each different element. */
@@ -35,6 +35,8 @@ export interface AggregateOptions<By, Sum, Min, Max, Avg = never, Each = never> 
   readonly avg?: readonly Avg[] | undefined;
   readonly min?: readonly Min[] | undefined;
   readonly max?: readonly Max[] | undefined;
+  /** Fields whose different values are counted, exactly. Null is left out. */
+  readonly distinct?: readonly Distinct[] | undefined;
   /** Order of the groups, such as `{ 'sum.hours': 'desc' }`. The groups' values break ties. */
   readonly sort?:
     | {
@@ -46,6 +48,7 @@ export interface AggregateOptions<By, Sum, Min, Max, Avg = never, Each = never> 
             | `avg.${Avg & string}`
             | `min.${Min & string}`
             | `max.${Max & string}`
+            | `distinct.${Distinct & string}`
         ]?: 'asc' | 'desc';
       }
     | undefined;
@@ -53,7 +56,7 @@ export interface AggregateOptions<By, Sum, Min, Max, Avg = never, Each = never> 
   readonly limit?: number | undefined;
 }
 
-/** Totals of one group. Missing values and null are left out; without any value, a sum is 0, and the others are null. */
+/** Totals of one group. Missing values and null are left out; without any value, a sum or a distinct count is 0, and the others are null. */
 export type GroupTotals<
   T,
   By extends string,
@@ -62,6 +65,7 @@ export type GroupTotals<
   Max extends string,
   Avg extends string = never,
   Dated extends string = never,
+  Distinct extends string = never,
 > = {
   readonly group: [Dated] extends [never]
     ? { [F in By]: QueryValue<T, F> }
@@ -72,4 +76,5 @@ export type GroupTotals<
   : { readonly sum: { [F in Sum]: bigint extends QueryValue<T, F> ? bigint | number : number } }) &
   ([Avg] extends [never] ? unknown : { readonly avg: { [F in Avg]: number | null } }) &
   ([Min] extends [never] ? unknown : { readonly min: { [F in Min]: QueryValue<T, F> | null } }) &
-  ([Max] extends [never] ? unknown : { readonly max: { [F in Max]: QueryValue<T, F> | null } });
+  ([Max] extends [never] ? unknown : { readonly max: { [F in Max]: QueryValue<T, F> | null } }) &
+  ([Distinct] extends [never] ? unknown : { readonly distinct: { [F in Distinct]: number } });

@@ -2,6 +2,20 @@ import { periodCall } from '@synod/records';
 import type { Period } from '../api/totals';
 
 /**
+ * Groups the Dates of a field by their hour in a time zone. The group has a text such as `2030-01-31T20:00+05:30`. An hour that the clocks
+ * repeat gives two groups, with different offsets.
+ * @param zone name such as `Asia/Shanghai`, or an offset such as `+08:00`; `UTC` by default
+ * @example
+ * ```ts
+ * const books = await synod.collection('books', { key: ['id'] });
+ * console.log(await books.find({}).aggregate({ by: [hourOf('addedAt', 'Asia/Kolkata')] }));
+ * ```
+ */
+export function hourOf<const Field extends string>(field: Field, zone: string = 'UTC'): Period<Field> {
+  return periodCall('hour', field, zone);
+}
+
+/**
  * Groups the Dates of a field by their day in a time zone. The group has a text such as `2030-01-31`.
  * @param zone name such as `Asia/Shanghai`, or an offset such as `+08:00`; `UTC` by default
  * @example
@@ -38,4 +52,17 @@ export function weekOf<const Field extends string>(field: Field, zone: string = 
  */
 export function monthOf<const Field extends string>(field: Field, zone: string = 'UTC'): Period<Field> {
   return periodCall('month', field, zone);
+}
+
+/**
+ * Groups the Dates of a field by their year in a time zone. The group has a text such as `2030`.
+ * @param zone name such as `Asia/Shanghai`, or an offset such as `+08:00`; `UTC` by default
+ * @example
+ * ```ts
+ * const books = await synod.collection('books', { key: ['id'] });
+ * console.log(await books.find({}).aggregate({ by: [yearOf('addedAt', 'America/New_York')] }));
+ * ```
+ */
+export function yearOf<const Field extends string>(field: Field, zone: string = 'UTC'): Period<Field> {
+  return periodCall('year', field, zone);
 }

@@ -1,5 +1,5 @@
 // Random orders and reports, with a slow and plain way to their totals. It shares no code with the product.
-import { type AnyRecord, dayOf, monthOf, weekOf } from '@synod/sdk';
+import { type AnyRecord, dayOf, hourOf, monthOf, weekOf, yearOf } from '@synod/sdk';
 import type { Draws } from '@synod/simulation';
 
 export type Order = {
@@ -21,12 +21,12 @@ export interface Report {
   /** Period and zone of the field `at`. */
   readonly unit: keyof typeof PERIODS;
   readonly zone: string;
-  readonly measured: Record<'sum' | 'avg' | 'min' | 'max', string[]>;
+  readonly measured: Record<'sum' | 'avg' | 'min' | 'max' | 'distinct', string[]>;
   readonly sort: Record<string, 'asc' | 'desc'>;
   readonly limit: number | undefined;
 }
 
-export const PERIODS = { day: dayOf, week: weekOf, month: monthOf };
+export const PERIODS = { hour: hourOf, day: dayOf, week: weekOf, month: monthOf, year: yearOf };
 export const ZONES = [
   'UTC',
   'Asia/Kathmandu',
@@ -68,14 +68,20 @@ export function randomReport(draws: Draws): Report {
   const each = draws.chance(1, 4) ? undefined : draws.pick(['lines', 'lines.parts', 'tags'] as const);
   const by = some(['at', 'at', 'shop', 'tags', ...(each?.startsWith('lines') === true ? ['lines.product'] : [])]);
   const amounts = ['fee', 'lines.price', 'lines.parts.weight'];
-  const measured = { sum: some(amounts), avg: some(amounts), min: some(amounts), max: some(amounts) };
+  const measured = {
+    sum: some(amounts),
+    avg: some(amounts),
+    min: some(amounts),
+    max: some(amounts),
+    distinct: some(['shop', ...amounts]),
+  };
   const columns = Object.entries({ group: by, ...measured }).flatMap(([part, fields]) =>
     fields.map((field) => `${part}.${field}`),
   );
   return {
     each,
     by,
-    unit: draws.pick(['day', 'week', 'month'] as const),
+    unit: draws.pick(['hour', 'day', 'week', 'month', 'year'] as const),
     zone: draws.pick(ZONES),
     measured,
     sort: Object.fromEntries(
@@ -117,8 +123,13 @@ export function expectedGroups(orders: readonly Order[], report: Report): Record
     return total;
   });
   const order = [...Object.entries(sort), ...by.map((field) => [`group.${field}`, 'asc'] as const)];
+  const keyOf = (total: Record<string, Value>, column: string): Value => {
+    const value = total[column] ?? null;
+    const isHour = column === 'group.at' && report.unit === 'hour' && typeof value === 'string';
+    return isHour ? Temporal.Instant.from(value).epochMilliseconds : value;
+  };
   for (const [column, direction] of order.reverse())
-    totals.sort((a, b) => compare(a[column] ?? null, b[column] ?? null) * (direction === 'asc' ? 1 : -1));
+    totals.sort((a, b) => compare(keyOf(a, column), keyOf(b, column)) * (direction === 'asc' ? 1 : -1));
   return totals.slice(0, limit);
 }
 
@@ -137,7 +148,7 @@ function rowsOf(orders: readonly Order[], { each, unit, zone }: Report): Row[] {
     .flatMap((order) => unwound(order, each))
     .map(({ shop, at, fee, tags, lines }) => ({
       shop: [shop],
-      at: [at && periodOf(days.format(at), unit)],
+      at: [at && (unit === 'hour' ? hourNameOf(at, zone) : periodOf(days.format(at), unit))],
       fee: [fee],
       tags: tags.length === 0 ? [null] : tags,
       'lines.product': lines.map(({ product }) => product),
@@ -153,7 +164,15 @@ function unwound(order: Order, each: Report['each']): Order[] {
   return order.lines.flatMap((line) => line.parts.map((part) => ({ ...order, lines: [{ ...line, parts: [part] }] })));
 }
 
+/** Follows PostgreSQL's `date_trunc`: clears the minutes and seconds at the date's own offset, and shows that instant in the zone. */
+function hourNameOf(at: Date, zone: string): string {
+  const local = Temporal.Instant.fromEpochMilliseconds(at.getTime()).toZonedDateTimeISO(zone);
+  const start = local.subtract({ minutes: local.minute, seconds: local.second, milliseconds: local.millisecond });
+  return start.toPlainDateTime().toString({ smallestUnit: start.second === 0 ? 'minute' : 'second' }) + start.offset;
+}
+
 function periodOf(day: string, unit: Report['unit']): string {
+  if (unit === 'year') return day.slice(0, 4);
   if (unit !== 'week') return unit === 'day' ? day : day.slice(0, 7);
   // Week 1 is the week with 4 January.
   for (let year = Number(day.slice(0, 4)) + 1; ; year--) {
@@ -165,6 +184,7 @@ function periodOf(day: string, unit: Report['unit']): string {
 }
 
 function measureOf(measure: string, values: readonly Value[]): Value {
+  if (measure === 'distinct') return new Set(values.filter((value) => value !== null)).size;
   const numbers = values.filter((value) => typeof value === 'number');
   // Whole cents add up exactly, and one division rounds once.
   const cents = numbers.reduce((sum, value) => sum + Math.round(100 * value), 0);

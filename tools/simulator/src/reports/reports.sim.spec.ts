@@ -55,7 +55,14 @@ it(
     const orders = await synod.collection('orders', { key: ['id'] });
     await orders.insert({ id: 1, at: new Date(0), tags: ['x'] });
     const top = { sum: ['id'], sort: { count: 'desc' }, limit: 1 };
-    for (const options of [top, { each: 'tags' }, { avg: ['id'] }, { by: [PERIODS.day('at')] }] as object[]) {
+    for (const options of [
+      top,
+      { each: 'tags' },
+      { avg: ['id'] },
+      { distinct: ['id'] },
+      { by: [PERIODS.hour('at')] },
+      { by: [PERIODS.day('at')] },
+    ] as object[]) {
       requests.length = 0;
       expect(await orders.find({}).aggregate(options)).toMatchObject([{ count: 1 }]);
       expect(requests).toContain('query');

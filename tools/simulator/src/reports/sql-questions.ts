@@ -112,6 +112,7 @@ export function randomTotals(draws: Draws): Question {
     [`avg.${field}`]: `${cents} / (100 * count(${column}))`,
     [`min.${field}`]: `min(${column})`,
     [`max.${field}`]: `max(${column})`,
+    [`distinct.${field}`]: `count(DISTINCT ${column})`,
   });
   const values = [
     ...groups.map((group) => `'group.${group.field}', ${group.sql}`),
@@ -127,6 +128,7 @@ export function randomTotals(draws: Draws): Question {
     avg: [field],
     min: [field],
     max: [field],
+    distinct: [field],
     sort: { [sorted]: direction },
     limit,
   };
@@ -155,8 +157,12 @@ function randomPeriod(draws: Draws): { field: string; by: unknown; sql: string }
   const day = `date(substr(${field}, 1, 19), '${shift}')`;
   const thursday = `${day}, '-3 days', 'weekday 4'`;
   const week = `strftime('%Y-W', ${thursday}) || printf('%02d', (strftime('%j', ${thursday}) + 6) / 7)`;
-  const unit = draws.pick(['day', 'week', 'month'] as const);
-  return { field, by: PERIODS[unit](field, zone), sql: { day, week, month: `substr(${day}, 1, 7)` }[unit] };
+  const unit = draws.pick(['day', 'week', 'month', 'year'] as const);
+  return {
+    field,
+    by: PERIODS[unit](field, zone),
+    sql: { day, week, month: `substr(${day}, 1, 7)`, year: `substr(${day}, 1, 4)` }[unit],
+  };
 }
 
 /** Draws the order and the relations of a table's rows. In SQL, the table is named by its depth, as in `t0`. */

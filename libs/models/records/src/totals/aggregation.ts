@@ -4,10 +4,10 @@ import { fieldsOf } from '../plans/query';
 import { nameText } from '../plans/shape';
 import { type Fields, isPlain } from '../record-json';
 
-export const MEASURES = ['sum', 'avg', 'min', 'max'] as const;
+export const MEASURES = ['sum', 'avg', 'min', 'max', 'distinct'] as const;
 export type Measure = (typeof MEASURES)[number];
 
-export const UNITS = ['day', 'week', 'month'] as const;
+export const UNITS = ['hour', 'day', 'week', 'month', 'year'] as const;
 
 /** Field of `by` whose dates are grouped by the calendar. */
 export interface Period {
@@ -40,10 +40,21 @@ const ZONE_LENGTH_MAX = 64;
 
 /** Checks an aggregation in the form of a step. `reportOf` reads the options of a caller. */
 export function aggregationOf(given: Fields): Aggregation {
-  const { each, by = [], periods = [], sum = [], avg = [], min = [], max = [], sort = [], limit } = given;
+  const {
+    each,
+    by = [],
+    periods = [],
+    sum = [],
+    avg = [],
+    min = [],
+    max = [],
+    distinct = [],
+    sort = [],
+    limit,
+  } = given;
   if (each !== undefined) checkFieldName(each, 'each');
   if (!Array.isArray(periods) || periods.length > PERIODS_MAX)
-    throw new QueryError(`by takes up to ${PERIODS_MAX} of dayOf, weekOf and monthOf`);
+    throw new QueryError(`by takes up to ${PERIODS_MAX} periods`);
   if (limit !== undefined && !(Number.isSafeInteger(limit) && (limit as number) > 0))
     throw new QueryError(`limit is ${describe(limit)}: pass a positive integer`);
   const fields = {
@@ -52,6 +63,7 @@ export function aggregationOf(given: Fields): Aggregation {
     avg: fieldsOf(avg, 'avg'),
     min: fieldsOf(min, 'min'),
     max: fieldsOf(max, 'max'),
+    distinct: fieldsOf(distinct, 'distinct'),
   };
   return {
     ...fields,
@@ -63,6 +75,11 @@ export function aggregationOf(given: Fields): Aggregation {
   };
 }
 
+/** Reports whether an aggregation has `distinct`, which a node of release 0.5.0 would ignore, or hours or years, which it would refuse. */
+export function isNewAggregation({ distinct, periods }: Aggregation): boolean {
+  return distinct.length > 0 || periods.some(({ unit }) => unit === 'hour' || unit === 'year');
+}
+
 /** Returns the paths of the values in a group's totals, such as `group.owner`, `count` and `sum.hours`. */
 export function columnsOf(fields: Pick<Aggregation, 'by' | Measure>): string[] {
   const measured = MEASURES.flatMap((measure) => fields[measure].map((field) => `${measure}.${field}`));
@@ -70,8 +87,8 @@ export function columnsOf(fields: Pick<Aggregation, 'by' | Measure>): string[] {
 }
 
 /** Returns the fields that the totals read in a record. */
-export function pathsOf({ each, by, sum, avg, min, max }: Aggregation): string[] {
-  return [...new Set([each ?? [], by, sum, avg, min, max].flat())];
+export function pathsOf({ each, by, sum, avg, min, max, distinct }: Aggregation): string[] {
+  return [...new Set([each ?? [], by, sum, avg, min, max, distinct].flat())];
 }
 
 /** Returns a text such as `aggregate by(dayOf(at)) sum(cents)`. The zone and the limit are values (invariant `shapes-have-no-values`). */
@@ -97,7 +114,7 @@ function periodOf(given: unknown): Period {
   const { field, unit: name, zone } = isPlain(given) ? given : ({} as Fields);
   const unit = UNITS.find((known) => known === name);
   checkFieldName(field, 'by');
-  if (unit === undefined) throw new QueryError('a period is a day, a week or a month');
+  if (unit === undefined) throw new QueryError('a period is an hour, a day, a week, a month or a year');
   if (typeof zone !== 'string' || zone.length > ZONE_LENGTH_MAX)
     throw new QueryError(`the time zone of ${unit}Of is ${describe(zone)}: pass a name such as Asia/Shanghai`);
   return { field, unit, zone };

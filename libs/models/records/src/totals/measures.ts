@@ -1,7 +1,8 @@
 import { storedElement } from '../conditions/field-values';
 import { describe, FieldError } from '../field-error';
-import { type Packed, UNSORTABLE } from '../tuple';
+import { elementEnd, packed, type Packed, unpacked, UNSORTABLE } from '../tuple';
 import type { Measure } from './aggregation';
+import type { DistinctBudget } from './distinct-budget';
 import { ExactSum } from './exact-sum';
 
 /** One measure of one field in one group. It never gets null. */
@@ -16,7 +17,8 @@ export interface Accumulator {
   result(): unknown;
 }
 
-export function accumulatorOf(measure: Measure, field: string): Accumulator {
+export function accumulatorOf(measure: Measure, field: string, budget: DistinctBudget): Accumulator {
+  if (measure === 'distinct') return new Distinct(field, budget);
   return measure === 'sum' || measure === 'avg' ? new Sum(measure, field) : new Extreme(measure, field);
 }
 
@@ -132,5 +134,45 @@ class Extreme implements Accumulator {
 
   result(): unknown {
     return this.value;
+  }
+}
+
+/** Counts different values exactly. Its partial state is the tuple of these values, because other steps may meet the same ones. */
+class Distinct implements Accumulator {
+  /** The values count in the budget instead. */
+  readonly bytes = 0;
+  private readonly elements = new Set<Packed>();
+
+  constructor(
+    private readonly field: string,
+    private readonly budget: DistinctBudget,
+  ) {}
+
+  add(value: unknown): void {
+    this.addElement(comparable(this.field, value));
+  }
+
+  merge(partial: Buffer): void {
+    const tuple = packed(partial);
+    for (let start = 0; start < tuple.length;) {
+      const end = elementEnd(tuple, start);
+      // A slice of `tuple` would keep all of it in memory, unseen by the budget.
+      this.addElement(partial.toString('latin1', start, end));
+      start = end;
+    }
+  }
+
+  partial(): Buffer {
+    return unpacked([...this.elements].join(''));
+  }
+
+  result(): number {
+    return this.elements.size;
+  }
+
+  private addElement(element: Packed): void {
+    if (this.elements.has(element)) return;
+    this.budget.take(element.length);
+    this.elements.add(element);
   }
 }

@@ -13,12 +13,12 @@ export function parseGroups(text: string): (string | PeriodCall)[] {
   return [...text.matchAll(GROUP)].map(([, part = '']) => {
     const group = part.trim();
     if (group !== '' && !/^\w+Of\s*\(/i.test(group)) return group;
-    // No record has a field such as "yearOf(at)", so a mistake would silently give one group.
+    // No record has a field such as "quarterOf(at)", so a mistake would silently give one group.
     const [, name, field = '', zone = 'UTC'] = /^(\w+)Of\(([^,()'"]+)(?:,([^,()'"]+))?\)$/.exec(group) ?? [];
     const unit = UNITS.find((known) => known === name);
     if (unit !== undefined) return periodCall(unit, field.trim(), zone.trim());
     throw new QueryError(
-      `cannot group by ${JSON.stringify(group)}: write a field, or dayOf, weekOf or monthOf as in dayOf(at,Asia/Shanghai)`,
+      `cannot group by ${JSON.stringify(group)}: write a field, or hourOf, dayOf, weekOf, monthOf or yearOf as in dayOf(at,Asia/Shanghai)`,
     );
   });
 }

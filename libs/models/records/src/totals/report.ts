@@ -4,9 +4,9 @@ import { type Fields, isPlain } from '../record-json';
 import { type Aggregation, aggregationOf, type GroupOrder, type Period } from './aggregation';
 import { TimeZone } from './time-zone';
 
-export const AGGREGATE_OPTIONS = ['each', 'by', 'sum', 'avg', 'min', 'max', 'sort', 'limit'];
+export const AGGREGATE_OPTIONS = ['each', 'by', 'sum', 'avg', 'min', 'max', 'distinct', 'sort', 'limit'];
 
-/** Result of `dayOf`, `weekOf` or `monthOf`. It holds a function, so the body of a request cannot contain one. */
+/** Result of `dayOf` or another period. It holds a function, so the body of a request cannot contain one. */
 export interface PeriodCall<Field extends string = string> {
   readonly 'synod.period': () => Period & { readonly field: Field };
 }

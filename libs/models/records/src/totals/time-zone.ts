@@ -1,5 +1,5 @@
 export const DAY_MS = 86_400_000;
-const TIME_MAX_MS = 8.64e15;
+export const TIME_MAX_MS = 8.64e15;
 const FIXED_OFFSET = /^(UTC|[+-](0\d|1[0-4]):[0-5]\d)$/;
 /** Abbreviations have several meanings. ICU reads BST as Bangladesh, and CST as Chicago. */
 const ABBREVIATION = /^(?!UTC|GMT)[a-z]{3}$/i;

@@ -2,9 +2,10 @@ import { Execution } from '../queries/execution';
 import type { Fields } from '../record-json';
 import type { RowView } from '../row-view';
 import { ArrayCollection } from '../testing/array-collection';
-import { aggregationOf } from './aggregation';
+import { aggregationOf, isNewAggregation } from './aggregation';
 import { periodCall, reportOf } from './report';
 import { parseGroups, totalsTable } from './report-text';
+import { Totals } from './totals';
 import { totalsOf } from '../queries/totals-of';
 
 const at = new Date('2024-01-31T20:00:00Z');
@@ -37,6 +38,33 @@ it('a step of totals ends after 4,096 groups, and the client joins the groups of
   expect(await rowsOf(things, { by: ['kind'] })).toEqual(Array.from({ length: 5_000 }, (_, kind) => [kind, 2]));
 });
 
+it('a million different values in one group are counted exactly, though steps repeat them', async () => {
+  const valuesFrom = (first: number) => Array.from({ length: 1_200 }, (_, n) => `u${(first + n) % 1_000_000}`);
+  const things = collectionOf(Array.from({ length: 1_000 }, (_, id) => ({ v: valuesFrom(1_000 * id) })));
+  expect(await rowsOf(things, { distinct: ['v'] })).toEqual([[1_000, 1_000_000]]);
+  expect(things.work.steps).toBeGreaterThan(20);
+});
+
+it('distinct values are refused at their limit, also where the groups have none', () => {
+  const aggregation = aggregationOf({ by: ['id'], distinct: ['v'] });
+  const [node, client] = [new Totals(aggregation), new Totals(aggregation, Infinity)];
+  node.add({ id: 0, v: 'x'.repeat((1 << 20) - 100) });
+  const mergeAs = (id: number) => client.merge({ ...node.subtotals()[0]!, by: [id] });
+  for (let id = 0; id < 128; id++) mergeAs(id);
+  // A known value takes no more memory.
+  mergeAs(0);
+  expect(() => mergeAs(128)).toThrow('the distinct values of one report exceed their limit of 128 MiB');
+});
+
+it.each<[Fields, boolean]>([
+  [{ distinct: ['n'] }, true],
+  [{ by: parseGroups('dayOf(a),hourOf(b)') }, true],
+  [{ by: parseGroups('yearOf(a)') }, true],
+  [{ by: parseGroups('dayOf(a),weekOf(b),monthOf(c)'), avg: ['n'], distinct: [] }, false],
+])('only distinct counts, hours and years are new to a node of 0.5.0: case %#', (options, isNew) => {
+  expect(isNewAggregation(reportOf(options))).toBe(isNew);
+});
+
 it('days follow the rules of the client, whichever rules a node has', async () => {
   for (const [zone, warningCount] of [
     ['Asia/Taipei', 0],
@@ -62,6 +90,35 @@ it.each<[string, Fields, Fields[], unknown[][]]>([
   ['each reads a name with a dot', { each: 'a.b', by: ['a.b'] }, [{ 'a.b': [1, 1] }], [[1, 2]]],
   ['each finds no inherited field', { each: 'constructor' }, [{}], [[0]]],
   ['two dates of one day count once', { by: [DAY] }, [{ at: [at, new Date(+at + 1)] }], [['2024-02-01', 1]]],
+  [
+    'distinct tells types apart, and leaves out null',
+    { distinct: ['v', 'none'] },
+    [
+      { v: [1, '1', 1n, true, new Date(1), Buffer.from('1'), 0, '', '\0', 'é', null] },
+      { v: [-0, Uint8Array.of(0x31), 'é'] },
+      {},
+    ],
+    [[3, 10, 0]],
+  ],
+  [
+    'a record brings its distinct values into each of its groups',
+    { by: ['tags'], distinct: ['v'], sort: { 'distinct.v': 'desc' } },
+    [{ tags: ['a', 'b'], v: [1, 2] }, { tags: ['b'], v: [2, 3] }, { tags: ['c'] }],
+    [
+      ['b', 2, 3],
+      ['a', 1, 2],
+      ['c', 1, 0],
+    ],
+  ],
+  [
+    'a repeated hour sorts by time, not by its text',
+    { by: parseGroups('hourOf(at,Europe/Berlin)'), sort: { 'group.at': 'asc' } },
+    [{ at: new Date('2024-10-27T01:30Z') }, { at: new Date('2024-10-27T00:30Z') }],
+    [
+      ['2024-10-27T02:00+02:00', 1],
+      ['2024-10-27T02:00+01:00', 1],
+    ],
+  ],
   ['an average of bigints is a number', { avg: ['n', 'none'] }, [{ n: 1n }, { n: 2n }, {}], [[3, 1.5, null]]],
   ['an average outlasts a sum that is too large', { avg: ['n'] }, [{ n: 1e308 }, { n: 1e308 }], [[2, 1e308]]],
   [
@@ -82,6 +139,8 @@ const many = Array.from({ length: 1_000 }, (_, n) => n);
 it.each<[string, Fields, Fields]>([
   ['"at" is a string: dayOf takes Dates (at the record', { by: [DAY] }, { at: '2024-01-31' }],
   ['"at" is 7: dayOf takes Dates', { by: [DAY] }, { at: 7 }],
+  ['which aggregate cannot compare', { distinct: ['n'] }, { n: { a: 1 } }],
+  ['distinct values of one record exceed their limit of 8 MiB', { by: ['a'], distinct: ['b'] }, { a: many, b: many }],
   ['avg takes numbers', { avg: ['n'] }, { n: '7' }],
   ['too large for a number', { sum: ['n'] }, { n: [1e308, 1e308] }],
   ['"Mars/Base" is unknown', { by: parseGroups('dayOf(at,Mars/Base)') }, {}],
@@ -102,7 +161,7 @@ it.each<[string, Fields, Fields]>([
   await expect(rowsOf(collectionOf([record]), options)).rejects.toThrow(message);
 });
 
-it.each(['yearOf(at)', 'dayof(at)', 'dayOf(at', "dayOf('at')", 'dayOf(at)x', 'a,,b', ''])(
+it.each(['quarterOf(at)', 'dayof(at)', 'dayOf(at', "dayOf('at')", 'dayOf(at)x', 'a,,b', ''])(
   'the text "%s" names no groups',
   (text) => {
     expect(() => parseGroups(text)).toThrow('cannot group by');
@@ -115,10 +174,11 @@ it('the shape of totals has each option, but no value', async () => {
     each: 'a',
     by: parseGroups('b, weekOf(at, Asia/Tokyo),c'),
     avg: ['a.n'],
+    distinct: ['d'],
     sort: { count: 'desc' },
     limit: 7,
   });
   expect(things.latestStep?.shape).toBe(
-    'aggregate each(a) by(b, weekOf(at), c) avg(a.n) sort(count desc) limit(?) using key',
+    'aggregate each(a) by(b, weekOf(at), c) avg(a.n) distinct(d) sort(count desc) limit(?) using key',
   );
 });

@@ -7,14 +7,16 @@ import type { Fields } from '../record-json';
 import type { Packed } from '../tuple';
 import { type Aggregation, type Measure, MEASURES, pathsOf, type Total } from './aggregation';
 import { Calendar, type UsedOffsets } from './calendar';
+import { DistinctBudget } from './distinct-budget';
 import { checkApart, Elements } from './elements';
 import { type Accumulator, accumulatorOf, comparable } from './measures';
 import { topGroups } from './top-groups';
 
 /** Totals of one group in the answer to a step. Each array follows the fields of the aggregation; null stands for no value. */
-export interface Subtotal extends Record<'by' | Exclude<Measure, 'avg'>, unknown[]> {
+export interface Subtotal extends Record<'by' | Exclude<Measure, 'avg' | 'distinct'>, unknown[]> {
   count: number;
   avg?: unknown[];
+  distinct?: unknown[];
   /** Offsets that the whole step has used for each field of `by`. Only its first subtotal has them. */
   offsets?: UsedOffsets[];
 }
@@ -42,6 +44,7 @@ const ELEMENT_GROUPS_MAX = 100_000;
 /** Adds up records at a node, and the subtotals of the nodes at the client. */
 export class Totals {
   private groupBytes = 0;
+  private readonly distinctBudget = new DistinctBudget();
   private readonly groups = new Map<Packed, Group>();
   private readonly columns: readonly Column[];
   private readonly compoundPaths: readonly string[];
@@ -54,6 +57,7 @@ export class Totals {
   /** Number of values that the latest record has added. `each` and the groups of an array repeat values, which `limit` cannot foresee. */
   private addedCount = 0;
 
+  /** @param bytesMax limit for the size of the groups, apart from their distinct values */
   constructor(
     private readonly fields: Aggregation,
     private readonly bytesMax = Infinity,
@@ -76,7 +80,7 @@ export class Totals {
 
   /** Approximate size of the subtotals. */
   get bytes(): number {
-    let bytes = this.groupBytes;
+    let bytes = this.groupBytes + this.distinctBudget.bytes;
     for (const calendar of this.calendars) bytes += calendar?.bytes ?? 0;
     return bytes;
   }
@@ -90,8 +94,10 @@ export class Totals {
     checkPaths(record, this.compoundPaths);
     this.spreadCount = 0;
     this.addedCount = 0;
+    this.distinctBudget.beginRecord();
     if (this.elements === undefined) this.addRow(record);
     else this.elements.visit(record, (row) => this.addRow(row));
+    this.distinctBudget.endRecord();
   }
 
   /** Reports whether a node has used the same rules for time zones as this process (invariant `one-calendar`). */
@@ -106,7 +112,7 @@ export class Totals {
     for (const column of this.columns) {
       const partial = other[column.measure]?.[column.at] ?? null;
       if (partial === null) continue;
-      const cell = cellOf(group, column);
+      const cell = this.cellOf(group, column);
       const before = cell.bytes;
       cell.merge(partial);
       this.grow(cell.bytes - before);
@@ -138,7 +144,12 @@ export class Totals {
       value === null ? null : (calendars[at]?.nameOf(value as number) ?? value),
     );
     const named = (part: 'by' | Measure): Fields =>
-      Object.fromEntries(fields[part].map((field, at) => [field, results[part]?.[at] ?? (part === 'sum' ? 0 : null)]));
+      Object.fromEntries(
+        fields[part].map((field, at) => [
+          field,
+          results[part]?.[at] ?? (part === 'sum' || part === 'distinct' ? 0 : null),
+        ]),
+      );
     const total: Total = { group: named('by'), count: group.count };
     for (const measure of MEASURES) if (fields[measure].length > 0) total[measure] = named(measure);
     return total;
@@ -168,8 +179,10 @@ export class Totals {
       throw new QueryError(`the elements of a record would count in over ${ELEMENT_GROUPS_MAX} groups`);
     // Each group would otherwise pass through all elements of a measured array.
     const own: Group = { by: [], count: 0, cells: [] };
+    const distinctBytes = this.distinctBudget.bytes;
     this.addTo(own, row);
     const subtotal = this.subtotalOf(own, 'partial');
+    this.distinctBudget.shrinkTo(distinctBytes);
     this.countAdded(this.fields.each ?? '', groups.length * (valueCountOf(subtotal) + valueCountOf(groups[0])));
     for (const by of groups) this.merge({ ...subtotal, by });
   }
@@ -183,7 +196,7 @@ export class Totals {
       this.countAdded(column.field, values.length);
       for (const value of values) {
         if (value === null) continue;
-        const cell = cellOf(group, column);
+        const cell = this.cellOf(group, column);
         bytes -= cell.bytes;
         cell.add(value);
         bytes += cell.bytes;
@@ -229,6 +242,10 @@ export class Totals {
     return group;
   }
 
+  private cellOf({ cells }: Group, { index, measure, field }: Column): Accumulator {
+    return (cells[index] ??= accumulatorOf(measure, field, this.distinctBudget));
+  }
+
   private countAdded(field: string, count: number): void {
     if ((this.addedCount += count) > RECORD_WORK_MAX) throw tooMuchWork(field, 'totals');
   }
@@ -244,8 +261,4 @@ export function dependsOnOrder({ by, min, max }: Subtotal): boolean {
   const hasTwin = (value: unknown): boolean =>
     Object.is(value, -0) || (typeof value === 'string' && !value.isWellFormed());
   return by.some(hasTwin) || min.some(hasTwin) || max.some(hasTwin);
-}
-
-function cellOf({ cells }: Group, { index, measure, field }: Column): Accumulator {
-  return (cells[index] ??= accumulatorOf(measure, field));
 }
