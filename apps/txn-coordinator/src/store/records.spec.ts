@@ -157,6 +157,19 @@ it(
 );
 
 it(
+  'a report counts distinct values that are together much larger than an answer may be',
+  onBench(async (bench) => {
+    await declare(bench, { id: 0 });
+    const records = await bench.synod.collection(collection);
+    for (let id = 1; id <= 10; id++)
+      await records.insert({ id, users: Array.from({ length: 60_000 }, (_, at) => 60_000 * id + at) });
+    expect(await bench.call('ReportRecords', { query: { collection }, distinct: ['users'] })).toEqual({
+      groups: ['{"group":{},"count":11,"distinct":{"users":600000}}'],
+    });
+  }),
+);
+
+it(
   'a report has hours, years and distinct counts',
   onBench(async (bench) => {
     const at = { $date: '2030-12-31T20:00:00Z' };
@@ -164,7 +177,7 @@ it(
     for (const [period, name] of [
       ['hour', '2031-01-01T01:00+05:30'],
       ['year', '2031'],
-    ]) {
+    ] as const) {
       const by = [{ field: 'at', period, timeZone: 'Asia/Kolkata' }];
       expect(await bench.call('ReportRecords', { query: { collection }, by, distinct: ['tags'] })).toEqual({
         groups: [`{"group":{"at":"${name}"},"count":2,"distinct":{"tags":3}}`],

@@ -50,6 +50,30 @@ describe.each(SEEDS)('seed %i', (seed) => {
 });
 
 it(
+  'a million different values in one group are counted exactly, whole and after a split',
+  onCluster(
+    async (process) => {
+      const visits: Collection = await process.synod.collection('visits', {
+        key: ['id'],
+        indexes: { bySite: ['site'] },
+      });
+      // Each record shares 50 values with the next one.
+      const usersOf = (id: number): number[] => Array.from({ length: 1_050 }, (_, at) => (1_000 * id + at) % 1_000_000);
+      for (let first = 0; first < 1_000; first += 100)
+        await visits.insertMany(
+          Array.from({ length: 100 }, (_, at) => ({ id: first + at, site: 'a', users: usersOf(first + at) })),
+        );
+      const expected = [{ group: {}, count: 1_000, distinct: { users: 1_000_000 } }];
+      const report = () => visits.find({ site: 'a' }).aggregate({ distinct: ['users'] });
+      expect(await report()).toEqual(expected);
+      await splitAtRandom(process, 'visits', new World({ seed: 1 }).draws('test', 'reports'));
+      expect(await report()).toEqual(expected);
+    },
+    { storage: 5 },
+  ),
+);
+
+it(
   'nodes compute every kind of totals',
   onCluster(async ({ synod, requests }) => {
     const orders = await synod.collection('orders', { key: ['id'] });
