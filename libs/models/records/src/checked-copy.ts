@@ -47,6 +47,8 @@ const TAG = /^\$+(date|bigint|bytes|buffer)$/;
 const DOLLAR = 0x24;
 /** Number of values at which the walk gives up. A copy of shared parts takes far more memory than their text. */
 const VALUES_MAX = 8 << 20;
+/** Number of bytes up to which listing their keys, at about 20 ns each, is faster than `hasOnlyBytes`. */
+const LISTED_BYTES_MAX = 12;
 
 /** Reports whether a value is an object literal, of any realm. */
 export function isPlain(value: unknown): value is Fields {
@@ -123,12 +125,19 @@ function copyOf(value: unknown, depth: number, walk: Walk): unknown {
 
 /** Returns the name of a field that a value has besides its content, as the match of a regular expression has. No text keeps such a field. */
 export function surplusFieldOf(value: Content): string | undefined {
+  if (isUint8Array(value) && value.length > LISTED_BYTES_MAX && hasOnlyBytes(value)) return undefined;
   const names = Object.keys(value);
   for (let at = isDate(value) ? 0 : value.length; at < names.length; at++) {
     const item: unknown = Reflect.get(value, names[at] as string);
     if (item !== undefined && typeof item !== 'function') return names[at];
   }
   return undefined;
+}
+
+/** Listing the keys takes a string for each byte. A comparison with a bare view of the same memory sees named fields without that. */
+function hasOnlyBytes(bytes: Uint8Array): boolean {
+  const view = new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length);
+  return isDeepStrictEqual(bytes, view, { skipPrototype: true });
 }
 
 function checkNoSurplus(value: Content, depth: number, walk: Walk): void {
@@ -162,7 +171,7 @@ function copyOfTagged(value: unknown, depth: number, walk: Walk): unknown {
   if (dialect.hasTags && isUint8Array(value)) {
     count(walk, (4 * value.length) / 3);
     const bytes = new Uint8Array(value);
-    // Listing the keys takes a string for each byte. The comparison sees named fields without that.
+    // As in `hasOnlyBytes`, but with the copy that is needed anyway.
     if (!isDeepStrictEqual(value, bytes, { skipPrototype: true })) checkNoSurplus(value, depth, walk);
     return Buffer.isBuffer(value) ? Buffer.from(bytes.buffer) : bytes;
   }

@@ -15,7 +15,7 @@ import { parseStored, stringifyTagged } from '@synod/records';
 import { FORMATS } from '@synod/runtime';
 import { badInput } from '../attempt/failure';
 import type { JobSettings } from '../settings/settings';
-import { describePart, type Encoder, refusePart, strictText } from '../values/encoding';
+import { bareBytes, describePart, type Encoder, refusePart, strictText } from '../values/encoding';
 import { shown } from '../values/shown';
 import { parseJson, stringifyJson } from '../values/exact-json';
 import { PART, partsIn } from '../values/unfit-parts';
@@ -68,7 +68,7 @@ export const distinctText: Encoder = (value) =>
 function bareText(value: unknown, refuseTyped: (part: string) => never): string {
   if (typeof value === 'string') return value;
   if (typeof value === 'number' || typeof value === 'bigint') return String(value);
-  if (types.isUint8Array(value)) return strictText(value);
+  if (types.isUint8Array(value)) return strictText(bareBytes(value));
   const parts = partsIn(value);
   if (parts === 0) return JSON.stringify(value);
   if ((parts & UNFIT) !== 0) refusePart(value, UNFIT, NEEDS);

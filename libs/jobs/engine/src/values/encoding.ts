@@ -5,7 +5,7 @@ import { isDecimal, trimmed } from './decimal';
 import { stringifyJson, stringifyWithTimes } from './exact-json';
 import { shown } from './shown';
 import { timeKindOf } from './times';
-import { firstPart, PART, partsIn } from './unfit-parts';
+import { firstPart, lostFieldOf, PART, partsIn } from './unfit-parts';
 
 /** Emitted value in the form that the next stage stores. */
 export type Encoded = string | number | bigint | Uint8Array;
@@ -44,11 +44,16 @@ export function asNumber(value: unknown): number | bigint {
 export function asText(value: unknown): string {
   if (typeof value === 'string') return value;
   if (typeof value === 'number' || typeof value === 'bigint' || isDecimal(value)) return value.toString();
-  return types.isUint8Array(value) ? strictText(value) : asJson(value);
+  return types.isUint8Array(value) ? strictText(bareBytes(value)) : asJson(value);
 }
 
 export function asTextOrBytes(value: unknown): string | Uint8Array {
-  return typeof value === 'object' && types.isUint8Array(value) ? value : asText(value);
+  return typeof value === 'object' && types.isUint8Array(value) ? bareBytes(value) : asText(value);
+}
+
+/** Returns emitted bytes. @throws {TypeError} if they have a named field, which would be lost */
+export function bareBytes(bytes: Uint8Array): Uint8Array {
+  return surplusFieldOf(bytes) === undefined ? bytes : refusePart(bytes, PART.lost, 'text, bytes or JSON data');
 }
 
 /** Converts a value for a file, which other programs read: a Date becomes ISO text, and bytes in an object become base64. */
@@ -80,7 +85,7 @@ export function refusePart(value: unknown, kinds: number, needs: string): never 
 }
 
 function remedyFor(part: unknown): string {
-  const surplus = Array.isArray(part) || types.isDate(part) ? surplusFieldOf(part) : undefined;
+  const surplus = lostFieldOf(part);
   if (surplus !== undefined)
     return `; its field ${shown(surplus)} would be lost, so emit a copy without it, or a plain object`;
   if (typeof part === 'object' && part !== null && Symbol.iterator in part) return '; copy it into an array';

@@ -15,7 +15,7 @@ export const PART = {
   typed: 4,
   /** Instance of a class, which JSON writes by its fields or its `toJSON`. */
   instance: 8,
-  /** Value whose content JSON drops, such as NaN, a function, a Map, an invalid Date, or an array with named fields. */
+  /** Value whose content JSON drops, such as NaN, a function, a Map, an invalid Date, or an array, a Date or bytes with named fields. */
   lost: 16,
 } as const;
 
@@ -58,6 +58,12 @@ export function firstPart(
   return { part: value, field: path.join('.') };
 }
 
+/** Returns the name of a field that an array, a Date or bytes have besides their content; undefined for any other value. */
+export function lostFieldOf(value: unknown): string | undefined {
+  if (typeof value !== 'object') return undefined;
+  return Array.isArray(value) || types.isDate(value) || types.isUint8Array(value) ? surplusFieldOf(value) : undefined;
+}
+
 function kindOfNumber(value: number): number {
   const size = Math.abs(value);
   if (size <= Number.MAX_SAFE_INTEGER) return Object.is(value, -0) ? PART.oddNumber : 0;
@@ -74,7 +80,7 @@ function kindOfPrimitive(value: unknown): number {
 function kindOfInstance(value: object): number {
   if (types.isDate(value))
     return Number.isNaN(value.getTime()) || surplusFieldOf(value) !== undefined ? PART.lost : PART.typed;
-  if (types.isUint8Array(value)) return PART.typed;
+  if (types.isUint8Array(value)) return surplusFieldOf(value) === undefined ? PART.typed : PART.lost;
   // A Map, a promise or an error keeps its content outside its fields.
   const isOrdinary = 'toJSON' in value || Object.prototype.toString.call(value) === '[object Object]';
   return isOrdinary ? PART.instance : PART.lost;

@@ -4,9 +4,10 @@ import type { ColumnType } from '../../cells/column-types';
 import { type Converter, converterOf } from '../../cells/converter';
 import type { Column } from '../../settings/table';
 import { type Decimal, isDecimal } from '../../values/decimal';
-import { asJson, strictText, toBuffer } from '../../values/encoding';
+import { asJson, refusePart, strictText, toBuffer } from '../../values/encoding';
 import { shown } from '../../values/shown';
 import { type Time, timeKindOf, timeText } from '../../values/times';
+import { lostFieldOf, PART } from '../../values/unfit-parts';
 
 /** Value in a row of a table. */
 export type Cell = string | number | bigint | boolean | Decimal | Time | Uint8Array | JsonCell | null;
@@ -61,6 +62,7 @@ export function cellReader({ name, type }: Column): (row: Readonly<Record<string
   return (row) => {
     const value = isInherited && !Object.hasOwn(row, name) ? undefined : row[name];
     if (value === undefined || value === null || (value === '' && !holdsEmptyText)) return null;
+    if (lostFieldOf(value) !== undefined) refusePart({ [name]: value }, PART.lost, 'text, bytes or JSON data');
     const cell = convert(value);
     if (cell !== undefined) return cell;
     throw new TypeError(`the column ${shown(name)} needs ${expected}, not ${shown(value)}`);
@@ -103,6 +105,8 @@ function toText(value: unknown): string | undefined {
 /** Replaces each time in a value by its text. Copies only what changes. */
 function withTimeTexts(value: unknown, depth: number): unknown {
   if (typeof value !== 'object' || value === null || depth > DEPTH_MAX) return value;
+  // A text or a copy would hide a named field from `asJson`, which refuses it.
+  if (types.isDate(value) && lostFieldOf(value) !== undefined) return value;
   if (!Array.isArray(value) && !isPlain(value))
     return timeKindOf(value) === undefined ? value : timeText(value as Time);
   const given = value as Record<string, unknown>;
@@ -111,6 +115,7 @@ function withTimeTexts(value: unknown, depth: number): unknown {
     if (typeof given[name] !== 'object') continue;
     const field = withTimeTexts(given[name], depth + 1);
     if (field === given[name]) continue;
+    if (fields === given && lostFieldOf(value) !== undefined) return value;
     if (fields === given) fields = (Array.isArray(value) ? value.slice() : { ...given }) as typeof given;
     fields[name] = field;
   }

@@ -66,17 +66,27 @@ function textOf(value: unknown): string | undefined {
   if (known !== undefined) return known;
   const kind = timeKindOf(value);
   if (kind === undefined) return undefined;
+  if (types.isDate(value)) checkNoSurplus(value, 'a Date');
   // DuckDB reads no plus sign before a year.
   const text = timeText(value as Time).replace('+', '');
   if (kind === 'day') dayTexts.set(value as object, text);
   return text;
 }
 
+function checkNoSurplus(value: unknown[] | Date | Uint8Array, kind: string): void {
+  const surplus = surplusFieldOf(value);
+  if (surplus !== undefined) throw new TypeError(`SQL cannot hold ${kind} with the field ${JSON.stringify(surplus)}`);
+}
+
 function objectJson(value: object): string {
-  const surplus = Array.isArray(value) ? surplusFieldOf(value) : undefined;
-  if (surplus !== undefined) throw new TypeError(`SQL cannot hold an array with the field ${JSON.stringify(surplus)}`);
-  if (Array.isArray(value)) return `[${Array.from(value, jsonOf).join()}]`;
-  if (types.isUint8Array(value)) return `"${Buffer.from(value).toString('hex').replaceAll(/../g, '\\\\x$&')}"`;
+  if (Array.isArray(value)) {
+    checkNoSurplus(value, 'an array');
+    return `[${Array.from(value, jsonOf).join()}]`;
+  }
+  if (types.isUint8Array(value)) {
+    checkNoSurplus(value, 'bytes');
+    return `"${Buffer.from(value).toString('hex').replaceAll(/../g, '\\\\x$&')}"`;
+  }
   const text = textOf(value);
   if (text !== undefined) return `"${text}"`;
   if (types.isDate(value)) throw new TypeError('SQL cannot hold an invalid Date');

@@ -1,0 +1,36 @@
+// No form of an emitted value has a place for the named fields of bytes, a Date or an array.
+import { FORMATS } from '@synod/runtime';
+import { cellsFor, jsonOf } from '../output/table/cells';
+import { DEFAULT_SETTINGS } from '../settings/settings';
+import { asJson, asStored, asText, asTextOrBytes } from '../values/encoding';
+import { distinctText, valueCodec } from './shuffled-values';
+
+const LOST = "its field 'note' would be lost";
+const noted = <T extends object>(value: T): T => Object.assign(value, { note: 1 });
+const marked = valueCodec({ ...DEFAULT_SETTINGS, valueFormat: FORMATS.shuffledValues }).encode;
+
+it.each<[string, (value: unknown) => unknown]>([
+  ['text', asText],
+  ['a text file', asTextOrBytes],
+  ['JSON', asJson],
+  ['a field of JSON', (v) => asJson({ list: [v] })],
+  ['a key of the store', asStored],
+  ['the reducer distinct', distinctText],
+  ['format 1 of the shuffle', valueCodec(DEFAULT_SETTINGS).encode],
+  ['format 2 of the shuffle', marked],
+  ['a row without columns', (v) => jsonOf({ v })],
+  ['a column without a type', (v) => cellsFor([{ name: 'v' }])({ v })],
+  ['a binary column', (v) => cellsFor([{ name: 'v', type: 'binary' }])({ v })],
+])('%s takes bytes, but not with a named field', (_, encode) => {
+  for (const bytes of [Buffer.alloc(0), Buffer.from('a'), new Uint8Array(1_000).fill(97).subarray(1)]) {
+    expect(() => encode(bytes)).not.toThrow();
+    expect(() => encode(noted(bytes))).toThrow(LOST);
+  }
+});
+
+it('a table refuses a Date with a named field, and an array of Dates with one', () => {
+  for (const v of [noted(new Date(0)), noted([new Date(0)])]) {
+    expect(() => jsonOf({ v })).toThrow(LOST);
+    expect(() => cellsFor([{ name: 'v' }])({ v })).toThrow(LOST);
+  }
+});
