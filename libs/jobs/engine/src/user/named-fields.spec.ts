@@ -1,6 +1,7 @@
 // No form of an emitted value has a place for the named fields of bytes, a Date or an array.
 import { FORMATS } from '@synod/runtime';
 import { cellsFor, jsonOf } from '../output/table/cells';
+import { Graph } from '../pipeline/plan/builder';
 import { DEFAULT_SETTINGS } from '../settings/settings';
 import { asJson, asStored, asText, asTextOrBytes } from '../values/encoding';
 import { distinctText, valueCodec } from './shuffled-values';
@@ -32,5 +33,16 @@ it('a table refuses a Date with a named field, and an array of Dates with one', 
   for (const v of [noted(new Date(0)), noted([new Date(0)])]) {
     expect(() => jsonOf({ v })).toThrow(LOST);
     expect(() => cellsFor([{ name: 'v' }])({ v })).toThrow(LOST);
+  }
+});
+
+it('a parameter of SQL must not be a Date or bytes with a named field', () => {
+  const { read, sql } = new Graph({}, 0).context;
+  const rows = read({ files: 'rows.jsonl' });
+  for (const v of [new Date(0), Buffer.from('a')]) {
+    expect(() => sql({ rows }, 'SELECT $v FROM rows', { v })).not.toThrow();
+    expect(() => sql({ rows }, 'SELECT $v FROM rows', { v: noted(v) })).toThrow(
+      'the value v of sql has the field "note"',
+    );
   }
 });

@@ -6,6 +6,7 @@ import type { Params } from '../../api/context';
 import type { Aggregators, Groups, KeyPart, PipelineContext, Rows } from '../../api/pipeline';
 import { aFunction, anObject, rule, wholeNumber } from '../../settings/rules';
 import { asJson } from '../../values/encoding';
+import { lostFieldOf } from '../../values/unfit-parts';
 import { isKeyPart } from '../rows/keys';
 import { typedRows } from '../rows/typed-columns';
 import { checkedTypes, readStep, writeStep } from './places';
@@ -82,7 +83,12 @@ export class Graph {
     anObject(tables, 'the tables of sql');
     aQuery(query, 'the second argument of sql');
     anObject(values, 'the values of sql');
-    for (const [name, value] of Object.entries(values as object)) aValue(value, `the value ${name} of sql`);
+    for (const [name, value] of Object.entries(values as object)) {
+      aValue(value, `the value ${name} of sql`);
+      const lost = lostFieldOf(value);
+      if (lost !== undefined)
+        refuse(`the value ${name} of sql has the field ${JSON.stringify(lost)}, which would be lost`);
+    }
     const from = Object.entries(tables as object).map(([name, rows]) => rowsIn(rows, `the table ${name} of sql`));
     if (from.length === 0) refuse('sql needs at least one table');
     const names = Object.keys(tables as object);
