@@ -40,6 +40,11 @@ export const ENTRIES = {
       'one',
       'many',
       'countOf',
+      'sumOf',
+      'minOf',
+      'maxOf',
+      'has',
+      'relevance',
       'ref',
     ],
     types: [

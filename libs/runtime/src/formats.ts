@@ -160,6 +160,7 @@ export const STORE_VERSIONS = [
       'range-drops',
       'query-batches',
       'stored-fields',
+      'ranked-queries',
     ],
   },
 ] as const;

@@ -106,8 +106,8 @@ export {
   some,
   startsWith,
 } from './collections/operators';
-export { asc, desc } from './collections/orders';
-export type { FieldOrder, OrderBuilder, OrderOptions } from './api/orders';
+export { asc, desc, relevance } from './collections/orders';
+export type { FieldOrder, OrderBuilder, OrderOptions, RelevanceOrder } from './api/orders';
 export type {
   BoundType,
   CaseOptions,
@@ -125,20 +125,23 @@ export type {
   ObjectElement,
   OperandField,
   Operator,
+  QueryCondition,
   QueryPath,
   QueryValue,
   RecordCondition,
+  RelationMatch,
   Sortable,
   UnknownField,
   WordOptions,
 } from './api/conditions';
-export type { FindOptions, QueryPlan, RelationPlan, SelectedRecord } from './api/queries';
+export type { FindOptions, HasPlan, IncludedPath, QueryPlan, RelationPlan, SelectedRecord } from './api/queries';
 export type { DryRun, RefusedRecord } from './api/dry-runs';
 export type { AggregateOptions, EachPath, GroupTotals, Period, PeriodField } from './api/totals';
 export { dayOf, hourOf, monthOf, weekOf, yearOf } from './collections/periods';
 export { ref } from './collections/rules/ref';
-export { countOf, many, one } from './collections/relations/builders';
+export { countOf, has, many, maxOf, minOf, one, sumOf } from './collections/relations/builders';
 export type {
+  HasOptions,
   IncludeOptions,
   IncludingRecord,
   RelatedCollection,
@@ -146,6 +149,7 @@ export type {
   RelationFields,
   RelationOptions,
   Relations,
+  TotalOptions,
 } from './api/relations';
 export { recordType } from './collections/record-type';
 export { sortableId } from './collections/sortable-id';

@@ -1,6 +1,6 @@
 import { UsageError } from '@synod/service-kit';
 import { type Command, InvalidArgumentError, Option } from 'commander';
-import { conditionText, parseCondition } from '@synod/records';
+import { conditionText, conditionOf, parseOperators } from '@synod/records';
 import { checkTimeIsUsed, isPipeline, type JobRequest, loadProgram } from '@synod/sdk';
 import { repeated } from '../security/repeated';
 import { parseSize } from '../units';
@@ -158,7 +158,7 @@ function rawOutput(given: string | undefined, program: JobRequest['program']): J
 
 function checkedCondition(text: string): string {
   try {
-    return conditionText(parseCondition(text));
+    return conditionText(conditionOf(parseOperators(text)));
   } catch (error) {
     throw new UsageError(`--where: ${(error as Error).message}`);
   }

@@ -1,5 +1,5 @@
 import { SynodError } from '@synod/runtime';
-import { conditionText, EVERYTHING, NOTHING } from './conditions/condition';
+import { conditionText, EVERYTHING, NOTHING, withoutGaps } from './conditions/condition';
 import { parseCondition } from './conditions/condition-json';
 import { checkFieldName, conditionOf } from './conditions/operators';
 import { asDeclared, type DeclaredIndex, hasDirections, INDEX_FIELDS_MAX, type INDEX_LISTS } from './definition';
@@ -51,7 +51,9 @@ function fieldSet(given: unknown, option: string): string[] {
 export function storedCondition(given: unknown, option: string): string | undefined {
   try {
     // Every writer parses the stored text, so a text that cannot be parsed must fail here.
-    const condition = parseCondition(typeof given === 'string' ? given : conditionText(conditionOf(given)));
+    const condition = withoutGaps(
+      parseCondition(typeof given === 'string' ? given : conditionText(conditionOf(given))),
+    );
     if (condition === EVERYTHING) return undefined;
     if (condition === NOTHING) throw invalid('the condition matches no record');
     const text = conditionText(condition);

@@ -47,7 +47,7 @@ export {
   namesDirection,
 } from './definition';
 export { type Info, infoOf } from './info';
-export { isOrdering, orderedField, Ordering } from './ordering';
+export { isOrdering, orderedField, Ordering, RELEVANCE, sortedPathsOf } from './ordering';
 export { storedCondition, withIndexOptions } from './index-options';
 export { checkIndexPaths } from './index-paths';
 export {
@@ -146,11 +146,31 @@ export {
 } from './rules/linking';
 
 // Plans.
-export { ALL_RECORDS, type Query, queryOf, withoutVersions } from './plans/query';
+export {
+  ALL_RECORDS,
+  decidingRelations,
+  dependsOnRelations,
+  type Query,
+  queryOf,
+  relatedText,
+  type Relation,
+  type Selection,
+  sortsByRelation,
+  wholeConditionOf,
+  withoutVersions,
+} from './plans/query';
 export { type Search, searchOf } from './plans/search';
 export { indexSearchOf } from './plans/index-search';
 export { storedRangeOf } from './plans/stored-range';
-export { type Choice, chosenPlan, hasFilter, keepsPositions, type Plan, planOf, sortsInMemory } from './plans/planner';
+export {
+  type Choice,
+  continuedPlan,
+  hasFilter,
+  keepsPositions,
+  type Plan,
+  planOf,
+  sortsInMemory,
+} from './plans/planner';
 export { type Position, positionIn } from './plans/positions';
 export type { Explanation } from './plans/explain';
 
@@ -201,15 +221,17 @@ export { parseGroups, totalsTable } from './totals/report-text';
 export {
   allRelations,
   checkStored,
-  type Relation,
   RelationCall,
-  type Selection,
+  relationsReadBy,
   selectionOf,
   withoutRelations,
 } from './relations/relation';
 export { checkSharedScope } from './relations/shared-scope';
 export { type Link, linkCondition, LinkLookup, reachOf, unionOf } from './relations/links';
-export { explainRelations, Inclusion, joinedRecord, type JoinedRow, type Visit } from './inclusion/inclusion';
+export { parseQuery, type WrittenQuery } from './relations/relation-json';
+export { Inclusion, joinedRecord, type JoinedRow, type Relations, type Visit } from './inclusion/inclusion';
+export { relationsBy, rowsWithRelations } from './inclusion/related-steps';
+export { explainSelection } from './inclusion/explain-relations';
 export { allEnded } from './all-ended';
 
 // Writes.

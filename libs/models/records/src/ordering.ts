@@ -2,26 +2,54 @@
 import type { Direction } from './direction';
 import { QueryError } from './field-error';
 import { isPlain } from './record-json';
+import type { Relevance } from './words/relevance';
 
 export interface SortField extends Direction {
   readonly field: string;
   readonly isDescending: boolean;
   readonly ignoreCase?: boolean | undefined;
+  /** Present if the value is the record's score. `field` is then only a name. */
+  readonly relevance?: Relevance | undefined;
+  /** Whether `field` leads into the result of a relation. */
+  readonly isRelated?: boolean | undefined;
 }
 
+type OrderName = 'asc' | 'desc' | 'relevance';
+
+/** Name under which `relevance` stands in a sort. */
+export const RELEVANCE = '$relevance';
 const CALL = 'synod.order';
 
-/** Result of `asc` or `desc`. Like an operator, it holds a function, so no request's body can contain one. */
+/** Result of `asc`, `desc` or `relevance`. Like an operator, it holds a function, so no request's body can contain one. */
 export class Ordering {
-  readonly [CALL]: () => readonly ['asc' | 'desc', readonly unknown[]];
+  readonly [CALL]: () => readonly [OrderName, readonly unknown[]];
 
-  constructor(name: 'asc' | 'desc', operands: readonly unknown[]) {
+  constructor(name: OrderName, operands: readonly unknown[]) {
     this[CALL] = () => [name, operands];
   }
 }
 
 export function isOrdering(value: unknown): value is Ordering {
   return typeof (value as Partial<Ordering> | undefined)?.[CALL] === 'function';
+}
+
+/** Returns the arguments of `relevance`; undefined for any other value. */
+export function relevanceOperandsIn(value: unknown): readonly unknown[] | undefined {
+  const [name, operands] = isOrdering(value) ? value[CALL]() : [];
+  return name === 'relevance' ? operands : undefined;
+}
+
+/** Reports whether no field of the record, and so no index, holds the value by which an order sorts. */
+export function isComputed({ relevance, isRelated }: SortField): boolean {
+  return relevance !== undefined || isRelated === true;
+}
+
+/** Returns the paths of the record that some orders read. */
+export function sortedPathsOf(orders: readonly SortField[]): string[] {
+  return orders.flatMap(({ field, relevance, isRelated }) => {
+    if (relevance !== undefined) return relevance.weights.map(([weighted]) => weighted);
+    return isRelated === true ? [] : field;
+  });
 }
 
 /**
@@ -32,6 +60,7 @@ export function isOrdering(value: unknown): value is Ordering {
 export function orderedField(ordering: Ordering, sorted?: string): SortField {
   const [name, operands] = ordering[CALL]();
   const [field, options = {}, ...rest] = sorted === undefined ? operands : [sorted, ...operands];
+  if (name === 'relevance') throw new QueryError('relevance belongs in a sort');
   if (typeof field !== 'string' || !isPlain(options) || rest.length > 0)
     throw new QueryError(`write ${name}('field', options) in an index, and { field: ${name}(options) } in a sort`);
   const { ignoreCase = false, nulls, ...others } = options;
@@ -69,6 +98,8 @@ export function orderText(order: SortField): string {
 export function encodeSort(sort: readonly SortField[]): Record<string, unknown> {
   return Object.fromEntries(
     sort.map((order) => {
+      const { relevance } = order;
+      if (relevance) return [order.field, ['relevance', Object.fromEntries(relevance.weights), relevance.terms]];
       const name = order.isDescending ? 'desc' : 'asc';
       return [
         order.field,
@@ -83,7 +114,7 @@ export function decodeSort(json: unknown): unknown {
   if (!isPlain(json)) return json;
   const decoded = (order: unknown): unknown => {
     const [name, ...operands] = Array.isArray(order) ? (order as unknown[]) : [];
-    return name === 'asc' || name === 'desc' ? new Ordering(name, operands) : order;
+    return name === 'asc' || name === 'desc' || name === 'relevance' ? new Ordering(name, operands) : order;
   };
   return Object.fromEntries(Object.entries(json).map(([field, order]) => [field, decoded(order)]));
 }

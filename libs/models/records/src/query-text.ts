@@ -65,6 +65,7 @@ export function rewordAdvice(text: string, words: OptionWords): string {
     .replace('pass { scan: true } to find', words.scan)
     .replace(/pass \{ index: '([^']+)' \} to find/, (_, name: string) => words.index(name))
     .replaceAll('], ignoreCase: [', `], ${words.ignoreCase ?? 'ignoreCase'}: [`)
+    .replace(/pass \{ lead: '(\w+)' \} to has/, 'add "lead":"$1" to $$has')
     .replaceAll('await ready() for', 'wait for')
     .replace('await ready() first', 'wait until it is ready');
 }

@@ -17,6 +17,8 @@ export interface RowView {
   scan(range: ViewRange, limit: number): Promise<ViewPage>;
   /** Whether rows can change between two reads, by the writes of the reading transaction. */
   readonly isWritable?: boolean;
+  /** Reports whether some nodes may still be of release 0.5.0. */
+  isUpgrading?(): boolean;
   /** Reports whether a query must leave out a record that has a deadline. */
   hides?(row: Row): boolean;
   /**

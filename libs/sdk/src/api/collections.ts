@@ -4,6 +4,7 @@ import type {
   FieldPath,
   FieldValue,
   KnownFields,
+  QueryCondition,
   QueryPath,
   RecordCondition,
 } from './conditions';
@@ -397,7 +398,7 @@ export interface RecordReads<T, K extends readonly string[], I, Options = unknow
   getEntry(key: KeyArgument<T, K>, options?: Options): Promise<RecordEntry<T> | undefined>;
   /** Returns the first record that matches, with its related records. The rules for the values are the same as without `include`. */
   findOne<Included extends Relations<T>>(
-    values: UniqueValues<T, K, I> | RecordCondition<T>,
+    values: UniqueValues<T, K, I> | QueryCondition<T>,
     options: Omit<Options, 'lock'> & { readonly include: Included },
   ): Promise<IncludingRecord<T, Included> | undefined>;
   /**
@@ -413,7 +414,7 @@ export interface RecordReads<T, K extends readonly string[], I, Options = unknow
    * console.log(await sessions.findOne(anyOf({ token: 'secret' }, { id: 7 })));
    * ```
    */
-  findOne(values: UniqueValues<T, K, I> | RecordCondition<T>, options?: Omit<Options, 'lock'>): Promise<T | undefined>;
+  findOne(values: UniqueValues<T, K, I> | QueryCondition<T>, options?: Omit<Options, 'lock'>): Promise<T | undefined>;
   /** Returns a query of the records that match a condition. Nothing is read yet. */
   find<
     Selected extends string = never,
@@ -422,7 +423,7 @@ export interface RecordReads<T, K extends readonly string[], I, Options = unknow
     Included extends Relations<T> = never,
   >(
     condition: CheckedCondition<T, Given, Call>,
-    options?: FindOptions<T, I, Selected> & IncludeOptions<Included>,
+    options?: FindOptions<T, I, Selected, Included> & IncludeOptions<Included>,
   ): RecordQuery<IncludingRecord<SelectedRecord<T, Selected>, Included>, unknown, T> & Writes;
 }
 
@@ -500,7 +501,7 @@ export interface Collection<
     Included extends Relations<T> = never,
   >(
     condition: CheckedCondition<T, Given, Call>,
-    options?: FindOptions<T, I, Selected> & IncludeOptions<Included>,
+    options?: FindOptions<T, I, Selected, Included> & IncludeOptions<Included>,
   ): Query<IncludingRecord<SelectedRecord<T, Selected>, Included>, Input, T>;
   /** Returns the collection's calls in a transaction. Await each of them, also the writes. */
   in(tx: Transaction): RecordReads<T, K, I, ReadOptions, QueryWrites<T, Input>> & RecordWrites<T, K, Input>;

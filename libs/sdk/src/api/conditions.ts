@@ -84,6 +84,11 @@ export interface ElementMatch<V, Field = never> {
   readonly 'synod.operator': () => readonly [name: 'some', operands: readonly V[], field?: Field];
 }
 
+/** Result of `has`. `Field` names the fields by which the record joins. */
+export interface RelationMatch<Field> {
+  readonly 'synod.operator': () => readonly [name: 'has', operands: readonly unknown[], field?: Field];
+}
+
 /** Objects in a field, which `some` can test. A field of an unknown type may have any. */
 export type ObjectElement<T, Path> =
   Sortable extends QueryValue<T, Path> ? Record<string, unknown> : Exclude<FieldValue<T, Path>, Sortable | null>;
@@ -114,14 +119,18 @@ export type FieldConditions<T> = {
  */
 export type RecordCondition<T> = FieldConditions<T> | Operator<RecordCondition<T>, QueryPath<T, Sortable | null>>;
 
+/** Condition of `find` or of a relation, which may also ask for related records with `has`. */
+export type QueryCondition<T> =
+  FieldConditions<T> | RelationMatch<QueryPath<T>> | Operator<QueryCondition<T>, QueryPath<T, Sortable | null>>;
+
 /**
- * `RecordCondition<T>` as a parameter, which also refuses a misspelt field in a spread. The compiler infers `Given` and `Call` from the
+ * `QueryCondition<T>` as a parameter, which also refuses a misspelt field in a spread. The compiler infers `Given` and `Call` from the
  * argument. An argument with a `Call` is an operator or a declared `RecordCondition`, and needs no further check.
  */
 export type CheckedCondition<T, Given extends PropertyKey, Call> = Call extends () => unknown
-  ? RecordCondition<T>
+  ? QueryCondition<T>
   : [UnknownField<T, Given>] extends [never]
-    ? RecordCondition<T>
+    ? QueryCondition<T>
     : FieldConditions<T> & KnownFields<T, Given> & { readonly 'synod.operator'?: Call };
 
 /** Object with the fields `Given`, in which a field that `T` lacks accepts no value. */

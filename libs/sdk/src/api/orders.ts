@@ -20,3 +20,10 @@ export interface OrderBuilder {
   <const Field extends string>(field: Field, options?: OrderOptions): FieldOrder<Field>;
   (options?: OrderOptions): FieldOrder;
 }
+
+/** Result of `relevance`. It is a whole sort, and spreads into one with further fields. `Field` names the fields that have weights. */
+export interface RelevanceOrder<Field = string> {
+  readonly $relevance: {
+    readonly 'synod.order': () => readonly [name: 'relevance', operands: readonly unknown[], field?: Field];
+  };
+}

@@ -1,10 +1,17 @@
-import type { FieldName, QueryPath } from './conditions';
-import type { FieldOrder } from './orders';
+import type { FieldName, QueryPath, Sortable } from './conditions';
+import type { FieldOrder, RelevanceOrder } from './orders';
 
 /** Second argument of `find(condition)`. */
-export interface FindOptions<T, I = Record<string, unknown>, Selected = never> {
-  /** Fields by which the records sort. The key breaks ties. Without `sort`, the records come in the order of the index that is read. */
-  readonly sort?: { readonly [F in QueryPath<T>]?: 'asc' | 'desc' | FieldOrder } | undefined;
+export interface FindOptions<T, I = Record<string, unknown>, Selected = never, Included = never> {
+  /**
+   * Fields by which the records sort. The key breaks ties. Without `sort`, the records come in the order of the index that is read. It may
+   * also be `relevance`, and name the count or total of an included relation, or a field of an included `one`.
+   */
+  readonly sort?:
+    | ({ readonly [F in QueryPath<T> | NoInfer<IncludedPath<Included>>]?: 'asc' | 'desc' | FieldOrder } & {
+        readonly $relevance?: 'asc' | 'desc' | FieldOrder | RelevanceOrder<QueryPath<T, string>>['$relevance'];
+      })
+    | undefined;
   /** Fields to return; by default all. */
   readonly select?: readonly (Selected extends FieldName<T> ? Selected : FieldName<T>)[];
   /** Whether the query may examine over 10,000 records that do not match, or sort that many in memory. */
@@ -14,6 +21,21 @@ export interface FindOptions<T, I = Record<string, unknown>, Selected = never> {
   /** Index to read in place of the planner's choice. */
   readonly index?: (keyof I & string) | 'key' | undefined;
 }
+
+/** Path by which a sort names the result of one of the relations `Included`. */
+export type IncludedPath<Included> = [Included] extends [never]
+  ? never
+  : {
+      [Name in keyof Included & string]: NonNullable<Included[Name]> extends {
+        readonly 'synod.relation': () => { readonly value?: infer Value };
+      }
+        ? unknown extends Value
+          ? Name | `${Name}.${string}`
+          : Value extends Sortable
+            ? Name
+            : `${Name}.${QueryPath<Value>}`
+        : never;
+    }[keyof Included & string];
 
 /**
  * Record as a query with `select` returns it. Each member of a union keeps its own fields. The tag exists only for the compiler, which
@@ -47,10 +69,19 @@ export interface QueryPlan {
   readonly advice: string | undefined;
   /** Plans of the relations, by their names. Absent without `include`. */
   readonly include?: Readonly<Record<string, RelationPlan>>;
+  /** Plans of the relations in `has`, in the order of their writing. Absent without any. */
+  readonly has?: readonly HasPlan[];
 }
 
 /** Plan by which a relation finds the records of one parent. A text such as `<posts.id>` stands for the parent's value. */
 export interface RelationPlan extends QueryPlan {
-  readonly kind: 'one' | 'many' | 'countOf';
+  readonly kind: 'one' | 'many' | 'countOf' | 'sumOf' | 'minOf' | 'maxOf';
   readonly collection: string;
+}
+
+/** Plan of a `has`. The plan of the side that follows has a text such as `<posts.id>` for a value of the side that leads. */
+export interface HasPlan extends QueryPlan {
+  readonly collection: string;
+  /** Side that is read first. */
+  readonly lead: 'parent' | 'related';
 }

@@ -1,8 +1,8 @@
-import type { KnownFields, QueryPath, RecordCondition } from './conditions';
+import type { KnownFields, QueryCondition, QueryPath } from './conditions';
 import type { FindOptions } from './queries';
 
 /**
- * Result of `one`, `many` or `countOf`. JSON cannot express it, so no request can contain one. `Value` is the type of the included field.
+ * Result of `one`, `many`, `countOf` or a total. JSON cannot express it, so no request can contain one. `Value` is the type of the included field.
  * `ParentField` names the fields that the parent must have.
  */
 export interface Relation<Value = unknown, ParentField = string> {
@@ -47,11 +47,20 @@ export type RelationFields<T, On> = On & KnownFields<T, keyof On>;
 
 /** Options of `many`. `one` and `countOf` have those that make sense for them. */
 export interface RelationOptions<T, Selected = never, Included = never>
-  extends FindOptions<T, Record<string, unknown>, Selected>, IncludeOptions<Included> {
-  /** Further condition for the related records. It does not filter the parents. */
-  readonly where?: RecordCondition<T>;
+  extends FindOptions<T, Record<string, unknown>, Selected, Included>, IncludeOptions<Included> {
+  /** Further condition for the related records. It filters the parents only within `has`. */
+  readonly where?: QueryCondition<T>;
   /** Fields that lead the keys of both collections, such as a tenant, and on which the relation does not join, on purpose. */
   readonly across?: readonly string[] | undefined;
   /** Maximum number of related records of each parent; by default all. */
   readonly limit?: number | undefined;
+}
+
+/** Options of `sumOf`, `minOf` and `maxOf`. */
+export type TotalOptions<T> = Pick<RelationOptions<T>, 'where' | 'scan' | 'index' | 'unchecked' | 'across'>;
+
+/** Options of `has`. */
+export interface HasOptions {
+  /** Side to read first, in place of the planner's choice: the queried records, or the related ones. */
+  readonly lead?: 'parent' | 'related' | undefined;
 }

@@ -1,4 +1,12 @@
-import { ALL_RECORDS, checkName, type Definition, type Fields, infoOf, type PartKind } from '@synod/records';
+import {
+  ALL_RECORDS,
+  checkName,
+  type Definition,
+  type Fields,
+  infoOf,
+  type PartKind,
+  withoutRelations,
+} from '@synod/records';
 import { pause, UNLIMITED } from '@synod/runtime';
 import type {
   BuildOptions,
@@ -80,7 +88,7 @@ export class StoredCollection extends ScopedRecords implements Collection {
   migrate(change: unknown, options?: BulkOptions): Promise<BulkProgress>;
   async migrate(change: unknown, options?: BulkOptions): Promise<BulkProgress> {
     checkFunction(change, 'the change');
-    return updateMany(this.context, ALL_RECORDS, change, options);
+    return updateMany(this.context, withoutRelations(ALL_RECORDS), change, options);
   }
 
   async ready(options?: BuildOptions): Promise<void> {
@@ -163,13 +171,13 @@ export class StoredQuery extends ScopedQuery implements Query<Fields> {
   updateMany(change: unknown, options?: BulkOptions): Promise<BulkProgress>;
   async updateMany(change: unknown, options?: BulkOptions): Promise<BulkProgress> {
     this.checkBulk();
-    return updateMany(this.context, this.unsorted, change, options);
+    return updateMany(this.context, this.matching, change, options);
   }
 
   async deleteMany(options?: BulkOptions): Promise<BulkProgress> {
     this.checkBulk();
     this.refuseAll(options);
-    return deleteMany(this.context, this.unsorted, options);
+    return deleteMany(this.context, this.matching, options);
   }
 }
 
@@ -184,7 +192,7 @@ class TransactionQuery extends ScopedQuery<TransactionScope> implements QueryWri
     const { context, scope } = this;
     return scope.run(() => {
       this.checkBulk();
-      return updateMatches(context, scope, this.unsorted, change, begin(context, options));
+      return updateMatches(context, scope, this.matching, change, begin(context, options));
     });
   }
 
@@ -193,7 +201,7 @@ class TransactionQuery extends ScopedQuery<TransactionScope> implements QueryWri
     return scope.run(() => {
       this.checkBulk();
       this.refuseAll(options);
-      return deleteMatches(context, scope, this.unsorted, begin(context, options, ['all']));
+      return deleteMatches(context, scope, this.matching, begin(context, options, ['all']));
     });
   }
 }

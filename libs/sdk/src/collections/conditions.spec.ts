@@ -43,7 +43,6 @@ describe.each<[string, unknown, string]>([
   ['a search with fields at a field', { n: hasWords('a', { fields: ['m'] }) }, 'either at one field'],
   ['a misspelt option of a search', { n: hasWords('a', { prefx: true } as never) }, 'wrong option'],
   ['an empty search under not', not({ id: 1, n: hasWords(' ?! ') }), 'every record would match'],
-  ['too many words', { n: hasWords([...Array(65).keys()].join(' ')) }, 'over 64 words to search for'],
   ['the JSON form in some', { n: some({ m: { $gt: 0 } }) }, 'is a plain object'],
   ['an undefined value in some', { n: some({ m: undefined }) }, 'is undefined'],
   ['endless elements', nested(17, (part) => ({ n: some(part as object) })), 'over 16 levels'],

@@ -13,6 +13,7 @@ import {
   readFirst,
   selectionOf,
   whereOf,
+  wholeConditionOf,
 } from '@synod/records';
 import type { Context } from './context';
 import { begin, type Options } from './options';
@@ -23,17 +24,19 @@ import type { Scope } from './scope';
 
 /** Implements `findOne`. Its values may come straight from a request, so none of them can turn a look-up into a search. */
 export function findOne(context: Context, scope: Scope, given: unknown, options?: object): Promise<Fields | undefined> {
-  const { layout, reader } = context;
+  const { layout } = context;
   return scope.run(async () => {
     const call = begin(context, options, ['include']);
     const include = (options as Options | undefined)?.['include'];
     const selection = selectionOf<Target>(layout, given, include === undefined ? undefined : { include });
     // The first check has the advice for a call without the option `unchecked`.
-    const confirming = fitting([context], call, () => fitCondition(context, selection.query.condition));
+    const confirming = fitting([context], call, () => fitCondition(context, wholeConditionOf(selection.query)));
     if (confirming !== undefined) await confirming;
     const query = selection.include.length > 0 ? fittedQuery(context, selection) : selection.query;
     // Mere values need a unique index, because the whole object may be a request's body.
-    const isSearch = query.condition !== EVERYTHING && [given, ...Object.values(given as Fields)].some(searches);
+    const isSearch =
+      (query.condition !== EVERYTHING || query.related !== undefined) &&
+      [given, ...Object.values(given as Fields)].some(searches);
     const read = (queryScope: QueryScope, plan: Plan): Promise<Row | undefined> => {
       for (const { isUnique, condition, index } of plan.sources) {
         refuseNull(layout, condition, index);
@@ -41,10 +44,11 @@ export function findOne(context: Context, scope: Scope, given: unknown, options?
       }
       return readFirst(queryScope, plan, { reverse: false });
     };
-    return new Joiner(context, scope, selection).query(
+    const joiner = new Joiner(context, scope, selection);
+    return joiner.query(
       () => call,
       async (view, join) => {
-        const row = await reader.run(view, query, read);
+        const row = await joiner.run(view, query, read);
         return row && (await join([row]))[0];
       },
     );

@@ -4,7 +4,6 @@ import {
   checkStored,
   countMatches,
   Execution,
-  explainQuery,
   type Fields,
   type FoundPage,
   jsonOf,
@@ -14,7 +13,6 @@ import {
   packed,
   pathsOf,
   type Plan,
-  planOf,
   type Query,
   type QueryScope,
   readFirst,
@@ -83,7 +81,7 @@ export class ScopedQuery<S extends Scope = Scope> implements RecordQuery<Fields>
   page(options?: object): Promise<RecordPage<Fields>> {
     return this.readJoined(options, PAGE_OPTIONS, async (view, join) => {
       const request = pageRequestOf(options);
-      const page = await this.context.reader.run(view, this.bare, (scope, plan) => readPage(scope, plan, request));
+      const page = await this.joiner.run(view, this.bare, (scope, plan) => readPage(scope, plan, request));
       return recordPageOf(page, await join(page.rows));
     });
   }
@@ -94,9 +92,9 @@ export class ScopedQuery<S extends Scope = Scope> implements RecordQuery<Fields>
     bytesMax: number,
     admitStep?: QueryScope['admitStep'],
   ): Promise<RecordPage<RecordEntry<string>>> {
-    return this.read(options, PAGE_OPTIONS, async (view) => {
+    return this.readJoined(options, PAGE_OPTIONS, async (view) => {
       const request = { ...pageRequestOf(options), bytesMax };
-      const { rows, cursor, previous } = await this.context.reader.run(view, this.query, (scope, plan) =>
+      const { rows, cursor, previous } = await this.joiner.run(view, this.query, (scope, plan) =>
         readPage(
           { ...scope, admitStep },
           plan,
@@ -115,18 +113,16 @@ export class ScopedQuery<S extends Scope = Scope> implements RecordQuery<Fields>
   first(options?: object): Promise<Fields | undefined> {
     return this.readJoined(options, ['reverse'], async (view, join) => {
       const reverse = flagOf(options, 'reverse');
-      const row = await this.context.reader.run(view, this.bare, (scope, plan) => readFirst(scope, plan, { reverse }));
+      const row = await this.joiner.run(view, this.bare, (scope, plan) => readFirst(scope, plan, { reverse }));
       return row && (await join([row]))[0];
     });
   }
 
   count(options?: { readonly limit?: number | undefined }): Promise<number> {
-    return this.read(options, ['limit'], async (view) => {
+    return this.readMatches(options, ['limit'], async (view, joiner) => {
       const limit = options?.limit ?? Infinity;
       if (limit !== Infinity) checkInteger(limit, 'limit', 1);
-      return this.context.reader.run(view, { ...this.unsorted, uses: [] }, (scope, plan) =>
-        countMatches(scope, plan, limit),
-      );
+      return joiner.run(view, { ...this.unsorted, uses: [] }, (scope, plan) => countMatches(scope, plan, limit));
     });
   }
 
@@ -140,23 +136,19 @@ export class ScopedQuery<S extends Scope = Scope> implements RecordQuery<Fields>
     admit?: (groupCount: number, bytes: number) => void,
     admitStep?: QueryScope['admitStep'],
   ): Promise<never[]> {
-    return this.read(options, AGGREGATE_OPTIONS, async (view) => {
+    return this.readMatches(options, AGGREGATE_OPTIONS, async (view, joiner) => {
       const aggregation = naming(this.context.layout.name, () => reportOf({ ...options }));
       checkStored(this.context.layout, this.selection.include, pathsOf(aggregation));
       const uses = pathsOf(aggregation);
       const query = { ...withoutSort(fittedQuery(this.context, this.selection, uses)), uses };
-      return this.context.reader.run(view, query, (scope, plan) =>
+      return joiner.run(view, query, (scope, plan) =>
         totalsOf(admitStep ? { ...scope, admitStep } : scope, plan, aggregation, admit),
       ) as Promise<never[]>;
     });
   }
 
   explain(options?: object): Promise<QueryPlan> {
-    const { layout, reader } = this.context;
-    return this.readJoined(options, [], async (view) => ({
-      ...(await explainQuery(view, layout, planOf(layout, await reader.definition(view), this.bare))),
-      ...(await this.joiner.explain(view)),
-    }));
+    return this.readJoined(options, [], (view) => this.joiner.explain(view, this.bare));
   }
 
   entries(options?: object): AsyncIterable<RecordEntry<Fields>> {
@@ -200,9 +192,15 @@ export class ScopedQuery<S extends Scope = Scope> implements RecordQuery<Fields>
     return withoutSort(this.query);
   }
 
+  /** Selection for the calls that return no records. They read only the relations of `has`. */
+  protected get matching(): Selection<Target> {
+    return { ...this.selection, query: this.unsorted, include: [] };
+  }
+
   /** Refuses a deletion of all records, unless the caller has said so. */
   protected refuseAll(options: object | undefined): void {
-    if (narrowsNothing(this.query.condition) && !flagOf(options, 'all'))
+    const { condition, related } = this.query;
+    if (related === undefined && narrowsNothing(condition) && !flagOf(options, 'all'))
       throw this.context.layout.error(
         'invalid-argument',
         'the query selects all records; pass all: true to delete them',
@@ -230,10 +228,19 @@ export class ScopedQuery<S extends Scope = Scope> implements RecordQuery<Fields>
     });
   }
 
-  private read<T>(options: unknown, names: readonly string[], read: (view: RowView) => Promise<T>): Promise<T> {
+  /** Runs a call that returns no records. */
+  private readMatches<T>(
+    options: unknown,
+    names: readonly string[],
+    read: (view: RowView, joiner: Joiner) => Promise<T>,
+  ): Promise<T> {
     return this.scope.run(async () => {
       const call = begin(this.context, options, names);
-      return this.scope.query(() => call, read);
+      const joiner = new Joiner(this.context, this.scope, this.matching);
+      return joiner.query(
+        () => call,
+        (view) => read(view, joiner),
+      );
     });
   }
 
@@ -287,7 +294,7 @@ export class ScopedQuery<S extends Scope = Scope> implements RecordQuery<Fields>
       const execution = new Execution(queryScope, plan, goal);
       return [execution, wanted, await execution.next(wanted)];
     };
-    const [execution, wanted, first] = await run(() => context.reader.run(view, query, start));
+    const [execution, wanted, first] = await run(() => this.joiner.run(view, query, start));
     // The body of the loop may move a record to another branch or unique value, which the loop has yet to read.
     const met = view.isWritable === true ? new Set<string>() : undefined;
     for (let batch = first; ; batch = await run(() => execution.next(wanted))) {

@@ -12,10 +12,13 @@ import {
   type RecordShape,
   recordShapeOf,
   type Relation,
+  relationsReadBy,
   type Selection,
   ShapeCheck,
+  sortedPathsOf,
   typesText,
   whereOf,
+  wholeConditionOf,
 } from '@synod/records';
 import type { Call } from '@synod/runtime';
 import type { RecordSchema } from '../api/collections';
@@ -108,7 +111,7 @@ export function fittedQuery(context: Context, selection: Selection, paths: reado
 /** Checks one relation of the query `selection`, whose collection is `parent`. Call it within `fitting`. */
 export function fitRelation(parent: Context, selection: Selection, relation: Relation, related: Context): void {
   const [shape, parentShape] = [handleShape(related), handleShape(parent)];
-  fitSelection(related, shape, relation);
+  fitSelection(related, shape, relation, relation.paths);
   naming(related.layout.name, () => {
     checkSharedScope(relation, parent.declared, related.declared);
     for (const [at, field] of relation.fields.entries()) {
@@ -135,10 +138,10 @@ function fitSelection(
   const { query, select = [], include } = selection;
   fit(context, shape, (known) => {
     const check = checkOf(known, selection);
-    check.condition(query.condition);
-    for (const { field } of query.sort) check.field(field);
+    check.condition(wholeConditionOf(query));
+    for (const field of sortedPathsOf(query.sort)) check.field(field);
     for (const field of select) if (!include.some(({ name }) => name === field)) check.field(field);
-    for (const { parentFields } of include) for (const field of parentFields) check.field(field);
+    for (const { parentFields } of relationsReadBy(selection)) for (const field of parentFields) check.field(field);
     for (const path of paths) check.field(path);
   });
 }

@@ -39,6 +39,10 @@ export class LateView implements RowView {
     return (await this.open()).scan(range, limit);
   }
 
+  isUpgrading(): boolean {
+    return this.store.reader.isUpgrading();
+  }
+
   hides(row: Row): boolean {
     return this.opened?.hides(row) === true;
   }
@@ -114,6 +118,10 @@ class NewestView implements RowView {
 
   async scan(range: ViewRange, limit: number): Promise<ViewPage> {
     return this.chosen().scan(range, limit);
+  }
+
+  isUpgrading(): boolean {
+    return this.reader.isUpgrading();
   }
 
   close(): void {

@@ -34,6 +34,10 @@ export class SnapshotView implements RowView {
     return { rows, after: more ? rows.at(-1)?.key : undefined };
   }
 
+  isUpgrading(): boolean {
+    return this.reader.isUpgrading();
+  }
+
   hides(row: Row): boolean {
     return this.hidesOverdue && isOverdue(row, this.readTs);
   }

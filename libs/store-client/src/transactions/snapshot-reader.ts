@@ -61,6 +61,12 @@ export class SnapshotReader {
     );
   }
 
+  /** Reports whether a node may lack the newest forms of a query's step. */
+  isUpgrading(): boolean {
+    const { routing } = this.router;
+    return routing.cluster === undefined || !routing.store.supports('ranked-queries');
+  }
+
   /** Reports whether two keys probably lie on the same shard. */
   isOneShard(a: Buffer, b: Buffer): boolean {
     const { routing } = this.router;

@@ -3,23 +3,45 @@
 import { describe, FieldError, QueryError } from '../field-error';
 import { isPlain, parseRecord } from '../record-json';
 import type { Condition } from './condition';
-import { checkLimit, conditionOf, Operator, OPERATOR_NAMES, type OperatorName } from './operators';
+import { checkLimit, conditionOf, GAPS, Operator, OPERATOR_NAMES, type OperatorName } from './operators';
+
+/** Meaning of the parts that depend on who has written the JSON. */
+interface Reading {
+  /** Default of `$gaps`. `conditionText` writes that option wherever it matters, and release 0.5.0 has stored conditions without gaps. */
+  readonly gaps: boolean;
+  /** Converts the operand of `$has` into the arguments of `has`. Absent where a condition takes no relations. */
+  readonly has?: ((operand: unknown) => readonly unknown[]) | undefined;
+}
 
 /**
- * Reads the text of `conditionText`, or one that a person has written.
+ * Reads the text of `conditionText`.
  * @throws {SynodError} `invalid-argument`
  */
 export function parseCondition(text: string): Condition {
-  return conditionOf(parseOperators(text));
+  return conditionOf(parseExactOperators(text));
 }
 
-/** Converts the text of a condition into the argument that `find` takes. */
-export function parseOperators(text: string, name = 'the condition'): unknown {
+/** Converts a condition that a person has written into the argument that `find` takes. */
+export function parseOperators(text: string, name = 'the condition', has?: Reading['has']): unknown {
+  return parseAs({ gaps: true, has }, text, name);
+}
+
+/** Does the same for a condition that is parsed already. */
+export function operatorsIn(json: unknown, has: Reading['has']): unknown {
+  return operatorsOf({ gaps: true, has }, json, undefined);
+}
+
+/** Converts the text of `conditionText` into the argument that `find` takes. */
+export function parseExactOperators(text: string): unknown {
+  return parseAs({ gaps: false }, text, 'the condition');
+}
+
+function parseAs(reading: Reading, text: string, name: string): unknown {
   checkLimit('bytes', Buffer.byteLength(text));
-  return operatorsOf(parseRecord(text, name), undefined);
+  return operatorsOf(reading, parseRecord(text, name), undefined);
 }
 
-function operatorsOf(json: unknown, field: string | undefined): unknown {
+function operatorsOf(reading: Reading, json: unknown, field: string | undefined): unknown {
   if (!isPlain(json)) {
     if (field === undefined) throw new QueryError(`a condition is ${describe(json)}: write a JSON object`);
     if (typeof json === 'object') checkValue(json, field);
@@ -27,7 +49,7 @@ function operatorsOf(json: unknown, field: string | undefined): unknown {
   }
   const ignoreCase = json['$ignoreCase'];
   const isOption = (name: string): boolean =>
-    name === '$ignoreCase' ? field !== undefined : (name === '$prefix' || name === '$fields') && '$hasWords' in json;
+    name === '$ignoreCase' ? field !== undefined : ['$prefix', '$fields', GAPS].includes(name) && '$hasWords' in json;
   const names = Object.keys(json).filter((name) => !isOption(name));
   if (field !== undefined && names.length === 0) throw new FieldError(field, 'has neither a value nor an operator');
   const parts = names.map((name) => {
@@ -35,16 +57,28 @@ function operatorsOf(json: unknown, field: string | undefined): unknown {
     if (name === '$hasWords')
       return new Operator('hasWords', [
         operand,
-        { prefix: json['$prefix'], fields: json['$fields'], ...(ignoreCase === false && { ignoreCase }) },
+        {
+          prefix: json['$prefix'],
+          fields: json['$fields'],
+          [GAPS]: json[GAPS] ?? reading.gaps,
+          ...(ignoreCase === false && { ignoreCase }),
+        },
       ]);
-    if (field !== undefined || /^\$(?!\$)/.test(name)) return operatorOf(name, operand, field, ignoreCase);
+    if (name === '$has') return new Operator('has', reading.has?.(operand) ?? []);
+    if (field !== undefined || /^\$(?!\$)/.test(name)) return operatorOf(reading, name, operand, field, ignoreCase);
     const unescaped = name.replace(/^\$/, '');
-    return { [unescaped]: operatorsOf(operand, unescaped) };
+    return { [unescaped]: operatorsOf(reading, operand, unescaped) };
   });
   return parts.length === 1 ? parts[0] : new Operator('allOf', parts);
 }
 
-function operatorOf(written: string, operand: unknown, field: string | undefined, ignoreCase: unknown): Operator {
+function operatorOf(
+  reading: Reading,
+  written: string,
+  operand: unknown,
+  field: string | undefined,
+  ignoreCase: unknown,
+): Operator {
   const name = OPERATOR_NAMES.find((each) => `$${each}` === written);
   if (name === undefined) {
     const known = OPERATOR_NAMES.map((each) => `$${each}`).join(', ');
@@ -57,7 +91,7 @@ function operatorOf(written: string, operand: unknown, field: string | undefined
     if (!Array.isArray(parts)) throw new QueryError(`${written} takes an array`);
     return new Operator(
       name,
-      parts.map((part) => operatorsOf(part, name === 'some' ? undefined : field)),
+      parts.map((part) => operatorsOf(reading, part, name === 'some' ? undefined : field)),
     );
   }
   checkComparison(name, operand, field, ignoreCase);

@@ -4,7 +4,7 @@ import { describe, FieldError } from '../field-error';
 import { flatMapped } from '../flat-mapped';
 import { type Fields, isPlain, stringifyName, stringifyValue } from '../record-json';
 import { encodeElement, HIGHEST, NULL, type Packed } from '../tuple';
-import { type SearchedWords, searchedWordsOf, wordsIn } from '../words/word-rule';
+import { type SearchedWords, searchedWordsOf, type SearchOptions, wordsIn } from '../words/word-rule';
 import { type ComparedField, elementsAt, textsAt, valuesAt } from './field-values';
 import { foldElement, foldText } from './letter-case';
 import { compareText, pointAt, type Range, rangeWith } from './ranges';
@@ -36,6 +36,11 @@ export type Test = ComparedField & { readonly json: string } & (
 export interface WordsTest extends SearchedWords {
   readonly kind: 'words';
   readonly fields: readonly string[];
+  /** Text as the person has typed it. */
+  readonly typed: string;
+  readonly options: SearchOptions;
+  /** Whether `SearchOptions.gaps` makes a difference for this text. */
+  readonly hasGaps: boolean;
   readonly json: string;
 }
 
@@ -222,14 +227,16 @@ function holds(condition: Condition, subject: Subject): boolean {
   return values.some((text) => text.endsWith(condition.text));
 }
 
-function hasWords({ fields, words, prefix }: WordsTest, subject: Subject): boolean {
+function hasWords({ fields, words, alternatives, prefix }: WordsTest, subject: Subject): boolean {
   const known = (subject.words ??= new Map<string, Set<string>>());
   const wordsAt = (field: string): Set<string> => {
     if (!known.has(field)) known.set(field, wordsIn(textsAt(subject.record, { field, ignoreCase: false })));
     return known.get(field) as Set<string>;
   };
+  const occurs = (word: string): boolean => fields.some((field) => wordsAt(field).has(word));
   return (
-    words.every((word) => fields.some((field) => wordsAt(field).has(word))) &&
+    words.every(occurs) &&
+    alternatives.every((pairs) => pairs.some(occurs)) &&
     (prefix === undefined || fields.some((field) => [...wordsAt(field)].some((word) => word.startsWith(prefix))))
   );
 }
@@ -280,13 +287,23 @@ export function textTest(compared: ComparedField, name: 'startsWith' | 'endsWith
 }
 
 /** A text without words matches nothing. If it matched everything, an empty search box could delete a collection. */
-export function wordsTest(given: readonly string[], text: string, options: { readonly prefix: boolean }): Condition {
-  const { words, prefix } = searchedWordsOf(text, options);
-  if (words.length === 0 && prefix === undefined) return NOTHING;
+export function wordsTest(given: readonly string[], typed: string, options: SearchOptions): Condition {
+  const loose = searchedWordsOf(typed, options);
+  if (loose.words.length === 0 && loose.prefix === undefined) return NOTHING;
+  const strict = /[^\0-\x7f]/.test(typed) ? searchedWordsOf(typed, { ...options, gaps: false }) : loose;
+  const hasGaps = !new Set(loose.words).isSupersetOf(new Set(strict.words));
   const fields = [...new Set(given)].sort();
   const span = fields.length > 1 ? `,"$fields":${JSON.stringify(fields)}` : '';
-  const json = JSON.stringify(text) + span + (options.prefix ? ',"$prefix":true' : '');
-  return { kind: 'words', fields, words, prefix, json };
+  const json =
+    JSON.stringify(typed) + span + (options.prefix ? ',"$prefix":true' : '') + (hasGaps ? ',"$gaps":true' : '');
+  return { kind: 'words', fields, ...(hasGaps ? loose : strict), typed, options, hasGaps, json };
+}
+
+/** Returns a condition whose searches need all pairs of their runs. Indexes and checks have stored their conditions in that reading. */
+export function withoutGaps(condition: Condition): Condition {
+  return withTests(condition, (test) =>
+    test.kind === 'words' && test.hasGaps ? wordsTest(test.fields, test.typed, { ...test.options, gaps: false }) : test,
+  );
 }
 
 export function elementTest(path: string, part: Condition): Condition {
@@ -349,11 +366,11 @@ export function conjunctsOf(condition: Condition): readonly Condition[] {
   return condition.kind === 'all' ? condition.parts : [condition];
 }
 
-/** Reports whether a condition has a part of some kind. */
-export function hasPart(condition: Condition, kind: Condition['kind']): boolean {
-  if (condition.kind === kind) return true;
-  if ('part' in condition) return hasPart(condition.part, kind);
-  return 'parts' in condition && condition.parts.some((part) => hasPart(part, kind));
+/** Returns the searches in a condition, wherever they stand. */
+export function wordsTestsOf(condition: Condition): WordsTest[] {
+  if ('part' in condition) return wordsTestsOf(condition.part);
+  if ('parts' in condition) return flatMapped(condition.parts, wordsTestsOf);
+  return condition.kind === 'words' ? [condition] : [];
 }
 
 /** Returns each comparison of a field, with the field's whole path. */

@@ -1,6 +1,6 @@
 // Conditions as a program writes them. An operator holds a function, so no parser of a request's body can make one.
 import { describe, FieldError, QueryError } from '../field-error';
-import { isPlain, STORED_MARK } from '../record-json';
+import { type Fields, isPlain, STORED_MARK } from '../record-json';
 import {
   boundTest,
   type Condition,
@@ -17,7 +17,7 @@ import {
 import type { ComparedField } from './field-values';
 
 /** Largest condition. The depth counts `anyOf`, `allOf`, `not` and objects with several fields; the bytes are those of its JSON. */
-export const CONDITION_MAX = { depth: 16, tests: 256, values: 10_000, words: 64, bytes: 512 << 10 } as const;
+export const CONDITION_MAX = { depth: 16, tests: 256, values: 10_000, bytes: 512 << 10 } as const;
 
 /** Lowest and highest number of arguments of each operator. */
 const ARGUMENTS = {
@@ -33,6 +33,7 @@ const ARGUMENTS = {
   contains: [1, 2],
   hasWords: [1, 2],
   some: [1, 1],
+  has: [1, 2],
   not: [1, 1],
   anyOf: [0, Infinity],
   allOf: [0, Infinity],
@@ -44,7 +45,9 @@ export const OPERATOR_NAMES = Object.keys(ARGUMENTS) as readonly OperatorName[];
 /** Name of an operator's only property. A copy by `...` keeps it and is refused; an empty copy would match every record. */
 const CALL = 'synod.operator';
 /** Limits for a condition as it is written. Its normal form may be much smaller. */
-const WRITTEN_MAX = { depth: 2 * CONDITION_MAX.tests, parts: 64 * CONDITION_MAX.tests } as const;
+export const WRITTEN_MAX = { depth: 2 * CONDITION_MAX.tests, parts: 64 * CONDITION_MAX.tests } as const;
+/** Option of `hasWords` that only its JSON sets. See `SearchOptions.gaps`. */
+export const GAPS = '$gaps';
 const FIELD_LENGTH_MAX = 1_000;
 
 /** Result of a call such as `gte(1)`. Its arguments are checked when a condition uses it, so that an error can name the field. */
@@ -63,6 +66,10 @@ export class Operator {
 /** Reports whether a value is an operator, also one of another copy of the package. */
 export function isOperator(value: unknown): value is Operator {
   return typeof (value as Partial<Operator> | undefined)?.[CALL] === 'function' && !isPlain(value);
+}
+
+export function callOf(operator: Operator): readonly [OperatorName, readonly unknown[]] {
+  return operator[CALL]();
 }
 
 export function operatorName(operator: Operator): OperatorName {
@@ -87,7 +94,6 @@ export function checkLimit(limit: keyof typeof CONDITION_MAX, amount: number): v
     depth: 'levels',
     tests: 'comparisons; a list of values counts as one',
     values: 'values',
-    words: 'words to search for',
     bytes: 'bytes',
   }[limit];
   throw new QueryError(`the condition has over ${CONDITION_MAX[limit]} ${unit}`);
@@ -100,7 +106,7 @@ export function checkFieldName(field: unknown, where: string): asserts field is 
 
 /** Gives each operator its field. It counts as it goes, so that a huge condition is refused before it is encoded. */
 class Binder {
-  private readonly used = { parts: 0, values: 0, words: 0, bytes: 0, emptySearches: 0 };
+  private readonly used = { parts: 0, values: 0, bytes: 0, emptySearches: 0 };
 
   /** @param field undefined if `given` concerns the whole record */
   bind(given: unknown, field: string | undefined, depth: number): Condition {
@@ -125,6 +131,12 @@ class Binder {
   }
 
   private call(name: OperatorName, operands: readonly unknown[], field: string | undefined, depth: number): Condition {
+    if (name === 'has')
+      throw new QueryError(
+        field === undefined
+          ? 'has belongs in the condition of find or in the where of a relation, and not under some'
+          : `has stands at the field ${JSON.stringify(field)}: make it a condition of its own, as in allOf({ … }, has(…))`,
+      );
     const [least, most] = ARGUMENTS[name];
     if (operands.length < least || operands.length > most)
       throw new QueryError(
@@ -154,8 +166,13 @@ class Binder {
 
   private search(field: string | undefined, text: unknown, options: unknown = {}): Condition {
     if (typeof text !== 'string') throw new QueryError(`hasWords needs a text, and got ${describe(text)}`);
-    const { prefix = false, fields, ...others } = isPlain(options) ? options : { prefix: null, fields: null };
-    if (typeof prefix !== 'boolean' || Object.keys(others).length > 0)
+    const {
+      prefix = false,
+      fields,
+      [GAPS]: gaps = true,
+      ...others
+    } = isPlain(options) ? options : ({ prefix: null } as Fields);
+    if (typeof prefix !== 'boolean' || typeof gaps !== 'boolean' || Object.keys(others).length > 0)
       throw new QueryError('hasWords has a wrong option: it takes fields, and true or false in prefix');
     const names = field === undefined ? fields : fields === undefined && [field];
     if (!Array.isArray(names) || names.length === 0)
@@ -163,9 +180,8 @@ class Binder {
     checkLimit('tests', names.length);
     for (const name of names) checkFieldName(name, 'hasWords');
     checkLimit('bytes', (this.used.bytes += text.length));
-    const test = wordsTest(names as string[], text, { prefix });
+    const test = wordsTest(names as string[], text, { prefix, gaps });
     if (test.kind !== 'words') this.used.emptySearches++;
-    else checkLimit('words', (this.used.words += test.words.length + Number(test.prefix !== undefined)));
     return test;
   }
 

@@ -7,7 +7,9 @@ import { encodeElement, NULL, unpacked } from '../tuple';
 import { Inclusion, joinedRecord } from './inclusion';
 import { decodeLinks, encodeLinks } from '../queries/link-steps';
 import { reachOf } from '../relations/links';
-import { type Relation, RelationCall, type Selection, selectionOf } from '../relations/relation';
+import type { Relation, Selection } from '../plans/query';
+import { RelationCall, selectionOf } from '../relations/relation';
+import { relationsBy } from './related-steps';
 
 const PARENTS = new ArrayCollection({});
 const BY_PARENT = { byParent: ['parent'] };
@@ -34,10 +36,10 @@ async function include(
   const selection = selecting(kind, { parent: 'id' }, options);
   const rows = [...PARENTS.rowsOf(Array.from({ length: parentCount }, (_, id) => ({ id }))).values()].slice(1);
   const reader = new CollectionReader(children.layout, undefined, children.warn);
-  const joined = await new Inclusion(PARENTS.layout, (_target, read) => read(reader, children.view)).join(
-    selection,
-    rows,
-  );
+  const joined = await new Inclusion(
+    PARENTS.layout,
+    relationsBy((_target, read) => read(reader, children.view)),
+  ).join(selection, rows);
   return joined.map((row) => joinedRecord(selection, row)['found']);
 }
 

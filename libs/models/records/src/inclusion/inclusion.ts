@@ -3,21 +3,30 @@ import { allEnded } from '../all-ended';
 import type { CollectionReader } from '../collection-reader';
 import { naming } from '../field-error';
 import { type Layout, recordOf } from '../layout';
-import type { Explanation } from '../plans/explain';
-import { planOf } from '../plans/planner';
-import { explainQuery } from '../queries/execution';
-import type { Fields } from '../record-json';
+import type { Relation, Selection } from '../plans/query';
+import type { QueryScope } from '../queries/plan-steps';
+import type { Goal } from '../queries/step';
+import { copyOfStored, type Fields } from '../record-json';
+import { type Link, linkCondition, linkOf, linkText } from '../relations/links';
+import { allRelations, INCLUDE_MAX, TOTALS } from '../relations/relation';
+import { checkSingleLink, checkSingleMatch, hasSingleMatch } from '../relations/single-match';
 import type { RowView } from '../row-view';
-import { type Link, linkCondition, linkOf, linkText, withValues } from '../relations/links';
-import { type LinkReader, readLinks } from './read-links';
-import { allRelations, INCLUDE_MAX, type Relation, type Selection } from '../relations/relation';
-import { checkSingleLink, checkSingleMatch, hasSingleMatch, needsSingleMatch } from '../relations/single-match';
+import type { Aggregation } from '../totals/aggregation';
+import { Totals } from '../totals/totals';
+import { groupsOf } from './link-groups';
+import { goalOf, type LinkReader } from './link-reader';
+import { readLinks } from './read-links';
 
 /** Runs `read` on a related collection. The view has the snapshot of the parents (invariant `relations-share-the-snapshot`). */
 export type Visit<Target> = <T>(
   target: Target,
   read: (reader: CollectionReader, view: RowView) => Promise<T>,
 ) => Promise<T>;
+
+/** Reader of the related collections in one snapshot. See `relationsBy`. */
+export interface Relations<Target> extends NonNullable<QueryScope['relations']> {
+  readonly visit: Visit<Target>;
+}
 
 /** Record with its related records. Parents with the same link share them. */
 export interface JoinedRow {
@@ -30,15 +39,11 @@ export interface JoinedRow {
   readonly related: (Related | undefined)[];
 }
 
-/** Matches of one link. A count has no rows. */
+/** Matches of one link. A count and a total have no rows. */
 export interface Related extends LinkReader {
   readonly rows: JoinedRow[];
-}
-
-export interface RelationExplanation extends Explanation {
-  readonly kind: Relation['kind'];
-  readonly collection: string;
-  readonly include?: Readonly<Record<string, RelationExplanation>>;
+  /** Present once a total has met a record. */
+  totals?: Totals;
 }
 
 /** Reads the related records for one result. */
@@ -50,30 +55,39 @@ export class Inclusion<Target> {
   /** @param layout layout of the collection that was queried */
   constructor(
     private readonly layout: Layout,
-    private readonly visit: Visit<Target>,
+    private readonly relations: Relations<Target>,
   ) {}
 
   /** @throws {SynodError} `invalid-argument` if the related records of all calls exceed `INCLUDE_MAX` */
-  async join(selection: Selection<Target>, rows: readonly Row[]): Promise<JoinedRow[]> {
+  join(selection: Selection<Target>, rows: readonly Row[]): Promise<JoinedRow[]> {
     const parents = rows.map((row) => ({ row, copies: 1, parsed: undefined, related: [] }));
-    for (const relation of allRelations(selection)) if (needsSingleMatch(relation)) await this.checkOne(relation);
+    return this.joinParents(selection, parents);
+  }
+
+  /** Does the same for records that may be parsed already. */
+  async joinParents(selection: Pick<Selection<Target>, 'include'>, parents: JoinedRow[]): Promise<JoinedRow[]> {
+    for (const relation of allRelations(selection)) if (relation.isSingle) await this.checkOne(relation);
     await this.joinLevel(this.layout, selection, parents);
     return parents;
   }
 
   /** Refuses a wrong `one` even if no parent has a link, so that the mistake shows before there is data. */
   private checkOne(relation: Relation<Target>): Promise<void> {
-    return this.visit(relation.target, async (reader, view) => {
+    return this.relations.visit(relation.target, async (reader, view) => {
       if (reader.known !== undefined && hasSingleMatch(relation, reader.known.definition)) return;
       checkSingleMatch(reader.layout, relation, await reader.definition(view));
     });
   }
 
-  private async joinLevel(layout: Layout, { include }: Selection<Target>, parents: JoinedRow[]): Promise<void> {
+  private async joinLevel(
+    layout: Layout,
+    { include }: Pick<Selection<Target>, 'include'>,
+    parents: JoinedRow[],
+  ): Promise<void> {
     const joins = include.map(async (relation, at) => {
       const families = naming(layout.name, () => familiesOf(relation, parents));
       if (families.length === 0) return;
-      await this.visit(relation.target, async (reader, view) => {
+      await this.relations.visit(relation.target, async (reader, view) => {
         const found = await this.read(reader, view, relation, families);
         for (const [number, family] of families.entries())
           for (const parent of family.parents) parent.related[at] = found[number];
@@ -89,33 +103,27 @@ export class Inclusion<Target> {
   }
 
   private read(reader: CollectionReader, view: RowView, relation: Relation, families: Family[]): Promise<Related[]> {
+    const { layout } = reader;
     const query = { ...relation.query, condition: linkCondition(relation, (families[0] as Family).link) };
-    let found: Related[] = [];
+    const own = { records: 0, bytes: 0 };
+    const charge = (records: number, bytes: number): void => {
+      for (const used of [own, this.used]) {
+        used.records += records;
+        used.bytes += bytes;
+      }
+      if (this.used.records > INCLUDE_MAX.records) this.refuse(relation.name, `${INCLUDE_MAX.records}`);
+      if (this.used.bytes > INCLUDE_MAX.bytes) this.refuse(relation.name, `${INCLUDE_MAX.bytes >> 20} MiB of`);
+    };
     return reader.run(view, query, async (scope, plan) => {
-      if (needsSingleMatch(relation)) checkSingleMatch(reader.layout, relation, plan.definition);
+      if (relation.isSingle) checkSingleMatch(layout, relation, plan.definition);
       // The reader starts again if it has guessed a wrong definition.
-      for (const { rows } of found) for (const { row, copies } of rows) this.charge(row, -copies);
-      found = families.map((family) => this.receiverOf(relation, family));
-      await readLinks(scope, plan, relation, found);
+      charge(-own.records, -own.bytes);
+      const { output } = goalOf(relation);
+      const found = families.map((family) => receiverOf(layout, output, family, charge));
+      const groups = naming(layout.name, () => groupsOf(layout, plan, relation, found));
+      await readLinks({ ...scope, relations: this.relations }, relation, groups);
       return found;
     });
-  }
-
-  private receiverOf({ name }: Relation, { link, parents }: Family): Related {
-    const copies = parents.reduce((sum, parent) => sum + parent.copies, 0);
-    const rows: JoinedRow[] = [];
-    const add = (row: Row, parsed?: Fields): void => {
-      rows.push({ row, copies, parsed, related: [] });
-      this.charge(row, copies);
-      if (this.used.records > INCLUDE_MAX.records) this.refuse(name, `${INCLUDE_MAX.records}`);
-      if (this.used.bytes > INCLUDE_MAX.bytes) this.refuse(name, `${INCLUDE_MAX.bytes >> 20} MiB of`);
-    };
-    return { link, count: 0, rows, add };
-  }
-
-  private charge({ value }: Row, copies: number): void {
-    this.used.records += copies;
-    this.used.bytes += copies * value.length;
   }
 
   private refuse(name: string, amount: string): never {
@@ -140,13 +148,41 @@ function familiesOf(relation: Relation, parents: readonly JoinedRow[]): Family[]
   for (const parent of parents) {
     const link = linkOf(relation, (parent.parsed ??= recordOf(parent.row)));
     if (link === undefined) continue;
-    if (needsSingleMatch(relation)) checkSingleLink(relation, link);
+    if (relation.isSingle && relation.kind === 'one') checkSingleLink(relation, link);
     const text = linkText(link);
     const family = families.get(text);
     if (family === undefined) families.set(text, { link, parents: [parent] });
     else family.parents.push(parent);
   }
   return [...families.values()];
+}
+
+/** @param charge counts records and bytes of the result, and may throw */
+function receiverOf(
+  { name }: Layout,
+  output: Goal['output'],
+  { link, parents }: Family,
+  charge: (records: number, bytes: number) => void,
+): Related {
+  const copies = parents.reduce((sum, parent) => sum + parent.copies, 0);
+  const addUp = (add: (totals: Totals) => void): void => {
+    const totals = (related.totals ??= new Totals(output as Aggregation));
+    const before = totals.bytes;
+    naming(name, () => add(totals));
+    charge(0, copies * (totals.bytes - before));
+  };
+  const related: Related = {
+    link,
+    count: 0,
+    rows: [],
+    add(row, parsed) {
+      if (typeof output === 'object') return addUp((totals) => totals.add(parsed as Fields, row.value.length));
+      related.rows.push({ row, copies, parsed, related: [] });
+      charge(copies, copies * row.value.length);
+    },
+    merge: (subtotals) => addUp((totals) => subtotals.forEach((subtotal) => totals.merge(subtotal))),
+  };
+  return related;
 }
 
 /** Functions that get the records of a result, on all levels. */
@@ -166,34 +202,26 @@ export function joinedRecord({ select, include }: Selection, joined: JoinedRow, 
   if (include.length === 0) return record;
   const hidden: Fields = {};
   for (const [at, relation] of include.entries()) {
-    const { count = 0, rows = [] } = joined.related[at] ?? {};
-    const records = rows.map((row) => joinedRecord(relation, row, observer));
     hidden[relation.name] = whole[relation.name];
-    record[relation.name] = { one: records[0] ?? null, many: records, countOf: count }[relation.kind];
+    record[relation.name] = valueOf(relation, joined.related[at], observer);
   }
   observer?.onJoined(joined.row, record, hidden);
   return record;
 }
 
-/** Describes the query that each relation runs for one parent. A text such as `<posts.id>` stands for the parent's value. */
-export async function explainRelations<Target>(
-  parent: Layout,
-  { include }: Selection<Target>,
-  visit: Visit<Target>,
-): Promise<Pick<RelationExplanation, 'include'>> {
-  const entries = include.map((relation) =>
-    visit(relation.target, async (reader, view): Promise<[string, RelationExplanation]> => {
-      const { layout } = reader;
-      const { name, kind, query, fields, parentFields } = relation;
-      const values = parentFields.map((field) => [`<${parent.name}.${field}>`]);
-      const condition = withValues(query.condition, fields, values);
-      const own = await explainQuery(
-        view,
-        layout,
-        planOf(layout, await reader.definition(view), { ...query, condition }),
-      );
-      return [name, { kind, collection: layout.name, ...own, ...(await explainRelations(layout, relation, visit)) }];
-    }),
-  );
-  return include.length === 0 ? {} : { include: Object.fromEntries(await allEnded(entries)) };
+/** Returns the results of a record's relations, by their names. */
+export function includedValues(include: readonly Relation[], { related }: JoinedRow): Fields {
+  return Object.fromEntries(include.map((relation, at) => [relation.name, valueOf(relation, related[at])]));
+}
+
+function valueOf(relation: Relation, related: Related | undefined, observer?: RecordObserver): unknown {
+  const { kind, paths } = relation;
+  const { count = 0, rows = [], totals } = related ?? {};
+  const measure = TOTALS[kind];
+  if (measure !== undefined) {
+    const measured = totals?.result()[0]?.[measure];
+    return measured === undefined ? (measure === 'sum' ? 0 : null) : copyOfStored(measured)[paths[0] as string];
+  }
+  const records = rows.map((row) => joinedRecord(relation, row, observer));
+  return kind === 'countOf' ? count : kind === 'many' ? records : (records[0] ?? null);
 }

@@ -9,9 +9,10 @@ import { asDeclared, type Index, INDEX_FIELDS_MAX, INDEXES_MAX, namesDirection, 
 import { WHERE_BYTES_MAX } from '../index-options';
 import { checkIndexPaths } from '../index-paths';
 import type { Layout, Place } from '../layout';
-import { nullsOf } from '../ordering';
+import { isComputed, nullsOf } from '../ordering';
 import type { Fields } from '../record-json';
-import { chosenPlan, type Plan, planOf } from './planner';
+import { chosenPlan, hasFilter, leadsOf, type Plan, planOf } from './planner';
+import { sortsByRelation } from './query';
 import { searchesIn } from './search';
 import { type Column, firstLike, hasPoints, onlyValueOf, RANGES_MAX, rangesOf, type Source } from './source';
 
@@ -44,11 +45,21 @@ const SPLIT_FACTOR = 48;
 
 /** Returns all ways out for the error or the warning about a query's cost. */
 export function remedyFor(layout: Layout, plan: Plan, cost: Cost, sample: Sample): string {
-  const plans = [...new Set([withSort(layout, plan), plan])];
+  const read = plan.lead?.plan ?? plan;
+  const plans = [...new Set([withSort(layout, read), read])];
   const advice =
     plans.map((each) => adviceFor(layout, each, cost, sample)).find((text) => text !== undefined) ??
     ['narrow the condition', ...generalAdvice(plan, cost)].join(', ');
-  return `${advice}, or pass { scan: true } to find`;
+  return [advice, ...otherLead(layout, plan, cost, sample), 'or pass { scan: true } to find'].join(', ');
+}
+
+/** Returns the steps after which the other side of a `has` leads, if that could lower a cost. */
+function otherLead(layout: Layout, plan: Plan, cost: Cost, sample: Sample): string[] {
+  if (plan.lead !== undefined) return ["pass { lead: 'parent' } to has"];
+  const [lead] = cost === 'filter' ? leadsOf(layout, plan) : [];
+  if (lead === undefined) return [];
+  const index = lead.plan.sources.some(hasFilter) ? adviceFor(layout, lead.plan, cost, sample) : undefined;
+  return [`${index === undefined ? '' : `${index} and `}pass { lead: 'related' } to has`];
 }
 
 /**
@@ -83,11 +94,13 @@ export function adviceFor(layout: Layout, plan: Plan, cost: Cost, sample: Sample
 }
 
 function generalAdvice({ query, definition, sources }: Plan, cost: Cost): string[] {
+  if (cost === 'sort' && sortsByRelation(query)) return ['store the sorted value in the record and index it'];
+  if (cost === 'sort' && query.sort.some(isComputed)) return ['declare a word index'];
   if (query.index !== undefined) return [`try another index than ${query.index}`];
   if (cost === 'sort') return ['sort by fields of one index, in its directions'];
   if (definition.indexes.length >= INDEXES_MAX) return ['drop an index to make room for a better one'];
   const fits = sources.every(({ filter }) => Buffer.byteLength(conditionText(filter)) <= WHERE_BYTES_MAX);
-  return fits ? ['declare a partial index with the filter as its where'] : [];
+  return fits && sources.some(hasFilter) ? ['declare a partial index with the filter as its where'] : [];
 }
 
 /** Returns the steps after which a query reads indexes with these columns; undefined if they are impossible, or gain nothing. */
@@ -174,8 +187,9 @@ function idealColumns(request: Request, condition: Condition): Column[] {
 /** Returns the fields of the sort. An index can be read from its end, so the first one that varies ascends. */
 function sortedColumns({ order, query }: Plan): Column[] {
   const first = order.find((column) => !hasPoints(column));
+  const computed = order.findIndex(isComputed);
   return order
-    .slice(0, query.sort.length)
+    .slice(0, computed < 0 ? query.sort.length : computed)
     .map((column) => ({ ...column, isDescending: !hasPoints(column) && column.isDescending !== first?.isDescending }));
 }
 

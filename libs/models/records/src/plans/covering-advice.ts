@@ -3,6 +3,7 @@
 import { type Condition, testsOf } from '../conditions/condition';
 import { asDeclared, type Index, INDEX_FIELDS_MAX, INDEXES_MAX } from '../definition';
 import type { Layout } from '../layout';
+import { sortedPathsOf } from '../ordering';
 import { stringifyRecord } from '../record-json';
 import { copiesHave, copyText } from '../stored-fields';
 import { acceptsRecord, declarationText, freeName, type Sample } from './advice';
@@ -44,7 +45,7 @@ export function coveringAdvice(layout: Layout, plan: Plan, sample: Sample): stri
 function coveringIndex({ definition, query, order }: Plan, { index }: Source, tested: Condition): Index {
   const { key, indexes, nextId } = definition;
   const base = { ...asDeclared(index ?? { name: '', fields: key, unique: false }), unique: false, stores: [] };
-  const used = [...(query.uses ?? []), ...[...testsOf(tested), ...order].map(({ field }) => field)];
+  const used = [...(query.uses ?? []), ...testsOf(tested).map(({ field }) => field), ...sortedPathsOf(order)];
   const further = [...(index?.stores ?? []), ...used].filter((path) => !copiesHave(base, key, [path]));
   const outermost = [...new Set(further)].filter((path) => !further.some((other) => path.startsWith(`${other}.`)));
   // A list cannot be empty, although the key and the indexed fields may be all that the query uses.

@@ -6,6 +6,7 @@ import { decodeTuple, elementEnd, HIGHEST, isText, type Packed } from '../tuple'
 import { adviceFor, type Sample } from './advice';
 import { coveringAdvice } from './covering-advice';
 import { hasFilter, type Plan, sortsInMemory } from './planner';
+import { sortsByRelation } from './query';
 import type { Search } from './search';
 import { type Column, rangesOf, type Source } from './source';
 
@@ -27,7 +28,8 @@ export interface Explanation {
 
 const RANGES_SHOWN = 10;
 
-export function explain(layout: Layout, plan: Plan, sample: Sample = []): Explanation {
+export function explain(layout: Layout, whole: Plan, sample: Sample = []): Explanation {
+  const plan = whole.lead?.plan ?? whole;
   const reads = plan.sources.map((source) => ({
     index: source.index?.name ?? 'key',
     ranges: [
@@ -41,7 +43,9 @@ export function explain(layout: Layout, plan: Plan, sample: Sample = []): Explan
     filter: hasFilter(source) ? conditionText(source.filter) : undefined,
     ...coverageOf(source),
   }));
-  const sortedInMemory = plan.order.slice(plan.presortedCount).map(({ field }) => field);
+  const sortedInMemory = (sortsByRelation(whole.query) ? whole : plan).order
+    .slice(plan.presortedCount)
+    .map(({ field }) => field);
   const advice =
     (plan.sources.some(hasFilter) ? adviceFor(layout, plan, 'filter', sample) : undefined) ??
     (sortsInMemory(plan) ? adviceFor(layout, plan, 'sort', sample) : undefined) ??

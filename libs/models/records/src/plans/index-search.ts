@@ -1,6 +1,6 @@
 // A person may search by the fields of an index: `synod collection find NAME INDEX`, and "Find by" in the console. Both give values for
 // the leading fields and bounds for the next, and read the index as it is. This file turns such a search into the arguments of `find`.
-import { parseOperators } from '../conditions/condition-json';
+import { parseExactOperators } from '../conditions/condition-json';
 import { Operator } from '../conditions/operators';
 import type { Declaration } from '../definition';
 import { collectionError, FieldError, naming } from '../field-error';
@@ -41,7 +41,7 @@ export function indexSearchOf(
     const ignoreCase = index?.ignoreCase?.includes(field) === true;
     return { [field]: naming(collection.name, () => testOf(field, values[field], { ignoreCase })) };
   });
-  if (index?.where !== undefined) parts.push(parseOperators(index.where));
+  if (index?.where !== undefined) parts.push(parseExactOperators(index.where));
   return { condition: new Operator('allOf', parts), options };
 }
 

@@ -1,14 +1,15 @@
 // The planner is a pure function of a query and the indexes. It keeps no statistics, so a test with ten records gets the plan of
 // production. Invariant `indexes-never-change-results`: every plan of a query has the same records, and with `sort` the same order.
 // Source: the rule-based planner in Chrysafis et al., "FoundationDB Record Layer", SIGMOD 2019.
-import { type Condition, conjunctsOf, NOTHING } from '../conditions/condition';
+import { type Condition, conjunction, conjunctsOf, EVERYTHING, NOTHING, valuesTest } from '../conditions/condition';
 import { restrictionOf } from '../conditions/implication';
+import type { HasTest } from '../conditions/related-condition';
 import { type Definition, type Index, KEY_INDEX, whereOf } from '../definition';
 import { flatMapped } from '../flat-mapped';
 import type { Layout } from '../layout';
-import type { SortField } from '../ordering';
+import { isComputed, type SortField } from '../ordering';
 import { NULL } from '../tuple';
-import type { Query } from './query';
+import { type Query, type Relation, sortsByRelation } from './query';
 import {
   hasPoints,
   onlyValueOf,
@@ -31,13 +32,26 @@ export interface Plan {
   readonly order: readonly OrderColumn[];
   /** Number of leading fields of `order` that all sources follow. Records that are equal in these form a group, which is sorted in memory. */
   readonly presortedCount: number;
+  /** Present if the related records of a `has` are read first. `sources` then only tell which records can match. */
+  readonly lead?: Lead | undefined;
+}
+
+export interface Lead {
+  readonly test: HasTest<Relation>;
+  /** Plan for the parents of one related record. A text such as `<customers.id>` stands for its value. */
+  readonly plan: Plan;
 }
 
 /**
  * Decisions of the planner, from which the rest of a plan follows. The first number counts from 1 to the `anyOf` that is split, or is 0.
- * The others are the ids of the sources' indexes, with 0 for the key.
+ * The others are the ids of the sources' indexes, with 0 for the key. It is empty if related records lead.
  */
 export type Choice = readonly number[];
+
+/** Number of leading merits in `rankOf` that say how few records a source lists. */
+const NARROWING_MERITS = 3;
+/** Number of ranges up to which another index helps a search. Each range is a read of its own. */
+const NARROWER_RANGES_MAX = 16;
 
 /**
  * Returns the best plan of a query.
@@ -46,6 +60,79 @@ export type Choice = readonly number[];
  */
 export function planOf(layout: Layout, definition: Definition, query: Query): Plan {
   query.checkBy?.(definition);
+  const own = ownPlanOf(layout, definition, query);
+  if (query.related === undefined) return own;
+  const leads = leadsOf(layout, own);
+  const wanted = query.related.find((part) => part.kind === 'has' && part.lead === 'related');
+  const lead = leads.find((each) => (wanted === undefined ? leadsByRule(own, each) : each.test === wanted));
+  return lead === undefined ? own : ledPlan(own, lead);
+}
+
+/** Returns the `has` whose related records could lead a plan. */
+export function leadsOf(layout: Layout, { definition, query }: Plan): Lead[] {
+  return (query.related ?? []).flatMap((test) => {
+    if (test.kind !== 'has' || !canLead(test)) return [];
+    const { name, fields, parentFields } = test.relation;
+    const values = parentFields.map((field, at) =>
+      valuesTest({ field, ignoreCase: false }, [`<${name}.${fields[at]}>`]),
+    );
+    const sort = sortsByRelation(query) ? [] : query.sort;
+    const condition = conjunction([query.condition, ...values]);
+    return { test, plan: ownPlanOf(layout, definition, { ...query, condition, sort, related: undefined }) };
+  });
+}
+
+/** Two paths into one array must find their values in one element, which a list of values for each path cannot say. */
+export function canLead({ isNegated, relation }: HasTest<Relation>): boolean {
+  const sharesNoStep = (paths: readonly string[]): boolean =>
+    new Set(paths.map((path) => path.split('.')[0])).size === paths.length;
+  return !isNegated && sharesNoStep(relation.fields) && sharesNoStep(relation.parentFields);
+}
+
+/**
+ * The related records lead if they have a condition, and their values narrow an index of the parents further than the parents' own
+ * condition narrows any. But if an index gives the parents their order, a page can stop early, and the parents lead.
+ */
+function leadsByRule(own: Plan, { test, plan }: Lead): boolean {
+  const { condition, related } = test.relation.query;
+  if (test.lead === 'parent' || (condition === EVERYTHING && related === undefined)) return false;
+  const isOrdered = own.order.slice(0, own.presortedCount).some((column) => onlyValueOf(column) === undefined);
+  const narrowness = (each: Plan): number[] => worstRankOf(each).slice(0, NARROWING_MERITS);
+  return !isOrdered && isBetter(narrowness(plan), narrowness(own));
+}
+
+/** The parents come from many queries, which only an order can merge. Without `sort`, it is that of the key. */
+function ledPlan(own: Plan, lead: Lead): Plan {
+  const { definition, query } = own;
+  const byKey = definition.key.map((field) => ({ field, isDescending: false }));
+  const order = own.order.length > 0 ? own.order : orderOf(definition, { ...query, sort: byKey });
+  return { ...own, choice: [], order, presortedCount: 0, lead };
+}
+
+/** Returns the plan with the choice of an earlier call; undefined if that does not fit the query or the indexes. */
+export function continuedPlan(layout: Layout, { definition, query }: Plan, choice: Choice): Plan | undefined {
+  if (choice.length > 0) return chosenPlan(definition, query, choice);
+  const own = ownPlanOf(layout, definition, query);
+  const leads = leadsOf(layout, own);
+  const lead = planOf(layout, definition, query).lead ?? leads[0];
+  return lead && ledPlan(own, lead);
+}
+
+/** Returns the best source besides a word index that answers some of its filter; undefined if there is none with few ranges. */
+export function narrowerSource({ definition, query }: Plan, { condition, filter }: Source): Source | undefined {
+  const needs = needsOf(definition, query, 1);
+  const tests = conjunctsOf(filter).filter(({ kind }) => kind !== 'words');
+  const sources = definition.indexes.flatMap((index) => {
+    const isUsable = index.state === 'ready' && index.words === undefined && index.name !== KEY_INDEX;
+    const source = isUsable && tests.length > 0 ? sourceOf(index, condition, needs) : undefined;
+    const narrows = source !== undefined && tests.some((test) => !conjunctsOf(source.filter).includes(test));
+    return narrows && source.rangeCount <= NARROWER_RANGES_MAX ? source : [];
+  });
+  return sources.length === 0 ? undefined : bestOf(sources, (source) => rankOf(source, query));
+}
+
+/** Returns the best plan in which the parents lead. */
+function ownPlanOf(layout: Layout, definition: Definition, query: Query): Plan {
   if (query.index !== undefined) return planWithIndex(layout, definition, query, query.index);
   const indexes = [
     undefined,
@@ -53,14 +140,7 @@ export function planOf(layout: Layout, definition: Definition, query: Query): Pl
   ];
   const order = orderOf(definition, query);
   const plans = splitsOf(query.condition).map((branches, split) => {
-    const needs = {
-      key: definition.key,
-      order,
-      sourceCount: branches.length,
-      whole: query.condition,
-      uses: query.uses,
-      runsMax: Infinity,
-    };
+    const needs = needsOf(definition, query, branches.length, order);
     return assemble(
       definition,
       query,
@@ -69,10 +149,23 @@ export function planOf(layout: Layout, definition: Definition, query: Query): Pl
       branches.map((branch) => bestSource(indexes, branch, needs)),
     );
   });
-  // A union is as good as its worst branch.
-  return bestOf(plans, ({ sources }) =>
-    sources.map((source) => rankOf(source, query)).reduce((a, b) => (isBetter(a, b) ? b : a)),
-  );
+  return bestOf(plans, worstRankOf);
+}
+
+/** A union is as good as its worst branch. */
+function worstRankOf({ sources, query }: Plan): number[] {
+  return sources.map((source) => rankOf(source, query)).reduce((a, b) => (isBetter(a, b) ? b : a));
+}
+
+/** The client sorts by a relation, and then needs no order from an index. */
+function needsOf(
+  { key }: Definition,
+  query: Query,
+  sourceCount: number,
+  order: readonly OrderColumn[] = [],
+): SourceNeeds {
+  const { condition: whole, uses } = query;
+  return { key, order: sortsByRelation(query) ? [] : order, sourceCount, whole, uses, runsMax: Infinity };
 }
 
 /**
@@ -87,20 +180,14 @@ export function chosenPlan(
 ): Plan | undefined {
   const branches = splitsOf(query.condition)[split];
   if (branches?.length !== ids.length) return undefined;
-  const needs = {
-    key: definition.key,
-    order: orderOf(definition, query),
-    sourceCount: ids.length,
-    whole: query.condition,
-    uses: query.uses,
-    runsMax,
-  };
+  const order = orderOf(definition, query);
+  const needs = { ...needsOf(definition, query, ids.length, order), runsMax };
   const sources = flatMapped(branches, (branch, at) => {
     const index = definition.indexes.find(({ id, state }) => id === ids[at] && state === 'ready');
     const source = (index?.id ?? 0) === ids[at] ? sourceOf(index, branch, needs) : undefined;
     return source === undefined ? [] : [source];
   });
-  return sources.length < ids.length ? undefined : assemble(definition, query, needs.order, split, sources);
+  return sources.length < ids.length ? undefined : assemble(definition, query, order, split, sources);
 }
 
 /** Reports whether a node derives the same plan from its choice, and so can run its steps. */
@@ -117,7 +204,8 @@ export function sortsInMemory({ order, presortedCount }: Plan): boolean {
 }
 
 /** Reports whether a plan without `sort` lists its records by their keys, so that no update can move one. */
-export function keepsPositions({ sources }: Plan): boolean {
+export function keepsPositions({ sources, lead }: Plan): boolean {
+  if (lead !== undefined) return true;
   const isFixed = (source: Source): boolean =>
     ownColumnsOf(source).every((column) => onlyValueOf(column) !== undefined);
   return sources.length === 1 && sources.every(isFixed);
@@ -189,19 +277,16 @@ function orderOf({ key }: Definition, { condition, sort }: Query): OrderColumn[]
   const isDescending = sort.at(-1)?.isDescending;
   if (isDescending === undefined) return [];
   // Two keys may differ only in letter case.
-  const isOfKey = ({ field, ignoreCase }: SortField): boolean => ignoreCase !== true && key.includes(field);
+  const isOfKey = (order: SortField): boolean =>
+    order.ignoreCase !== true && !isComputed(order) && key.includes(order.field);
   const missing = key.filter((name) => !sort.some((order) => order.field === name && isOfKey(order)));
   const fields: SortField[] = [...sort, ...missing.map((field) => ({ field, isDescending }))];
   // No two records are equal in all fields of the key, so later fields never count.
-  return fields
-    .slice(0, fields.findLastIndex(isOfKey) + 1)
-    .map(({ field, isDescending, ignoreCase = false, nullsHigh = false }) => ({
-      field,
-      isDescending,
-      ignoreCase,
-      nullsHigh,
-      restriction: restrictionOf(condition, { field, ignoreCase }),
-    }));
+  return fields.slice(0, fields.findLastIndex(isOfKey) + 1).map((order) => {
+    const { field, isDescending, ignoreCase = false, nullsHigh = false, relevance, isRelated } = order;
+    const restriction = isComputed(order) ? undefined : restrictionOf(condition, { field, ignoreCase });
+    return { field, isDescending, ignoreCase, nullsHigh, relevance, isRelated, restriction };
+  });
 }
 
 function assemble(

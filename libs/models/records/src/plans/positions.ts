@@ -8,8 +8,9 @@ import { rangeWith } from '../conditions/ranges';
 import { directed, undirected } from '../direction';
 import { entryPlace, indexPlace, type Place, RECORDS } from '../layout';
 import type { Fields } from '../record-json';
-import { NULL, type Packed, splitTuple } from '../tuple';
+import { encodeElement, NULL, type Packed, splitTuple } from '../tuple';
 import type { Plan } from './planner';
+import { scoreOf } from './scores';
 import { type Column, ownColumnsOf, type Source } from './source';
 
 export type Position = Packed;
@@ -24,10 +25,11 @@ export function positionIn(plan: Plan, place: Place, record: Fields): Position |
     : unsortedPosition(plan, number, listingPlace(source, place, record));
 }
 
-export function sortedPosition({ order }: Plan, record: Fields): Position {
+export function sortedPosition({ order }: Pick<Plan, 'order'>, record: Fields): Position {
   let position = '';
   for (const column of order) {
-    const whole = standingElement(column, record);
+    const { relevance } = column;
+    const whole = relevance ? encodeElement(scoreOf(relevance, record), '') : standingElement(column, record);
     // A cursor holds the position. No index holds a longer value, so all plans still agree.
     const element = whole.length > KEY_BYTES_MAX ? `${whole.slice(0, KEY_BYTES_MAX - 1)}\0` : whole;
     position += directed(element, column);

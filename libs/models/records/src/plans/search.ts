@@ -25,6 +25,9 @@ export interface Search {
   readonly settled: readonly Condition[];
 }
 
+/** Number of whole words that an index looks up for a search. The filter tests the others. */
+export const JOINED_TERMS_MAX = 64;
+
 /** Returns undefined if the condition needs no word in the fields of an index. */
 export function searchOf(indexed: readonly string[], condition: Condition): Search | undefined {
   const tests = searchesIn(condition).filter(({ fields }) => fields.every((field) => indexed.includes(field)));
@@ -33,7 +36,10 @@ export function searchOf(indexed: readonly string[], condition: Condition): Sear
     test,
     offsets: test.fields.map((field) => indexed.length - indexed.indexOf(field)),
   });
-  const whole = flatMapped(tests, (test) => test.words.map((word) => wanted(test, termOf(word))));
+  const all = flatMapped(tests, (test) => test.words.map((word) => wanted(test, termOf(word))));
+  // Long words are mostly the rare ones.
+  const whole =
+    all.length > JOINED_TERMS_MAX ? all.sort((a, b) => b.term.length - a.term.length).slice(0, JOINED_TERMS_MAX) : all;
   whole.sort((a, b) => compareText(a.term, b.term));
   const [prefix] = flatMapped(tests, (test) =>
     test.prefix === undefined ? [] : [wanted(test, termOf(test.prefix).slice(0, -1))],
@@ -41,6 +47,8 @@ export function searchOf(indexed: readonly string[], condition: Condition): Sear
   const lead = whole[0] ?? prefix;
   if (lead === undefined) return undefined;
   const isSettled = (test: WordsTest): boolean =>
+    whole === all &&
+    test.alternatives.length === 0 &&
     (test.prefix === undefined || (lead === prefix && test === lead.test)) &&
     [...test.words, test.prefix ?? ''].every((word) => termOf(word).length < TERM_BYTES_MAX);
   const range = lead === prefix ? { start: lead.term, end: lead.term + HIGHEST, isPoint: false } : pointAt(lead.term);

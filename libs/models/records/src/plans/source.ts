@@ -6,7 +6,7 @@ import { FREE_PATHS, weightOf } from '../conditions/record-work';
 import { isCompound } from '../conditions/unclear-paths';
 import { hasDescendingKeys, type Index, orderIn, whereOf } from '../definition';
 import type { Direction } from '../direction';
-import type { SortField } from '../ordering';
+import { isComputed, sortedPathsOf, type SortField } from '../ordering';
 import { copiesHave } from '../stored-fields';
 import { NULL, type Packed } from '../tuple';
 import type { Query } from './query';
@@ -112,7 +112,7 @@ function coverageOf(index: Index, filter: Condition, needs: SourceNeeds): Source
   // A union, an unclear path and the limit on work test the whole condition, also the part that a partial index has settled.
   const testsOnlyFilter = sourceCount === 1 && !tested.some(isCompound) && weightOf(tested) <= FREE_PATHS;
   if (!copiesHave(index, key, testsOnlyFilter ? testsOf(filter).map(({ field }) => field) : tested)) return 'nothing';
-  return uses && copiesHave(index, key, [...uses, ...order.map(({ field }) => field)]) ? 'call' : 'condition';
+  return uses && copiesHave(index, key, [...uses, ...sortedPathsOf(order)]) ? 'call' : 'condition';
 }
 
 /** Returns the columns before those of the key. */
@@ -182,6 +182,7 @@ function presortingOf(columns: readonly Column[], splitDepth: number, { key, ord
   let isDescending: boolean | undefined;
   let next = splitDepth;
   for (const wanted of order) {
+    if (isComputed(wanted)) break;
     while (next < columns.length && firstLike(columns, columns[next] as Column) < next) next++;
     const at = firstLike(columns, wanted);
     const fits = at >= 0 && (key.includes(wanted.field) || picksSameElement(columns[at] as Column, wanted));

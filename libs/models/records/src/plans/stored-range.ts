@@ -19,7 +19,7 @@ export interface StoredRange {
 /** Returns undefined unless the plan reads all records of one range of one index, in the order of that index. */
 export function storedRangeOf({ definition, query, sources, order }: Plan): StoredRange | undefined {
   const [source, other] = sources;
-  if (source === undefined || other !== undefined || order.length > 0) return undefined;
+  if (source === undefined || other !== undefined || order.length > 0 || query.related !== undefined) return undefined;
   const { index } = source;
   if (hasDirections(index) || index?.words !== undefined) return undefined;
   const tests = [...conjunctsOf(query.condition)];

@@ -1,6 +1,6 @@
 import { recordOf } from '../layout';
 import type { Fields } from '../record-json';
-import { alsoSelecting } from '../relations/relation';
+import { alsoSelecting } from '../plans/query';
 import { ArrayCollection } from '../testing/array-collection';
 import { cursorAt } from './cursor';
 import { readPage } from './page';

@@ -5,8 +5,10 @@
 import { KEY_BYTES_MAX, type Row } from '@synod/messages';
 import { undirected } from '../direction';
 import { ENTRIES, linkedKey, recordOf, RECORDS } from '../layout';
+import { sortedPathsOf } from '../ordering';
 import type { Plan } from '../plans/planner';
 import { type Position, positionIn } from '../plans/positions';
+import { sortsByRelation } from '../plans/query';
 import { splitTuple } from '../tuple';
 import type { QueryScope } from './plan-steps';
 
@@ -23,8 +25,11 @@ export async function checkClaimedPosition(
 ): Promise<void> {
   const { layout, view } = scope;
   const { select, shown = select } = plan.query;
-  if (shown === undefined || fieldsInPositions(plan).every((field) => shown.includes(field.split('.')[0]!))) return;
-  const row = await namedRecord(scope, plan, position);
+  const isShown = (field: string): boolean => shown?.includes(field.split('.')[0]!) !== false;
+  // A record does not show the position that its relations give it.
+  const isCheckable = !sortsByRelation(plan.query);
+  if (isCheckable && fieldsInPositions(plan).every(isShown)) return;
+  const row = isCheckable ? await namedRecord(scope, plan, position) : undefined;
   const isVisible = row !== undefined && view.hides?.(row) !== true;
   if (isVisible && positionIn(plan, layout.placeOf(row.key), recordOf(row)) === position) return;
   throw layout.error(
@@ -35,7 +40,7 @@ export async function checkClaimedPosition(
 }
 
 function fieldsInPositions({ order, sources, definition }: Plan): string[] {
-  if (order.length > 0) return order.map(({ field }) => field);
+  if (order.length > 0) return sortedPathsOf(order);
   return [...definition.key, ...sources.flatMap(({ index }) => [...(index?.fields ?? []), ...(index?.words ?? [])])];
 }
 

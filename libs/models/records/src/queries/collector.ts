@@ -3,6 +3,7 @@ import { WorkLimit } from '../conditions/record-work';
 import { topNamesOf } from '../conditions/unclear-paths';
 import { naming } from '../field-error';
 import type { Layout } from '../layout';
+import { sortedPathsOf } from '../ordering';
 import { type Plan, sortsInMemory } from '../plans/planner';
 import { type Position, sortedPosition, unsortedPosition } from '../plans/positions';
 import type { Report } from './pushdown/batch';
@@ -49,7 +50,7 @@ export class Collector {
     this.totals = typeof goal.output === 'object' ? new Totals(goal.output, 3 * RESULT_BYTES) : undefined;
     this.picker = new FieldPicker([
       ...(typeof goal.output === 'object' ? pathsOf(goal.output) : (plan.query.select ?? [])),
-      ...(sortsInMemory(plan) ? plan.order.map(({ field }) => field) : []),
+      ...(sortsInMemory(plan) ? sortedPathsOf(plan.order) : []),
       ...(guard?.unfiltered ?? []),
     ]);
   }
@@ -86,7 +87,7 @@ export class Collector {
     const shown = goal.output === 'keys' || goal.positions !== undefined ? [] : plan.query.select;
     if (shown === undefined) return row.keep();
     const sorted = sortsInMemory(plan) ? plan.order : [];
-    this.reducedNames ??= [...shown, ...sorted.flatMap(({ field }) => topNamesOf(field))];
+    this.reducedNames ??= [...shown, ...sortedPathsOf(sorted).flatMap(topNamesOf)];
     return this.rowWith(this.reducedNames, row, parsed);
   }
 
@@ -155,10 +156,7 @@ export class Collector {
   }
 
   private checkSortWork(row: StoredRow, record: Fields): void {
-    this.sortLimit ??= new WorkLimit(
-      this.plan.order.map(({ field }) => field),
-      'sorted fields',
-    );
+    this.sortLimit ??= new WorkLimit(sortedPathsOf(this.plan.order), 'sorted fields');
     try {
       this.sortLimit.check(record, row.end - row.start);
     } catch (error) {
@@ -190,8 +188,12 @@ export class Collector {
   }
 
   private rowWith(names: readonly string[], row: StoredRow, parsed: Fields | undefined): Row {
-    const record = parsed ?? this.picker.pick(row);
-    const chosen = names.filter((field) => Object.hasOwn(record, field)).map((field) => [field, record[field]]);
-    return { ...row.keep(), value: this.layout.recordValue(stringifyRecord(Object.fromEntries(chosen)), []) };
+    return selectedRow(this.layout, row.keep(), parsed ?? this.picker.pick(row), names);
   }
+}
+
+/** Returns the row of a record with only some of its fields. */
+export function selectedRow(layout: Layout, row: Row, record: Fields, names: readonly string[]): Row {
+  const chosen = names.filter((field) => Object.hasOwn(record, field)).map((field) => [field, record[field]]);
+  return { ...row, value: layout.recordValue(stringifyRecord(Object.fromEntries(chosen)), []) };
 }

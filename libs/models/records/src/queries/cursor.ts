@@ -9,8 +9,9 @@ import { ByteReader, ByteWriter, crc32, FORMATS, OLDEST_FORMATS, SynodError } fr
 import { type Condition, conditionText, conjunctsOf } from '../conditions/condition';
 import type { Layout } from '../layout';
 import { isPlainOrder, orderText } from '../ordering';
-import { chosenPlan, type Plan } from '../plans/planner';
+import { continuedPlan, type Plan } from '../plans/planner';
 import type { Position } from '../plans/positions';
+import { relatedText } from '../plans/query';
 import type { Source } from '../plans/source';
 import { storedRangeOf } from '../plans/stored-range';
 import { packed, unpacked } from '../tuple';
@@ -39,7 +40,7 @@ export interface CursorStart {
 
 /** @param position empty for the end of the results that lies behind the reader of the cursor */
 export function cursorAt(layout: Layout, plan: Plan, direction: Direction, position: Position): string {
-  const choice = plan.order.length > 0 ? [] : plan.choice;
+  const choice = plan.query.sort.length > 0 ? [] : plan.choice;
   const body = new ByteWriter().varint(choice.length);
   for (const number of choice) body.varint(number);
   const bytes = body.blob(unpacked(position)).finish();
@@ -71,8 +72,9 @@ export function readCursor(
     });
   }
   const position = found.position || undefined;
-  if (best.order.length > 0 || found.choice.join() === best.choice.join()) return { plan: best, position, isClaimed };
-  const plan = best.query.index === undefined ? chosenPlan(best.definition, best.query, found.choice) : undefined;
+  if (best.query.sort.length > 0 || found.choice.join() === best.choice.join())
+    return { plan: best, position, isClaimed };
+  const plan = best.query.index === undefined ? continuedPlan(layout, best, found.choice) : undefined;
   // Anyone can make up a cursor of format 1. It must not lead to an index that the query would never read, whose order shows its fields.
   const mayRead = ({ index, depth }: Source): boolean =>
     index === undefined || index.where !== undefined || depth > 0 || (index.stores !== undefined && found.isSealed);
@@ -113,8 +115,13 @@ function plainCursor(identity: Buffer, body: Buffer): Buffer {
 }
 
 function identityOf(layout: Layout, { query, order }: Plan, { reverse }: Direction): Buffer {
-  const fields = order.map((each) => [each.field, isPlainOrder(each) ? each.isDescending : orderText(each)]);
-  return Buffer.from(JSON.stringify([layout.name, fields, reverse, conditionText(withoutBounds(query.condition))]));
+  const fields = (query.sort.length === 0 ? [] : order).map((each) => [
+    each.field,
+    each.relevance ?? (isPlainOrder(each) ? each.isDescending : orderText(each)),
+  ]);
+  const textOf = (condition: Condition): string => conditionText(withoutBounds(condition));
+  const identity = JSON.stringify([layout.name, fields, reverse, textOf(query.condition)]);
+  return Buffer.from(identity + relatedText(query, textOf));
 }
 
 function withoutBounds(condition: Condition): Condition {

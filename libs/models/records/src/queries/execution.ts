@@ -1,4 +1,5 @@
-import { compoundPathsOf, testsOf } from '../conditions/condition';
+import { invariant } from '@synod/invariant';
+import { compoundPathsOf, testsOf, wordsTestsOf } from '../conditions/condition';
 import type { Definition } from '../definition';
 import type { Layout } from '../layout';
 import { type Cost, remedyFor } from '../plans/advice';
@@ -7,7 +8,7 @@ import { explain, type Explanation } from '../plans/explain';
 import { partsOf } from '../plans/parts';
 import { chosenPlan, fitsOneStep, hasFilter, type Plan, sortsInMemory } from '../plans/planner';
 import type { Position } from '../plans/positions';
-import type { Query } from '../plans/query';
+import { decidingRelations, dependsOnRelations, sortsByRelation, wholeConditionOf } from '../plans/query';
 import { STEP_RUNS_MAX } from '../plans/source';
 import type { RowView } from '../row-view';
 import { aggregationOf } from '../totals/aggregation';
@@ -32,7 +33,7 @@ export async function countMatches(scope: QueryScope, plan: Plan, limit = Infini
   const execution = new Execution(scope, plan, { output: 'count', reverse: false });
   let count = 0;
   while (count < limit && execution.goesOn()) count += (await execution.step(Math.min(NO_LIMIT, limit - count))).count;
-  return count;
+  return Math.min(count, limit);
 }
 
 /**
@@ -44,7 +45,8 @@ export async function rehearse(scope: QueryScope, plan: Plan): Promise<void> {
   if (compoundPathsOf(plan.query.condition).length > 0) {
     const execution = new Execution(scope, plan, { output: aggregationOf({}), reverse: false });
     while (execution.goesOn()) await execution.step(NO_LIMIT);
-  } else if (!plan.query.scan && plan.sources.some(hasFilter)) await countMatches(scope, plan);
+  } else if (isLimited(plan) && (plan.sources.some(hasFilter) || dependsOnRelations(plan.query)))
+    await countMatches(scope, plan);
 }
 
 /** Describes a plan. Reads some records if there may be advice, to leave out an index that they do not fit. */
@@ -55,8 +57,16 @@ export async function explainQuery(view: RowView, layout: Layout, plan: Plan): P
 }
 
 /** Returns the limits of a step, after earlier steps have rejected some records. */
-export function stepLimits({ scan }: Query, wanted: number, rejected = 0): StepLimits {
-  return { wanted, rejectedMax: scan ? NO_LIMIT : Math.max(0, WASTE.max - rejected) };
+export function stepLimits(plan: Plan, wanted: number, rejected = 0): StepLimits {
+  return { wanted, rejectedMax: isLimited(plan) ? Math.max(0, WASTE.max - rejected) : NO_LIMIT };
+}
+
+/**
+ * Reports whether `WASTE` holds for a plan. It does not for the records that a word index finds. Their number depends on what a person
+ * types, and a query that has worked with another index must not fail when the planner prefers a new word index.
+ */
+function isLimited({ query, sources }: Plan): boolean {
+  return !query.scan && sources.every(({ search }) => search === undefined);
 }
 
 /** Reports whether the first step of a call is also its last, and has wasted too little for a warning. The call then needs no `Execution`. */
@@ -121,10 +131,9 @@ export class Execution {
   }
 
   async step(wanted: number): Promise<StepResult> {
-    const { scan } = this.plan.query;
-    const result = await this.steps.step(stepLimits(this.plan.query, wanted, this.rejected));
+    const result = await this.steps.step(stepLimits(this.plan, wanted, this.rejected));
     this.hasEnded = result.resume === undefined;
-    if (!scan) this.rejected += result.rejected;
+    if (isLimited(this.plan)) this.rejected += result.rejected;
     if (this.hasRejectedTooMany) this.refusal = await this.tooMuch('filter');
     else if (this.rejected >= WASTE.warning) await this.warn('filter');
     return result;
@@ -132,7 +141,7 @@ export class Execution {
 
   /** Counts a match that the caller has no use for as wasted work. */
   rejectMatch(): void {
-    if (!this.plan.query.scan) this.rejected++;
+    if (isLimited(this.plan)) this.rejected++;
   }
 
   private keepBest(matches: Match[]): void {
@@ -143,10 +152,15 @@ export class Execution {
   }
 
   private async checkSorted(count: number, matches: readonly Match[]): Promise<void> {
-    if (count > WASTE.max) throw await this.tooMuch('sort');
+    const { plan, goal } = this;
+    // A page of a search keeps only its best matches, however many a person's words find.
+    const isPageOfSearch =
+      goal.keep !== undefined && !sortsByRelation(plan.query) && wordsTestsOf(wholeConditionOf(plan.query)).length > 0;
+    const isCounted = isLimited(plan) && !isPageOfSearch;
+    if (isCounted && count > WASTE.max) throw await this.tooMuch('sort');
     if (matches.reduce((sum, match) => sum + sizeOf(match), this.steps.heldBytes) > SORTED_BYTES_MAX)
       throw await this.tooMuch('sort', `over ${SORTED_BYTES_MAX >> 20} MiB of`);
-    if (count >= WASTE.warning) await this.warn('sort');
+    if (isCounted && count >= WASTE.warning) await this.warn('sort');
   }
 
   private async warn(cost: Cost): Promise<void> {
@@ -170,7 +184,9 @@ export class Execution {
   }
 
   private wasteText(cost: Cost, amount: string): string {
-    const fields = new Set(testsOf(this.plan.query.condition).map(({ field }) => JSON.stringify(field)));
+    const { query: asked } = this.plan;
+    const fields = new Set(testsOf(wholeConditionOf(asked)).map(({ field }) => JSON.stringify(field)));
+    for (const { name } of decidingRelations(asked)) fields.add(`the relation ${JSON.stringify(name)}`);
     const query = fields.size === 0 ? 'a query of all records' : `a query by ${[...fields].join(', ')}`;
     return cost === 'sort'
       ? `${query} sorts ${amount} records in memory`
@@ -185,7 +201,11 @@ export class Execution {
 }
 
 /** Returns the way to run the steps of a plan. */
-function stepsOf(scope: QueryScope, plan: Plan, goal: Goal): Steps {
+export function stepsOf(scope: QueryScope, plan: Plan, goal: Goal): Steps {
+  if (dependsOnRelations(plan.query)) {
+    invariant(scope.relations !== undefined, 'relations-share-the-snapshot');
+    return scope.relations.steps(scope, plan, goal);
+  }
   if (fitsOneStep(plan)) return new PlanSteps(scope, plan, goal);
   const narrow = chosenPlan(plan.definition, plan.query, plan.choice, STEP_RUNS_MAX);
   if (narrow?.presortedCount === plan.presortedCount) return new PlanSteps(scope, narrow, goal);

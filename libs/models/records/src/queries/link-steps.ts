@@ -6,7 +6,8 @@ import { CONDITION_MAX } from '../conditions/operators';
 import { QueryError } from '../field-error';
 import { fieldsOf } from '../plans/query';
 import { type Match, readMatch, sizeOf, type StepResult, writeMatch } from './step';
-import { isPlain } from '../record-json';
+import { isPlain, parseStored, stringifyRecord } from '../record-json';
+import type { Subtotal } from '../totals/totals';
 import { decodeTuple, NULL, packed, unpacked } from '../tuple';
 import { type Link, linkText } from '../relations/links';
 import { INCLUDE_MAX } from '../relations/relation';
@@ -28,6 +29,8 @@ export type LinkResult = StepResult | undefined;
 
 /** First byte of an encoded `LinkResult`. */
 const STATE = { unfit: 0, ended: 1, paused: 2, pausedInGroup: 3 } as const;
+/** Bit of that byte for a result that begins with subtotals. */
+const HAS_SUBTOTALS = 0x80;
 /** Size of the results, and units of a walk's work, at which the node begins no further parent. */
 const ANSWER = { bytes: 2 << 20, work: 32 << 20 } as const;
 /** Numbers of walks that run at once. In a split collection, each may wait for another node. */
@@ -89,6 +92,7 @@ export async function stepLinks(
       if (bytes >= ANSWER.bytes) return results;
       results.push(step.result);
       for (const match of step.result?.matches ?? []) bytes += sizeOf(match);
+      for (const subtotal of step.result?.subtotals ?? []) bytes += stringifyRecord({ subtotal }).length;
       work += step.work;
     }
     const usedShare = Math.max(bytes / ANSWER.bytes, work / ANSWER.work);
@@ -104,8 +108,10 @@ export function encodeResults(results: readonly LinkResult[]): Buffer {
       to.byte(STATE.unfit);
       continue;
     }
-    const { matches, count, rejected, sorted, isGroupOpen, resume } = result;
-    to.byte(resume === undefined ? STATE.ended : isGroupOpen ? STATE.pausedInGroup : STATE.paused);
+    const { matches, subtotals, count, rejected, sorted, isGroupOpen, resume } = result;
+    const state = resume === undefined ? STATE.ended : isGroupOpen ? STATE.pausedInGroup : STATE.paused;
+    if (subtotals.length === 0) to.byte(state);
+    else to.byte(state | HAS_SUBTOTALS).blob(Buffer.from(stringifyRecord({ subtotals })));
     to.varint(count).varint(rejected).varint(sorted).varint(matches.length);
     for (const match of matches) writeMatch(to, match);
     if (resume !== undefined) to.blob(unpacked(resume.group)).varint(resume.run).blob(unpacked(resume.place));
@@ -121,8 +127,10 @@ export function decodeResults(bytes: Buffer): LinkResult[] {
 }
 
 function readResult(from: ByteReader): LinkResult {
-  const state = from.byte();
+  const head = from.byte();
+  const state = head & ~HAS_SUBTOTALS;
   if (state === STATE.unfit) return undefined;
+  const subtotals = head === state ? [] : (parseStored(from.blob().toString())['subtotals'] as Subtotal[]);
   const count = from.varint();
   const rejected = from.varint();
   const sorted = from.varint();
@@ -130,5 +138,5 @@ function readResult(from: ByteReader): LinkResult {
   for (let left = from.varint(); left > 0; left--) matches.push(readMatch(from));
   const resume =
     state === STATE.ended ? undefined : { group: packed(from.blob()), run: from.varint(), place: packed(from.blob()) };
-  return { matches, subtotals: [], count, rejected, sorted, isGroupOpen: state === STATE.pausedInGroup, resume };
+  return { matches, subtotals, count, rejected, sorted, isGroupOpen: state === STATE.pausedInGroup, resume };
 }

@@ -196,7 +196,7 @@ export class MergedEntries {
     const { reverse, source } = run;
     const keysOnly = source.index === undefined && record === 'listed';
     const page: StoredPage & Partial<JoinedPage> = source.search
-      ? await (this.words ??= new WordJoin(this.view, layout)).scan(run, source.search, range, limit)
+      ? await (this.words ??= new WordJoin(this.view, layout, this.plan)).scan(run, source.search, range, limit)
       : await this.view.scan(
           { start: layout.keyAt(range.start), end: layout.keyAt(range.end), reverse, keysOnly },
           limit,

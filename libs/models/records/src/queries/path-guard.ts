@@ -3,6 +3,7 @@ import { answerIfTooLarge, compoundPathsOf, matches, testsOf } from '../conditio
 import { checkPaths, doubtAbout, isCompound } from '../conditions/unclear-paths';
 import { FieldError, QueryError } from '../field-error';
 import { type Layout, recordOf } from '../layout';
+import { sortedPathsOf } from '../ordering';
 import type { Plan } from '../plans/planner';
 import type { Fields } from '../record-json';
 import type { StoredRow } from '../step-view';
@@ -23,7 +24,7 @@ export class PathGuard {
   ) {
     const { sources, order, query } = plan;
     const isFiltered = (path: string): boolean => sources.every(({ filter }) => compoundPathsOf(filter).includes(path));
-    this.sorted = order.map(({ field }) => field).filter(isCompound);
+    this.sorted = sortedPathsOf(order).filter(isCompound);
     this.unfiltered = [...this.sorted, ...compoundPathsOf(query.condition).filter((path) => !isFiltered(path))];
     // An index holds no record in which an array makes the path of a field unclear, so only a name with a dot can do that.
     const isIndexed = (path: string): boolean =>

@@ -1,11 +1,14 @@
 import type { Row } from '@synod/messages';
 import type { Timestamp } from '@synod/two-phase-commit';
 import type { Warn } from '@synod/runtime';
+import { wordsTestsOf } from '../conditions/condition';
 import type { Layout } from '../layout';
 import { fitsOneStep, hasFilter, type Plan, sortsInMemory } from '../plans/planner';
 import { type Course, type Mark, markAt, runsOf } from '../plans/runs';
+import { JOINED_TERMS_MAX } from '../plans/search';
 import type { RowView } from '../row-view';
 import { stepViewOf } from '../step-view';
+import { isNewAggregation } from '../totals/aggregation';
 import { decodeResult } from './remote-step';
 import type { Goal, StepLimits, StepResult } from './step';
 import { encodeStep } from './step-text';
@@ -25,6 +28,8 @@ export interface QueryScope {
   readonly admitStep?: ((bytes?: number) => void) | undefined;
   /** Result of the first step, if a node has run it along with those of other queries. */
   readonly firstStep?: StepResult | undefined;
+  /** Reader of other collections in the same snapshot. Only with it can a query depend on relations. */
+  readonly relations?: { steps(scope: QueryScope, plan: Plan, goal: Goal): Steps } | undefined;
 }
 
 /** Number of matches in a short step: a page of the default size, and the match after it. */
@@ -74,7 +79,7 @@ export class PlanSteps implements Steps {
   private async delegate(limits: StepLimits): Promise<StepResult> {
     const { plan, goal, mark } = this;
     const { view, layout, guess, admitStep } = this.scope;
-    const answer = fitsOneStep(plan)
+    const answer = nodesCanRun(view, plan, goal)
       ? await view.delegate?.(
           firstKeyOf(layout, plan, { reverse: goal.reverse, after: mark }),
           encodeStep(plan, guess, { goal, limits, mark }),
@@ -92,6 +97,20 @@ export class PlanSteps implements Steps {
     this.walk = new Walk(stepViewOf(view, layout), layout, plan, goal, mark);
     return this.walk.step(limits);
   }
+}
+
+/** Reports whether a node would run the steps of a plan as this process does. */
+export function nodesCanRun(view: RowView, plan: Plan, goal: Goal): boolean {
+  return fitsOneStep(plan) && !(view.isUpgrading?.() === true && needsThisRelease(plan, goal));
+}
+
+function needsThisRelease({ query: { condition, sort } }: Plan, { output }: Goal): boolean {
+  const searches = wordsTestsOf(condition);
+  const wordCount = searches.reduce((sum, { words, prefix }) => sum + words.length + Number(prefix !== undefined), 0);
+  if (wordCount > JOINED_TERMS_MAX || searches.some(({ hasGaps }) => hasGaps)) return true;
+  return (
+    sort.some(({ relevance }) => relevance !== undefined) || (typeof output === 'object' && isNewAggregation(output))
+  );
 }
 
 function isShort(plan: Plan, { output, positions }: Goal, { wanted }: StepLimits): boolean {

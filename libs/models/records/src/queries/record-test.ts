@@ -1,4 +1,4 @@
-import { compoundPathsOf, hasPart, matchesAsIndexed, testsOf } from '../conditions/condition';
+import { compoundPathsOf, matchesAsIndexed, testsOf, wordsTestsOf } from '../conditions/condition';
 import { weightOf, WorkLimit } from '../conditions/record-work';
 import type { Plan } from '../plans/planner';
 import type { Source } from '../plans/source';
@@ -37,11 +37,12 @@ export class RecordTest {
     this.pickers = plan.sources.map(({ filter }) => new FieldPicker(testsOf(filter).map(({ field }) => field)));
     this.filteredPaths = plan.sources.map(({ filter }) => compoundPathsOf(filter));
     const measured = typeof output === 'object' ? Object.values(output).flat() : [];
-    const splitsWords = plan.sources.some(({ filter, condition }, at, { length }) =>
-      hasPart(at < length - 1 ? condition : filter, 'words'),
+    const splitsWords = plan.sources.some(
+      ({ filter, condition }, at, { length }) => wordsTestsOf(at < length - 1 ? condition : filter).length > 0,
     );
     const tested = testsOf(plan.query.condition).map(({ field }) => field);
-    this.workPerByte = (splitsWords ? WORK.splitByte : 1) + (weightOf(tested) + measured.length) / 4;
+    const scores = plan.order.some(({ relevance }) => relevance !== undefined);
+    this.workPerByte = (splitsWords ? WORK.splitByte : 1) + Number(scores) + (weightOf(tested) + measured.length) / 4;
     this.smallBytes = new WorkLimit(tested, 'comparisons').smallBytes;
   }
 

@@ -92,7 +92,7 @@ async function runLinks(
     // The limits on wasted work hold for each parent, so the worst one decides about advice.
     const worst = found.reduce((a, b) => (b.rejected + b.sorted > a.rejected + a.sorted ? b : a));
     record.ended(goal, limits, { ...worst, resume: undefined });
-    record.returned = found.reduce((sum, { matches }) => sum + (goal.output === 'count' ? 1 : matches.length), 0);
+    record.returned = found.reduce((sum, { matches }) => sum + (goal.output === 'records' ? matches.length : 1), 0);
   }
   return encodeResults(results);
 }

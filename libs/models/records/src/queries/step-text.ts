@@ -2,7 +2,7 @@
 // client.
 import type { Timestamp } from '@synod/two-phase-commit';
 import { conditionText } from '../conditions/condition';
-import { parseOperators } from '../conditions/condition-json';
+import { parseExactOperators } from '../conditions/condition-json';
 import { CONDITION_MAX } from '../conditions/operators';
 import { QueryError } from '../field-error';
 import type { Layout } from '../layout';
@@ -63,10 +63,10 @@ export function decodeStep(layout: Layout, text: string): RemoteStep {
   );
   check(isCount(wanted) && isCount(rejectedMax) && (mark === undefined || isMark(mark)));
   check(output === 'records' || output === 'keys' || output === 'count' || isPlain(output));
-  const query = queryOf(layout, parseOperators(where), { sort: decodeSort(sort), select });
+  const query = queryOf(layout, parseExactOperators(where), { sort: decodeSort(sort), select });
   check(output === 'records' || query.sort.length === 0);
   check(positions === undefined || ((positions === 'all' || positions === 'last') && output === 'records'));
-  check(links === undefined || (mark === undefined && (output === 'records' || output === 'count')));
+  check(links === undefined || (mark === undefined && output !== 'keys'));
   check(uses === undefined || (Array.isArray(uses) && uses.every((path) => typeof path === 'string')));
   return {
     query: uses === undefined ? query : { ...query, uses },

@@ -3,16 +3,20 @@
 //   2. take the page that reaches furthest: its term is the rarest here, and its keys are the candidates
 //   3. find each candidate in the other pages, or else look it up
 // So a round passes a page of the rarest term, however common the others are. It needs no statistics, and few round trips.
+//
+// A prefix, and another index that narrows the query, join as lists of keys. They are read in proportion to the candidates, and lead once
+// they are complete and short. So a common word costs little among the few records of one customer.
 import { KEY_BYTES_MAX } from '@synod/messages';
-import { partitionPoint } from '@synod/runtime';
 import type { Range } from '../conditions/ranges';
-import { type ByteRange, type Layout, type Place, pointerTo, RECORDS } from '../layout';
+import { type ByteRange, decodeEntry, type Layout, type Place, pointerTo, RECORDS } from '../layout';
+import { narrowerSource, type Plan } from '../plans/planner';
 import { headOf } from '../plans/positions';
-import { type Run, shortened } from '../plans/runs';
+import { placesOf, type Run, shortened } from '../plans/runs';
 import type { Search, WantedTerm } from '../plans/search';
 import { placeInKey, readPlaces, type StepView, type StoredPage, type StoredRow, storedRowOf } from '../step-view';
 import { elementEnd, HIGHEST, type Packed, packed, unpacked } from '../tuple';
 import { IN_FIELD } from '../words/terms';
+import { KeyList } from './key-list';
 
 /** Candidates, as entries of the leading term. Those that fail are listed too, so that a step can end at any of them. */
 export interface JoinedPage extends StoredPage {
@@ -29,36 +33,33 @@ interface Round {
 }
 
 interface TermPage {
-  readonly wanted: WantedTerm;
+  /** Absent in the page of a list. */
+  readonly wanted?: WantedTerm;
   /** Keys in the order of reading, each with the answer whether a searched field has the term. */
   readonly keys: Map<Packed, boolean>;
   /** Last key that the page covers; undefined if it covers all. */
   readonly reach: Packed | undefined;
 }
 
-/** Keys of the records with a prefix. Their entries sort by term first, so the list helps only when it is complete. */
-interface PrefixList {
-  readonly keys: Set<Packed>;
-  next: Place;
-  sorted?: Packed[];
-}
-
 /** Number of entries in the first page, after which a rare term has mostly ended; in a later page; and in all pages of a round. */
 const ROWS_MAX = { firstPage: 128, page: 1_000, round: 4_000 } as const;
-/** Entries of a prefix that are read for each candidate, and their limits for a walk. Beyond these, only the filter tests the prefix. */
-const PREFIX = { rowsPerCandidate: 16, rowsMax: 20_000, bytesMax: 2 << 20 } as const;
+/** Entries of a list that are read for each candidate. They cost about as much as the test of its record. */
+const ROWS_PER_CANDIDATE = { prefix: 16, narrower: 4 } as const;
 /** Number of scans after which a transaction stays with the rarest term so far, because surplus ranges widen its conflicts. */
 const TRANSACTION_SCANS = 16;
 
 /** Reads the ranges of word indexes for one walk. */
 export class WordJoin {
-  private readonly prefixLists = new Map<string, PrefixList>();
+  private readonly prefixLists = new Map<string, KeyList>();
+  private readonly narrowerLists = new Map<number, KeyList | undefined>();
   private readonly rarest = new Map<Search, WantedTerm>();
-  private readonly used = { scans: 0, prefixRows: 0, prefixBytes: 0 };
+  private readonly budget = { rows: 0, bytes: 0 };
+  private scanCount = 0;
 
   constructor(
     private readonly view: StepView,
     private readonly layout: Layout,
+    private readonly plan: Plan,
   ) {}
 
   /** @param range places of the leading term */
@@ -66,10 +67,10 @@ export class WordJoin {
     const { whole, prefix } = search;
     const { source, reverse } = run;
     const lead = (whole[0] ?? prefix) as WantedTerm;
-    if (whole.length + Number(prefix !== undefined) === 1) {
-      const { rows, after } = await this.read(range.start, range.end, { reverse, limit });
-      return { rows, after, passes: rows.map((row) => isInField(row, lead) && !repeatsPrefix(row, lead)) };
-    }
+    const isSingle = whole.length + Number(prefix !== undefined) === 1;
+    // The entries of a lone prefix do not sort by key, so no list can lead them.
+    if (isSingle && (lead === prefix || this.narrowerLists.get(run.sourceNumber)?.isComplete !== true))
+      return this.scanTerm(run, lead, range, limit);
     const baseEnd = (source.index?.fields ?? []).reduce((at) => elementEnd(range.start, at), headOf(source).length);
     const base = range.start.slice(0, baseEnd);
     const head = base + lead.term;
@@ -80,7 +81,7 @@ export class WordJoin {
       reverse,
       limit: Math.min(
         limit,
-        this.used.scans === 0 ? ROWS_MAX.firstPage : ROWS_MAX.page,
+        this.scanCount === 0 ? ROWS_MAX.firstPage : ROWS_MAX.page,
         Math.ceil(ROWS_MAX.round / whole.length),
       ),
     });
@@ -94,20 +95,28 @@ export class WordJoin {
     };
   }
 
-  private async join({ sourceNumber }: Run, search: Search, round: Round): Promise<TermPage> {
+  private async scanTerm(run: Run, term: WantedTerm, range: Range, limit: number): Promise<JoinedPage> {
+    const { rows, after } = await this.read(range.start, range.end, { reverse: run.reverse, limit });
+    const narrower = await this.narrowerList(run, after === undefined ? 0 : rows.length);
+    const passes = (row: StoredRow): boolean =>
+      isInField(row, term) && !repeatsPrefix(row, term) && narrower?.keys.has(recordKeyOf(row)) !== false;
+    return { rows, after, passes: rows.map(passes) };
+  }
+
+  private async join(run: Run, search: Search, round: Round): Promise<TermPage> {
     const { whole, prefix } = search;
-    const kept = this.view.isWritable === true && this.used.scans >= TRANSACTION_SCANS && this.rarest.get(search);
+    const kept = this.view.isWritable === true && this.scanCount >= TRANSACTION_SCANS && this.rarest.get(search);
     const pages = await Promise.all((kept ? [kept] : whole).map((wanted) => this.pageOf(wanted, round)));
-    this.used.scans += pages.length;
-    let best = pages.reduce((a, b) => sparserOf(a, b, round));
-    this.rarest.set(search, best.wanted);
-    if (prefix !== undefined) {
-      const list = await this.readPrefix(sourceNumber, prefix, round, best.reach === undefined ? 0 : round.limit);
-      if (list.sorted !== undefined) {
-        best = sparserOf(best, pageIn(list.sorted, prefix, round), round);
-        for (const key of best.keys.keys()) if (!list.keys.has(key)) best.keys.set(key, false);
-      }
-    }
+    this.scanCount += pages.length;
+    const rarest = pages.reduce((a, b) => sparserOf(a, b, round));
+    this.rarest.set(search, rarest.wanted as WantedTerm);
+    const candidateCount = rarest.reach === undefined ? 0 : round.limit;
+    const lists = [
+      prefix && (await this.prefixList(run, prefix, round, candidateCount)),
+      await this.narrowerList(run, candidateCount),
+    ].filter((list) => list !== undefined);
+    const best = lists.reduce((page, list) => sparserOf(page, pageIn(list, round), round), rarest);
+    for (const { keys } of lists) for (const key of best.keys.keys()) if (!keys.has(key)) best.keys.set(key, false);
     await this.testCandidates(best, whole, pages, round);
     return best;
   }
@@ -154,34 +163,38 @@ export class WordJoin {
     return { wanted, keys, reach: after && packed(after, keyStart) };
   }
 
-  /** Extends the list of a prefix, at about the cost of testing some candidates by their records. */
-  private async readPrefix(
-    sourceNumber: number,
+  /** Extends the list of a prefix for some candidates, and returns it if it is complete. */
+  private prefixList(
+    run: Run,
     prefix: WantedTerm,
     { base }: Round,
     candidateCount: number,
-  ): Promise<PrefixList> {
-    const { layout, used, prefixLists } = this;
+  ): Promise<KeyList | undefined> {
+    const { view, layout, budget } = this;
     const head = base + prefix.term;
-    const list = prefixLists.get(`${sourceNumber}${head}`) ?? { keys: new Set<Packed>(), next: head };
-    prefixLists.set(`${sourceNumber}${head}`, list);
-    for (let left = candidateCount * PREFIX.rowsPerCandidate; left > 0 && list.sorted === undefined;) {
-      if (used.prefixRows >= PREFIX.rowsMax || used.prefixBytes >= PREFIX.bytesMax) break;
-      const { rows, after } = await this.read(list.next, head + HIGHEST, {
-        reverse: false,
-        limit: Math.min(left, ROWS_MAX.page),
-      });
-      left -= rows.length;
-      used.prefixRows += rows.length;
-      for (const row of rows) {
-        const place = layout.placeOf(row.key);
-        used.prefixBytes += place.length;
-        if (isInField(row, prefix)) list.keys.add(place.slice(elementEnd(place, base.length)));
-      }
-      if (after === undefined) list.sorted = [...list.keys].sort();
-      else list.next = `${layout.placeOf(after)}\0`;
+    const keyOf = (row: StoredRow): Packed | undefined => (isInField(row, prefix) ? recordKeyOf(row) : undefined);
+    const list = this.prefixLists.getOrInsertComputed(
+      `${run.sourceNumber}${head}`,
+      () => new KeyList({ view, layout, budget }, [{ start: head, end: head + HIGHEST, isPoint: false }], keyOf),
+    );
+    return ifComplete(list, candidateCount * ROWS_PER_CANDIDATE.prefix);
+  }
+
+  /** Does the same for the list of another index, if one narrows the query. */
+  private narrowerList(
+    { source, sourceNumber }: Run,
+    candidateCount: number,
+  ): Promise<KeyList | undefined> | undefined {
+    const { view, layout, budget, narrowerLists } = this;
+    if (candidateCount > 0 && !narrowerLists.has(sourceNumber)) {
+      const narrower = narrowerSource(this.plan, source);
+      narrowerLists.set(
+        sourceNumber,
+        narrower && new KeyList({ view, layout, budget }, placesOf(narrower), recordKeyOf),
+      );
     }
-    return list;
+    const list = narrowerLists.get(sourceNumber);
+    return list && ifComplete(list, candidateCount * ROWS_PER_CANDIDATE.narrower);
   }
 
   private read(from: Place, to: Place, { reverse, limit }: Pick<Round, 'reverse' | 'limit'>): Promise<StoredPage> {
@@ -192,16 +205,19 @@ export class WordJoin {
   }
 }
 
-function pageIn(sorted: readonly Packed[], wanted: WantedTerm, { from, to, reverse, limit }: Round): TermPage {
-  const rest = sorted.slice(
-    ...[from, to].map((bound) => partitionPoint(sorted.length, (at) => (sorted[at] as Packed) < bound)),
-  );
+async function ifComplete(list: KeyList, rowCount: number): Promise<KeyList | undefined> {
+  await list.extend(rowCount);
+  return list.isComplete ? list : undefined;
+}
+
+function recordKeyOf(entry: StoredRow): Packed {
+  return decodeEntry(entry.value).record.slice(RECORDS.length);
+}
+
+function pageIn(list: KeyList, { from, to, reverse, limit }: Round): TermPage {
+  const rest = list.between(from, to);
   const keys = (reverse ? rest.reverse() : rest).slice(0, limit);
-  return {
-    wanted,
-    keys: new Map(keys.map((key) => [key, true])),
-    reach: rest.length > limit ? keys.at(-1) : undefined,
-  };
+  return { keys: new Map(keys.map((key) => [key, true])), reach: rest.length > limit ? keys.at(-1) : undefined };
 }
 
 function sparserOf(a: TermPage, b: TermPage, round: Round): TermPage {

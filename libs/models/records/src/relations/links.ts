@@ -13,9 +13,9 @@ import { restrictionOf } from '../conditions/implication';
 import { doubtAbout } from '../conditions/unclear-paths';
 import { FieldError } from '../field-error';
 import { flatMapped } from '../flat-mapped';
+import type { Relation } from '../plans/query';
 import { type Fields, isPlain } from '../record-json';
 import { decodeTuple, NULL, type Packed, UNSORTABLE } from '../tuple';
-import type { Relation } from './relation';
 
 /** Values by which a parent names its related records: for each field of the relation one value, or the elements of an array. */
 export type Link = readonly (readonly Packed[])[];
@@ -25,7 +25,7 @@ export type Link = readonly (readonly Packed[])[];
  * include whoever lacks the field too.
  * @throws {FieldError} if a path can be read in two ways, or if two paths lead through one array
  */
-export function linkOf({ parentFields }: Relation, parent: Fields): Link | undefined {
+export function linkOf({ parentFields }: Pick<Relation, 'parentFields'>, parent: Fields): Link | undefined {
   if (parentFields.length > 1) checkNoSharedArray(parentFields, parent);
   const link = parentFields.map((field) => {
     const doubt = doubtAbout(parent, field);

@@ -3,13 +3,12 @@
 import { testsOf } from '../conditions/condition';
 import type { Declaration } from '../definition';
 import { QueryError } from '../field-error';
-import type { Relation } from './relation';
-import { needsSingleMatch } from './single-match';
+import type { Relation } from '../plans/query';
 
 /** @throws {QueryError} if the relation could bring records of another tenant unasked */
 export function checkSharedScope(relation: Relation, parent: Declaration, related: Declaration): void {
   const { name, fields, parentFields, across, query } = relation;
-  if (needsSingleMatch(relation)) return;
+  if (relation.isSingle) return;
   for (const [at, field] of parent.key.slice(0, -1).entries()) {
     if (related.key[at] !== field || at === related.key.length - 1) return;
     if ([fields, parentFields, across].some((names) => names.includes(field))) continue;

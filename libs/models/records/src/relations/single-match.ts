@@ -4,15 +4,11 @@ import { implies, restrictionOf } from '../conditions/implication';
 import { type Definition, type Index, whereOf } from '../definition';
 import { QueryError } from '../field-error';
 import type { Layout } from '../layout';
+import type { Relation } from '../plans/query';
 import { NULL } from '../tuple';
 import type { Link } from './links';
-import type { Relation } from './relation';
 
 const REMEDY = 'to take the first of several matches, pass sort';
-
-export function needsSingleMatch({ kind, query }: Relation): boolean {
-  return kind === 'one' && query.sort.length === 0;
-}
 
 /** Reports whether the joining fields and the values in `where` cover the key, or a unique index that is ready. */
 export function hasSingleMatch(relation: Relation, { key, indexes }: Definition): boolean {

@@ -44,7 +44,7 @@ it.each([
   ['"a" -b OR c*', ['a', 'b', 'or'], 'c'],
   [' ?! ', [], undefined],
 ])('the unfinished search %j needs the words %j and the prefix %j', (text, words, prefix) => {
-  expect(searchedWordsOf(text, { prefix: true })).toEqual({ words, prefix });
+  expect(searchedWordsOf(text, { prefix: true, gaps: false })).toEqual({ words, alternatives: [], prefix });
 });
 
 it('a word may fill a whole record', () => {

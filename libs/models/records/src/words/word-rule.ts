@@ -8,8 +8,17 @@ import { IGNORED, PAIRED, REPLACEMENTS, SEPARATORS, SHIFTS } from './characters'
 /** Words that a text must have. */
 export interface SearchedWords {
   readonly words: readonly string[];
+  /** Lists of pairs, of each of which the text must have one. */
+  readonly alternatives: readonly (readonly string[])[];
   /** Beginning of one more word. */
   readonly prefix: string | undefined;
+}
+
+export interface SearchOptions {
+  /** Whether the last word may be unfinished. */
+  readonly prefix: boolean;
+  /** Whether a run of paired characters may consist of several words. Otherwise it needs all its pairs. */
+  readonly gaps: boolean;
 }
 
 interface Rule {
@@ -24,6 +33,7 @@ const FOLDABLE = /[^\0-@[-\x7f]/gu;
 const JAMO = /[\u1100-\u1112][\u1161-\u1175][\u11a8-\u11c2]?/g;
 /** Paired character, with the mark of a voiced kana. */
 const CHARACTER = /.[\u3099\u309a]?/gu;
+const IDEOGRAPH = /^[\u3400-\u9fff\uf900-\ufaff\u{20000}-\u{3ffff}]/u;
 
 let compiled: Rule | undefined;
 
@@ -40,15 +50,43 @@ export function wordsIn(texts: readonly string[]): Set<string> {
   return words;
 }
 
-/** Returns the words of a search. With `prefix`, its last word may be unfinished. */
-export function searchedWordsOf(text: string, options: { readonly prefix: boolean }): SearchedWords {
+/** Returns the words of a search. */
+export function searchedWordsOf(text: string, options: SearchOptions): SearchedWords {
   const runs = runsIn(text);
-  const last = options.prefix && pairedCharactersOf(runs.at(-1) ?? '') === undefined ? runs.pop() : undefined;
-  const words = runs.flatMap((run) => {
+  const prefix = options.prefix && pairedCharactersOf(runs.at(-1) ?? '') === undefined ? runs.pop() : undefined;
+  const lists = runs.flatMap((run) => {
     const characters = pairedCharactersOf(run) ?? [run];
-    return characters.length === 1 ? characters : pairsOf(characters);
+    if (characters.length === 1) return [characters];
+    return options.gaps ? demandsWithGaps(characters) : pairsOf(characters).map((pair) => [pair]);
   });
-  return { words: [...new Set(words)], prefix: last };
+  const words = new Set(lists.filter(({ length }) => length === 1).flat());
+  const open = lists.filter((list) => !list.some((word) => words.has(word)));
+  return { words: [...words], alternatives: [...new Map(open.map((list) => [list.join(), list])).values()], prefix };
+}
+
+/** Returns the words of a text in their order, with each paired character as a word. */
+export function tokensIn(text: string): string[] {
+  return runsIn(text).flatMap((run) => pairedCharactersOf(run) ?? run);
+}
+
+/** Returns the tokens of a search, and appends `mark` to the last. */
+export function typedTokensOf(text: string, mark: string): string[] {
+  return tokensIn(text).map((token, at, { length }) => (at === length - 1 ? token + mark : token));
+}
+
+/**
+ * Returns lists of words, of each of which a record must have one. The person has typed no spaces, so the run may be cut anywhere into words
+ * of two characters or more. A Chinese character may be a word by itself too, but not beside another such word: that would find 海上 for 上海.
+ */
+function demandsWithGaps(characters: readonly string[]): string[][] {
+  const pairs = pairsOf(characters);
+  const pairsAt = (first: number, last: number): string[] => pairs.slice(Math.max(0, first - 1), last + 1);
+  const covering = characters.flatMap((character, at) => {
+    if (!IDEOGRAPH.test(character)) return [pairsAt(at, at)];
+    return IDEOGRAPH.test(characters[at + 1] ?? '') ? [pairsAt(at, at + 1)] : [];
+  });
+  const paired = new Set(covering.flatMap((list) => (list.length === 1 ? (list[0]?.match(CHARACTER) ?? []) : [])));
+  return [...covering, ...characters.filter((character) => !paired.has(character)).map((character) => [character])];
 }
 
 function runsIn(text: string): string[] {

@@ -11,6 +11,7 @@ import {
   type Fields,
   packed,
   reachOf,
+  relationsReadBy,
   type Selection,
   withoutRelations,
   withoutVersions,
@@ -26,6 +27,7 @@ import { begin, PAGE_OPTIONS, pageRequestOf } from '../options';
 import { recordPageOf } from '../query';
 import { contextOf, openTargets, type Target } from '../relations/target';
 import { ChangeRouter } from './change-router';
+import { needsOldRecords } from './related';
 import { countQuestion, pageQuestion, type Question } from './results';
 import { type ChangeSource, SharedQuery } from './shared-query';
 import { Subscriber } from './subscriber';
@@ -75,7 +77,7 @@ export function liveCounts(
   const ask = (): Question<number> => {
     const limit = options.limit ?? Infinity;
     if (limit !== Infinity) checkInteger(limit, 'limit', 1);
-    return countQuestion(limit);
+    return countQuestion(selection, limit);
   };
   return endable((ending) =>
     follow(context, ending, { selection, options, optionNames: ['limit'], ask, copy: Number }),
@@ -89,7 +91,7 @@ async function* follow<V, T>(context: Context, ending: Ending, loop: Loop<V, T>)
   const call = ending.join(begin(context, loop.options, loop.optionNames));
   const { signal, timeoutUs } = call;
   try {
-    if (loop.selection.include.length > 0) await openTargets(context, loop.selection, call);
+    if (relationsReadBy(loop.selection).length > 0) await openTargets(context, loop.selection, call);
   } catch (error) {
     if (signal.aborted || calls.closed.aborted) return;
     throw error;
@@ -135,29 +137,32 @@ function share<V>(
       context,
       withoutVersions(query),
       question,
-      [own, ...relatedSources(context, selection, condition, life)],
+      [own, ...relatedSources(context, selection, condition, life, 'included')],
       life,
     );
   });
 }
 
 /**
- * Returns a source for each relation, in the order of `allRelations`.
+ * Returns a source for each relation, in the order of `relatedDependencies`.
  * @param parents condition that all parents match
+ * @param role `deciding` if the parents are read for the condition or the order of another query
  */
 function relatedSources(
   { declared }: Context,
-  { include }: Selection<Target>,
+  selection: Selection<Target>,
   parents: Condition,
   life: AbortController,
+  role: 'included' | 'deciding',
 ): ChangeSource[] {
-  return include.flatMap((relation) => {
+  return relationsReadBy(selection).flatMap((relation, at) => {
     const context = contextOf(relation.target);
     const reach = reachOf(relation, parents, declared.key);
     const router = routerOf(context, prefixOf(context, reach), life);
+    const own = at < selection.include.length ? role : 'deciding';
     return [
-      { router, needsOldRecords: relation.kind === 'countOf' },
-      ...relatedSources(context, relation, reach, life),
+      { router, needsOldRecords: own === 'deciding' || needsOldRecords(relation) },
+      ...relatedSources(context, relation, reach, life, own),
     ];
   });
 }

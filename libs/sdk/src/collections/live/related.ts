@@ -1,4 +1,6 @@
 import {
+  decidingRelations,
+  elementsAt,
   type Fields,
   isUnclear,
   type JoinedRow,
@@ -7,6 +9,7 @@ import {
   LinkLookup,
   matches,
   type Relation,
+  relationsReadBy,
   type Selection,
   unionOf,
 } from '@synod/records';
@@ -14,9 +17,12 @@ import { contextOf, type Target } from '../relations/target';
 import type { Dependency } from './dependency';
 import type { Transition } from './transitions';
 
-/** Returns a dependency for each relation of a page, in the order of `allRelations`. */
-export function relatedDependencies({ include }: Selection<Target>, parents: readonly JoinedRow[]): Dependency[] {
-  return include.flatMap((relation, at) => {
+/** Returns a dependency for each relation of a result, in the order of `relationsReadBy`, and each before those of its own relations. */
+export function relatedDependencies(
+  { include, query }: Selection<Target>,
+  parents: readonly JoinedRow[],
+): Dependency[] {
+  const included = include.flatMap((relation, at) => {
     const found = [...new Set(parents.flatMap(({ related }) => related[at] ?? []))];
     const rows = found.flatMap((each) => each.rows);
     return [
@@ -28,6 +34,28 @@ export function relatedDependencies({ include }: Selection<Target>, parents: rea
       ...relatedDependencies(relation, rows),
     ];
   });
+  return [...included, ...(decidingRelations(query) as Relation<Target>[]).flatMap(decidingDependencies)];
+}
+
+/** Reports whether the old form of a record can tell that its change concerns an included relation. */
+export function needsOldRecords({ kind }: Relation): boolean {
+  return kind !== 'one' && kind !== 'many';
+}
+
+/** A relation that chooses or orders the parents also concerns those outside the result, so any record that meets its `where` may matter. */
+function decidingDependencies(relation: Relation<Target>): Dependency[] {
+  const { kind, query, fields } = relation;
+  const { condition } = query;
+  const isMatch = (record: Fields | undefined): record is Fields => record !== undefined && matches(condition, record);
+  const linkOf = (record: Fields): string =>
+    JSON.stringify(fields.map((field) => elementsAt(record, { field, ignoreCase: false })));
+  const affects = ({ before, after }: Transition): boolean => {
+    if ([before, after].some((record) => record !== undefined && isUnclear(condition, record))) return true;
+    if (!isMatch(before) || !isMatch(after)) return isMatch(before) || isMatch(after);
+    return kind !== 'countOf' || query.related !== undefined || linkOf(before) !== linkOf(after);
+  };
+  const own: Dependency = { condition, places: [], absorb: (transitions) => !transitions.some(affects) };
+  return [own, ...relationsReadBy(relation).flatMap(decidingDependencies)];
 }
 
 function dependencyOf(relation: Relation<Target>, links: readonly Link[], rows: readonly JoinedRow[]): Dependency {
@@ -40,7 +68,9 @@ function dependencyOf(relation: Relation<Target>, links: readonly Link[], rows: 
   const affects = ({ place, before, after }: Transition): boolean => {
     // The next read refuses such a record. An error here would end the loops of other queries too.
     if ([before, after].some((record) => record !== undefined && isUnclear(condition, record))) return true;
-    if (relation.kind === 'countOf') return parentsOf(before) !== parentsOf(after);
+    if (relation.kind === 'countOf' && relation.query.related === undefined)
+      return parentsOf(before) !== parentsOf(after);
+    if (needsOldRecords(relation) && parentsOf(before) !== '') return true;
     return places.has(place) || parentsOf(after) !== '';
   };
   return { condition, places, absorb: (transitions) => !transitions.some(affects) };

@@ -1,6 +1,5 @@
 import type { Row } from '@synod/messages';
 import {
-  allRelations,
   conditionText,
   countMatches,
   doubtAbout,
@@ -18,11 +17,15 @@ import {
   positionIn,
   type QueryScope,
   readPage,
+  relatedText,
   type Relation,
+  relationsReadBy,
   type Selection,
+  sortedPathsOf,
+  sortsByRelation,
 } from '@synod/records';
 import { isSame } from '../../schema/paths';
-import { contextOf, type Target } from '../relations/target';
+import { contextOf, relationsIn, type Target } from '../relations/target';
 import type { Dependency } from './dependency';
 import { relatedDependencies } from './related';
 import type { Transition } from './transitions';
@@ -39,7 +42,7 @@ export interface Question<V> {
 /** Result of one read. */
 export interface Result<V> extends Dependency {
   readonly value: V;
-  /** Dependencies on the collection of each relation, in the order of `allRelations`. */
+  /** Dependencies on the collection of each relation; see `relatedDependencies`. */
   readonly related?: readonly Dependency[];
 }
 
@@ -56,14 +59,12 @@ export function pageQuestion(selection: Selection<Target>, request: PageRequest)
   // A page does not know the records that it has skipped. Only the old form of a record shows that it was one of them.
   const skips = (request.skip ?? 0) > 0;
   return {
-    name: `page ${JSON.stringify([request, selection.select, allRelations(selection).map(identityOf)])}`,
+    name: `page ${JSON.stringify([request, selection.select, relationsIdentityOf(selection)])}`,
     needsOldRecords: skips,
     async read(scope, plan) {
-      const page = await readPage(scope, plan, request);
-      const inclusion = new Inclusion<Target>(scope.layout, (target, read) =>
-        read(contextOf(target).reader, scope.view),
-      );
-      const joined = await inclusion.join(selection, page.rows);
+      const relations = relationsIn(scope.view);
+      const page = await readPage({ ...scope, relations }, plan, request);
+      const joined = await new Inclusion(scope.layout, relations).join(selection, page.rows);
       return {
         ...pageDependency(scope, page),
         value: { ...page, joined },
@@ -78,17 +79,27 @@ export function pageQuestion(selection: Selection<Target>, request: PageRequest)
   };
 }
 
-/** Returns a value whose JSON is the same for equal relations. */
-function identityOf({ target, query, include, ...rest }: Relation<Target>): unknown {
-  const { layout, declared } = contextOf(target);
-  return [layout.name, declared.key, { ...query, condition: conditionText(query.condition) }, include.length, rest];
+/** Returns a value whose JSON is the same for queries with equal relations. */
+function relationsIdentityOf(selection: Selection<Target>): unknown {
+  const { include, query } = selection;
+  return [include.length, relatedText(query, conditionText), relationsReadBy(selection).map(identityOf)];
 }
 
-export function countQuestion(limit: number): Question<number> {
+function identityOf(relation: Relation<Target>): unknown {
+  const { target, query, include: _, ...rest } = relation;
+  const { layout, declared } = contextOf(target);
+  const own = { ...query, condition: conditionText(query.condition), related: undefined, sortRelations: undefined };
+  return [layout.name, declared.key, own, rest, relationsIdentityOf(relation)];
+}
+
+export function countQuestion(selection: Selection<Target>, limit: number): Question<number> {
   return {
-    name: `count ${limit}`,
+    name: `count ${limit} ${JSON.stringify(relationsIdentityOf(selection))}`,
     needsOldRecords: true,
-    read: async (scope, plan) => countResult(plan, await countMatches(scope, plan, limit), limit),
+    async read(scope, plan) {
+      const count = await countMatches({ ...scope, relations: relationsIn(scope.view) }, plan, limit);
+      return countResult(plan, count, limit, relatedDependencies(selection, []));
+    },
     isSame: (a, b) => a === b,
   };
 }
@@ -104,7 +115,8 @@ function pageDependency({ layout }: QueryScope, page: FoundPage): Dependency {
     if (isUnclear(plan.query.condition, record)) return true;
     const position = positionIn(plan, place, record);
     if (position === undefined) return false;
-    if (plan.order.some(({ field }) => doubtAbout(record, field) !== undefined)) return true;
+    if (sortsByRelation(plan.query) || sortedPathsOf(plan.order).some((path) => doubtAbout(record, path) !== undefined))
+      return true;
     return (low === undefined || position > low) && (high === undefined || position < high);
   };
   const affects = ({ place, before, after }: Transition): boolean =>
@@ -112,7 +124,12 @@ function pageDependency({ layout }: QueryScope, page: FoundPage): Dependency {
   return { condition: plan.query.condition, places, absorb: (transitions) => !transitions.some(affects) };
 }
 
-function countResult({ query: { condition } }: Plan, counted: number, limit: number): Result<number> {
+function countResult(
+  { query: { condition } }: Plan,
+  counted: number,
+  limit: number,
+  related: readonly Dependency[],
+): Result<number> {
   const weightOf = (record: Fields | undefined): number => Number(record !== undefined && matches(condition, record));
   const isRefused = (record: Fields | undefined): boolean => record !== undefined && isUnclear(condition, record);
   const isLowerBound = counted >= limit;
@@ -123,8 +140,11 @@ function countResult({ query: { condition } }: Plan, counted: number, limit: num
     },
     condition,
     places: [],
+    related,
     absorb(transitions) {
       if (transitions.some(({ before, after }) => isRefused(before) || isRefused(after))) return false;
+      // A record does not show whether it has related records.
+      if (related.length > 0) return transitions.every(({ before, after }) => weightOf(before) + weightOf(after) === 0);
       const next = transitions.reduce((sum, { before, after }) => sum + weightOf(after) - weightOf(before), count);
       if (isLowerBound && next < limit) return false;
       count = next;

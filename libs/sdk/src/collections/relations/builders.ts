@@ -1,12 +1,15 @@
-import { Layout, RelationCall } from '@synod/records';
+import { Layout, Operator as Call, RelationCall } from '@synod/records';
+import type { QueryPath, QueryValue, RelationMatch } from '../../api/conditions';
 import type { SelectedRecord } from '../../api/queries';
 import type {
+  HasOptions,
   IncludingRecord,
   RelatedCollection,
   Relation,
   RelationFields,
   RelationOptions,
   Relations,
+  TotalOptions,
 } from '../../api/relations';
 import { invalid } from '../../arguments';
 import { isTarget } from './target';
@@ -69,13 +72,83 @@ export const countOf: <T, const On extends Readonly<Record<string, string>>>(
   options?: Pick<RelationOptions<T>, 'where' | 'limit' | 'scan' | 'index' | 'unchecked' | 'across'>,
 ) => Relation<number, On[keyof On]> = relation('countOf');
 
-function relation(kind: 'one' | 'many' | 'countOf'): (...args: unknown[]) => never {
-  return (collection, on, options, ...surplus) => {
+/**
+ * Includes the sum of a field of the related records; 0 if there is none. Numbers are added exactly, as in `aggregate`.
+ * @example
+ * ```ts
+ * const sales = await synod.collection('sales', { key: ['bookId', 'id'] });
+ * const books = await synod.collection('books', { key: ['id'] });
+ * const revenue = sumOf(sales, { bookId: 'id' }, 'cents');
+ * console.log(await books.find({}, { include: { revenue }, sort: { revenue: 'desc' } }).page({ limit: 10 }));
+ * ```
+ */
+export const sumOf: <T, const On extends Readonly<Record<string, string>>, Field extends QueryPath<T, number | bigint>>(
+  collection: RelatedCollection<T>,
+  on: RelationFields<T, On>,
+  field: Field,
+  options?: TotalOptions<T>,
+) => NoInfer<Relation<bigint extends QueryValue<T, Field> ? bigint | number : number, On[keyof On]>> = relation(
+  'sumOf',
+  2,
+);
+
+/**
+ * Includes the lowest value of a field of the related records; null if there is none.
+ * @example
+ * ```ts
+ * const offers = await synod.collection('offers', { key: ['bookId', 'id'] });
+ * const books = await synod.collection('books', { key: ['id'] });
+ * console.log(await books.find({}, { include: { from: minOf(offers, { bookId: 'id' }, 'cents') } }).toArray());
+ * ```
+ */
+export const minOf: <T, const On extends Readonly<Record<string, string>>, Field extends QueryPath<T>>(
+  collection: RelatedCollection<T>,
+  on: RelationFields<T, On>,
+  field: Field,
+  options?: TotalOptions<T>,
+) => NoInfer<Relation<QueryValue<T, Field> | null, On[keyof On]>> = relation('minOf', 2);
+
+/**
+ * Includes the highest value of a field of the related records; null if there is none.
+ * @example
+ * ```ts
+ * const loans = await synod.collection('loans', { key: ['bookId', 'id'] });
+ * const books = await synod.collection('books', { key: ['id'] });
+ * console.log(await books.find({}, { include: { lentAt: maxOf(loans, { bookId: 'id' }, 'at') } }).toArray());
+ * ```
+ */
+export const maxOf: typeof minOf = relation('maxOf', 2);
+
+/**
+ * Matches the records for which `one` or `many` finds a record. It is a whole condition, and combines with `allOf`, `anyOf` and `not`.
+ * @example
+ * ```ts
+ * const writers = await synod.collection('writers', { key: ['id'] });
+ * const books = await synod.collection('books', { key: ['id'], indexes: { byWriter: ['writerId'] } });
+ * const irish = one(writers, { id: 'writerId' }, { where: { country: 'IE' } });
+ * console.log(await books.find(allOf({ inStock: true }, has(irish))).page({ limit: 20 }));
+ * console.log(await writers.find(not(has(many(books, { writerId: 'id' })))).count());
+ * ```
+ */
+export const has: <Field>(
+  relation: Relation<object | null, Field>,
+  options?: HasOptions,
+) => RelationMatch<NoInfer<Field>> = (...operands: readonly unknown[]) => new Call('has', operands) as never;
+
+/** @param operandCount number of arguments after the joining fields */
+function relation(
+  kind: ConstructorParameters<typeof RelationCall>[0],
+  operandCount = 1,
+): (...args: unknown[]) => never {
+  return (collection, on, ...operands) => {
     if (!isTarget(collection))
       throw invalid(
         `${kind} takes a collection first: await it, and pass it without in(tx), because it joins the query's transaction`,
       );
-    if (surplus.length > 0) throw invalid(`${kind}(collection, on, options) takes no argument 4`);
-    return new RelationCall(kind, new Layout(collection.name), collection, on, options) as never;
+    if (operands.length > operandCount)
+      throw invalid(
+        `${kind}(collection, on, ${operandCount > 1 ? 'field, ' : ''}options) takes no argument ${3 + operandCount}`,
+      );
+    return new RelationCall(kind, new Layout(collection.name), collection, on, ...operands) as never;
   };
 }

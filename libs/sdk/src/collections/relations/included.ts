@@ -23,6 +23,9 @@ const results = new WeakMap<object, Fields>();
 /** Name of the relation that has given an object or an array. */
 const related = new WeakMap<object, string>();
 
+/** Number of characters by which a trace knows a minimum or a maximum. */
+const TRACE_LENGTH_MAX = 64;
+
 /** Remembers the results with relations that one connection has returned last. */
 export class IncludedResults {
   /** Traces of the relations that differed from the stored values. */
@@ -95,7 +98,9 @@ export function refuseIncluded(context: OpenCollection, record: unknown): void {
 /** Returns a text such as `3 replies` or `null author` for a value that a relation can give. An array of ids has none. */
 function traceOf(name: string, value: unknown): string | undefined {
   if (value === null || typeof value === 'number') return `${value} ${name}`;
-  if (!Array.isArray(value)) return isPlain(value) ? `record ${name}` : undefined;
+  if (isPlain(value)) return `record ${name}`;
+  if (!Array.isArray(value))
+    return value === undefined ? undefined : `${typeof value} ${String(value).slice(0, TRACE_LENGTH_MAX)} ${name}`;
   if (value.length === 0) return `no ${name}`;
   return isPlain(value[0]) ? `records ${name}` : undefined;
 }

@@ -266,7 +266,7 @@ it(
     const self = one(things, { id: 'id' });
     const find = (include: unknown) => (): unknown => things.find({}, { include: include as never });
     for (const a of [true, undefined, { 'synod.relation': {} }, { ...self }])
-      expect(find({ a })).toThrow('needs one, many or countOf');
+      expect(find({ a })).toThrow('needs one, many, countOf or a total');
     expect(find(['a'])).toThrow('pass an object');
     expect(find({ ['__proto__']: self })).toThrow('only fields at the top');
     expect(find(Object.fromEntries(numbered(17).map((_, at) => [at, self])))).toThrow('over 16 relations');
@@ -303,14 +303,13 @@ it(
 );
 
 it(
-  'a condition, a sort and a total refuse the name of a relation, unless it is the joining field',
+  'a condition and a report refuse the name of a relation, unless it is the joining field',
   inMemory(async ({ synod }) => {
     const { users, posts, comments } = await blog(synod);
     const include = { n: countOf(comments, { postId: 'id' }), authorId: one(users, { id: 'authorId' }) };
     for (const call of [
       () => posts.find({ n: gte(1) }, { include }).toArray(),
       () => posts.find({ 'authorId.name': 'u1' }, { include }).toArray(),
-      () => posts.find({}, { include, sort: { n: 'desc' } }).toArray(),
       () => posts.find({}, { include }).aggregate({ sum: ['n'] }),
     ])
       await expect(Promise.resolve().then<unknown>(call)).rejects.toThrow('names the relation');

@@ -15,6 +15,7 @@ import {
   type Query,
   progressPlace,
   recordOf,
+  type Selection,
 } from '@synod/records';
 import { type Call, SynodError, waitFor } from '@synod/runtime';
 import { BATCH, type TransactionRows } from '@synod/store-client';
@@ -25,6 +26,7 @@ import { type Context, inSnapshot } from '../context';
 import { beginSteps, flagOf } from '../options';
 import { isSame } from '../../schema/paths';
 import { refuseIncluded } from '../relations/included';
+import { openTargets, type Target } from '../relations/target';
 import { argumentOf, updatedDraft } from '../writes/draft';
 import { checkErasesNothing, checkLeavesNoDoubt } from '../writes/erasures';
 import { type Decide, Decisions } from './decisions';
@@ -72,14 +74,16 @@ export function bulkDecision(context: Context, query: Query, { apply, isAllUndef
 
 export async function updateMany(
   context: Context,
-  query: Query,
+  selection: Selection<Target>,
   given: unknown,
   options: UpdateManyOptions = {},
 ): Promise<BulkProgress> {
+  const { query } = selection;
   const decide = bulkDecision(context, query, changeOf(context, given));
   const nextCall = beginSteps(context, options, [...OPTIONS, 'concurrency', 'dryRun']);
   const { concurrency = Infinity } = options;
   if (concurrency !== Infinity) checkInteger(concurrency, 'concurrency', 1);
+  if (query.related !== undefined) await openTargets(context, selection, nextCall());
   const decisions = new Decisions(context, decide, Math.min(concurrency, BATCH.records));
   const task: BulkTask = {
     query,
@@ -102,7 +106,14 @@ export async function updateMany(
   return typeof options.id === 'string' ? context.bulkIds.run(context, options.id, given, work) : work();
 }
 
-export function deleteMany(context: Context, query: Query, options: BulkOptions = {}): Promise<BulkProgress> {
+export async function deleteMany(
+  context: Context,
+  selection: Selection<Target>,
+  options: BulkOptions = {},
+): Promise<BulkProgress> {
+  const { query } = selection;
+  const nextCall = beginSteps(context, options, OPTIONS);
+  if (query.related !== undefined) await openTargets(context, selection, nextCall());
   const task: BulkTask = {
     query,
     // A conditional write cannot check that a range has no children.
@@ -110,7 +121,7 @@ export function deleteMany(context: Context, query: Query, options: BulkOptions 
     plan: (row) => plannedWrite(context, context.layout.placeOf(row.key), row, { draft: undefined }),
     visit: (tx, rows, _definition, plan) => deleteBatch(context, tx, rows, plan),
   };
-  return editMany(context, task, beginSteps(context, options, OPTIONS), options);
+  return editMany(context, task, nextCall, options);
 }
 
 /**
@@ -125,7 +136,8 @@ async function deleteBatch(
 ): Promise<number> {
   const places = new Set(rows.map(({ key }) => layout.placeOf(key)));
   const takesAlong = (child: Row): boolean => {
-    const isMatch = matches(plan.query.condition, recordOf(child));
+    // A child's relations are not at hand here, so it waits for its own turn.
+    const isMatch = plan.query.related === undefined && matches(plan.query.condition, recordOf(child));
     if (isMatch) places.add(layout.placeOf(child.key));
     return isMatch;
   };

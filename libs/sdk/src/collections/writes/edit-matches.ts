@@ -9,19 +9,21 @@ import {
   type Fields,
   matches,
   naming,
-  type Query,
   recordOf,
+  type Selection,
 } from '@synod/records';
 import type { Call } from '@synod/runtime';
 import type { BulkProgress } from '../../api/collections';
 import type { Context } from '../context';
+import { Joiner } from '../relations/joiner';
+import type { Target } from '../relations/target';
 import type { TransactionScope } from '../scope';
 import { bulkDecision } from '../upkeep/bulk';
 
 export async function updateMatches(
   context: Context,
   scope: TransactionScope,
-  query: Query,
+  selection: Selection<Target>,
   given: unknown,
   call: Call,
 ): Promise<BulkProgress> {
@@ -35,29 +37,36 @@ export async function updateMatches(
       'in a transaction, the function of updateMany must not return a promise',
     );
   };
-  return editMatches(context, scope, query, bulkDecision(context, query, { ...change, apply: applyAtOnce }), call);
+  return editMatches(
+    context,
+    scope,
+    selection,
+    bulkDecision(context, selection.query, { ...change, apply: applyAtOnce }),
+    call,
+  );
 }
 
 export function deleteMatches(
   context: Context,
   scope: TransactionScope,
-  query: Query,
+  selection: Selection<Target>,
   call: Call,
 ): Promise<BulkProgress> {
-  return editMatches(context, scope, query, () => ({ draft: undefined }), call);
+  return editMatches(context, scope, selection, () => ({ draft: undefined }), call);
 }
 
 async function editMatches(
   context: Context,
   scope: TransactionScope,
-  query: Query,
+  selection: Selection<Target>,
   decide: (row: Row) => ReturnType<Edit['decide']>,
   call: Call,
 ): Promise<BulkProgress> {
-  const { layout, reader } = context;
-  const { view } = await scope.open(() => call);
+  const { layout } = context;
+  const joiner = new Joiner(context, scope, selection);
+  const { view } = await joiner.open(() => call);
   if (view.isWritable !== true) throw layout.error('invalid-argument', 'a snapshot cannot write; use a transaction');
-  return reader.run(view, { ...query, select: undefined }, async (queryScope, plan) => {
+  return joiner.run(view, { ...selection.query, select: undefined }, async (queryScope, plan) => {
     const execution = new Execution(queryScope, plan, { output: 'keys', reverse: false });
     const places = new Set<Edit['place']>();
     while (execution.goesOn()) {

@@ -7,14 +7,15 @@
 //                confirmed them: after a mismatch, or after a batch that wrote nothing.
 //   transaction  after a mismatch, and for the records that cannot be planned
 import { type ReadVersion, type Row, TRANSACTION_KEYS_MAX, type Write } from '@synod/messages';
-import { Execution, type Match, type Plan, type PlannedWrite } from '@synod/records';
+import { Execution, type Match, type Plan, type PlannedWrite, relationsBy } from '@synod/records';
 import { type Call, tooLarge, waitFor } from '@synod/runtime';
 import { BATCH, BatchWriter, SnapshotView, TransactionRows } from '@synod/store-client';
 import type { Timestamp } from '@synod/two-phase-commit';
 import { type Context, hasKind } from '../../context';
+import { contextOf, relationsIn, type Target } from '../../relations/target';
 import { newestRow } from '../../writes/single-write';
 import type { SameCollection } from './same-collection';
-import { matching, present, type Progress, progressIn, type SweepTask } from './task';
+import { matching, matchingWith, present, type Progress, progressIn, type SweepTask } from './task';
 
 export interface BatchParts {
   readonly context: Context;
@@ -83,7 +84,7 @@ export class Batches {
     const { layout, pageRows } = context;
     let { after } = this.progress;
     const list = (output: 'records' | 'keys'): Execution =>
-      new Execution({ view, layout }, plan, { output, reverse: false, after });
+      new Execution({ view, layout, relations: relationsIn(view) }, plan, { output, reverse: false, after });
     let output = this.wantedOutput();
     for (let execution = list(output); execution.goesOn();) {
       const listed = await execution.next(pageRows);
@@ -104,8 +105,10 @@ export class Batches {
   }
 
   private canPlan(): boolean {
-    const { context, task } = this.parts;
+    const { context, task, plan } = this.parts;
     const { known } = context.reader;
+    // A conditional write cannot check that the related records are still the same.
+    if (plan.query.related !== undefined) return false;
     return known !== undefined && task.needsTransactions?.(known.definition) !== true;
   }
 
@@ -249,7 +252,11 @@ export class Batches {
         const [definitionRow, ...read] = await tx.read(progressKey ? [...keys, progressKey] : keys);
         const definition = await collection.definitionIn(definitionRow);
         if (progressKey !== undefined && !this.isOwn(progressIn(read.pop()))) return undefined;
-        const rows = matching(plan, read);
+        const relations = relationsBy<Target>((target, readRelated) => {
+          const related = contextOf(target);
+          return readRelated(related.reader, new TransactionRows(related, buffered).view());
+        });
+        const rows = await matchingWith(relations, layout, plan, read);
         const count = await this.readyCount(rows);
         const changed = await task.visit(tx, present(rows.slice(0, count)), definition, plan);
         // A transaction has room for more index entries, but such a commit holds up the shard's other writers.

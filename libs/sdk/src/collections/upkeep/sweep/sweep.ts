@@ -1,14 +1,15 @@
 import type { Row } from '@synod/messages';
 import {
   ALL_RECORDS,
-  chosenPlan,
   conditionText,
+  continuedPlan,
   Execution,
   hasFilter,
   keepsPositions,
   type Plan,
   planOf,
   rehearse,
+  relatedText,
   storedRangeOf,
 } from '@synod/records';
 import { type Call, crc32, pause } from '@synod/runtime';
@@ -17,11 +18,12 @@ import type { Timestamp } from '@synod/two-phase-commit';
 import type { BulkProgress } from '../../../api/collections';
 import { isSame } from '../../../schema/paths';
 import { type Context, hasKind, warnOf } from '../../context';
+import { relationsIn } from '../../relations/target';
 import { newestRow } from '../../writes/single-write';
 import { Batches } from './batches';
 import { Forecast } from './forecast';
 import { SameCollection } from './same-collection';
-import { type Counts, matching, present, type Progress, progressIn, type SweepTask } from './task';
+import { type Counts, matchingWith, present, type Progress, progressIn, type SweepTask } from './task';
 
 /** Goes through the records of a plan in a snapshot. Returns undefined if another process has advanced the progress. */
 type Walk = (view: SnapshotView, plan: Plan, start: Progress, age: 'old' | 'new') => Promise<Progress | undefined>;
@@ -66,10 +68,14 @@ export class Sweep {
   async preview(now: SnapshotView, look: (rows: readonly Row[]) => Promise<void>): Promise<boolean> {
     const { layout } = this.context;
     const list: Walk = async (view, plan, start) => {
-      const execution = new Execution({ view, layout }, plan, { output: 'keys', reverse: false, after: start.after });
+      const execution = new Execution({ view, layout, relations: relationsIn(view) }, plan, {
+        output: 'keys',
+        reverse: false,
+        after: start.after,
+      });
       while (execution.goesOn()) {
         const keys = (await execution.next(BATCH.records)).map(({ row }) => row.key);
-        await look(present(matching(plan, await now.read(keys))));
+        await look(present(await matchingWith(relationsIn(now), layout, plan, await now.read(keys))));
       }
       return start;
     };
@@ -109,9 +115,9 @@ export class Sweep {
         `the id belongs to a change of ${progress.fields.join(', ')}; choose a new one`,
       );
     if (progress.done) return progress;
-    const plan = chosenPlan(
-      best.definition,
-      { ...best.query, scan: true, select: undefined },
+    const plan = continuedPlan(
+      layout,
+      { ...best, query: { ...best.query, scan: true, select: undefined } },
       progress.choice ?? choice,
     );
     if (plan === undefined)
@@ -128,9 +134,13 @@ export class Sweep {
       const view = new SnapshotView(store.reader, readTs, this.nextCall);
       const work = (): ReturnType<Walk> => walk(view, plan, progress, hasFirst ? 'old' : 'new');
       // The count of a scan with a filter would read all records once more.
-      const isCounted = this.task.onProgress !== undefined && !(best.query.scan && plan.sources.some(hasFilter));
+      const isCounted =
+        this.task.onProgress !== undefined &&
+        !(best.query.scan && (plan.sources.some(hasFilter) || plan.query.related !== undefined));
       return await store.holds.during(readTs, () =>
-        isCounted ? this.forecast.during({ view, layout }, plan, { ...progress, visited }, work) : work(),
+        isCounted
+          ? this.forecast.during({ view, layout, relations: relationsIn(view) }, plan, { ...progress, visited }, work)
+          : work(),
       );
     } catch (error) {
       // The next round finds that the snapshot has gone.
@@ -151,7 +161,9 @@ export class Sweep {
     const checksum = (...identity: string[]): number =>
       crc32(Buffer.from(JSON.stringify([...identity, this.task.visitsOnce === true])));
     if (choice !== undefined)
-      return this.task.query === ALL_RECORDS ? undefined : checksum(conditionText(plan.query.condition));
+      return this.task.query === ALL_RECORDS
+        ? undefined
+        : checksum(conditionText(plan.query.condition) + relatedText(plan.query, conditionText));
     const range = storedRangeOf(plan);
     return range && checksum(range.start, range.end);
   }
@@ -159,7 +171,12 @@ export class Sweep {
   /** Runs a query once in advance, so that a missing index or an unclear path fails the work before its first change. */
   private async checkCost(view: SnapshotView, plan: Plan): Promise<void> {
     const { context } = this;
-    const scope = { view, layout: context.layout, warn: warnOf(context, context.layout.name) };
+    const scope = {
+      view,
+      layout: context.layout,
+      relations: relationsIn(view),
+      warn: warnOf(context, context.layout.name),
+    };
     await context.store.holds.during(view.readTs, () => rehearse(scope, plan));
   }
 

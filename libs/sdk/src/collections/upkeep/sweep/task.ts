@@ -3,6 +3,7 @@ import {
   type Choice,
   type Definition,
   EVERYTHING,
+  type Layout,
   matches,
   type Place,
   type Plan,
@@ -10,9 +11,12 @@ import {
   type Position,
   type Query,
   recordOf,
+  type Relations,
+  rowsWithRelations,
 } from '@synod/records';
 import type { TransactionRows } from '@synod/store-client';
 import type { BulkProgress } from '../../../api/collections';
+import type { Target } from '../../relations/target';
 
 /** Work on many records, such as the build of an index or a migration. `plan` and `visit` must have the same effect. */
 export interface SweepTask {
@@ -63,9 +67,22 @@ export function progressIn(row: Row | undefined): Progress | undefined {
   return row && (JSON.parse(row.value.toString()) as Progress);
 }
 
-/** Replaces the rows that no longer match by undefined. */
+/** Replaces the rows that no longer meet the plain condition by undefined. */
 export function matching({ query: { condition } }: Plan, rows: readonly (Row | undefined)[]): (Row | undefined)[] {
   return rows.map((row) => (row && (condition === EVERYTHING || matches(condition, recordOf(row))) ? row : undefined));
+}
+
+/** Does the same by the whole condition, with its `has`. */
+export async function matchingWith(
+  relations: Relations<Target>,
+  layout: Layout,
+  plan: Plan,
+  rows: readonly (Row | undefined)[],
+): Promise<(Row | undefined)[]> {
+  const own = matching(plan, rows);
+  if (plan.query.related === undefined) return own;
+  const passed = new Set(await rowsWithRelations(relations, { layout }, plan, present(own)));
+  return own.map((row) => (row && passed.has(row) ? row : undefined));
 }
 
 export function present(rows: readonly (Row | undefined)[]): Row[] {
