@@ -1,7 +1,4 @@
 // Compares random relations with loops over arrays. SYNOD_QUERY_SEEDS=100 runs more seeds.
-import { placeOfKey } from '@synod/messages';
-import { orderSplit } from '@synod/metadata';
-import { Layout } from '@synod/records';
 import {
   allOf,
   type AnyRecord,
@@ -15,6 +12,7 @@ import {
 import { type Draws, World } from '@synod/simulation';
 import { onCluster, type TestProcess } from '../collections/quiet-cluster';
 import { KEY, type Question, RandomQueries, type Sort, sorted, sortOption, valuesOf } from './random-queries';
+import { splitAtRandom } from './random-splits';
 
 const SEEDS = Array.from({ length: Number(process.env['SYNOD_QUERY_SEEDS'] ?? 2) }, (_, at) => at + 1);
 const QUERIES = 8;
@@ -198,16 +196,6 @@ async function prepare({ synod }: TestProcess, draws: Draws): Promise<RandomRela
   return new RandomRelations(draws, tables);
 }
 
-async function split({ synod, asOperator, sleep }: TestProcess, draws: Draws, name: string): Promise<void> {
-  const { routing } = synod.store;
-  const rows = (await synod.stored.kv.entries({ prefix: new Layout(name).prefix }).toArray()).slice(1);
-  for (const at of new Set([1, 2].map(() => draws.below(rows.length)))) {
-    const cut = Buffer.from(rows[at]?.keyBytes ?? []);
-    const child = await orderSplit(asOperator(), routing.shardOf(cut), placeOfKey(cut));
-    while (routing.map.spanOf(child.shard) === undefined) await sleep(10);
-  }
-}
-
 describe.each(SEEDS)('seed %i', (seed) => {
   it(
     'relations agree with arrays: whole, split, live, in a transaction and after its bulk changes',
@@ -216,7 +204,7 @@ describe.each(SEEDS)('seed %i', (seed) => {
         const draws = new World({ seed }).draws('test', 'relations');
         const relations = await prepare(process, draws);
         await relations.compare();
-        for (const { collection } of relations.tables) await split(process, draws, collection.name);
+        for (const { collection } of relations.tables) await splitAtRandom(process, draws, collection.name);
         await relations.compare();
         await relations.compareLive(process);
         const undo = new Error('undo');
@@ -251,7 +239,7 @@ it(
     ];
     await a.insert({ id: 9 });
     await b.insertMany([{ id: 1 }, { id: 2 }]);
-    await split(process, new World({ seed: 1 }).draws('test', 'cuts'), 'b');
+    await splitAtRandom(process, new World({ seed: 1 }).draws('test', 'cuts'), 'b');
     await b.insert({ id: 9 });
     expect(await a.findOne({ id: 9 }, { include: { b: one(b, { id: 'id' }) } })).toEqual({ id: 9, b: { id: 9 } });
   }),
