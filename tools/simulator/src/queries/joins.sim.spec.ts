@@ -1,5 +1,5 @@
 // Compares `has`, totals of relations and sorts by them with SQLite. SYNOD_QUERY_SEEDS=100 runs more seeds.
-import type { AnyRecord, Collection, Transaction } from '@synod/sdk';
+import { type AnyRecord, type Collection, has, many, not, type Transaction } from '@synod/sdk';
 import { type Draws, World } from '@synod/simulation';
 import { onCluster, type TestProcess } from '../collections/quiet-cluster';
 import { type JoinQuery, RandomJoins, type Table, TABLES } from './random-joins';
@@ -138,3 +138,39 @@ describe.each(SEEDS)('seed %i', (seed) => {
     120_000,
   );
 });
+
+async function shop({ synod, other }: TestProcess, count: number) {
+  const customers = await synod.collection('customers', { key: ['id'] });
+  const orders = await synod.collection('orders', { key: ['customerId', 'id'] });
+  await customers.insertMany(Array.from({ length: count }, (_, id) => ({ id })));
+  const theirs = await other.collection('orders');
+  const order = (customerId: number) => theirs.put({ customerId, id: 1 });
+  return { customers, order, hasNoOrder: not(has(many(orders, { customerId: 'id' }))) };
+}
+
+it(
+  'a transaction runs again if another client adds a record that its has has missed',
+  onCluster(async (process) => {
+    const { customers, order, hasNoOrder } = await shop(process, 1);
+    const counts: number[] = [];
+    await process.synod.transaction(async (tx) => {
+      counts.push(await customers.in(tx).find(hasNoOrder).count());
+      if (counts.length === 1) await order(0);
+      await customers.in(tx).put({ id: 2 });
+    });
+    expect(counts).toEqual([1, 0]);
+  }),
+);
+
+it(
+  'a bulk change skips a record that gains a related record before its turn',
+  onCluster(async (process) => {
+    const { customers, order, hasNoOrder } = await shop(process, 3);
+    let ordering: Promise<unknown> | undefined;
+    await customers.find(hasNoOrder).updateMany(async (customer) => {
+      await (ordering ??= order(2));
+      return { ...customer, isIdle: true };
+    });
+    expect(await customers.find({ isIdle: true }, { select: ['id'] }).toArray()).toEqual([{ id: 0 }, { id: 1 }]);
+  }),
+);

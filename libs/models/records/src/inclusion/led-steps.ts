@@ -5,7 +5,7 @@
 // Source: the semi-join in Bernstein and Chiu, "Using Semi-Joins to Solve Relational Queries", JACM 1981.
 import { naming } from '../field-error';
 import { type Layout, recordOf } from '../layout';
-import { type Lead, type Plan, planOf } from '../plans/planner';
+import { chosenPlan, type Lead, type Plan, planOf } from '../plans/planner';
 import { alsoSelecting, type Query, type Relation } from '../plans/query';
 import { runCountOf, STEP_RUNS_MAX } from '../plans/source';
 import { Execution, stepsOf } from '../queries/execution';
@@ -63,7 +63,8 @@ export class LedSteps implements Steps {
     if (shares.length > LEAD_MAX.shares && !query.scan) throw this.tooMany(`${LEAD_MAX.shares} groups of`);
     const plans = shares.map((share) => {
       const condition = withValues(query.condition, relation.parentFields, valuesOf(share));
-      return planOf(scope.layout, definition, { ...query, condition });
+      const own = { ...query, condition };
+      return chosenPlan(definition, own, lead.plan.choice) ?? planOf(scope.layout, definition, own);
     });
     return query.sort.length > 0 ? new MergedSteps(scope, plans, goal) : new ChainedSteps(scope, plans, goal, relation);
   }

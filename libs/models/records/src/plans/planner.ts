@@ -78,7 +78,24 @@ export function leadsOf(layout: Layout, { definition, query }: Plan): Lead[] {
     );
     const sort = sortsByRelation(query) ? [] : query.sort;
     const condition = conjunction([query.condition, ...values]);
-    return { test, plan: ownPlanOf(layout, definition, { ...query, condition, sort, related: undefined }) };
+    const parents = { ...query, condition, sort, related: undefined };
+    const ids = query.index === undefined ? [0, ...definition.indexes.map(({ id }) => id)] : [];
+    const plans = [
+      ownPlanOf(layout, definition, parents),
+      ...ids.flatMap((id) => chosenPlan(definition, parents, [0, id]) ?? []),
+    ];
+    // Each share of the values is a query of its own, so an index that ignores them would be read again and again.
+    return { test, plan: bestOf(plans, (plan) => [-unnarrowedFields(query, test, plan).length, ...worstRankOf(plan)]) };
+  });
+}
+
+/** Returns the joining fields whose values neither narrow a plan, nor are fixed by the condition of the parents. */
+function unnarrowedFields({ condition }: Query, { relation }: HasTest<Relation>, { sources }: Plan): string[] {
+  return relation.parentFields.filter((field) => {
+    const column = { field, ignoreCase: false, restriction: restrictionOf(condition, { field, ignoreCase: false }) };
+    const narrows = ({ columns, depth }: Source): boolean =>
+      columns.slice(0, depth).some((each) => each.field === field);
+    return onlyValueOf(column) === undefined && !sources.every(narrows);
   });
 }
 
@@ -98,7 +115,9 @@ function leadsByRule(own: Plan, { test, plan }: Lead): boolean {
   if (test.lead === 'parent' || (condition === EVERYTHING && related === undefined)) return false;
   const isOrdered = own.order.slice(0, own.presortedCount).some((column) => onlyValueOf(column) === undefined);
   const narrowness = (each: Plan): number[] => worstRankOf(each).slice(0, NARROWING_MERITS);
-  return !isOrdered && isBetter(narrowness(plan), narrowness(own));
+  return (
+    !isOrdered && unnarrowedFields(own.query, test, plan).length === 0 && isBetter(narrowness(plan), narrowness(own))
+  );
 }
 
 /** The parents come from many queries, which only an order can merge. Without `sort`, it is that of the key. */

@@ -90,3 +90,32 @@ it('explain shows the words of a search, and its shape does not', async () => {
     'read byText by words, filter body+title hasWords ? and crew some (name = ?)',
   );
 });
+
+describe('beside an index that narrows the query', () => {
+  const records = Array.from({ length: 10_400 }, (_, id) => ({ id, customer: id % 2_000, at: -id, text: 'my order' }));
+  const things = new ArrayCollection(
+    { byCustomer: ['customer', 'at'], byWords: { fields: [], words: ['text'] } },
+    records,
+  );
+
+  it.each([
+    ['order', false, 1_500],
+    ['my order', false, 1_000],
+    ['my ord', true, 4_000],
+    // The entries of a lone prefix cannot be looked up by key, but they spare their records.
+    ['ord', true, 10_600],
+  ])('a search for %j reads few records, at a node and in a transaction; prefix: %s', async (text, prefix, rowsMax) => {
+    const plan = things.plan({ customer: 7, text: { $hasWords: text, $prefix: prefix } });
+    const { delegate: _, ...rows } = things.view;
+    for (const view of [things.view, { ...rows, isWritable: true }]) {
+      things.work.rows = 0;
+      expect(await countMatches({ view, layout: things.layout }, plan)).toBe(6);
+      expect(things.work.rows).toBeLessThan(rowsMax);
+    }
+  });
+
+  it('the records that a word index finds never count as wasted', async () => {
+    expect(await countMatches(things, things.plan({ missing: 1, text: { $hasWords: 'order' } }))).toBe(0);
+    expect(things.warnings).toEqual([]);
+  });
+});

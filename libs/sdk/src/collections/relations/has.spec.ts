@@ -1,0 +1,146 @@
+import type { AnyRecord, Collection } from '../../api/collections';
+import type { Synod } from '../../api/synod';
+import { inMemory } from '../../testing/memory-collections';
+import { allOf, anyOf, not, some } from '../operators';
+import { ref } from '../rules/ref';
+import { countOf, has, many, maxOf, one, sumOf } from './builders';
+
+function fill(collection: Collection, count: number, recordOf: (id: number) => AnyRecord) {
+  return collection.insertMany(Array.from({ length: count }, (_, id) => ({ id, ...recordOf(id) })));
+}
+
+/** Every second customer is German, and each customer has one order. */
+async function shop(synod: Synod, count = 6) {
+  const customers = await synod.collection('customers', { key: ['id'], indexes: { byCountry: ['country'] } });
+  const indexes = { byCustomer: ['customerId'], byStatus: ['status'], byTime: ['at'] };
+  const orders = (await synod.collection('orders', { key: ['id'], indexes })) as Collection;
+  await fill(customers, count, (id) => ({ country: id % 2 === 0 ? 'DE' : 'FR' }));
+  await fill(orders, count, (id) => ({ customerId: count - 1 - id, status: 'open', at: id, cents: id % 7 }));
+  const german = one(customers, { id: 'customerId' }, { where: { country: 'DE' } });
+  return { customers, orders, german, ordered: many(orders, { customerId: 'id' }) };
+}
+
+const idsOf = (records: readonly AnyRecord[]) => records.map(({ id }) => id);
+
+it(
+  'the related records lead if their values narrow an index further, unless an index gives the order or the caller chooses',
+  inMemory(async ({ synod }) => {
+    const { customers, orders, german, ordered } = await shop(synod);
+    const queries = [
+      orders.find(has(german)),
+      orders.find(has(german), { sort: { cents: 'desc' } }),
+      orders.find(allOf({ status: 'open' }, has(german, { lead: 'related' }))),
+      orders.find(allOf({ status: 'open' }, has(german))),
+      orders.find(has(german), { sort: { at: 'desc' } }),
+      orders.find(has(german, { lead: 'parent' })),
+      orders.find(not(has(german))),
+      orders.find(anyOf({ id: 1 }, has(german))),
+      customers.find(has(ordered)),
+    ];
+    const leads = await Promise.all(queries.map(async (query) => (await query.explain()).has?.[0]?.lead));
+    expect(leads).toEqual([...Array(3).fill('related'), ...Array(6).fill('parent')]);
+    expect(await orders.find(has(german)).explain()).toMatchObject({
+      reads: [{ index: 'byCustomer', ranges: ['customerId = "<customers.id>"'] }],
+      has: [{ collection: 'customers', reads: [{ index: 'byCountry' }] }],
+    });
+  }),
+);
+
+it(
+  'a cursor without a sort outlives an index that lets the other side lead, and belongs to its has',
+  inMemory(async ({ synod }) => {
+    const { customers, orders, german } = await shop(synod);
+    await orders.dropIndex('byCustomer');
+    const first = await orders.find(has(german)).page({ limit: 1 });
+    await synod.collection('orders', { key: ['id'], indexes: { again: ['customerId'] }, version: 2 });
+    expect(idsOf((await orders.find(has(german)).page({ after: first.cursor })).records)).toEqual([3, 5]);
+    const french = one(customers, { id: 'customerId' }, { where: { country: 'FR' } });
+    await expect(orders.find(has(french)).page({ after: first.cursor })).rejects.toThrow('not a cursor of this query');
+  }),
+);
+
+it(
+  'a bulk deletion does not take along the children that fail its has',
+  inMemory(async ({ synod }) => {
+    const marks = await synod.collection('marks', { key: ['id'] });
+    const nodes = await synod.collection('nodes', {
+      key: ['id'],
+      references: { up: ref('nodes', { id: 'up' }, { onDelete: 'setNull' }) },
+    });
+    await nodes.insertMany([
+      { id: 1, up: null },
+      { id: 2, up: 1 },
+    ]);
+    await marks.put({ id: 1 });
+    await nodes.find(has(one(marks, { id: 'id' }))).deleteMany();
+    expect(await nodes.find({}).toArray()).toEqual([{ id: 2, up: null }]);
+  }),
+);
+
+it(
+  'the id of a bulk change belongs to its has',
+  inMemory(async ({ synod }) => {
+    const { orders, german } = await shop(synod);
+    await orders.find(has(german)).deleteMany({ id: 'once' });
+    await expect(orders.find(not(has(german))).deleteMany({ id: 'once' })).rejects.toThrow('belongs to another query');
+  }),
+);
+
+it(
+  'sums of bigints sort around the 0 of a parent without records, and a nested count sorts too',
+  inMemory(async ({ synod }) => {
+    const { customers, orders } = await shop(synod, 0);
+    await fill(customers, 5, () => ({}));
+    const sums = [2n ** 60n + 1n, -5n, undefined, 2n ** 60n, 3n];
+    await orders.insertMany(sums.flatMap((cents, id) => (cents === undefined ? [] : { id, customerId: id, cents })));
+    const revenue = sumOf(orders, { customerId: 'id' }, 'cents');
+    expect(idsOf(await customers.find({}, { include: { revenue }, sort: { revenue: 'asc' } }).toArray())).toEqual([
+      1, 2, 4, 3, 0,
+    ]);
+    const include = { by: one(customers, { id: 'customerId' }, { select: [], include: { revenue } }) };
+    expect(idsOf(await orders.find({}, { include, sort: { 'by.revenue': 'desc' } }).toArray())).toEqual([0, 3, 4, 1]);
+  }),
+);
+
+it(
+  'a write refuses a copy of a result with a maximum',
+  inMemory(async ({ synod }) => {
+    const { customers, orders } = await shop(synod);
+    const found = await customers
+      .find({}, { include: { last: maxOf(orders, { customerId: 'id' }, 'status') } })
+      .first();
+    await expect(customers.put({ ...found })).rejects.toThrow('holds the result of a relation');
+  }),
+);
+
+it(
+  'has is refused wherever no relation is read, and so are wrong arguments',
+  inMemory(async ({ synod }) => {
+    const { customers, orders, german, ordered } = await shop(synod);
+    const [test, count] = [has(german) as never, countOf(orders, { customerId: 'id' })];
+    const cases: [() => unknown, string][] = [
+      [() => orders.update({ id: 1 }, { at: 1 }, { if: test }), 'has belongs in the condition of find'],
+      [() => synod.collection('a', { key: ['id'], indexes: { a: { fields: ['id'], where: test } } }), 'has belongs in'],
+      [() => synod.collection('a', { key: ['id'], checks: { a: test } }), 'has belongs in'],
+      [() => orders.find({ lines: some(test) }), 'has belongs in'],
+      [() => orders.find({ customerId: test }), 'make it a condition of its own'],
+      [() => orders.find({ ...(test as object) }), 'combine conditions with allOf'],
+      [() => customers.find(has(count as never)), 'has takes one or many'],
+      [() => orders.find(has(german, { where: {} } as never)), 'has has one option'],
+      [() => orders.find(not(has(german, { lead: 'related' }))), 'neither under not nor in anyOf'],
+      [() => orders.find(allOf(...Array.from({ length: 17 }, () => test))), 'over 16 relations'],
+      [() => orders.find(has(one(customers, { country: 'status' }))).count(), 'which several records may share'],
+      [
+        () => customers.find({}, { include: { ordered }, sort: { 'ordered.at': 'asc' } }),
+        'cannot sort by "ordered.at"',
+      ],
+      [() => orders.find({}, { include: { german }, sort: { german: 'asc' } }), 'cannot sort by "german"'],
+      [() => sumOf(orders, { customerId: 'id' }, {} as never), 'needs the name of a field'],
+      [
+        () => customers.find({}, { include: { a: sumOf(orders, { customerId: 'id' }, 'status') } }).first(),
+        'collection orders: the field "status"',
+      ],
+    ];
+    for (const [call, text] of cases) await expect(Promise.resolve().then(call)).rejects.toThrow(text);
+  }),
+);
