@@ -5,7 +5,18 @@ import { Comparison, type Side } from '../store/comparison';
 import { fill, uniform } from '../store/keys';
 import { startSynod } from '../store/synod-cluster';
 import { type BlogCollection, type BlogStore, mongoBlog, synodBlog } from './post-stores';
-import { Blog, COMMON_WORD, PAGE, rareWord, type Text, WORDS } from './posts';
+import {
+  BEST,
+  Blog,
+  COMMON_WORD,
+  COUNTRIES,
+  occurrences,
+  PAGE,
+  RANKED_WORDS,
+  rareWord,
+  type Text,
+  WORDS,
+} from './posts';
 
 type Contender = Pick<Side, 'name' | 'system'> & { readonly store: BlogStore };
 
@@ -16,6 +27,8 @@ const FILL = { batch: 100, inflight: 8 } as const;
 const CHECKED_ANSWERS = 10;
 const ROWS = [
   { title: 'page of 20 with an author and a count', reads: ['authors', 'posts', 'comments'], sidesOf: pageSides },
+  { title: 'page of 20 whose has keeps one in ten', reads: ['authors', 'posts'], sidesOf: hasSides },
+  { title: `best ${BEST} of 5,000 matches`, reads: ['texts'], sidesOf: rankedSides },
   { title: 'search for a rare and a common word', reads: ['texts'], sidesOf: searchSides },
   { title: `insert of ${WORDS.inserted} words`, reads: ['texts'], sidesOf: insertSides },
 ] as const;
@@ -57,6 +70,38 @@ function pageSides(blog: Blog, { store, ...side }: Contender): CheckedSide[] {
     deepStrictEqual(await store.page(topic), blog.page(topic));
   };
   return [{ ...side, check, operation: async () => strictEqual((await store.page(anyTopic())).length, PAGE) }];
+}
+
+function hasSides(blog: Blog, { store, ...side }: Contender): CheckedSide[] {
+  const [anyCountry, anyPost] = [uniform(COUNTRIES), uniform(blog.count / 2)];
+  const anyLateId = (): number => blog.count - 1 - anyPost();
+  const check = async (): Promise<void> => {
+    const [country, lastId] = [anyCountry(), anyLateId()];
+    deepStrictEqual(await store.postsFrom(country, blog.post(lastId).at), blog.postsFrom(country, lastId));
+  };
+  const operation = async (): Promise<void> =>
+    strictEqual((await store.postsFrom(anyCountry(), blog.post(anyLateId()).at)).length, PAGE);
+  return [{ ...side, check, operation }];
+}
+
+function rankedSides(blog: Blog, { store, ...side }: Contender): CheckedSide[] {
+  const anyWord = uniform(RANKED_WORDS.length);
+  const expected = RANKED_WORDS.map((word) => blog.bestCounts(word));
+  const check = async (): Promise<void> => {
+    const at = anyWord();
+    const word = RANKED_WORDS[at] as string;
+    deepStrictEqual(
+      (await store.best(word)).map((text) => occurrences(text, word)),
+      expected[at],
+    );
+  };
+  return [
+    {
+      ...side,
+      check,
+      operation: async () => strictEqual((await store.best(RANKED_WORDS[anyWord()] as string)).length, BEST),
+    },
+  ];
 }
 
 function searchSides(blog: Blog, { store, name, system }: Contender): CheckedSide[] {

@@ -1,12 +1,16 @@
-import { countOf, hasWords, one, recordType, type Synod } from '@synod/sdk';
+import { allOf, countOf, has, hasWords, lte, one, recordType, relevance, type Synod } from '@synod/sdk';
 import type { MongoClient } from 'mongodb';
-import { type Author, type Comment, type ListedPost, PAGE, type Post, type Text } from './posts';
+import { type Author, BEST, type Comment, type ListedPost, PAGE, type Post, type Text } from './posts';
 
 export type BlogCollection = 'authors' | 'posts' | 'comments' | 'texts';
 
 export interface BlogStore {
   load(collection: BlogCollection, batch: object[]): Promise<unknown>;
   page(topic: number): Promise<ListedPost[]>;
+  /** Returns the newest posts up to a time whose authors live in a country. */
+  postsFrom(country: number, until: Date): Promise<Post[]>;
+  /** Returns the best hits of a word. */
+  best(word: string): Promise<Text[]>;
   /** Returns the texts with all the words, in any order. */
   search(words: readonly string[]): Promise<Text[]>;
   /** Does the same for a caller who knows which word is rare. Absent if that does not help the system. */
@@ -20,7 +24,7 @@ export async function synodBlog(synod: Synod): Promise<BlogStore> {
   const posts = await synod.collection('posts', {
     schema: recordType<Post>(),
     key,
-    indexes: { byTopic: ['topic', 'at'] },
+    indexes: { byTopic: ['topic', 'at'], byTime: ['at'] },
   });
   const comments = await synod.collection('comments', {
     schema: recordType<Comment>(),
@@ -39,6 +43,12 @@ export async function synodBlog(synod: Synod): Promise<BlogStore> {
       const include = { author: one(authors, { _id: 'authorId' }), replies: countOf(comments, { postId: '_id' }) };
       return (await posts.find({ topic }, { sort: { at: 'desc' }, include }).page({ limit: PAGE })).records;
     },
+    postsFrom: async (country, until) => {
+      const condition = allOf({ at: lte(until) }, has(one(authors, { _id: 'authorId' }, { where: { country } })));
+      return (await posts.find(condition, { sort: { at: 'desc' } }).page({ limit: PAGE })).records;
+    },
+    best: async (word) =>
+      (await texts.find({ body: hasWords(word) }, { sort: relevance() }).page({ limit: BEST })).records,
     search: async (words) => (await texts.find({ body: hasWords(words.join(' ')) }).page({ limit: PAGE })).records,
     insert: (text) => texts.insert(text),
   };
@@ -48,6 +58,7 @@ export async function mongoBlog(client: MongoClient): Promise<BlogStore> {
   const db = client.db('bench');
   const [posts, texts] = [db.collection<Post>('posts'), db.collection<Text>('texts')];
   await posts.createIndex({ topic: 1, at: 1 });
+  await posts.createIndex({ at: 1 });
   await db.collection('comments').createIndex({ postId: 1 });
   // Without a language, the index has no stemming and no stop words, like Synod's.
   await texts.createIndex({ body: 'text' }, { default_language: 'none' });
@@ -63,6 +74,24 @@ export async function mongoBlog(client: MongoClient): Promise<BlogStore> {
   return {
     load: (name, batch) => db.collection(name).insertMany(batch),
     page: (topic) => posts.aggregate<ListedPost>([{ $match: { topic } }, ...stages]).toArray(),
+    postsFrom: (country, until) =>
+      posts
+        .aggregate<Post>([
+          { $match: { at: { $lte: until } } },
+          { $sort: { at: -1 } },
+          { $lookup: { from: 'authors', localField: 'authorId', foreignField: '_id', as: 'author' } },
+          ...(process.env['UNWIND'] ? [{ $unwind: '$author' }] : []),
+          { $match: { 'author.country': country } },
+          { $limit: PAGE },
+          { $unset: 'author' },
+        ])
+        .toArray(),
+    best: (word) =>
+      texts
+        .find({ $text: { $search: word } })
+        .sort({ score: { $meta: 'textScore' } })
+        .limit(BEST)
+        .toArray(),
     // Only words in quotes are all required. MongoDB then reads every text that has any of them.
     search: (words) => found({ $text: { $search: words.map((word) => `"${word}"`).join(' ') } }),
     searchByRare: (rare, common) => found({ $text: { $search: rare }, body: new RegExp(`\\b${common}\\b`, 'i') }),

@@ -5,6 +5,7 @@ import { Draws } from '@synod/simulation';
 export interface Author {
   readonly _id: number;
   readonly name: string;
+  readonly country: number;
 }
 
 export interface Post {
@@ -29,6 +30,9 @@ export interface Text {
 export type ListedPost = Post & { readonly author: Author | null; readonly replies: number };
 
 export const PAGE = 20;
+export const COUNTRIES = 10;
+/** Number of hits on the page of a ranked search. */
+export const BEST = 10;
 export const WORDS = { loaded: 12, inserted: 100 } as const;
 const POSTS_PER = { topic: 100, author: 10 } as const;
 /** The posts have 0 to 4 comments in turn. */
@@ -54,7 +58,7 @@ export class Blog {
   }
 
   author(_id: number): Author {
-    return { _id, name: `author ${_id}` };
+    return { _id, name: `author ${_id}`, country: _id % COUNTRIES };
   }
 
   post(_id: number): Post {
@@ -74,6 +78,22 @@ export class Blog {
       const post = this.post(this.count - (at + 1) * this.topicCount + topic);
       return { ...post, author: this.author(post.authorId), replies: this.comments(post._id).length };
     });
+  }
+
+  /** Returns the newest posts up to a given one whose authors live in a country. */
+  postsFrom(country: number, lastId: number): Post[] {
+    const posts: Post[] = [];
+    for (let id = lastId; posts.length < PAGE; id--) {
+      const post = this.post(id);
+      if (this.author(post.authorId).country === country) posts.push(post);
+    }
+    return posts;
+  }
+
+  /** Returns for the best hits of a word how often each has it. All loaded texts have one length, so nothing else decides. */
+  bestCounts(word: string): number[] {
+    const counts = Array.from({ length: this.count }, (_, id) => occurrences(this.text(id), word));
+    return counts.sort((a, b) => b - a).slice(0, BEST);
   }
 
   /** Returns a text with one rare word. Beyond the loaded texts, no other text has that word. */
@@ -97,6 +117,13 @@ export class Blog {
 
 /** Most frequent word. Two in three loaded texts have it. */
 export const COMMON_WORD = wordOf(0);
+
+/** Words that one in twenty loaded texts has. */
+export const RANKED_WORDS = [wordOf(19), wordOf(20)];
+
+export function occurrences({ body }: Text, word: string): number {
+  return body.split(word).length - 1;
+}
 
 export function rareWord(number: number): string {
   return wordOf(VOCABULARY + number);
