@@ -76,6 +76,7 @@ export async function openModel(synod: Synod) {
   const votes = await synod.collection('tracker-votes', {
     schema: Vote,
     key: ['tenant', 'issue', 'voter'],
+    indexes: { byVoter: ['tenant', 'voter'] },
     references: {
       issue: ref(issues, { tenant: 'tenant', number: 'issue' }, { onDelete: 'cascade' }),
       voter: ref(users, { tenant: 'tenant', email: 'voter' }, { onDelete: 'cascade' }),

@@ -104,6 +104,18 @@ void test('filters combine, and totals count the matches of each assignee', asyn
   ]);
 });
 
+void test('a search puts the best hit first, and a list can have only the issues that someone has voted for', async () => {
+  const ada = await signUp();
+  const bob = await tracker.invite(ada, BOB);
+  for (const title of ['Slow page', 'The page of a long list is slow', 'Ugly page']) await open(ada, title);
+  const best = await tracker.list(ada, { ...OPEN, text: 'slow page' });
+  assert.deepEqual(titles(best), ['Slow page', 'The page of a long list is slow']);
+  for (const number of [1, 3]) await tracker.vote(bob, number);
+  await tracker.vote(ada, 2);
+  assert.deepEqual(titles(await tracker.list(ada, { ...OPEN, voter: BOB })), ['Ugly page', 'Slow page']);
+  assert.deepEqual(titles(await tracker.list(ada, { ...OPEN, voter: BOB, text: 'slow' })), ['Slow page']);
+});
+
 void test("a list has each issue's author without the token, and one vote for each voter", async () => {
   const ada = await signUp();
   const bob = await tracker.invite(ada, BOB, 'Bob');

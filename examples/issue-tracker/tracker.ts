@@ -1,7 +1,18 @@
 // What the users of the tracker can do. A mail is enqueued in the transaction that it reports, so there is never one without the other.
 import { randomUUID } from 'node:crypto';
 import { fileURLToPath } from 'node:url';
-import { countOf, hasWords, one, type RecordCondition, type Synod, type Transaction } from 'synod';
+import {
+  allOf,
+  countOf,
+  has,
+  hasWords,
+  many,
+  one,
+  type QueryCondition,
+  relevance,
+  type Synod,
+  type Transaction,
+} from 'synod';
 import * as z from 'zod';
 import { Email, Issue, type Model, type Report, Status, type User } from './model.js';
 
@@ -18,6 +29,8 @@ export const Filter = z.object({
   label: z.string().optional(),
   assignee: Email.optional(),
   priority: Issue.shape.priority.optional(),
+  /** Someone who has voted for the issue. */
+  voter: Email.optional(),
   /** Words of the title, in any order. The last one may be unfinished. */
   text: z.string().trim().max(200).optional(),
 });
@@ -117,7 +130,7 @@ export class Tracker {
 
   /** Closes all open issues with a label, without mails, and returns their number. */
   async closeAll(user: User, label: string): Promise<number> {
-    const labelled = this.model.issues.find(conditionOf(user, { status: 'open', label }));
+    const labelled = this.model.issues.find(this.conditionOf(user, { status: 'open', label }));
     return (await labelled.updateMany({ status: 'closed' })).changed;
   }
 
@@ -133,7 +146,7 @@ export class Tracker {
   /** Returns each assignee's number of matching issues, and the time of the oldest. The storage nodes add them up. */
   async totals(user: User, filter: Filter): Promise<Total[]> {
     const groups = await this.model.issues
-      .find(conditionOf(user, filter))
+      .find(this.conditionOf(user, filter))
       .aggregate({ by: ['assignee'], min: ['createdAt'] });
     return groups.map(({ group, count, min }) => ({ assignee: group.assignee, count, oldest: min.createdAt }));
   }
@@ -160,9 +173,9 @@ export class Tracker {
   /** Returns the issues with their authors and their numbers of votes. `select` keeps the author's token out of the list. */
   private query(user: User, filter: Filter) {
     const { users, issues, votes } = this.model;
-    return issues.find(conditionOf(user, filter), {
-      // Both orders put the newest first. A word index lists its records by their key.
-      sort: filter.text ? { number: 'desc' } : { createdAt: 'desc' },
+    return issues.find(this.conditionOf(user, filter), {
+      // Without a search, all issues are equally relevant.
+      sort: { ...relevance(), createdAt: 'desc' },
       include: {
         author: one(users, { tenant: 'tenant', email: 'author' }, { select: ['email', 'name'] }),
         votes: countOf(votes, { tenant: 'tenant', issue: 'number' }, { limit: COUNT_MAX }),
@@ -170,21 +183,28 @@ export class Tracker {
     });
   }
 
+  /** Combines the filters that are set. A condition refuses `undefined`, so the others are left out. */
+  private conditionOf(
+    { tenant }: User,
+    { status, label, assignee, priority, voter, text }: Filter,
+  ): QueryCondition<Issue> {
+    const own = {
+      tenant,
+      status,
+      ...(label !== undefined && { labels: label }),
+      ...(assignee !== undefined && { assignee }),
+      ...(priority !== undefined && { priority }),
+      ...(text && { title: hasWords(text, { prefix: true }) }),
+    };
+    if (voter === undefined) return own;
+    const votes = many(this.model.votes, { tenant: 'tenant', issue: 'number' }, { where: { voter } });
+    // A person votes for few of the issues, so reading the votes first is cheaper than testing issue after issue.
+    return allOf(own, has(votes, { lead: 'related' }));
+  }
+
   private async addUser(tx: Transaction, tenant: string, email: string, name?: string): Promise<User> {
     const user = await this.model.users.in(tx).insert({ tenant, email, ...(name && { name }), token: randomUUID() });
     tx.enqueue('tracker-mail', { to: user.email, text: `Welcome to ${tenant}. Open /#${user.token}` } satisfies Mail);
     return user;
   }
-}
-
-/** Combines the filters that are set. A condition refuses `undefined`, so the others are left out. */
-function conditionOf({ tenant }: User, { status, label, assignee, priority, text }: Filter): RecordCondition<Issue> {
-  return {
-    tenant,
-    status,
-    ...(label !== undefined && { labels: label }),
-    ...(assignee !== undefined && { assignee }),
-    ...(priority !== undefined && { priority }),
-    ...(text && { title: hasWords(text, { prefix: true }) }),
-  };
 }
