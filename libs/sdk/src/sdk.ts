@@ -134,7 +134,15 @@ export type {
   UnknownField,
   WordOptions,
 } from './api/conditions';
-export type { FindOptions, HasPlan, IncludedPath, QueryPlan, RelationPlan, SelectedRecord } from './api/queries';
+export type {
+  FindOptions,
+  HasPlan,
+  IncludedPath,
+  QueryPlan,
+  RelationPlan,
+  SelectedRecord,
+  SortOption,
+} from './api/queries';
 export type { DryRun, RefusedRecord } from './api/dry-runs';
 export type { AggregateOptions, EachPath, GroupTotals, Period, PeriodField } from './api/totals';
 export { dayOf, hourOf, monthOf, weekOf, yearOf } from './collections/periods';

@@ -1,5 +1,23 @@
 // Relations that the compiler must accept or refuse. The file never runs: it is checked against the sources, and against the package.
-import { type Collection, countOf, gte, many, one, type Query, type Snapshot, type Transaction } from 'synod';
+import {
+  allOf,
+  anyOf,
+  type Collection,
+  countOf,
+  gte,
+  has,
+  hasWords,
+  many,
+  maxOf,
+  minOf,
+  not,
+  one,
+  type Query,
+  relevance,
+  type Snapshot,
+  sumOf,
+  type Transaction,
+} from 'synod';
 
 interface User {
   id: string;
@@ -88,5 +106,53 @@ export function refused(tx: Transaction, snapshot: Snapshot): unknown[] {
     posts.find({}, { include: { author: true } }),
     // @ts-expect-error: a snapshot cannot write
     posts.in(snapshot).find({ id: 1 }).deleteMany,
+  ];
+}
+
+export async function acrossRelations(): Promise<true[]> {
+  const byAda = has(one(users, { id: 'authorId' }, { where: { name: 'Ada' } }), { lead: 'related' });
+  const liked = many(comments, { postId: 'id' }, { where: allOf({ likes: gte(1) }, has(one(users, { id: 'by' }))) });
+  const include = {
+    author: one(users, { id: 'authorId' }),
+    likes: sumOf(comments, { postId: 'id' }, 'likes'),
+    first: minOf(comments, { postId: 'id' }, 'by', { where: { likes: 0 } }),
+    most: maxOf(comments, { postId: 'id' }, 'likes'),
+  };
+  const sorted = posts.find(allOf({ title: 'Tea' }, byAda), {
+    include,
+    sort: { likes: 'desc', 'author.name': 'asc', id: 'asc' },
+  });
+  const words = hasWords('tea', { fields: ['title'], prefix: true });
+  return [
+    typeOf(await sorted.first()).is<
+      (Post & { author: User | null; likes: number; first: string | null; most: number | null }) | undefined
+    >(),
+    typeOf(await posts.find(not(has(liked))).count()).is<number>(),
+    typeOf(await posts.find(anyOf(byAda, { id: 1 })).toArray()).is<Post[]>(),
+    typeOf(await posts.findOne(byAda)).is<Post | undefined>(),
+    typeOf(await posts.find(words, { sort: relevance({ title: 3 }) }).toArray()).is<Post[]>(),
+    typeOf(await posts.find(words, { sort: { ...relevance(), id: 'desc' } }).toArray()).is<Post[]>(),
+  ];
+}
+
+export function refusedAcrossRelations(): unknown[] {
+  const author = one(users, { id: 'authorId' });
+  return [
+    // @ts-expect-error: comments have no author's id
+    comments.find(has(author)),
+    // @ts-expect-error: neither within a combination
+    comments.find(allOf({ likes: 1 }, not(has(author)))),
+    // @ts-expect-error: a count is no relation with records
+    has(countOf(comments, { postId: 'id' })),
+    // @ts-expect-error: a write reads no relation
+    posts.update({ id: 1 }, { title: '' }, { if: has(author) }),
+    // @ts-expect-error: a text has no sum
+    sumOf(comments, { postId: 'id' }, 'by'),
+    // @ts-expect-error: users have no such field
+    posts.find({}, { include: { author }, sort: { 'author.nmae': 'asc' } }),
+    // @ts-expect-error: the relation is not included
+    posts.find({}, { sort: { 'author.name': 'asc' } }),
+    // @ts-expect-error: posts have no such text
+    posts.find({}, { sort: relevance({ titel: 2 }) }),
   ];
 }

@@ -22,8 +22,9 @@ export interface OrderBuilder {
 }
 
 /** Result of `relevance`. It is a whole sort, and spreads into one with further fields. `Field` names the fields that have weights. */
-export interface RelevanceOrder<Field = string> {
-  readonly $relevance: {
-    readonly 'synod.order': () => readonly [name: 'relevance', operands: readonly unknown[], field?: Field];
-  };
-}
+export type RelevanceOrder<Field = string> = Readonly<
+  Record<
+    '$relevance',
+    { readonly 'synod.order': () => readonly [name: 'relevance', operands: readonly unknown[], field?: Field] }
+  >
+>;

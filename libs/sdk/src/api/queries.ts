@@ -7,11 +7,7 @@ export interface FindOptions<T, I = Record<string, unknown>, Selected = never, I
    * Fields by which the records sort. The key breaks ties. Without `sort`, the records come in the order of the index that is read. It may
    * also be `relevance`, and name the count or total of an included relation, or a field of an included `one`.
    */
-  readonly sort?:
-    | ({ readonly [F in QueryPath<T> | NoInfer<IncludedPath<Included>>]?: 'asc' | 'desc' | FieldOrder } & {
-        readonly $relevance?: 'asc' | 'desc' | FieldOrder | RelevanceOrder<QueryPath<T, string>>['$relevance'];
-      })
-    | undefined;
+  readonly sort?: SortOption<QueryPath<T> | NoInfer<IncludedPath<Included>>, QueryPath<T, string>> | undefined;
   /** Fields to return; by default all. */
   readonly select?: readonly (Selected extends FieldName<T> ? Selected : FieldName<T>)[];
   /** Whether the query may examine over 10,000 records that do not match, or sort that many in memory. */
@@ -21,6 +17,12 @@ export interface FindOptions<T, I = Record<string, unknown>, Selected = never, I
   /** Index to read in place of the planner's choice. */
   readonly index?: (keyof I & string) | 'key' | undefined;
 }
+
+/** Order of a query by the fields `Path`, or by the relevance of the fields `Text`. */
+export type SortOption<Path extends string, Text> = {
+  readonly [F in Path | '$relevance']?:
+    'asc' | 'desc' | FieldOrder | ('$relevance' extends F ? RelevanceOrder<Text>['$relevance'] : never);
+};
 
 /** Path by which a sort names the result of one of the relations `Included`. */
 export type IncludedPath<Included> = [Included] extends [never]

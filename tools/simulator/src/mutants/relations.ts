@@ -1,6 +1,8 @@
 import type { Mutant } from './mutant';
 
 const COLLECTIONS = 'libs/sdk/src/collections';
+const RECORDS = 'libs/models/records/src';
+const JOINS = 'tools/simulator/src/queries/joins.sim.spec.ts';
 const TESTS = `${COLLECTIONS}/relations/relations.spec.ts`;
 
 export const RELATION_MUTANTS: readonly Mutant[] = [
@@ -30,5 +32,35 @@ export const RELATION_MUTANTS: readonly Mutant[] = [
     find: "places.has(place) || parentsOf(after) !== ''",
     replace: 'places.has(place)',
     test: { file: TESTS, title: 'a live page follows the records of all levels, and reads nothing for other writes' },
+  },
+  {
+    name: 'bulk-change-trusts-its-listing',
+    area: 'collections',
+    breaks: 'A bulk change tests has again in the transaction that changes a record.',
+    file: `${COLLECTIONS}/upkeep/sweep/batches.ts`,
+    find: 'await matchingWith(relations, layout, plan, read)',
+    replace: 'matching(plan, read)',
+    test: { file: JOINS, title: 'a bulk change skips a record that gains a related record before its turn' },
+  },
+  {
+    name: 'shares-repeat-a-parent',
+    area: 'collections',
+    breaks: 'A parent that several leading records name counts once.',
+    file: `${RECORDS}/inclusion/led-steps.ts`,
+    find: 'this.repeatable.add(key);',
+    replace: '',
+    test: {
+      file: `${RECORDS}/inclusion/related-steps.spec.ts`,
+      title: 'a parent that several shares of the related records name counts once',
+    },
+  },
+  {
+    name: 'live-query-ignores-has',
+    area: 'collections',
+    breaks: 'A live query follows the records that its has tests.',
+    file: `${COLLECTIONS}/live/related.ts`,
+    find: 'return isMatch(before) || isMatch(after);',
+    replace: 'return isMatch(after);',
+    test: { file: JOINS, title: 'a live query follows a related record that comes, changes and goes' },
   },
 ];

@@ -162,7 +162,7 @@ export class RandomJoins {
     if (kind === 'count')
       return { part: countOf(related, join.on, options), sql: `(SELECT count(*) ${from})`, path: 'value' };
     const total = `(SELECT ${kind}(${alias}.n) ${from})`;
-    const part = { sum: sumOf, min: minOf, max: maxOf }[kind](related, join.on, 'n', options);
+    const part = ({ sum: sumOf, min: minOf, max: maxOf }[kind] as typeof minOf)(related, join.on, 'n', options);
     return { part, sql: kind === 'sum' ? `coalesce(${total}, 0)` : total, path: 'value' };
   }
 

@@ -130,7 +130,7 @@ export const maxOf: typeof minOf = relation('maxOf', 2);
  * console.log(await writers.find(not(has(many(books, { writerId: 'id' })))).count());
  * ```
  */
-export const has: <Field>(
+export const has: <Field = never>(
   relation: Relation<object | null, Field>,
   options?: HasOptions,
 ) => RelationMatch<NoInfer<Field>> = (...operands: readonly unknown[]) => new Call('has', operands) as never;
