@@ -1,9 +1,15 @@
 // Parts of a query that the command line, the console and gRPC share. Their conditions are in conditions/condition-json.ts.
 import { SynodError } from '@synod/runtime';
-import { decodeSort, encodeSort, type SortField } from './ordering';
+import { decodeSort, encodeSort, Ordering, RELEVANCE, type SortField } from './ordering';
 import { SORT_FIELDS_MAX } from './plans/query';
 
 export type SortOption = Record<string, 'asc' | 'desc' | { readonly 'synod.order': () => never }>;
+
+/** Part of a sort: a field, or `relevance` with its unchecked weights. */
+type SortPart = SortField | { readonly weights: Readonly<Record<string, number>> };
+
+/** Text up to the next comma outside `relevance(…)`. */
+const SORT_PART = /(?:^|,)(\s*relevance\([^()]*\)[^,]*|[^,]*)/g;
 
 /** Words that tell a person how to set an option of `find` outside the SDK. */
 export interface OptionWords {
@@ -21,11 +27,12 @@ export const REQUEST_FIELDS: OptionWords = {
 };
 
 /**
- * Converts a text such as `status,createdAt:desc` or `title:ignore-case:nulls-last` into the option `sort`.
+ * Converts a text such as `status,createdAt:desc`, `title:ignore-case:nulls-last` or `relevance(title:3,body:1),at:desc` into the option `sort`.
  * @throws {SynodError} `invalid-argument`
  */
 export function parseSort(text: string): SortOption {
-  const fields = text.split(',').map((part): SortField => {
+  const fields = [...text.matchAll(SORT_PART)].map(([, part = '']): SortPart => {
+    if (/^\s*relevance\s*\(/i.test(part)) return { weights: parseWeights(part.trim()) };
     const [, name = '', direction, options = ''] =
       /^(.*?)(?::(asc|desc))?((?::ignore-case|:nulls-first|:nulls-last){0,2})$/s.exec(part.trim()) ?? [];
     // No record has a field such as "-at" or "at desc", so another tool's notation would silently sort by the key.
@@ -49,14 +56,37 @@ export function parseSort(text: string): SortOption {
  * Converts a list of fields into the option `sort`.
  * @throws {SynodError} `invalid-argument` if an object cannot hold the fields in this order
  */
-export function sortOptionOf(fields: readonly SortField[]): SortOption {
+export function sortOptionOf(fields: readonly SortPart[]): SortOption {
   if (fields.length > SORT_FIELDS_MAX) throw invalid(`sort has ${fields.length} fields: at most ${SORT_FIELDS_MAX}`);
-  const sort = decodeSort(encodeSort(fields)) as SortOption;
+  const entries = fields.map(sortEntryOf);
+  const sort = Object.fromEntries(entries) as SortOption;
   const names = Object.keys(sort);
   if (names.length < fields.length) throw invalid('the sort names a field twice');
-  if (names.some((name, at) => name !== fields[at]?.field))
+  if (names.some((name, at) => name !== entries[at]?.[0]))
     throw invalid('in a sort, fields whose names are integers must come first, the lowest first');
   return sort;
+}
+
+function sortEntryOf(part: SortPart): [name: string, order: unknown] {
+  if ('weights' in part) return [RELEVANCE, new Ordering('relevance', [part.weights])];
+  return [part.field, (decodeSort(encodeSort([part])) as SortOption)[part.field]];
+}
+
+/** Reads a text such as `relevance(title:3,body:0.5)`. */
+function parseWeights(text: string): Record<string, number> {
+  const unclear = (): SynodError =>
+    invalid(`cannot sort by ${JSON.stringify(text)}: write relevance(), or relevance(title:3,body:1) with weights`);
+  const [, list] = /^relevance\(([^()]*)\)$/.exec(text) ?? [];
+  if (list === undefined) throw unclear();
+  const entries = (list.trim() === '' ? [] : list.split(',')).map((entry) => {
+    const colon = entry.lastIndexOf(':');
+    const [field, weight] = [entry.slice(0, colon).trim(), entry.slice(colon + 1).trim()];
+    if (colon < 0 || !/^[^{"']/.test(field) || !/^\d+(\.\d+)?$/.test(weight)) throw unclear();
+    return [field, Number(weight)] as const;
+  });
+  const weights = Object.fromEntries(entries);
+  if (Object.keys(weights).length < entries.length) throw invalid('relevance names a field twice');
+  return weights;
 }
 
 /** Replaces the SDK's notation of options in an error, a warning or a plan's advice. */

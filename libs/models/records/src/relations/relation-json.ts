@@ -3,14 +3,14 @@
 //   {"$sumOf":"orders","on":{"customerId":"id"},"field":"cents"}
 // A condition holds one as {"$has":RELATION}, where the relation may also have "lead".
 import { operatorsIn, parseOperators } from '../conditions/condition-json';
-import { checkLimit } from '../conditions/operators';
+import { CONDITION_MAX } from '../conditions/operators';
 import { checkName } from '../definition';
 import { describe, QueryError } from '../field-error';
 import { Layout } from '../layout';
 import { decodeSort, Ordering, RELEVANCE } from '../ordering';
 import type { Relation } from '../plans/query';
 import { type Fields, isPlain, parseRecord } from '../record-json';
-import { RELATION_OPTIONS, RelationCall, TOTALS } from './relation';
+import { INCLUDE_MAX, RELATION_OPTIONS, RelationCall, TOTALS } from './relation';
 
 /** Query that a person has written, before its related collections are open. */
 export interface WrittenQuery {
@@ -20,6 +20,7 @@ export interface WrittenQuery {
   bind(targetOf: (collection: string) => unknown): { readonly condition: unknown; readonly include?: Fields };
 }
 
+const EXAMPLE = '{"$one":"users","on":{"id":"owner"}}';
 const KINDS = Object.keys(RELATION_OPTIONS) as readonly Relation['kind'][];
 
 /**
@@ -27,7 +28,8 @@ const KINDS = Object.keys(RELATION_OPTIONS) as readonly Relation['kind'][];
  * @throws {SynodError} `invalid-argument`
  */
 export function parseQuery(condition: string, include?: string): WrittenQuery {
-  checkLimit('bytes', Buffer.byteLength(include ?? ''));
+  if (Buffer.byteLength(include ?? '') > CONDITION_MAX.bytes)
+    throw new QueryError(`include has over ${CONDITION_MAX.bytes} bytes`);
   const bind: WrittenQuery['bind'] = (targetOf) => {
     const reader = new RelationReader(targetOf);
     return {
@@ -41,10 +43,16 @@ export function parseQuery(condition: string, include?: string): WrittenQuery {
 }
 
 class RelationReader {
+  private relationCount = 0;
+
   constructor(private readonly targetOf: (collection: string) => unknown) {}
 
   readonly hasOperands = (json: unknown): readonly unknown[] => {
     const { lead, ...relation } = objectIn(json, '$has');
+    if (!('$one' in relation || '$many' in relation))
+      throw new QueryError(`$has needs $one or $many, as in {"$has":${EXAMPLE}}`);
+    if (lead !== undefined && lead !== 'parent' && lead !== 'related')
+      throw new QueryError('"lead" of $has is "parent" or "related"');
     return [this.relation(relation, '$has'), { lead }];
   };
 
@@ -54,15 +62,21 @@ class RelationReader {
   }
 
   private relation(json: unknown, place: string): RelationCall<unknown> {
+    // The caller checks and opens each collection before `find` counts the relations.
+    if (++this.relationCount > INCLUDE_MAX.relations)
+      throw new QueryError(`the query has over ${INCLUDE_MAX.relations} relations, counted on all levels`);
     const given = objectIn(json, place);
-    const kind = KINDS.find((each) => `$${each}` in given);
-    if (kind === undefined)
+    const [kind, second] = KINDS.filter((each) => `$${each}` in given);
+    if (kind === undefined || second !== undefined)
       throw new QueryError(
-        `${place} needs one of ${KINDS.map((each) => `$${each}`).join(', ')}, as in {"$one":"users","on":{"id":"authorId"}}`,
+        `${place} needs exactly one of ${KINDS.map((each) => `$${each}`).join(', ')}, as in ${EXAMPLE}`,
       );
     const { [`$${kind}`]: collection, on, ...rest } = given;
     checkName(collection, 'a collection');
+    if (!isPlain(on)) throw new QueryError(`${place} needs "on" with the joining fields, as in ${EXAMPLE}`);
     const { field, ...beside } = rest;
+    if (kind in TOTALS && typeof field !== 'string')
+      throw new QueryError(`${place} needs "field" with the name of a field for $${kind}`);
     const options = { ...(kind in TOTALS ? beside : rest) };
     if ('where' in options) options['where'] = operatorsIn(options['where'], this.hasOperands);
     if ('include' in options) options['include'] = this.include(options['include']);
