@@ -125,8 +125,10 @@ export class Batches {
       await this.retry(batch);
       return batch.length;
     }
+    // An aborted call throws here. After `prepare` has begun, its rejection would have no handler.
+    const call = nextCall();
     const preparing = task.prepare?.(present(rows));
-    const unready = preparing && (await waitFor(context.waits, nextCall(), preparing, 'the function'));
+    const unready = preparing && (await waitFor(context.waits, call, preparing, 'the function'));
     const count = unready === undefined ? rows.length : rows.indexOf(unready);
     let isPlanned = true;
     for (let at = 0; at < count; at++) {
