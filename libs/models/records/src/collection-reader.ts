@@ -44,6 +44,8 @@ export class CollectionReader {
   known: KnownDefinition | undefined;
   /** Highest version of a definition that was read. An old snapshot can set `known` back, but not this. */
   newestVersion: Timestamp = 0n;
+  /** Check by which a server limits the joining values that lead a `has`, also in a query with `scan`. It may throw. */
+  admitLead: ((valueCount: number, bytes: number) => void) | undefined;
 
   /**
    * @param accept throws if the caller cannot work with a definition

@@ -21,19 +21,21 @@ import type {
   QueryWrites,
   RecordPage,
   RecordWatch,
+  UpdateManyOptions,
 } from '../api/collections';
 import type { DryRun } from '../api/dry-runs';
 import type { CallOptions } from '../api/options';
 import { checkFunction } from '../arguments';
 import { watchRecords } from './changes';
 import { type Context, hasKind } from './context';
-import { liveCounts, livePages } from './live';
+import { liveCounts, livePages, liveTexts, type ReadBudget } from './live';
 import { begin, beginSteps } from './options';
 import { type Found, ScopedQuery } from './query';
 import { ScopedRecords } from './records';
 import { CONTEXT } from './relations/target';
 import { ownScope, type TransactionScope, transactionScope } from './scope';
 import { deleteMany, updateMany } from './upkeep/bulk';
+import { BulkIds } from './upkeep/bulk-ids';
 import { checkRecords } from './upkeep/check';
 import { dropCollection, removePart } from './upkeep/drops';
 import { buildDeclared } from './upkeep/rule-build';
@@ -61,6 +63,11 @@ export class StoredCollection extends ScopedRecords implements Collection {
   /** Runs a check on the known definition, and on each other one before this handle works by it. */
   guardDefinitions(check: (definition: Definition) => void): void {
     this.context.reader.alsoAccept(check);
+  }
+
+  /** Runs a check on the number and the size of the joining values, whenever this handle's records lead a `has`. */
+  guardLeads(check: (valueCount: number, bytes: number) => void): void {
+    this.context.reader.admitLead = check;
   }
 
   /** Returns a writer for an import. */
@@ -178,6 +185,26 @@ export class StoredQuery extends ScopedQuery implements Query<Fields> {
     this.checkBulk();
     this.refuseAll(options);
     return deleteMany(this.context, this.matching, options);
+  }
+
+  // The remaining calls are for a server that acts for others.
+
+  liveTexts(options: CallOptions, bytesMax: number, budget: ReadBudget): AsyncIterable<RecordPage<string>> {
+    return liveTexts(this.context, this.selection, options, bytesMax, budget);
+  }
+
+  boundedLiveCount(options: CallOptions, budget: ReadBudget): AsyncIterable<number> {
+    return liveCounts(this.context, this.selection, options, budget);
+  }
+
+  /** Runs `updateMany`, but leaves nothing of the change in the client, which all callers share. */
+  updateForOthers(fields: Fields, options: UpdateManyOptions): Promise<BulkProgress | DryRun> {
+    return updateMany({ ...this.context, bulkIds: new BulkIds() }, this.matching, fields, options);
+  }
+
+  /** Runs `deleteMany` with a check in each transaction. */
+  deleteForOthers(options: BulkOptions, guard: Parameters<typeof deleteMany>[3]): Promise<BulkProgress> {
+    return deleteMany(this.context, this.matching, options, guard);
   }
 }
 

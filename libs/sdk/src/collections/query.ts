@@ -6,7 +6,6 @@ import {
   Execution,
   type Fields,
   type FoundPage,
-  jsonOf,
   type Match,
   naming,
   narrowsNothing,
@@ -22,7 +21,6 @@ import {
   type RowView,
   type Selection,
   selectionOf,
-  sortsInMemory,
   totalsOf,
   withoutVersions,
 } from '@synod/records';
@@ -38,11 +36,10 @@ import { type Join, Joiner } from './relations/joiner';
 import type { Target } from './relations/target';
 import { fittedQuery } from './schema-fit';
 import type { Scope } from './scope';
+import { type Admit, admittingScope, readServedPage, servedTextOf } from './served-page';
 
 /** Number of records that a loop in a writing transaction reads ahead. Each is a possible conflict. */
 const TRANSACTION_BATCH = 128;
-/** Longest page of text that is sorted in memory. The sort holds a whole page of records, whatever their size. */
-const SORTED_TEXTS_MAX = 100;
 const NOT_A_CONDITION =
   "find takes a condition, and no name of an index: write find({ city: 'Oslo', age: gte(18) }, { index: 'byCity' }), or find({}) for all records";
 
@@ -86,25 +83,17 @@ export class ScopedQuery<S extends Scope = Scope> implements RecordQuery<Fields>
     });
   }
 
-  /** Returns a page as `page` does, for a server that passes it on: each record as its stored JSON, and with its version. */
-  textPage(
-    options: object,
-    bytesMax: number,
-    admitStep?: QueryScope['admitStep'],
-  ): Promise<RecordPage<RecordEntry<string>>> {
+  /** Returns a page as `page` does, for a server that passes it on: each record as JSON, and with its version. */
+  textPage(options: object, bytesMax: number, admitStep: Admit): Promise<RecordPage<RecordEntry<string>>> {
     return this.readJoined(options, PAGE_OPTIONS, async (view) => {
       const request = { ...pageRequestOf(options), bytesMax };
-      const { rows, cursor, previous } = await this.joiner.run(view, this.query, (scope, plan) =>
-        readPage(
-          { ...scope, admitStep },
-          plan,
-          sortsInMemory(plan) ? { ...request, limit: Math.min(request.limit, SORTED_TEXTS_MAX) } : request,
-        ),
+      const { joined, cursor, previous } = await this.joiner.run(view, this.query, (scope, plan) =>
+        readServedPage(admittingScope(scope, admitStep), plan, this.selection, request),
       );
-      const records = rows.map((row) => ({
-        record: jsonOf(row),
-        version: row.version,
-        expiresAt: expiresAtOf(row.deadline),
+      const records = joined.map((each) => ({
+        record: servedTextOf(this.selection, each),
+        version: each.row.version,
+        expiresAt: expiresAtOf(each.row.deadline),
       }));
       return { records, cursor, previous };
     });
@@ -119,10 +108,17 @@ export class ScopedQuery<S extends Scope = Scope> implements RecordQuery<Fields>
   }
 
   count(options?: { readonly limit?: number | undefined }): Promise<number> {
+    return this.boundedCount(options);
+  }
+
+  /** Counts as `count` does, for a server that must bound its memory. */
+  boundedCount(options?: { readonly limit?: number | undefined }, admitStep?: Admit): Promise<number> {
     return this.readMatches(options, ['limit'], async (view, joiner) => {
       const limit = options?.limit ?? Infinity;
       if (limit !== Infinity) checkInteger(limit, 'limit', 1);
-      return joiner.run(view, { ...this.unsorted, uses: [] }, (scope, plan) => countMatches(scope, plan, limit));
+      return joiner.run(view, { ...this.unsorted, uses: [] }, (scope, plan) =>
+        countMatches(admitStep ? admittingScope(scope, admitStep) : scope, plan, limit),
+      );
     });
   }
 
@@ -134,7 +130,7 @@ export class ScopedQuery<S extends Scope = Scope> implements RecordQuery<Fields>
   boundedAggregate(
     options: object,
     admit?: (groupCount: number, bytes: number) => void,
-    admitStep?: QueryScope['admitStep'],
+    admitStep?: Admit,
   ): Promise<never[]> {
     return this.readMatches(options, AGGREGATE_OPTIONS, async (view, joiner) => {
       const aggregation = naming(this.context.layout.name, () => reportOf({ ...options }));
@@ -142,7 +138,7 @@ export class ScopedQuery<S extends Scope = Scope> implements RecordQuery<Fields>
       const uses = pathsOf(aggregation);
       const query = { ...withoutSort(fittedQuery(this.context, this.selection, uses)), uses };
       return joiner.run(view, query, (scope, plan) =>
-        totalsOf(admitStep ? { ...scope, admitStep } : scope, plan, aggregation, admit),
+        totalsOf(admitStep ? admittingScope(scope, admitStep) : scope, plan, aggregation, admit),
       ) as Promise<never[]>;
     });
   }
@@ -182,6 +178,12 @@ export class ScopedQuery<S extends Scope = Scope> implements RecordQuery<Fields>
     });
   }
 
+  /** Reports whether the condition excludes no record. */
+  selectsAll(): boolean {
+    const { condition, related } = this.query;
+    return related === undefined && narrowsNothing(condition);
+  }
+
   /** Query for the calls that return records without their versions. */
   protected get bare(): Query {
     return withoutVersions(this.query);
@@ -199,8 +201,7 @@ export class ScopedQuery<S extends Scope = Scope> implements RecordQuery<Fields>
 
   /** Refuses a deletion of all records, unless the caller has said so. */
   protected refuseAll(options: object | undefined): void {
-    const { condition, related } = this.query;
-    if (related === undefined && narrowsNothing(condition) && !flagOf(options, 'all'))
+    if (this.selectsAll() && !flagOf(options, 'all'))
       throw this.context.layout.error(
         'invalid-argument',
         'the query selects all records; pass all: true to delete them',

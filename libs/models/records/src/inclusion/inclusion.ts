@@ -56,6 +56,7 @@ export class Inclusion<Target> {
   constructor(
     private readonly layout: Layout,
     private readonly relations: Relations<Target>,
+    private readonly bytesMax: number = INCLUDE_MAX.bytes,
   ) {}
 
   /** @throws {SynodError} `invalid-argument` if the related records of all calls exceed `INCLUDE_MAX` */
@@ -112,7 +113,7 @@ export class Inclusion<Target> {
         used.bytes += bytes;
       }
       if (this.used.records > INCLUDE_MAX.records) this.refuse(relation.name, `${INCLUDE_MAX.records}`);
-      if (this.used.bytes > INCLUDE_MAX.bytes) this.refuse(relation.name, `${INCLUDE_MAX.bytes >> 20} MiB of`);
+      if (this.used.bytes > this.bytesMax) this.refuse(relation.name, `${this.bytesMax >> 20} MiB of`);
     };
     return reader.run(view, query, async (scope, plan) => {
       if (relation.isSingle) checkSingleMatch(layout, relation, plan.definition);

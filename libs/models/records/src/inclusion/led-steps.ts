@@ -79,8 +79,12 @@ export class LedSteps implements Steps {
         const execution = new Execution({ ...scope, relations }, related, { output: 'records', reverse: false });
         const tuples = new Set<Packed>();
         const used = { bytes: 0 };
-        while (execution.goesOn())
-          for (const match of await execution.next(STEP_RECORDS)) this.addTuples(tuples, used, scope.layout, match);
+        while (execution.goesOn()) {
+          for (const match of await execution.next(STEP_RECORDS)) {
+            this.addTuples(tuples, used, scope.layout, match);
+            reader.admitLead?.(tuples.size, used.bytes);
+          }
+        }
         return tuples;
       }),
     );

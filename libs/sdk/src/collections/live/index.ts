@@ -26,6 +26,7 @@ import type { Context } from '../context';
 import { begin, PAGE_OPTIONS, pageRequestOf } from '../options';
 import { recordPageOf } from '../query';
 import { contextOf, openTargets, type Target } from '../relations/target';
+import { type Admit, admittingView, readServedPage, servedTextOf } from '../served-page';
 import { ChangeRouter } from './change-router';
 import { needsOldRecords } from './related';
 import { countQuestion, pageQuestion, type Question } from './results';
@@ -42,6 +43,9 @@ interface Loop<V, T> {
   /** Returns an object that the application may change. */
   readonly copy: (value: V) => T;
 }
+
+/** Runs one read of a live query within a server's budget. Equal queries share the function of the first, so it must outlive its caller. */
+export type ReadBudget = <T>(read: (admit: Admit) => Promise<T>) => Promise<T>;
 
 /** Implements `Query.live`. */
 export function livePages(
@@ -64,11 +68,35 @@ export function livePages(
   );
 }
 
+/** Yields pages as `livePages` does, for a server that passes them on: each record as JSON. */
+export function liveTexts(
+  context: Context,
+  selection: Selection<Target>,
+  options: CallOptions,
+  bytesMax: number,
+  budget: ReadBudget,
+): AsyncIterable<RecordPage<string>> {
+  return endable((ending) =>
+    follow(context, ending, {
+      selection,
+      options,
+      optionNames: PAGE_OPTIONS,
+      ask: () => within(budget, pageQuestion(selection, { ...pageRequestOf(options), bytesMax }, readServedPage)),
+      copy: ({ joined, cursor, previous }) => ({
+        records: joined.map((row) => servedTextOf(selection, row)),
+        cursor,
+        previous,
+      }),
+    }),
+  );
+}
+
 /** Implements `Query.liveCount`. */
 export function liveCounts(
   context: Context,
   { query: found, unchecked = [] }: Selection<Target>,
   options: CallOptions & { readonly limit?: number | undefined } = {},
+  budget?: ReadBudget,
 ): AsyncIterable<number> {
   const selection = {
     ...withoutRelations({ ...found, sort: [], unusedSort: found.sort, select: undefined, uses: [] }),
@@ -77,11 +105,19 @@ export function liveCounts(
   const ask = (): Question<number> => {
     const limit = options.limit ?? Infinity;
     if (limit !== Infinity) checkInteger(limit, 'limit', 1);
-    return countQuestion(selection, limit);
+    return within(budget, countQuestion(selection, limit));
   };
   return endable((ending) =>
     follow(context, ending, { selection, options, optionNames: ['limit'], ask, copy: Number }),
   );
+}
+
+function within<V>(budget: ReadBudget | undefined, question: Question<V>): Question<V> {
+  if (budget === undefined) return question;
+  return {
+    ...question,
+    read: (scope, plan) => budget((admit) => question.read({ ...scope, view: admittingView(scope.view, admit) }, plan)),
+  };
 }
 
 async function* follow<V, T>(context: Context, ending: Ending, loop: Loop<V, T>): AsyncGenerator<T, void> {

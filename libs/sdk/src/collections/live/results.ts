@@ -50,7 +50,11 @@ export interface JoinedPage extends FoundPage {
   readonly joined: readonly JoinedRow[];
 }
 
-export function pageQuestion(selection: Selection<Target>, request: PageRequest): Question<JoinedPage> {
+export function pageQuestion(
+  selection: Selection<Target>,
+  request: PageRequest,
+  readJoined = readWholePage,
+): Question<JoinedPage> {
   // With relations, rows may differ in a joining field that the application has not selected.
   const isSameRow = (a: JoinedRow, b: JoinedRow): boolean =>
     selection.include.length === 0
@@ -62,13 +66,11 @@ export function pageQuestion(selection: Selection<Target>, request: PageRequest)
     name: `page ${JSON.stringify([request, selection.select, relationsIdentityOf(selection)])}`,
     needsOldRecords: skips,
     async read(scope, plan) {
-      const relations = relationsIn(scope.view);
-      const page = await readPage({ ...scope, relations }, plan, request);
-      const joined = await new Inclusion(scope.layout, relations).join(selection, page.rows);
+      const page = await readJoined({ ...scope, relations: relationsIn(scope.view) }, plan, selection, request);
       return {
         ...pageDependency(scope, page),
-        value: { ...page, joined },
-        related: relatedDependencies(selection, joined),
+        value: page,
+        related: relatedDependencies(selection, page.joined),
       };
     },
     isSame: (a, b) =>
@@ -77,6 +79,16 @@ export function pageQuestion(selection: Selection<Target>, request: PageRequest)
       a.joined.length === b.joined.length &&
       a.joined.every((row, at) => isSameRow(row, b.joined[at] as JoinedRow)),
   };
+}
+
+async function readWholePage(
+  scope: QueryScope,
+  plan: Plan,
+  selection: Selection<Target>,
+  request: PageRequest,
+): Promise<JoinedPage> {
+  const page = await readPage(scope, plan, request);
+  return { ...page, joined: await new Inclusion(scope.layout, relationsIn(scope.view)).join(selection, page.rows) };
 }
 
 /** Returns a value whose JSON is the same for queries with equal relations. */

@@ -106,10 +106,12 @@ export async function updateMany(
   return typeof options.id === 'string' ? context.bulkIds.run(context, options.id, given, work) : work();
 }
 
+/** @param guard runs first in each transaction, and so before any reference is applied. It may throw. */
 export async function deleteMany(
   context: Context,
   selection: Selection<Target>,
   options: BulkOptions = {},
+  guard?: (tx: Pick<TransactionRows, 'read'>) => Promise<void>,
 ): Promise<BulkProgress> {
   const { query } = selection;
   const nextCall = beginSteps(context, options, OPTIONS);
@@ -119,7 +121,10 @@ export async function deleteMany(
     // A conditional write cannot check that a range has no children.
     needsTransactions: ({ referrers }) => referrers !== undefined,
     plan: (row) => plannedWrite(context, context.layout.placeOf(row.key), row, { draft: undefined }),
-    visit: (tx, rows, _definition, plan) => deleteBatch(context, tx, rows, plan),
+    async visit(tx, rows, _definition, plan) {
+      await guard?.(tx);
+      return deleteBatch(context, tx, rows, plan);
+    },
   };
   return editMany(context, task, nextCall, options);
 }
