@@ -59,7 +59,8 @@ describe('a cluster with two coordinators', () => {
         const varying = (_: string, value: unknown): unknown => (value === '…' ? expect.any(String) : value);
         expect(JSON.parse(last)).toEqual(JSON.parse(shown, varying));
       });
-      expect(Object.keys(STORE).filter((method) => !script.includes(`store ${method} `))).toEqual([]);
+      const isCalled = (method: string): boolean => new RegExp(`(store |Store/)${method} `).test(script);
+      expect(Object.keys(STORE).filter((method) => !isCalled(method))).toEqual([]);
     });
   });
 

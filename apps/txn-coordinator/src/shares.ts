@@ -39,3 +39,27 @@ export class Shares {
     return new SynodError('overloaded', `${holder} has too many ${this.what}; back off`);
   }
 }
+
+/** Part of a budget whose size changes. */
+export class Share {
+  private amount = 0;
+  private isReleased = false;
+
+  constructor(
+    private readonly shares: Shares,
+    private readonly user: string | undefined,
+  ) {}
+
+  /** @throws {SynodError} `overloaded`, and then keeps its size */
+  resize(amount: number): void {
+    if (this.isReleased) return;
+    if (amount > this.amount) this.shares.enter(this.user, amount - this.amount);
+    else this.shares.leave(this.user, this.amount - amount);
+    this.amount = amount;
+  }
+
+  release(): void {
+    this.resize(0);
+    this.isReleased = true;
+  }
+}

@@ -101,6 +101,13 @@ const CASES: readonly Case[] = [
   [find(JSON.stringify(Object.fromEntries(names(300).map((name) => [name, 1])))), 'comparisons'],
   [find('', { after: 'x' }), 'after is not', { reason: 'invalid-cursor' }],
   [find('', { after: 'x', before: 'x' }), 'not both'],
+  [find('', { skip: 10_001 }), 'skip is 10001'],
+  [find('', { include: '[' }), 'include is not JSON', { reason: 'invalid-json' }],
+  [find('', { include: '{"x":{"$one":"books"}}' }), 'include.x needs "on"'],
+  [find('{"$has":{"$countOf":"books","on":{"id":"id"}}}'), '$has needs'],
+  [find('', { sort: [{ relevance: {}, descending: true }] }), 'sort[0] has relevance'],
+  [find('', { sort: [{ relevance: { weights: { isbn: -1 } } }] }), 'the weight of "isbn"'],
+  [['ReportRecords', { query: { collection }, sort: [{ relevance: {} }] }], 'no relevance'],
   [find('', { select: ['a.b'] }), 'select names'],
   [find('', { sort: names(100).map((field) => ({ field })) }), 'sort has 100'],
   [

@@ -1,7 +1,6 @@
 // The service runs the SDK's code, but its caller knows only store.proto. So an error gets the names from the request, and a text of its
 // own where the SDK's would advise a method or an option.
 import { type ErrorReason, SynodError } from '@synod/runtime';
-import type { Plan } from './plan';
 
 type Details = SynodError['details'];
 
@@ -32,8 +31,8 @@ const NAMING_PARTS = [
 ];
 
 /** Wraps the function that plans a method, so that its errors and those of its plans are explained. */
-export function explaining<Rest extends unknown[], Response>(
-  planOf: (request: object, ...rest: Rest) => Plan<Response>,
+export function explaining<Rest extends unknown[], Call, Response>(
+  planOf: (request: object, ...rest: Rest) => (call: Call) => Promise<Response>,
 ): typeof planOf {
   return (request, ...rest) => {
     const fail = (error: unknown): never => {
@@ -57,8 +56,13 @@ export function explained(error: unknown, request: object, operation?: string): 
   // The refusals of a flood share one error, and a copy for each would be costly.
   if (!(error instanceof SynodError) || error.kind === 'overloaded' || error.details.operation !== undefined)
     return error;
-  const details = { ...error.details, ...subjectOf(request), ...(operation && { operation }) };
-  const text = (details.reason && TEXTS[details.reason]?.(details, error.message)) ?? error.message;
+  // The error of a query may be about a related collection.
+  const named =
+    'query' in request ? { ...subjectOf(request), ...error.details } : { ...error.details, ...subjectOf(request) };
+  const details = { ...named, ...(operation && { operation }) };
+  // A bulk change that has got some way passes on the reason of its last batch, whose text may say that nothing was written.
+  const reason = error.kind === 'outcome-unknown' ? undefined : details.reason;
+  const text = (reason && TEXTS[reason]?.(details, error.message)) ?? error.message;
   return new SynodError(error.kind, operation ? `${operation}: ${text}` : text, details);
 }
 

@@ -1,18 +1,25 @@
 import type { EtcdCoordination } from '@synod/metadata';
 import type { CallContext } from '@synod/rpc';
-import { callWithin, type Cancel, pause, SynodError, UNLIMITED } from '@synod/runtime';
+import { callWithin, type Cancel, onAbort, pause, SynodError, UNLIMITED } from '@synod/runtime';
 import { type Client, createClient, type Ports, type StoredCollection } from '@synod/sdk';
-import { Shares } from '../shares';
+import { Share, Shares } from '../shares';
 import { Clients } from './clients';
-import type { Plan, StoreCall } from './plan';
+import { Outbox } from './outbox';
+import type { Plan, StoreCall, StreamCall, StreamPlan } from './plan';
 import type { CallRights } from './rights';
 
 /** Size of the requests in progress. Each also counts `CALL_BYTES`, for what it reads and returns. */
 const INFLIGHT_BYTES_MAX = 64 << 20;
 const CALL_BYTES = 64 << 10;
-/** Size of the requests that wait for a message or a result, which is room for 4,096. */
+/** Size of the requests that wait for a message or a result, and of the streams, which is room for 4,096. */
 const WAITING_BYTES_MAX = 32 << 20;
 const WAIT_BYTES = 8 << 10;
+/** Size of what the streams keep between their messages, such as the pages of live queries. */
+const KEPT_BYTES_MAX = 64 << 20;
+/** Size of what the live queries are reading: of all, and the least and the most that one read counts. */
+const LIVE_READ_BYTES = { all: 64 << 20, min: 256 << 10, max: 32 << 20 };
+/** Each bulk change holds three batches of records. */
+const BULK_CHANGES_MAX = 8;
 /** Each client follows the cluster's metadata, and has its own streams. */
 const CLIENTS_MAX = 128;
 /** Time limit of a call that does not wait, even if the caller allows more. */
@@ -46,6 +53,9 @@ export class StoreHost {
   private readonly inflight = new Shares(INFLIGHT_BYTES_MAX, 'requests in progress');
   private readonly waiting = new Shares(WAITING_BYTES_MAX, 'calls that wait');
   private readonly largeTotals = new Shares(1, 'large totals in progress');
+  private readonly kept = new Shares(KEPT_BYTES_MAX, 'large results of live queries and dry runs');
+  private readonly liveReads = new Shares(LIVE_READ_BYTES.all, 'live queries that are reading');
+  private readonly bulkChanges = new Shares(BULK_CHANGES_MAX, 'bulk changes in progress');
   private callCount = 0;
   private onIdle: (() => void) | undefined;
 
@@ -105,7 +115,55 @@ export class StoreHost {
     }
   }
 
-  /** Rejects new calls and ends all waits. Resolves when the other calls have ended, or after `atMostUs`. */
+  /** Runs a stream until its work ends, its caller leaves, or the coordinator drains. */
+  async *stream<Message extends object>(
+    plan: StreamPlan<Message>,
+    rights: CallRights,
+    demand: Demand,
+    caller: Pick<CallContext, 'signal' | 'remainingMs'>,
+  ): AsyncGenerator<Message, void> {
+    caller.signal.throwIfAborted();
+    const ending = new AbortController();
+    const { signal } = ending;
+    const cancels = [caller.signal, this.stopping.signal].map((end) => onAbort(end, () => ending.abort(end.reason)));
+    const outbox = new Outbox<Message>(signal);
+    const kept = new Share(this.kept, rights.user);
+    const bulkChange = new Share(this.bulkChanges, rights.user);
+    const parts = {
+      stepLimits: { signal, timeoutMs: CALL_MS_MAX },
+      outbox,
+      keep: (bytes: number) => kept.resize(bytes),
+      claimBulkChange: () => bulkChange.resize(1),
+      liveRead: this.liveRead,
+    };
+    const start = { signal, remainingMs: Math.min(caller.remainingMs, CALL_MS_MAX), memory: undefined };
+    const work = this.run((call) => plan({ ...call, ...parts }), rights, demand, start).finally(() => {
+      kept.release();
+      bulkChange.release();
+      for (const cancel of cancels) cancel();
+    });
+    try {
+      yield* outbox.messagesOf(work);
+    } finally {
+      ending.abort(new SynodError('unavailable', 'the caller has left'));
+    }
+  }
+
+  private readonly liveRead: StreamCall<unknown>['liveRead'] = async (read) => {
+    const share = new Share(this.liveReads, undefined);
+    let bytes = LIVE_READ_BYTES.min;
+    try {
+      share.resize(bytes);
+      return await read((more = 0) => {
+        bytes += more;
+        share.resize(Math.min(bytes, LIVE_READ_BYTES.max));
+      });
+    } finally {
+      share.release();
+    }
+  };
+
+  /** Rejects new calls and ends all waits and streams. Resolves when the other calls have ended, or after `atMostUs`. */
   async drain(atMostUs: number): Promise<void> {
     this.stopping.abort(new SynodError('unavailable', 'this coordinator is stopping; ask another one'));
     if (this.callCount === 0) return;

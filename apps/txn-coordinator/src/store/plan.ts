@@ -30,6 +30,22 @@ export interface StoreCall {
   collection(name: string, options?: { readonly raw: boolean }): Promise<StoredCollection>;
 }
 
+/** Work that answers a request with a stream. */
+export type StreamPlan<Message> = (call: StreamCall<Message>) => Promise<void>;
+
+/** One admitted stream. The time of `limits` is only for its start. */
+export interface StreamCall<Message> extends StoreCall {
+  /** Time limit of each later step, and the signal. That also aborts when the coordinator drains. */
+  readonly stepLimits: { readonly signal: AbortSignal; readonly timeoutMs: number };
+  readonly outbox: { post(message: Message): void; send(message: Message): Promise<void> };
+  /** Sets the size of what the stream keeps between its messages. @throws {SynodError} `overloaded` */
+  readonly keep: (bytes: number) => void;
+  /** Counts the stream among the bulk changes, until it ends. @throws {SynodError} `overloaded` */
+  readonly claimBulkChange: () => void;
+  /** Runs a read of a live query in the budget of all such reads. After `overloaded`, the query tries again. */
+  readonly liveRead: <T>(read: (admit: (bytes?: number) => void) => Promise<T>) => Promise<T>;
+}
+
 /** Checked condition or operation of a transaction. */
 export interface Step<Result = storeV1.Result> {
   readonly writes: boolean;

@@ -7,24 +7,11 @@ import {
   parseOperators,
   parseRecord,
   refuseOperators,
-  REQUEST_FIELDS,
-  sortOptionOf,
   stringifyRecord,
-  withAdviceIn,
   withFields,
 } from '@synod/records';
-import type { CallOptions, RecordEntry, ScopedRecords, StoredQuery } from '@synod/sdk';
-import {
-  expiryToWire,
-  invalid,
-  PAGE_BYTES_MAX,
-  pageLimitOf,
-  type Plan,
-  required,
-  type Step,
-  type StoreCall,
-  ttlOf,
-} from './plan';
+import type { CallOptions, RecordEntry, ScopedRecords } from '@synod/sdk';
+import { expiryToWire, invalid, type Plan, required, type Step, ttlOf } from './plan';
 import { checkParentRights, checkReferenceRights } from './reference-rights';
 import type { CallRights } from './rights';
 
@@ -127,72 +114,11 @@ export function writeRecordStep(write: storeV1.RecordWrite__Output, rights: Call
       return sizeOf(await opened.in(tx).getEntry(keyFields));
     },
     run: async (tx, call) => {
-      await checkReferenceRights(tx, rights, name, kind === 'delete' ? 'delete' : 'write');
+      await checkReferenceRights((row) => tx.buffered.get(row), rights, name, kind === 'delete' ? 'delete' : 'write');
       return apply((await call.collection(name, { raw })).in(tx));
     },
     // Only a transaction ties the rights for a cascade to the definitions by which it runs.
     runAlone: kind === 'delete' && rights.user !== undefined ? undefined : runAlone,
-  };
-}
-
-export function queryRecords(
-  { query, sort, select, limit, reverse, after, before }: storeV1.QueryRecordsRequest__Output,
-  rights: CallRights,
-): Plan<storeV1.QueryRecordsResponse> {
-  const shape = {
-    sort: sortOptionOf(sort.map(({ descending, ...order }) => ({ ...order, isDescending: descending }))),
-    ...(select.length > 0 && { select }),
-  };
-  const paging = { limit: pageLimitOf(limit), reverse, after, before };
-  return querying(query, rights, shape, async (found, limits, call) => {
-    const {
-      records,
-      cursor = '',
-      previous = '',
-    } = await found.textPage({ ...paging, ...limits }, PAGE_BYTES_MAX, stepReserver(call));
-    return {
-      records: records.map(({ record, version, expiresAt }) => ({
-        json: record,
-        version: String(version),
-        ...expiryToWire(expiresAt),
-      })),
-      cursor,
-      previous,
-    };
-  });
-}
-
-export function countRecords(
-  { query, limit }: storeV1.CountRecordsRequest__Output,
-  rights: CallRights,
-): Plan<storeV1.CountRecordsResponse> {
-  return querying(query, rights, {}, async (found, limits) => ({
-    count: await found.count({ limit: limit || undefined, ...limits }),
-  }));
-}
-
-/** Returns a function that reserves the answers of a query's steps as they arrive. They add up, because a kept row keeps its whole answer in memory. */
-export function stepReserver(call: StoreCall): (stepBytes?: number) => void {
-  let bytes = 0;
-  return (stepBytes = PAGE_BYTES_MAX) => call.reserve((bytes += stepBytes));
-}
-
-export function querying<Response>(
-  query: storeV1.Query__Output | null,
-  rights: CallRights,
-  shape: object,
-  read: (found: StoredQuery, limits: CallOptions, call: StoreCall) => Promise<Response>,
-): Plan<Response> {
-  const { collection, condition, scan, index, raw } = required(query, 'query');
-  rights.checkCollection('read', collection);
-  const operators = parseOperators(condition || '{}');
-  return async (call) => {
-    const found = (await call.collection(collection, { raw })).find(operators, {
-      ...shape,
-      scan,
-      index: index || undefined,
-    });
-    return withAdviceIn(REQUEST_FIELDS, read(found, call.limits(), call));
   };
 }
 

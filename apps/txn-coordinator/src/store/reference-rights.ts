@@ -1,7 +1,6 @@
 // A reference lets a write reach other collections than the one in the request, and the coordinator's client has all rights. So the caller
 // must have the rights to all that the definitions can reach, whatever the records are. A denial then reveals nothing about them.
 import { decodeDefinition, type Definition, Layout } from '@synod/records';
-import type { StoreTransaction } from '@synod/sdk';
 import type { CallRights } from './rights';
 
 /** Checks the right to read the parents of a collection, because a write reveals whether its parent exists. */
@@ -9,9 +8,12 @@ export function checkParentRights(rights: CallRights, definition: Definition | u
   for (const { collection } of definition?.references ?? []) rights.checkCollection('read', collection);
 }
 
-/** Checks the rights that a write needs through references. Reads the definitions in its transaction, so that they cannot change unseen. */
+/**
+ * Checks the rights that a write needs through references.
+ * @param read reads a row in the transaction of the write, so that the definitions cannot change unseen
+ */
 export async function checkReferenceRights(
-  { buffered }: StoreTransaction,
+  read: (key: Buffer) => Promise<Buffer | undefined>,
   rights: CallRights,
   name: string,
   kind: 'write' | 'delete',
@@ -19,7 +21,7 @@ export async function checkReferenceRights(
   if (rights.user === undefined) return;
   const definitionOf = async (collection: string): Promise<Definition | undefined> => {
     rights.checkCollection('read', collection);
-    const value = await buffered.get(Layout.in(rights.namespace, collection).prefix);
+    const value = await read(Layout.in(rights.namespace, collection).prefix);
     return value && decodeDefinition(collection, value);
   };
   if (kind === 'write') return checkParentRights(rights, await definitionOf(name));

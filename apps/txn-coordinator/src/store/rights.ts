@@ -11,6 +11,8 @@ import { queueKeys } from '@synod/sdk';
 export class CallRights {
   /** Name of the caller; undefined in a cluster without users. */
   readonly user: string | undefined;
+  /** Checks of collections that have passed. The permit keeps each to repeat it, and a bulk change makes them for every batch. */
+  private readonly passed = new Set<string>();
 
   constructor(
     private readonly permit: Permit,
@@ -29,9 +31,11 @@ export class CallRights {
 
   /** A write also reads its record and the definition, and so needs both rights. */
   checkCollection(use: KeyUse, name: string): void {
+    if (this.passed.has(`${use} ${name}`)) return;
     const { prefix } = Layout.in(this.namespace, name);
     this.checkAll(use, prefix);
     if (use === 'write') this.checkAll('read', prefix);
+    this.passed.add(`${use} ${name}`);
   }
 
   /** Returns the prefixes of the collections that the caller may read; undefined for all. A caller without any is refused. */

@@ -1,11 +1,9 @@
-import { Rights, type User } from '@synod/access';
-import { guardOn } from '@synod/access/testing';
-import { collectionPrefix, type storeV1 } from '@synod/messages';
+import type { storeV1 } from '@synod/messages';
 import type { SynodError } from '@synod/runtime';
+import { ADA, grant } from './testing/shop';
 import { onBench, refusal, type StoreBench } from './testing/store-bench';
 
 const key = ['id'];
-const ADA = { user: 'ada' };
 const shape = JSON.stringify({ type: 'object', properties: { left: { type: 'number', maximum: 9 } } });
 const checks = [{ name: 'inStock', condition: '{"left":{"$gte":0}}' }];
 const to = (collection: string, onDelete: storeV1.OnDelete): storeV1.Reference[] => [
@@ -34,14 +32,6 @@ async function aLibrary({ call }: StoreBench, ofBooks: storeV1.OnDelete, ofNotes
   await call('DeclareCollection', { collection: 'notes', key, references: to('books', ofNotes) });
   for (const collection of ['authors', 'books', 'notes'])
     await call('WriteRecord', { write: { collection, insert: '{"id":1,"up":1,"left":1}' } });
-}
-
-function grant(bench: StoreBench, uses: Record<string, 'read' | 'read-write'>): void {
-  const grants = Object.entries(uses).map(
-    ([name, use]) => ({ kind: 'store', prefix: collectionPrefix(name), use }) as const,
-  );
-  const users: User[] = [{ kind: 'user', name: 'ada', rights: new Rights(grants) }];
-  bench.guard = guardOn(bench.cluster.ports('guard:0'), users);
 }
 
 async function brokenRule(call: Promise<unknown>): Promise<unknown[]> {

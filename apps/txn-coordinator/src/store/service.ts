@@ -1,7 +1,8 @@
-import { type Guard, guardedService, type GuardedMethods } from '@synod/access';
+import { type Guard, guardedService, type GuardedMethods, type Permit } from '@synod/access';
 import { CLIENT_METHODS, Namespace, serviceDefinition, type ServiceTypes } from '@synod/messages';
-import type { ServiceHandlers } from '@synod/rpc';
+import type { CallContext, ServiceHandlers } from '@synod/rpc';
 import { originOfCall } from '@synod/runtime';
+import { deleteRecords, updateRecords } from './bulk';
 import { declareCollection, dropRule, listCollections } from './collections';
 import { explaining } from './errors';
 import { execute } from './execute';
@@ -10,8 +11,9 @@ import { listKeys } from './keys';
 import { locate } from './locate';
 import { acknowledgeStep, configureQueue, enqueueStep, extend, failStep, getQueue, getResult, take } from './messages';
 import { parsedBytesOf } from './parsed-size';
-import { type Plan, required, type Step } from './plan';
-import { countRecords, getRecord, queryRecords, writeRecordStep } from './records';
+import { type Plan, required, type Step, type StreamPlan } from './plan';
+import { countRecords, liveCount, liveRecords, queryRecords } from './queries';
+import { getRecord, writeRecordStep } from './records';
 import { encodeAnswer, type Method, Once } from './request-ids';
 import { CallRights } from './rights';
 import { aggregateRecords, reportRecords } from './totals';
@@ -20,9 +22,12 @@ export const STORE_SERVICE = 'synod.store.v1.Store';
 
 type Methods = ServiceTypes[typeof STORE_SERVICE];
 type Planner<Request, Response> = (request: Request, rights: CallRights, once: Once<Response>) => Plan<Response>;
+type StreamPlanner<Request, Message> = (request: Request, rights: CallRights) => StreamPlan<Message>;
 
 const PLANNERS: {
-  readonly [Name in keyof Methods]: Planner<Methods[Name]['request']['output'], Methods[Name]['response']['input']>;
+  readonly [Name in keyof Methods]: Methods[Name]['shape'] extends 'unary'
+    ? Planner<Methods[Name]['request']['output'], Methods[Name]['response']['input']>
+    : StreamPlanner<Methods[Name]['request']['output'], Methods[Name]['response']['input']>;
 } = {
   Execute: execute,
   ListKeys: listKeys,
@@ -36,6 +41,10 @@ const PLANNERS: {
   CountRecords: countRecords,
   AggregateRecords: aggregateRecords,
   ReportRecords: reportRecords,
+  LiveRecords: liveRecords,
+  LiveCount: liveCount,
+  UpdateRecords: updateRecords,
+  DeleteRecords: deleteRecords,
   Enqueue: ({ message }, rights, once) =>
     single(enqueueStep(required(message, 'message'), rights), once, (enqueued) => ({ enqueued })),
   Take: take,
@@ -50,24 +59,33 @@ const PLANNERS: {
 
 /** Returns the handlers of the service `Store`. */
 export function storeService(host: StoreHost, guard: Guard): ServiceHandlers<typeof STORE_SERVICE> {
-  const definitions: Record<string, Method<object> & { requestSerialize(request: object): Buffer }> =
-    serviceDefinition(STORE_SERVICE);
+  const definitions: Record<
+    string,
+    Method<object> & { responseStream: boolean; requestSerialize(request: object): Buffer }
+  > = serviceDefinition(STORE_SERVICE);
   const methods = Object.entries(definitions).map(([name, method]) => {
-    const planOf = explaining(PLANNERS[name as keyof Methods] as unknown as Planner<object, object>);
+    const planner: unknown = PLANNERS[name as keyof Methods];
     const waits = CLIENT_METHODS[STORE_SERVICE][name as keyof Methods].isCountedApart === true;
-    const guarded: GuardedMethods<typeof STORE_SERVICE>['Execute'] = async (request, context, permit) => {
+    const demandOf = (request: object, context: CallContext) => ({
+      bytes: method.requestSerialize(request).length + parsedBytesOf(request),
+      waits,
+      origin: originOfCall(context),
+    });
+    async function answerTo(request: object, context: CallContext, permit: Permit): Promise<object> {
       const rights = new CallRights(permit, Namespace.ofCall(context));
-      const demand = {
-        bytes: method.requestSerialize(request).length + parsedBytesOf(request),
-        waits,
-        origin: originOfCall(context),
-      };
-      const plan = planOf(request, rights, new Once(method, request, rights));
+      const demand = demandOf(request, context);
+      const plan = explaining(planner as Planner<object, object>)(request, rights, new Once(method, request, rights));
       const answer = await host.run(plan, rights, demand, context);
       encodeAnswer(method, answer);
       return answer;
-    };
-    return [name, guarded];
+    }
+    function streamTo(request: object, context: CallContext, permit: Permit): AsyncIterable<object> {
+      const rights = new CallRights(permit, Namespace.ofCall(context));
+      const demand = demandOf(request, context);
+      const plan = explaining(planner as StreamPlanner<object, object>)(request, rights);
+      return host.stream(plan, rights, demand, context);
+    }
+    return [name, method.responseStream ? streamTo : answerTo];
   });
   return guardedService(guard, STORE_SERVICE, Object.fromEntries(methods) as GuardedMethods<typeof STORE_SERVICE>);
 }

@@ -1,7 +1,7 @@
 import type { storeV1 } from '@synod/messages';
-import { DISTINCT_BYTES_MAX, type Fields, periodCall, sortOptionOf, stringifyRecord, UNITS } from '@synod/records';
+import { DISTINCT_BYTES_MAX, type Fields, periodCall, stringifyRecord, UNITS } from '@synod/records';
 import { ANSWER_BYTES_MAX, invalid, type Plan } from './plan';
-import { querying, stepReserver } from './records';
+import { querying, sortOf, stepReserver } from './queries';
 import { answerTooLarge } from './request-ids';
 import type { CallRights } from './rights';
 
@@ -25,6 +25,7 @@ export function reportRecords(
   { query, each, by, sum, avg, min, max, distinct, sort, limit }: storeV1.ReportRecordsRequest__Output,
   rights: CallRights,
 ): Plan<storeV1.ReportRecordsResponse> {
+  if (sort.some(({ relevance }) => relevance !== null)) throw invalid('the groups of a report have no relevance');
   return totalling(query, rights, {
     each: each || undefined,
     by: by.map(groupOf),
@@ -33,7 +34,7 @@ export function reportRecords(
     min,
     max,
     distinct,
-    sort: sortOptionOf(sort.map(({ descending, ...order }) => ({ ...order, isDescending: descending }))),
+    sort: sortOf(sort),
     limit: limit || undefined,
   });
 }
@@ -52,7 +53,7 @@ function totalling(
 ): Plan<{ groups: string[] }> {
   // Distinct values take memory, but only their number is in the answer.
   const bytesMax = TOTALS_BYTES_MAX + ((totals.distinct ?? []).length > 0 ? DISTINCT_BYTES_MAX : 0);
-  return querying(query, rights, {}, async (found, limits, call) => {
+  return querying(query, rights, {}, async (found, call) => {
     const admit = (groupCount: number, bytes: number): void => {
       if (groupCount * GROUP_BYTES.text > ANSWER_BYTES_MAX || bytes > bytesMax) throw answerTooLarge();
       const memoryBytes = groupCount * GROUP_BYTES.memory + bytes;
@@ -64,7 +65,7 @@ function totalling(
       reserveStep(bytes);
       if ((bytes ?? 0) > LARGE_STEP_BYTES) call.claimLargeTotals();
     };
-    const groups = await found.boundedAggregate({ ...totals, ...limits }, admit, admitStep);
+    const groups = await found.boundedAggregate({ ...totals, ...call.limits() }, admit, admitStep);
     return { groups: groups.map(stringifyRecord) };
   });
 }

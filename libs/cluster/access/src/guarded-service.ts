@@ -69,7 +69,9 @@ async function* streamWhileAllowed(
   context: CallContext,
   handle: () => AsyncIterable<unknown>,
 ): AsyncGenerator<unknown> {
-  const stopFollowing = permit.follow((refusal) => context.abort(refusal));
+  // A stream that writes says so itself.
+  permit.noteEffect('none');
+  const stopFollowing = permit.follow((refusal) => context.abort(permit.mayHaveEffect ? cutOff(refusal) : refusal));
   try {
     for await (const response of handle()) {
       if (context.signal.aborted) break;

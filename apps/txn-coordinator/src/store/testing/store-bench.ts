@@ -63,11 +63,34 @@ export class StoreBench {
   readonly call = async <Name extends keyof Methods>(
     name: Name,
     request: Methods[Name]['request']['input'],
-    { at = this.callCount++ % 2, user, namespace, signal, memory, deadlineMs = 60_000 }: Caller = {},
+    caller: Caller = {},
   ): Promise<Methods[Name]['response']['output']> => {
+    const { result, passed } = this.start(name, request, caller);
+    return passed(await result) as Methods[Name]['response']['output'];
+  };
+
+  /** Calls a method that answers with a stream. It begins at the first `next`. */
+  readonly stream = <Name extends keyof Methods>(
+    name: Name,
+    request: Methods[Name]['request']['input'],
+    caller: Caller = {},
+  ): AsyncGenerator<Methods[Name]['response']['output'], void> => {
+    const { result, passed } = this.start(name, request, { deadlineMs: Infinity, ...caller });
+    return (async function* () {
+      for await (const message of result as AsyncIterable<unknown>)
+        yield passed(message) as Methods[Name]['response']['output'];
+    })();
+  };
+
+  /** Returns what the handler returns, and a function that passes a response through its codec. */
+  private start(
+    name: keyof Methods,
+    request: unknown,
+    { at = this.callCount++ % 2, user, namespace, signal, memory, deadlineMs = 60_000 }: Caller,
+  ): { readonly result: unknown; readonly passed: (response: unknown) => unknown } {
     const codec = serviceDefinition(STORE_SERVICE)[name] as unknown as Codec;
     const handlers = storeService(this.hosts[at] as StoreHost, this.guard);
-    const handle = handlers[name] as (request: unknown, context: CallContext) => Promise<unknown>;
+    const handle = handlers[name] as (request: unknown, context: CallContext) => unknown;
     const ending = new AbortController();
     const context = {
       peer: 'test',
@@ -78,9 +101,11 @@ export class StoreBench {
       memory,
       metadata: (key: string) => (key === 'synod-namespace' ? namespace : undefined),
     };
-    const answer = await handle(codec.requestDeserialize(codec.requestSerialize(request)), context as CallContext);
-    return codec.responseDeserialize(codec.responseSerialize(answer)) as Methods[Name]['response']['output'];
-  };
+    return {
+      result: handle(codec.requestDeserialize(codec.requestSerialize(request)), context as CallContext),
+      passed: (response) => codec.responseDeserialize(codec.responseSerialize(response)),
+    };
+  }
 
   /** Lets simulated time pass. */
   readonly pass = (ms: number): Promise<void> =>

@@ -226,6 +226,10 @@ export const CLIENT_METHODS: {
     CountRecords: row(STORE_USERS, 'chosen', read(STORE)),
     AggregateRecords: row(STORE_USERS, 'chosen', read(STORE)),
     ReportRecords: row(STORE_USERS, 'chosen', read(STORE)),
+    LiveRecords: row(STORE_USERS, 'chosen', apart(read(STORE))),
+    LiveCount: row(STORE_USERS, 'chosen', apart(read(STORE))),
+    UpdateRecords: row(STORE_USERS, 'chosen', apart(STORE)),
+    DeleteRecords: row(STORE_USERS, 'chosen', apart(STORE)),
     Enqueue: row(STORE_USERS, 'chosen', STORE),
     // Idle workers must not keep out an acknowledgement.
     Take: row(STORE_USERS, 'chosen', apart(STORE)),
