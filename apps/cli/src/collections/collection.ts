@@ -4,6 +4,7 @@ import { withExistingOptions } from '../imports/existing';
 import { type EndpointOptions, withClient, withNamespace } from '../session';
 import { print, SYNOD, withProgress } from '../terminal';
 import { countText } from '../units';
+import { defineDelete, defineUpdate } from './change';
 import { dropCollection, dropPart } from './drop';
 import { exportRecords } from './export';
 import { defineFind } from './find';
@@ -12,13 +13,17 @@ import { parseNames, withFileOptions } from './import/options';
 import { listText } from './list-text';
 
 export function collectionCommand(): Command {
-  const collection = new Command('collection').description('Query, export, import, check and drop collections.');
+  const collection = new Command('collection').description(
+    'Query, change, export, import, check and drop collections.',
+  );
   const subcommand = (name: string, description: string): Command =>
     withNamespace(collection.command(name)).description(description);
   subcommand('list', 'Show the collections with their keys, indexes and rules.')
     .option('--json', 'print JSON')
     .action(list);
   defineFind(subcommand('find', 'Print a page of records as JSON lines, or their count, totals or plan.'));
+  defineUpdate(subcommand('update', 'Replace fields in the records that match, in batches. Asks first.'));
+  defineDelete(subcommand('delete', 'Delete the records that match, in batches. Asks first.'));
   subcommand('export', 'Print the name and all records as JSON lines, with their deadlines, from one snapshot.')
     .argument('<name>')
     .option('--declaration', 'begin with the key, the indexes and the rules, which an import then declares')

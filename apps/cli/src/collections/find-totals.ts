@@ -15,7 +15,7 @@ export interface TotalsFlags extends Partial<Record<'sum' | 'avg' | 'min' | 'max
 /** Gives `collection find` the flags that ask for totals. */
 export function defineTotals(command: Command): Command {
   const flag = (flags: string, description: string): Option =>
-    new Option(flags, description).conflicts(['select', 'after', 'before', 'reverse']);
+    new Option(flags, description).conflicts(['select', 'include', 'skip', 'after', 'before', 'reverse', 'live']);
   return command
     .addOption(flag('--by <fields>', 'print totals for each value of these fields or periods'))
     .addOption(flag('--sum <fields>', 'print the sums of these fields').argParser(parseNames))

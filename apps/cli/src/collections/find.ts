@@ -1,54 +1,46 @@
-import {
-  type Fields,
-  indexSearchOf,
-  lossIn,
-  type OptionWords,
-  parseOperators,
-  parseRecord,
-  parseSort,
-  rewordAdvice,
-  stringifyRecord,
-  withAdviceIn,
-} from '@synod/records';
-import { SynodError } from '@synod/runtime';
-import type { Collection, QueryPlan, RecordCondition, RecordQuery } from '@synod/sdk';
+import { type Fields, indexSearchOf, parseRecord, parseSort, stringifyRecord } from '@synod/records';
+import type { Client, Query, RecordCondition, RecordPage } from '@synod/sdk';
 import { UsageError } from '@synod/service-kit';
 import { type Command, Option } from 'commander';
-import { table } from '../format';
-import { type EndpointOptions, withClient } from '../session';
 import { print, SYNOD } from '../terminal';
-import { warn } from '../warning';
 import { defineTotals, parseTotals, type TotalsFlags, totalsText } from './find-totals';
 import { parseNames } from './import/options';
+import { planText } from './plan-text';
+import { checkQuoted, exactly, parseWritten, type QueryFlags, withQueryClient } from './written-query';
 
-interface FindOptions extends EndpointOptions, TotalsFlags {
+interface FindOptions extends QueryFlags, TotalsFlags {
   readonly select?: string[];
-  readonly scan?: boolean;
-  readonly raw?: boolean;
-  readonly index?: string;
   readonly reverse?: boolean;
+  readonly skip?: string;
   readonly after?: string;
   readonly before?: string;
   readonly count?: boolean;
+  readonly live?: boolean;
   readonly explain?: boolean;
 }
-
-const FLAGS: OptionWords = { scan: 'pass --scan', index: (name) => `pass --index ${name}` };
 
 const HELP = `
 Operators:
   $equals $oneOf $gt $gte $lt $lte $between $startsWith $endsWith $contains, with $ignoreCase
   $hasWords, with $prefix and $fields
-  $some $not $anyOf $allOf
+  $some $not $anyOf $allOf $has
+
+Relations, for $has and --include:
+  {"$one":"users","on":{"id":"owner"}}, also $many $countOf, and $sumOf $minOf $maxOf with "field"
 
 Options of a field in --sort, after its direction:
   :ignore-case :nulls-first :nulls-last
+
+The best hit of $hasWords first, in --sort:
+  relevance() relevance(title:3,body:1)
 
 Periods for --by:
   hourOf(FIELD,ZONE) dayOf(FIELD,ZONE) weekOf(FIELD,ZONE) monthOf(FIELD,ZONE) yearOf(FIELD,ZONE)
 
 Examples:
   ${SYNOD} collection find issues '{"status":{"$oneOf":["new","open"]}}' --sort createdAt:desc
+  ${SYNOD} collection find issues '{"$has":{"$one":"users","on":{"id":"owner"},"where":{"team":"web"}}}'
+  ${SYNOD} collection find issues --include '{"comments":{"$countOf":"comments","on":{"issueId":"id"}}}'
   ${SYNOD} collection find issues '{"owner":{"$not":null}}' --by owner --sum hours
   ${SYNOD} collection find issues --by 'weekOf(createdAt,Asia/Shanghai)' --sort count:desc --limit 3
   ${SYNOD} collection find issues --by 'yearOf(createdAt)' --distinct owner
@@ -56,22 +48,29 @@ Examples:
 
 /** Gives `collection find` its arguments and its action. */
 export function defineFind(command: Command): void {
-  const ofPages = ['sort', 'select', 'after', 'before'];
+  const ofPages = ['sort', 'select', 'include', 'skip', 'after', 'before'];
   command
     .argument('<name>')
     .argument('[condition]', 'JSON such as {"hours":{"$gte":7}}, or the name of an index (default: all records)')
     .argument('[values]', "after the name of an index: JSON with the values of the index's leading fields")
     .option('--sort <fields>', 'order, such as status,createdAt:desc; of totals, such as sum.hours:desc')
     .option('--select <fields>', 'print only these fields, separated by commas', parseNames)
+    .option('--include <json>', 'add the results of relations, by the names of their fields')
     .option('--scan', 'examine or sort any number of records')
     .option('--raw', "accept fields and types that the collection's shape excludes")
     .option('--index <name>', "read this index, or key, in place of the planner's choice")
     .option('--limit <count>', 'number of records (default: 100), or of groups (default: all)')
+    .option('--skip <count>', 'pass this many records before the page')
     .option('--reverse', 'begin with the last record')
     .option('--after <cursor>', 'continue after an earlier page')
     .addOption(new Option('--before <cursor>', 'go back from a later page').conflicts('after'))
     .addOption(new Option('--count', 'print only the number of records').conflicts(ofPages));
   defineTotals(command)
+    .addOption(
+      new Option('--live', 'print the page as one JSON line, or the count, at each change until Ctrl-C').conflicts(
+        'explain',
+      ),
+    )
     .option('--explain', 'print the plan in place of the records')
     .option('--json', 'print one JSON value: the page with its cursors, the totals, or the plan')
     .addHelpText('after', HELP)
@@ -85,83 +84,62 @@ async function find(
   options: FindOptions,
 ): Promise<void> {
   if (!/^[1-9]\d*$/.test(options.limit ?? '1')) throw new UsageError('--limit takes a positive integer');
+  if (!/^\d+$/.test(options.skip ?? '0')) throw new UsageError('--skip takes an integer from 0');
   const report = parseTotals(options);
-  const queryIn = parseQuery(first, values, report === undefined ? options : { ...options, sort: undefined });
-  await withClient(
-    options,
-    async (synod) =>
-      withAdviceIn(
-        FLAGS,
-        printResult(await queryIn(await synod.collection(name, undefined, { raw: options.raw })), report, options),
-      ),
-    { warn: (warning, text) => warn(warning, rewordAdvice(text, FLAGS)) },
-  );
+  const open = parseArguments(name, first, values, report === undefined ? options : { ...options, sort: undefined });
+  await withQueryClient(options, async (synod) => printResult(await open(synod), report, options));
 }
 
 /** Reads either form of the arguments, before the command connects. */
-function parseQuery(
+function parseArguments(
+  name: string,
   first: string | undefined,
   values: string | undefined,
   options: FindOptions,
-): (collection: Collection) => RecordQuery<Fields> | Promise<RecordQuery<Fields>> {
-  // Within double quotes, a shell replaces `$gt` with nothing.
-  if (first !== undefined && /[{,]\s*""\s*:/.test(first))
-    throw new UsageError('the condition has an empty name; put it in single quotes, so that the shell keeps each $');
+): (synod: Client) => Promise<Query<Fields>> {
+  checkQuoted(first ?? '', 'the condition');
   if (first !== undefined && !/^\s*[{['"]/.test(first)) {
-    const flag = (['sort', 'select', 'scan', 'index'] as const).find((each) => options[each] !== undefined);
+    const flag = (['sort', 'select', 'include', 'scan', 'index'] as const).find((each) => options[each] !== undefined);
     if (flag !== undefined)
       throw new UsageError(`--${flag} needs a JSON condition after the collection's name; name an index with --index`);
-    const where = exactly(values ?? '{}', (text) => parseRecord(text, 'the condition'));
-    return async (collection) => {
+    const where = exactly(values ?? '{}', 'the condition', (text) => parseRecord(text, 'the condition'));
+    return async (synod) => {
+      const collection = await synod.collection(name, undefined, { raw: options.raw });
       const search = indexSearchOf(await collection.describe(), first, where);
       return collection.find(search.condition as RecordCondition<Fields>, search.options);
     };
   }
   if (values !== undefined)
     throw new UsageError('pass one condition, in single quotes; name an index with --index, and fields with --select');
-  const condition = exactly(first ?? '{}', parseOperators) as RecordCondition<Fields>;
   const sort = options.sort === undefined ? undefined : parseSort(options.sort);
-  const { select, scan, index } = options;
-  return (collection) => collection.find(condition, { sort, ...(select && { select }), scan, index });
+  const { select } = options;
+  return parseWritten(name, first ?? '{}', options, { sort, ...(select && { select }) });
 }
 
-function exactly<T>(json: string, parse: (json: string) => T): T {
-  try {
-    return parse(json);
-  } catch (error) {
-    if (!(error instanceof SynodError) || error.details.reason !== 'inexact-value') throw error;
-    const loss = lossIn(json);
-    throw new UsageError(`in the condition, ${loss === undefined ? '' : `${loss}; `}${error.message}`);
-  }
-}
-
-async function printResult(
-  query: RecordQuery<Fields>,
-  report: Fields | undefined,
-  options: FindOptions,
-): Promise<void> {
+async function printResult(query: Query<Fields>, report: Fields | undefined, options: FindOptions): Promise<void> {
   const { reverse, after, before } = options;
   const limit = options.limit === undefined ? undefined : Number(options.limit);
-  if (options.explain === true) return print(planText(await query.explain(), options));
+  const paging = { limit, skip: Number(options.skip ?? 0), reverse, after, before };
+  if (options.explain === true) return print(planText(await query.explain(), options.json === true ? 'json' : 'table'));
   if (report !== undefined) return print(await totalsText(query, report, options));
+  if (options.live === true)
+    return options.count === true
+      ? printEach(query.liveCount({ limit }), String)
+      : printEach(query.live(paging), pageText);
   if (options.count === true) return print(`${await query.count({ limit })}\n`);
-  const { records, cursor, previous } = await query.page({ limit, reverse, after, before });
-  if (options.json === true) return print(`${stringifyRecord({ records, cursor, previous })}\n`);
-  for (const record of records) await print(`${stringifyRecord(record)}\n`);
-  if (previous !== undefined) process.stderr.write(`earlier records: --before ${previous}\n`);
-  if (cursor !== undefined) process.stderr.write(`more records follow: --after ${cursor}\n`);
+  const page = await query.page(paging);
+  if (options.json === true) return print(`${pageText(page)}\n`);
+  for (const record of page.records) await print(`${stringifyRecord(record)}\n`);
+  if (page.previous !== undefined) process.stderr.write(`earlier records: --before ${page.previous}\n`);
+  // A skip counts from the cursor, so a command that kept it would leave out records.
+  const advice = paging.skip > 0 ? ', without --skip' : '';
+  if (page.cursor !== undefined) process.stderr.write(`more records follow${advice}: --after ${page.cursor}\n`);
 }
 
-function planText(plan: QueryPlan, { json }: FindOptions): string {
-  const advice = plan.advice && rewordAdvice(plan.advice, FLAGS);
-  if (json === true) return `${JSON.stringify({ ...plan, advice })}\n`;
-  const rows = plan.reads.flatMap(({ index, ranges, filter, covers }) => [
-    ['index', index],
-    ...(ranges.length === 0 ? ['the whole index'] : ranges).map((range) => ['  range', range]),
-    ...(filter === undefined ? [] : [['  filter', filter]]),
-    ...(covers === undefined ? [] : [['  covers', `the ${covers}`]]),
-  ]);
-  if (plan.sortedInMemory.length > 0) rows.push(['sort', `in memory, by ${plan.sortedInMemory.join(', ')}`]);
-  if (advice !== undefined) rows.push(['advice', advice]);
-  return table(rows);
+async function printEach<T>(values: AsyncIterable<T>, textOf: (value: T) => string): Promise<void> {
+  for await (const value of values) await print(`${textOf(value)}\n`);
+}
+
+function pageText({ records, cursor, previous }: RecordPage<Fields>): string {
+  return stringifyRecord({ records, cursor, previous });
 }
