@@ -122,18 +122,12 @@ const TABLE: readonly Row[] = [
       sort: [{ field: 'revenue', descending: true }],
     },
   ],
-  [
-    'relevance',
-    ({ orders }) => orders.find(tea, { sort: relevance() as never }),
-    'orders',
-    TEA,
-    { sort: [{ relevance: {} }] },
-  ],
+  ['relevance', ({ orders }) => orders.find(tea, { sort: relevance() }), 'orders', TEA, { sort: [{ relevance: {} }] }],
   [
     'relevance with weights between fields, and has',
     (shop) =>
       shop.orders.find(allOf(tea, has(german(shop))), {
-        sort: { status: 'asc', ...relevance({ title: 0, note: 3 }), at: 'desc' } as never,
+        sort: { status: 'asc', ...relevance({ title: 0, note: 3 }), at: 'desc' },
       }),
     'orders',
     { ...TEA, ...GERMAN },
@@ -144,10 +138,7 @@ const TABLE: readonly Row[] = [
   [
     'relevance within a relation',
     ({ customers, orders }) =>
-      customers.find(
-        {},
-        { include: { best: one(orders, down, { where: tea, sort: relevance({ title: 5 }) as never }) } },
-      ),
+      customers.find({}, { include: { best: one(orders, down, { where: tea, sort: relevance({ title: 5 }) }) } }),
     'customers',
     {},
     { include: { best: { $one: 'orders', on: down, where: TEA, sort: { $relevance: { title: 5 } } } } },

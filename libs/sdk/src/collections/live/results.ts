@@ -98,10 +98,15 @@ function relationsIdentityOf(selection: Selection<Target>): unknown {
 }
 
 function identityOf(relation: Relation<Target>): unknown {
-  const { target, query, include: _, ...rest } = relation;
+  const { target, query } = relation;
   const { layout, declared } = contextOf(target);
   const own = { ...query, condition: conditionText(query.condition), related: undefined, sortRelations: undefined };
-  return [layout.name, declared.key, own, rest, relationsIdentityOf(relation)];
+  return [
+    layout.name,
+    declared.key,
+    { ...relation, target: undefined, query: own, include: undefined },
+    relationsIdentityOf(relation),
+  ];
 }
 
 export function countQuestion(selection: Selection<Target>, limit: number): Question<number> {
