@@ -27,6 +27,12 @@ it('the table has no column that is empty in all rows, and one row for the rest'
   ]);
 });
 
+it('a row with failed calls is named above the table', () => {
+  expect(topText(viewOf({ accounts: [account({}, { calls: 5, failures: 4 })] }), 'rows')).toContain(
+    '4 of 5 calls failed: user sam, collection orders, count using key\n',
+  );
+});
+
 it('a narrow terminal loses neither names nor figures', () => {
   const lines = topText(viewOf({ accounts: [account({})] }), 'rows', 90).split('\n');
   expect(lines.filter(({ length }) => length > 90)).toEqual([]);

@@ -41,7 +41,12 @@ export function topText(view: TopView, part: 'rows' | 'slow queries', width?: nu
   const missing = view.missing.map(({ node, reason }) => `The work of ${node} is missing: ${reason}\n`);
   const sections =
     part === 'rows'
-      ? [highestText(view.highest), adviceText(view.rows), rowsText(view.rows, width || Infinity)]
+      ? [
+          highestText(view.highest),
+          failuresText(view.rows),
+          adviceText(view.rows),
+          rowsText(view.rows, width || Infinity),
+        ]
       : [view.slowQueries.map(slowText).join('\n') || 'No slow queries.\n'];
   return [`The last ${covered} at the storage nodes.${whose}\n${missing.join('')}`, ...sections]
     .filter(Boolean)
@@ -55,6 +60,16 @@ function highestText(highest: Highest): string {
       return [heading, cell(row), callerText(row)];
     }),
   );
+}
+
+function failuresText(rows: readonly TopRow[]): string {
+  return rows
+    .filter(({ failures }) => failures > 0)
+    .map((row) => {
+      const subject = [callerText(row), row.shape && labelText(row.shape)].filter(Boolean).join(', ');
+      return `${row.failures} of ${countText(row.calls, 'call')} failed: ${subject}\n`;
+    })
+    .join('');
 }
 
 function adviceText(rows: readonly TopRow[]): string {

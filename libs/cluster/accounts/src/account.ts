@@ -31,6 +31,7 @@ export class Account {
   writtenBytes = 0;
   conflicts = 0;
   refusals = 0;
+  failures = 0;
   slowCalls = 0;
   /** Index that would help; empty if none would, and undefined until somebody has looked for one. */
   advice: string | undefined;
@@ -50,6 +51,7 @@ export class Account {
     this.writtenBytes += other.writtenBytes;
     this.conflicts += other.conflicts;
     this.refusals += other.refusals;
+    this.failures += other.failures;
     this.slowCalls += other.slowCalls;
     if (this.labels.shape !== null && other.advice) this.advice = other.advice;
     return this;

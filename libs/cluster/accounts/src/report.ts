@@ -1,7 +1,7 @@
 import { serviceDefinition, type ServiceDefinition, type storageV1, type SubjectKind } from '@synod/messages';
 import { SynodError } from '@synod/runtime';
 import { Account, type Labels, merged } from './account';
-import type { Window } from './ledger';
+import { type Window, WINDOWS } from './ledger';
 import type { SlowQuery } from './slow-log';
 
 export const ACCOUNTS_SERVICE = 'synod.storage.v1.Accounts';
@@ -23,6 +23,12 @@ export interface ClusterReport extends NodeReport {
   readonly missing: readonly { readonly node: string; readonly reason: string }[];
 }
 
+/** Node that has started within the window. Its earlier work is not in the report. */
+export interface RecentStart {
+  readonly node: string;
+  readonly coveredMs: number;
+}
+
 /** Way to call one node, such as the SDK's `NodeClient`. */
 interface Nodes<Node> {
   call(
@@ -40,7 +46,7 @@ export async function readAccounts<Node extends { readonly nodeId: string }>(
   client: Nodes<NoInfer<Node>>,
   storageNodes: readonly Node[],
   window: Window,
-): Promise<ClusterReport> {
+): Promise<ClusterReport & { readonly recentStarts: readonly RecentStart[] }> {
   const { GetAccounts } = serviceDefinition(ACCOUNTS_SERVICE);
   const answers: (storageV1.GetAccountsResponse__Output & { readonly node: string })[] = [];
   const missing: { node: string; reason: string }[] = [];
@@ -65,6 +71,10 @@ export async function readAccounts<Node extends { readonly nodeId: string }>(
       )
       .sort((a, b) => b.atMs - a.atMs),
     coveredMs: Math.max(0, ...answers.map(({ coveredMs }) => coveredMs)),
+    recentStarts: answers
+      .filter(({ coveredMs }) => coveredMs < WINDOWS[window].lengthUs / 1_000)
+      .map(({ node, coveredMs }) => ({ node, coveredMs }))
+      .sort((a, b) => a.node.localeCompare(b.node)),
     ownOnly: answers.some(({ ownOnly }) => ownOnly),
     missing: missing.sort((a, b) => a.node.localeCompare(b.node)),
   };

@@ -50,6 +50,7 @@ export interface TopRow extends Partial<Labels> {
   readonly writtenBytes: number;
   readonly conflicts: number;
   readonly refusals: number;
+  readonly failures: number;
   readonly slowCalls: number;
   /** Index that would help. Only a row with a shape can have advice. */
   readonly advice?: string;
@@ -110,6 +111,7 @@ function figuresOf(account: Account, allCpuUs: number): TopRow {
     writtenBytes,
     conflicts,
     refusals,
+    failures: account.failures,
     slowCalls: account.slowCalls,
     ...(advice && { advice }),
   };

@@ -21,6 +21,7 @@ export class Bill {
   /** Processor time of the whole request, without the rates for rows and bytes. */
   cpuUs = 0;
   isRefused = false;
+  hasFailed = false;
   replicas = 1;
   /** Accounts to which the request has added a conflict. */
   readonly conflicted: Account[] = [];
@@ -33,6 +34,7 @@ export class Bill {
     account.timeUs += this.elapsedUs;
     if (this.elapsedUs > account.latencyUsMax) account.latencyUsMax = this.elapsedUs;
     if (this.isRefused) account.refusals++;
+    if (this.hasFailed) account.failures++;
     return account;
   }
 

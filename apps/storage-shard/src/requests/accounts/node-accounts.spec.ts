@@ -47,11 +47,11 @@ it('each operation of a mixed batch is charged to its own caller and prefix', ()
   ]);
 });
 
-it('a refusal counts, and a redirect does not', () => {
+it('a refusal and a failure count, and a redirect does not', () => {
   const { serve, rows } = aNode();
   for (const kind of ['overloaded', 'no-space', 'permission-denied', 'not-leader', 'wrong-shard', 'expired'])
     serve(get('a/1'), failure(kind));
-  expect(rows('user')).toMatchObject([{ calls: 4, refusals: 3, rowsExamined: 0 }]);
+  expect(rows('user')).toMatchObject([{ calls: 4, refusals: 3, failures: 1, rowsExamined: 0 }]);
 });
 
 it('a changed row is a conflict, and a taken key is none', () => {

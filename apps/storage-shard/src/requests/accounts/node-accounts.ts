@@ -11,8 +11,9 @@ import {
   type StorageResponse,
 } from '@synod/messages';
 import { SLOW_QUERY_MS_DEFAULT, type StoreSettings } from '@synod/metadata';
-import { type Spent, type StepRecord, WASTE } from '@synod/records';
+import { type Spent, WASTE } from '@synod/records';
 import type { Clock, ErrorKind, Log, ServedRequest, Work } from '@synod/runtime';
+import type { AccountedStep } from './accounted-step';
 import { Bill, RATES } from './bill';
 import {
   chargeClaim,
@@ -36,7 +37,7 @@ const PAGE_PLAN = { plan: 'read a range of keys', advice: '' } as const;
 /** Accounts and slow log of one storage node. */
 export class NodeAccounts {
   /** Steps of the queries in progress. Their handler adds them. */
-  readonly steps = new WeakMap<Work, StepRecord>();
+  readonly steps = new WeakMap<Work, AccountedStep>();
   readonly usedIndexes: UsedIndexes;
   private readonly payers: Payers;
   private readonly slowLog: SlowLog;
@@ -69,6 +70,7 @@ export class NodeAccounts {
     bill.elapsedUs = served.answeredUs - served.arrivedUs;
     bill.cpuUs = RATES.request + served.slicedUs;
     bill.isRefused = failure !== undefined && REFUSALS.has(failure);
+    bill.hasFailed = failure !== undefined && !bill.isRefused && failure !== 'conflict';
     if ((bill.payers[0] as Payer).origin.partOf !== '') this.chargePart(request, served);
     else if (kind === 'get' || kind === 'get-recent' || kind === 'read') chargeGets(bill, request, answer);
     else if (kind === 'mutate') chargeMutations(bill, request, answer);
@@ -118,6 +120,7 @@ export class NodeAccounts {
     if (step === undefined) return;
     if (step.plan !== undefined) this.usedIndexes.addPlan(collection, step.plan);
     if (isRepeated || step.earlier !== undefined) account.calls--;
+    if (step.hasRejectedTooMany) account.failures++;
     const spent = step.spent();
     account.rowsExamined += step.examined;
     account.rowsReturned += step.returned;
@@ -132,14 +135,15 @@ export class NodeAccounts {
     spent: Spent,
     answer: StorageResponse,
     served: ServedRequest,
-    step?: StepRecord,
+    step?: AccountedStep,
   ): void {
     // A request that was refused before its start has only waited.
     if (spent.timeUs < this.slowUs || (this.bill.isRefused && spent.examined === 0)) return;
     account.slowCalls++;
     this.slowLog.noteQuery(account, () => {
       const { plan, advice } = step?.describe() ?? PAGE_PLAN;
-      const outcome = answer.kind === 'error' ? answer.error.kind : 'ok';
+      const answered = step?.hasRejectedTooMany === true ? 'failed-precondition' : 'ok';
+      const outcome = answer.kind === 'error' ? answer.error.kind : answered;
       return {
         durationMs: Math.round(spent.timeUs / 100) / 10,
         cpuMs: Math.round(spent.cpuUs / 100) / 10,

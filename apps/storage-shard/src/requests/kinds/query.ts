@@ -1,6 +1,7 @@
 import { type AnswerTo, checkTimestamp, type RequestOf } from '@synod/messages';
-import { decodeStep, Layout, type RemoteStep, runBatch, runStep, StepRecord } from '@synod/records';
+import { decodeStep, Layout, type RemoteStep, runBatch, runStep } from '@synod/records';
 import { type Demand, SynodError, type Work } from '@synod/runtime';
+import { AccountedStep } from '../accounts/accounted-step';
 import { ChosenSnapshot, NeedsOracle, Outdated, type Overlap } from '../../leader/reads/chosen-snapshot';
 import { type Arrival, arrive, StepReads } from '../../leader/reads/step-reads';
 import { keyText } from '../../state/rows/key-text';
@@ -33,7 +34,7 @@ async function answer(node: RequestNode, request: RequestOf<'query'>, work: Work
   checkTimestamp(request.readTs, 'readTs');
   const layout = new Layout(request.collection);
   const step = decodeStep(layout, request.step);
-  const record = new StepRecord(layout, step.spent, () => work.times?.() ?? { timeUs: 0, cpuUs: 0 });
+  const record = new AccountedStep(layout, step.spent, () => work.times?.() ?? { timeUs: 0, cpuUs: 0 });
   node.accounts.steps.set(work, record);
   const arrival = await arrive(host, request.attested);
   const scope = { node, host, layout, work, record, hidesOverdue: request.hidesOverdue };
