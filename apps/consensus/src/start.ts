@@ -144,6 +144,7 @@ function probeQuorum({ ports, readiness }: OpenNode, member: ConsensusNode, conf
     hearsQuorum: () => membership.hearsQuorum(host.group.status().leader),
   };
   const probe = new QuorumProbe(ports, evidence, () => readiness.check(), config.times.electionTimeoutUs);
+  ports.scheduler.shedding.excuseWhile(() => !probe.ready && !evidence.hearsQuorum());
   readiness.follow(
     () => {
       if (host.room.isAbsent) return ABSENT_REASON;

@@ -53,6 +53,7 @@ export class Shedding {
   readonly totals = new Map<string, number>();
   private episode: Episode | undefined;
   private cancelTimer: Cancel | undefined;
+  private isBlocked = (): boolean => false;
 
   constructor(private readonly ports: { readonly clock: Clock; readonly timers: Timers; readonly log: Log }) {}
 
@@ -60,9 +61,15 @@ export class Shedding {
     return this.episode !== undefined && amountsToOverload(sizeOf(this.episode));
   }
 
+  /** Sets the test for a node that can finish no request. Waiting requests soon fill such a node, so its refusals are no overload. */
+  excuseWhile(isBlocked: () => boolean): void {
+    this.isBlocked = isBlocked;
+  }
+
   /** @param request fixed name such as `Storage/list`, used as a metric label */
   note(request: string, client: string, origin = ''): void {
     this.totals.set(request, (this.totals.get(request) ?? 0) + 1);
+    if (this.isBlocked()) return;
     const nowUs = this.ports.clock.monotonicUs();
     const episode = (this.episode ??= this.begin(nowUs));
     episode.lastUs = nowUs;
