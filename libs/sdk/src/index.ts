@@ -9,6 +9,7 @@ export { clientTracer } from './stories';
 export { disputedRows, readDispute, settleDispute } from './disputes';
 export { checkName, groupKeyOf as storedGroupKey, ID_BYTES_MAX, keysOf as queueKeys } from './queues/names';
 export { type Found as FoundMessage, messageOf, scan as scanMessages } from './queues/found';
+export { purge as purgeMessages, retry as retryMessages } from './queues/inspection';
 export { locate, type LocatedNode, type Location } from './locate';
 export { declarationArgument } from './collections/rules/stored-declaration';
 export type { BulkInserts } from './collections/writes/bulk-inserts';

@@ -16,6 +16,8 @@ const BATCH_MAX = 200;
 export interface Choice {
   readonly state: MessageState | undefined;
   readonly id: string | undefined;
+  /** Further test of each message, for Synod's own tools. */
+  readonly where?: (found: Found) => boolean;
 }
 
 /** Step for some messages that the transaction has read. Returns the number that it has changed. */
@@ -68,7 +70,7 @@ export async function peek(now: Snapshot, keys: QueueKeys, choice: Choice, limit
 export async function retry(
   store: Store,
   keys: QueueKeys,
-  id: string | undefined,
+  selection: Omit<Choice, 'state'>,
   limits: () => CallOptions,
 ): Promise<number> {
   const move: Move = async (tx, batch) => {
@@ -78,7 +80,7 @@ export async function retry(
       await perform(tx.buffered, transitions.revive(keys, Buffer.from(entry.keyBytes), row));
     return letters.length;
   };
-  const choice = { id, state: 'dead' } as const;
+  const choice = { ...selection, state: 'dead' } as const;
   return (
     (await changeOnly(store, keys, choice, limits, move)) ??
     inBatches('retried', (progress) => change(store, keys, 'dead', choice, limits, move, progress))
@@ -196,6 +198,6 @@ function change(
   }, limits());
 }
 
-function isChosen(found: Found, { state = found.state, id = found.id }: Choice): boolean {
-  return found.state === state && found.id === id;
+function isChosen(found: Found, { state = found.state, id = found.id, where }: Choice): boolean {
+  return found.state === state && found.id === id && (where?.(found) ?? true);
 }

@@ -276,7 +276,7 @@ class StoredQueues implements Queues {
 
   async retry(queue: string, options: Omit<Selection, 'state'> = {}): Promise<number> {
     const limits = this.calls.steps(options);
-    return retry(this.store, this.keysOf(queue), choiceOf(options, []).id, limits);
+    return retry(this.store, this.keysOf(queue), choiceOf(options, []), limits);
   }
 
   async purge(queue: string, options: Selection = {}): Promise<number> {
