@@ -13,6 +13,7 @@ import { Store } from './pages/store';
 import { Top } from './pages/top';
 import { Traces } from './pages/traces';
 import { Usage } from './pages/usage';
+import { DraftKeeper, OtherDrafts } from './parts/drafts';
 import { Namespaces } from './parts/namespaces';
 import { Notice } from './parts/panel';
 import { Verdict } from './parts/verdict';
@@ -68,10 +69,13 @@ function Frame({ children }: { children: preact.ComponentChildren }) {
     addEventListener('keydown', followShortcut);
     return () => removeEventListener('keydown', followShortcut);
   }, []);
+  // The drafts outlast the end of a session, for the next login of the same user.
+  const lastUser = useRef('');
+  if (cluster !== undefined) lastUser.current = cluster.user ?? '';
   const View = VIEWS[page];
   const problem = needsUser ? undefined : (failure ?? cluster?.failure);
   return (
-    <>
+    <DraftKeeper user={lastUser.current}>
       <header>
         <button class="skip" onClick={() => main.current?.focus()}>
           {words.skip}
@@ -120,6 +124,7 @@ function Frame({ children }: { children: preact.ComponentChildren }) {
                 isStale={!!cluster?.shards.length}
               />
             )}
+            <OtherDrafts />
             {cluster ? (
               <Guarded key={page} news={cluster}>
                 <View key={cluster.user} {...{ cluster, query, refresh }} />
@@ -130,7 +135,7 @@ function Frame({ children }: { children: preact.ComponentChildren }) {
           </>
         )}
       </main>
-    </>
+    </DraftKeeper>
   );
 }
 
@@ -143,7 +148,7 @@ function Guarded({ news, children }: { news: unknown; children: preact.Component
 
 /** Handles keyboard shortcuts: `1` to `9` open a page, and `/` focuses the search field. */
 function followShortcut(event: KeyboardEvent): void {
-  const isTyping = event.target instanceof HTMLInputElement || event.target instanceof HTMLTextAreaElement;
+  const isTyping = event.target instanceof Element && event.target.matches('input, textarea, select');
   if (isTyping || event.altKey || event.ctrlKey || event.metaKey) return;
   const page = PAGES[Number(event.key) - 1];
   if (page !== undefined) location.hash = linkTo(page);

@@ -2,12 +2,12 @@
 
 const GROUPED = new Intl.NumberFormat('en', { maximumFractionDigits: 0 });
 const TIME = new Intl.DateTimeFormat('en-GB', { timeStyle: 'medium' });
-const DATE_AND_TIME = new Intl.DateTimeFormat('sv', { dateStyle: 'short', timeStyle: 'short' });
+const DATE_AND_TIME = new Intl.DateTimeFormat('sv', { dateStyle: 'short', timeStyle: 'medium' });
 const DAY_MS = 24 * 3_600_000;
 
 /** Formats a number with at least two significant digits. */
 export function numberText(value: number): string {
-  return value >= 10 ? GROUPED.format(value) : String(Number(value.toPrecision(2)));
+  return Math.abs(value) >= 10 ? GROUPED.format(value) : String(Number(value.toPrecision(2)));
 }
 
 export function bytesText(bytes: number): string {
@@ -26,7 +26,13 @@ export function durationText(ms: number): string {
   return `${numberText(ms / size)}\u00a0${unit}`;
 }
 
-/** Formats a timestamp in the visitor's time zone. Omits the date if the timestamp is within 24 hours of now. */
+/** Formats a timestamp in the visitor's time zone. Omits the date only if it is today's. */
 export function timeText(ms: number): string {
-  return (Math.abs(Date.now() - ms) < DAY_MS ? TIME : DATE_AND_TIME).format(ms);
+  const isToday = new Date(ms).toDateString() === new Date().toDateString();
+  return (isToday ? TIME : DATE_AND_TIME).format(ms);
+}
+
+/** Formats the time of day alone, for a timestamp of the last hour. */
+export function clockText(ms: number): string {
+  return TIME.format(ms);
 }

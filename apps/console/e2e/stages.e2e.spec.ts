@@ -35,7 +35,7 @@ function madeUp(count: number): JobDetails {
   return {
     ...{ id: 'p', state: 'failed', program: 'report.ts', owner: '', progress: 0.6, submittedMs: 0, elapsedMs: 9_000 },
     ...{ output: 'collection:report', reason: '', inputBytes: 0, maps: tasks, reduces: tasks, counters: {} },
-    ...{ badRecords: [], skippedCount: 0, timeline: [], parent: '', stages },
+    ...{ badRecords: [], skippedCount: 0, timeline: [], parent: '', lastFault: '', stages },
   };
 }
 
@@ -99,7 +99,9 @@ whereInstalled('chromium', 'the graph of a pipeline', () => {
     });
     await using page = visitor.page;
     await page.route('**/api/job', (route) => route.fulfill({ json: { result: madeUp(count) } }));
-    await page.route('**/api/jobLogs', (route) => route.fulfill({ json: { result: { logs: [], cut: false } } }));
+    await page.route('**/api/jobLogs', (route) =>
+      route.fulfill({ json: { result: { rows: [], skip: 0, count: 0, quietWorkers: [] } } }),
+    );
     await visitor.open('jobs?job=p');
     await visitor.sees('.stage-place', MARKUP);
     expect(await page.locator('.stage-frame li').count()).toBe(count);

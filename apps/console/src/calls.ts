@@ -26,16 +26,17 @@ import type { LocalCluster } from './local-cluster';
 import type { OwnerKey } from './owner-key';
 import { Sessions } from './sessions';
 import { countRecords, explainRecords, listRecords, readRecord, saveRecord } from './views/collections';
-import { keyHistory, listKeys, listLeases, listLocks, listWatches } from './views/coordination';
-import { listJobs, readJob, readJobLogs } from './views/jobs';
+import { keyHistory, listKeys, listLeases, listWatches } from './views/coordination';
+import { groupDeadLetters, handleDeadLetters } from './views/dead-letters';
+import { readJobLogs } from './views/job-logs';
+import { cancelJob, listJobs, readJob } from './views/jobs';
+import { listLocks } from './views/locks';
 import { listPrefixes } from './views/prefixes';
 import {
   actOnSchedule,
   cancelMessage,
   configureQueue,
   enqueue,
-  groupDeadLetters,
-  handleDeadLetters,
   listMessages,
   listQueues,
   listSchedules,
@@ -57,6 +58,7 @@ const text = z.string();
 const amount = z.number().optional();
 const limits = z.object({ concurrency: amount, rate: z.object({ max: z.number(), perMs: z.number() }).optional() });
 const nothing = z.object({});
+const skip = z.number().int().min(0).default(0);
 const listing = z.object({ prefix: text, from: text });
 const versioned = z.object({ key: text, version: text.regex(/^\d{1,19}$/) });
 const recordQuery = z.union([
@@ -82,9 +84,9 @@ const REQUESTS: { readonly [Name in CallName]: z.ZodType<RequestOf<Name>> } = {
   nodeAction: z.object({ node: text, action: z.enum(NODE_ACTIONS) }),
   keys: listing,
   keyHistory: z.object({ key: text }),
-  leases: nothing,
-  locks: z.object({ prefix: text }),
-  watches: nothing,
+  leases: z.object({ skip }),
+  locks: listing,
+  watches: z.object({ skip }),
   rows: listing,
   prefixes: listing,
   addRow: z.object({ key: text, text }),
@@ -99,14 +101,20 @@ const REQUESTS: { readonly [Name in CallName]: z.ZodType<RequestOf<Name>> } = {
   recordTotals: recordQuery.and(z.object({ totals: z.record(z.enum(TOTALS_INPUTS), text) })),
   record: z.object({ collection: text, key: text }),
   saveRecord: versioned.extend({ collection: text, text, raw: z.boolean().optional() }),
-  shards: z.object({ order: z.enum(SHARD_ORDERS), skip: z.number().int().min(0) }),
+  shards: z.object({ order: z.enum(SHARD_ORDERS), skip }),
   locate: z.object({ kind: z.enum(SOUGHT_KINDS), name: text, scope: text }),
   activity: nothing,
   queues: nothing,
   schedules: nothing,
-  messages: z.object({ queue: text, state: z.enum(MESSAGE_STATES) }),
-  deadGroups: z.object({ queue: text }),
-  deadLetters: z.object({ queue: text, action: z.enum(['retry', 'purge']), id: text.min(1).optional() }),
+  messages: z.object({ queue: text, state: z.enum(MESSAGE_STATES), skip, error: text.optional() }),
+  deadGroups: z.object({ queue: text, skip }),
+  deadLetters: z.object({
+    queue: text,
+    action: z.enum(['retry', 'purge']),
+    id: text.min(1).optional(),
+    error: text.min(1).optional(),
+    untilMs: amount,
+  }),
   message: z.object({ queue: text, id: text }),
   enqueue: z.object({
     queue: text,
@@ -123,9 +131,9 @@ const REQUESTS: { readonly [Name in CallName]: z.ZodType<RequestOf<Name>> } = {
   configureQueue: limits.extend({ queue: text, perKey: limits.optional(), deadLetterTtlMs: amount }),
   pauseQueue: z.object({ queue: text, paused: z.boolean() }),
   scheduleAction: z.object({ name: text, action: z.enum(['trigger', 'unschedule']) }),
-  jobs: z.object({ filter: z.enum(JOB_FILTERS), skip: z.number().int().min(0) }),
+  jobs: z.object({ filter: z.enum(JOB_FILTERS), skip }),
   job: z.object({ id: text }),
-  jobLogs: z.object({ id: text }),
+  jobLogs: z.object({ id: text, skip }),
   cancelJob: z.object({ id: text }),
   story: z.object({ id: text.min(1), inFull: z.boolean() }),
 };
@@ -247,9 +255,9 @@ export class Calls {
       nodeAction: ({ node, action }, { token }) => this.act(this.observer(token), node, action),
       keys: async (request, visitor) => listKeys(await client(visitor), request),
       keyHistory: async ({ key }, visitor) => keyHistory(await client(visitor), key),
-      leases: async (_, visitor) => listLeases(await etcd(visitor)),
-      locks: async ({ prefix }, visitor) => listLocks(await client(visitor), prefix),
-      watches: (_, { token }) => listWatches(this.observer(token)),
+      leases: async (request, visitor) => listLeases(await etcd(visitor), request),
+      locks: async (request, visitor) => listLocks(await client(visitor), request),
+      watches: (request, { token }) => listWatches(this.observer(token), request),
       shards: async (request, visitor) => listShards(await client(visitor), request),
       locate: async (request, visitor) =>
         locateSought(await client(visitor), this.observer(visitor.token).connection.nodes, request),
@@ -267,12 +275,12 @@ export class Calls {
       recordTotals: async (request, visitor) => totalRecords(await client(visitor), request),
       record: async (request, visitor) => readRecord(await client(visitor), request),
       saveRecord: async (request, visitor) => saveRecord(await client(visitor), request),
-      activity: (_, { token }) => readActivity(this.observer(token)),
+      activity: (_, { token, namespace }) => readActivity(this.observer(token), Namespace.of(namespace)),
       queues: async (_, visitor) => listQueues(await queues(visitor)),
       schedules: async (_, visitor) => listSchedules(await queues(visitor)),
-      messages: async (request, visitor) => listMessages(await queues(visitor), request),
+      messages: async (request, visitor) => listMessages(await client(visitor), request),
       deadGroups: async (request, visitor) => groupDeadLetters(await client(visitor), request),
-      deadLetters: async (request, visitor) => handleDeadLetters(await queues(visitor), request),
+      deadLetters: async (request, visitor) => handleDeadLetters(await client(visitor), request),
       message: async (request, visitor) => readMessage(await client(visitor), request),
       enqueue: async (request, visitor) => enqueue(await queues(visitor), request),
       cancelMessage: async (request, visitor) => cancelMessage(await queues(visitor), request),
@@ -282,8 +290,8 @@ export class Calls {
       scheduleAction: async (request, visitor) => actOnSchedule(await queues(visitor), request),
       jobs: async (request, visitor) => listJobs(await jobs(visitor), request),
       job: async ({ id }, visitor) => readJob(await jobs(visitor), id),
-      jobLogs: async ({ id }, visitor) => readJobLogs(await jobs(visitor), id),
-      cancelJob: async ({ id }, visitor) => (await jobs(visitor)).cancel(id).then(() => ({})),
+      jobLogs: async (request, visitor) => readJobLogs(await jobs(visitor), request),
+      cancelJob: async ({ id }, visitor) => cancelJob(await jobs(visitor), id),
       story: async (request, visitor) => readStory(await client(visitor), request),
     };
   }

@@ -13,7 +13,19 @@ it.each([
   expect(conditionOf(typed)).toEqual(condition);
 });
 
-it.each(['2030-02-30', '2030-13-01', '"a"b"'])('%s is refused', (typed) => {
+it.each([
+  ['13800000077', ['string'], '13800000077'],
+  ['>= 2030-01-31', ['string'], { gte: '2030-01-31' }],
+  ['true', ['string'], 'true'],
+  ['"7"', ['string'], '7'],
+  ['null', ['string'], null],
+  ['7', ['string', 'number'], 7],
+  ['1234567890123456789', ['bigint'], 1234567890123456789n],
+])('%s in a field of the types %j is read by the shape', (typed, types, condition) => {
+  expect(conditionOf(typed, new Set(types))).toEqual(condition);
+});
+
+it.each(['1234567890123456789', '2030-02-30', '2030-13-01', '"a"b"'])('%s is refused', (typed) => {
   expect(() => conditionOf(typed)).toThrow(typed);
 });
 

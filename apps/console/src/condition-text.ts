@@ -1,3 +1,4 @@
+import { fitsNumber } from '@synod/records';
 import { SynodError } from '@synod/runtime';
 
 const BOUNDS: Readonly<Record<string, string>> = { '>': 'gt', '>=': 'gte', '<': 'lt', '<=': 'lte' };
@@ -6,13 +7,14 @@ const DATE = /^\d{4}-\d\d-\d\d(T\d\d:\d\d(:\d\d(\.\d{1,3})?)?Z)?$/;
 
 /**
  * Returns the condition that a visitor has typed for one field: a value, a bound such as `>= 7`, or the beginning of a text, as in `ab*`.
- * @throws {SynodError} `invalid-argument` for a malformed date or quoted text
+ * @param types types that the collection's shape allows in the field; undefined if it allows any
+ * @throws {SynodError} `invalid-argument` for a malformed date or quoted text, and for a number that would be rounded
  */
-export function conditionOf(typed: string): unknown {
+export function conditionOf(typed: string, types?: ReadonlySet<string>): unknown {
   const [, operator = '', text = ''] = /^([<>]=?)?\s*(.*)$/s.exec(typed.trim()) ?? [];
   const bound = BOUNDS[operator];
-  if (bound !== undefined) return { [bound]: valueOf(text) };
-  return text.endsWith('*') ? { startsWith: text.slice(0, -1) } : valueOf(text);
+  if (bound !== undefined) return { [bound]: valueOf(text, types) };
+  return text.endsWith('*') ? { startsWith: text.slice(0, -1) } : valueOf(text, types);
 }
 
 /** Returns a text as a visitor must type it: in quotes only if it would otherwise read as something else. */
@@ -21,15 +23,31 @@ export function quotedIfUnclear(text: string): string {
   return isUnclear ? JSON.stringify(text) : text;
 }
 
-function valueOf(text: string): unknown {
-  if (/^-?\d+n$/.test(text)) return BigInt(text.slice(0, -1));
-  if (DATE.test(text)) return dateOf(text);
+/** Reads a text as the type that it looks like, unless the shape excludes that type. */
+function valueOf(text: string, types: ReadonlySet<string> | undefined): unknown {
+  const type = typeOf(text);
+  if (type !== undefined && types?.has(type) === false) {
+    if (types.has('bigint') && /^-?\d+$/.test(text)) return BigInt(text);
+    if (types.has('string')) return text;
+  }
+  if (type === 'bigint') return BigInt(text.slice(0, -1));
+  if (type === 'date') return dateOf(text);
+  if (type === 'number' && !fitsNumber(text))
+    throw new SynodError('invalid-argument', `the number ${text} would be rounded; write ${text}n or "${text}"`);
   if (!JSON_SCALAR.test(text)) return text;
   try {
     return JSON.parse(text);
   } catch {
     throw new SynodError('invalid-argument', `${text} is not a JSON string`);
   }
+}
+
+/** Returns undefined for a text, and for null, which fits every field. */
+function typeOf(text: string): 'bigint' | 'date' | 'boolean' | 'number' | undefined {
+  if (/^-?\d+n$/.test(text)) return 'bigint';
+  if (DATE.test(text)) return 'date';
+  if (text === 'true' || text === 'false') return 'boolean';
+  return JSON_SCALAR.test(text) && /^[-\d]/.test(text) ? 'number' : undefined;
 }
 
 function dateOf(text: string): Date {

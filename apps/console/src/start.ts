@@ -24,6 +24,7 @@ import { consoleListener } from './http/listener';
 import { LocalCluster, type LocalClusterOptions } from './local-cluster';
 import { OwnerKey } from './owner-key';
 
+export type { DoctorRule } from './api';
 export type { Doctor };
 
 /** Maximum number of connections from browsers. */

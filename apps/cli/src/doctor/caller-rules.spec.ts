@@ -25,12 +25,12 @@ const gets = (cpuUs: number): Account =>
 function found(accounts: Account[], node: Partial<NodeFacts> = {}): Record<string, string> {
   const findings = diagnose({
     nowMs: 0,
-    coordination: { state: 'no-majority' },
+    coordination: { state: 'failed', reason: '' },
     nodes: [{ service: 'storage-shard', nodeId: 'a', ...node }],
     callers: callerFactsOf(accounts),
     certificates: [],
     gaps: [],
-  }).filter(({ rule }) => rule !== 'no-majority');
+  }).filter(({ rule }) => rule !== 'unreadable');
   return Object.fromEntries(findings.map(({ rule, what, advice }) => [rule, `${what} ${advice}`]));
 }
 

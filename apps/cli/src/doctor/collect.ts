@@ -46,7 +46,7 @@ export function collect(target: Target, local: LocalCluster | undefined, scope: 
   return withChannels(target, async (channels) => {
     const examiner = new Examiner(channels, target, scope);
     const secure = target.tls?.cluster !== undefined;
-    const { client, failure, running } = await reach(target, examiner);
+    const { client, failure, running } = await reach(target, examiner, channels);
     try {
       const token = client?.etcd.token;
       const [member] = running;
@@ -54,7 +54,7 @@ export function collect(target: Target, local: LocalCluster | undefined, scope: 
         member === undefined
           ? undefined
           : await examiner.attempt({ nodeId: member }, 'list of nodes', () => viewOf(member, target, channels, token));
-      const coordination = client === undefined ? failure : await readState(client);
+      const coordination = client === undefined ? failure : await readState(client, target, channels);
       const timestampAheadMs =
         member === undefined || coordination.state !== 'available'
           ? undefined
@@ -73,6 +73,7 @@ export function collect(target: Target, local: LocalCluster | undefined, scope: 
         ...(local === undefined ? [] : plannedNodes(local)),
         ...(view?.nodes ?? []),
         ...(coordination.state === 'available' ? storageNodesOf(coordination.store) : []),
+        ...(scope.expected ?? []),
       ]);
       const inside = new NodeClient({
         channels,
@@ -150,6 +151,7 @@ async function workOf(
 async function reach(
   target: Target,
   examiner: Examiner,
+  channels: Channels,
 ): Promise<{ running: string[] } & ({ client: Client; failure?: never } | { client?: never; failure: Coordination })> {
   const members = await Promise.all(target.endpoints.map(async (at) => ({ at, ...(await examiner.health(at)) })));
   const running = members.filter((member) => member.down === undefined);
@@ -168,7 +170,8 @@ async function reach(
   } catch (error) {
     // The option is at fault, not the cluster.
     if (error instanceof SynodError && error.kind === 'unimplemented') throw error;
-    return { running: [], failure: { state: 'failed', reason: (error as Error).message } };
+    const failure = await failureAfter(error, target, channels);
+    return { running: failure.state === 'no-majority' ? serving : [], failure };
   }
 }
 
@@ -230,7 +233,7 @@ async function timestampOffsetMs(member: string, channels: Channels, token: stri
   return timeMs < askedMs ? timeMs - askedMs : Math.max(0, timeMs - Date.now());
 }
 
-async function readState({ etcd: coordination }: Client): Promise<Coordination> {
+async function readState({ etcd: coordination }: Client, target: Target, channels: Channels): Promise<Coordination> {
   try {
     const [{ settings, nodes, running, shards, descriptors }, alarms] = await Promise.all([
       readStoreState(coordination),
@@ -242,8 +245,17 @@ async function readState({ etcd: coordination }: Client): Promise<Coordination> 
       alarms,
     };
   } catch (error) {
-    return { state: 'failed', reason: (error as Error).message };
+    return failureAfter(error, target, channels);
   }
+}
+
+/** Explains a failed call to members that seemed to work. A member notices the loss of its majority only after some seconds. */
+async function failureAfter(error: unknown, target: Target, channels: Channels): Promise<Coordination> {
+  const examiner = new Examiner(channels, target);
+  const members = await Promise.all(target.endpoints.map((address) => examiner.health(address)));
+  const running = members.filter((member) => member.down === undefined);
+  const lacksMajority = running.length > 0 && !running.some(({ serving }) => serving);
+  return lacksMajority ? { state: 'no-majority' } : { state: 'failed', reason: (error as Error).message };
 }
 
 /** The ends of an ordered span are users' data, which must stay out of a report. */

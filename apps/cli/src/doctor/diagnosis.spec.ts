@@ -241,7 +241,11 @@ it('without a majority, the doctor names the cause and none of its effects', () 
   const findings = diagnose({
     ...facts,
     coordination: { state: 'no-majority' },
-    nodes: nodes.map((node) => ({ ...node, notReady: 'no leader' })),
+    nodes: nodes.map((node) => ({
+      ...node,
+      notReady: 'no leader',
+      metrics: [{ name: 'synod_overloaded', labels: '', value: 1 }],
+    })),
   });
   expect(findings.map(({ rule }) => rule)).toEqual(['no-majority', 'node-down', 'node-down']);
   expect(findings[0]?.advice).toMatch(/^Start consensus-1 and consensus-2\./);

@@ -31,6 +31,8 @@ export interface Scope {
   readonly asRoot: boolean;
   /** Whether to read the nodes' HTTP pages. In a secure cluster, they need a user's certificate. */
   readonly pages: boolean;
+  /** Nodes that should run, although the cluster may have forgotten them with their registrations. */
+  readonly expected?: readonly KnownNode[];
 }
 
 export const WHOLE: Scope = { probes: true, asRoot: true, pages: true };

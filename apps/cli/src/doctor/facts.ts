@@ -1,5 +1,6 @@
 import type { TopRow } from '@synod/accounts';
 import type { ListedCertificate } from '@synod/certificates';
+import type { DoctorRule } from '@synod/console';
 import type { AgedBackup, BrokenLink, SickMachine, Quota, Service, SpannedState } from '@synod/metadata';
 import type { LogLine, QueueCounts } from '@synod/sdk';
 import type { RaisedAlarm } from '../store/alarms';
@@ -114,16 +115,16 @@ export interface Facts {
 export interface Finding {
   /** A `problem` harms clients or has used up a safety margin. A `warning` may become a problem. */
   readonly severity: 'problem' | 'warning';
-  /** Stable name of the rule, for scripts. */
-  readonly rule: string;
+  /** Stable name of the rule, for scripts. The console lists the names, because it has a heading and a translation for each. */
+  readonly rule: DoctorRule;
   readonly what: string;
   readonly advice: string;
 }
 
-export function problem(rule: string, what: string, advice: string): Finding {
+export function problem(rule: DoctorRule, what: string, advice: string): Finding {
   return { severity: 'problem', rule, what, advice };
 }
 
-export function warning(rule: string, what: string, advice: string): Finding {
+export function warning(rule: DoctorRule, what: string, advice: string): Finding {
   return { severity: 'warning', rule, what, advice };
 }

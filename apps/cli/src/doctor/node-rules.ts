@@ -138,6 +138,8 @@ function overload(
   { service, nodeId, metrics, log = [], clockAheadMs = 0 }: NodeFacts,
   facts: Facts,
 ): Finding | undefined {
+  // Without a majority, requests wait until a node refuses further ones. No client is to blame for that.
+  if (facts.coordination.state === 'no-majority') return undefined;
   const advice = 'Make that client start fewer calls at once, or add nodes. See docs/operate/overload.md.';
   if (totalOf(metrics, 'synod_overloaded') === 1) {
     const began = log.findLast(({ message }) => message === OVERLOAD_BEGINS);

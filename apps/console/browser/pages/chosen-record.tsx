@@ -1,11 +1,14 @@
-import { useEffect, useRef, useState } from 'preact/hooks';
+import { useState } from 'preact/hooks';
 import type { ChosenRecord as ShownRecord, Failure } from '../../src/api';
 import { useWords } from '../context';
 import { bytesText, timeText } from '../format';
-import { Loaded, Notice, Panel } from '../parts/panel';
+import { ChangeNotice } from '../parts/actions';
+import { type Edit, Editor, useEdit } from '../parts/editor';
+import { Loaded, Panel } from '../parts/panel';
 import { Value } from '../parts/table';
+import { linkTo } from '../place';
 import { call, useLive } from '../server';
-import { type ChosenRowProps, type Edit, Editor } from './chosen-row';
+import type { ChosenRowProps } from './chosen-row';
 
 /** Reasons of the refusals that a raw write avoids. */
 const RAW_REASONS: readonly unknown[] = ['needs-raw', 'shape-mismatch'];
@@ -18,19 +21,20 @@ export function ChosenRecord({
   writes,
   written,
 }: ChosenRowProps & { collection: string }) {
-  const { collections: words, rules, store, close, notDone } = useWords();
+  const { collections: words, rules, store, close } = useWords();
   const live = useLive('record', { collection, key }, { version: writes });
-  const [edit, setEdit] = useState<Edit>();
+  const [edit, setEdit] = useEdit({
+    href: linkTo('collections', { name: collection, record: key }),
+    label: `${collection} ${key}`,
+  });
   const [problem, setProblem] = useState<Failure>();
   const [isRaw, setRaw] = useState(false);
-  const notice = useRef<HTMLDivElement>(null);
-  useEffect(() => void notice.current?.scrollIntoView({ block: 'nearest' }), [problem]);
   const switchTo = (next: Edit | undefined): void => {
     setProblem(undefined);
     setRaw(false);
     setEdit(next);
   };
-  const save = async ({ version }: Edit, text: string): Promise<void> => {
+  const save = async ({ version, text }: Edit): Promise<void> => {
     const answer = await call('saveRecord', { collection, key, version, text, raw: isRaw });
     if ('failure' in answer) setProblem(answer.failure);
     else if (answer.result.done) switchTo(undefined);
@@ -40,7 +44,6 @@ export function ChosenRecord({
   const sentences: Readonly<Record<string, string>> = {
     conflict: words.changed,
     'already-exists': words.duplicate,
-    unavailable: notDone,
     ...rules.refusals,
   };
   const buttonOf = ({ draft, version }: ShownRecord) =>
@@ -48,7 +51,9 @@ export function ChosenRecord({
       <p class="hint">{words.tooLarge}</p>
     ) : (
       <p class="buttons">
-        <button onClick={() => switchTo({ text: draft, escaped: false, version })}>{store.edit}</button>
+        <button onClick={() => switchTo({ text: draft, original: draft, escaped: false, version })}>
+          {store.edit}
+        </button>
       </p>
     );
   return (
@@ -70,13 +75,14 @@ export function ChosenRecord({
         <Editor
           edit={edit}
           hint={words.editHint}
-          save={(text) => save(edit, text)}
+          typed={setEdit}
+          save={() => save(edit)}
           cancel={() => switchTo(undefined)}
         />
       )}
       {problem && (
-        <div ref={notice}>
-          <Notice failure={problem} sentence={sentences[problem.reason ?? ''] ?? sentences[problem.kind]} />
+        <div>
+          <ChangeNotice failure={problem} sentence={sentences[problem.reason ?? ''] ?? sentences[problem.kind]} />
           {(isRaw || RAW_REASONS.includes(problem.reason)) && (
             <label class="raw">
               <input type="checkbox" checked={isRaw} onChange={({ currentTarget }) => setRaw(currentTarget.checked)} />

@@ -1,18 +1,15 @@
-import { useEffect, useRef, useState } from 'preact/hooks';
-import type { Answer, ChosenRow as Row, Draft, Failure } from '../../src/api';
+import { useState } from 'preact/hooks';
+import type { Answer, ChosenRow as Row, Failure } from '../../src/api';
 import { useWords } from '../context';
 import { bytesText, durationText, timeText } from '../format';
-import { Confirmed } from '../parts/confirmed';
-import { Loaded, Notice, Panel } from '../parts/panel';
+import { ChangeNotice, Confirmed } from '../parts/actions';
+import { type Edit, Editor, useEdit } from '../parts/editor';
+import { Loaded, Panel } from '../parts/panel';
 import { Value } from '../parts/table';
+import { linkTo } from '../place';
 import { call, useLive } from '../server';
 
-/** Value in the editor, with the version from which the edit began. */
-export interface Edit extends Draft {
-  readonly version: string;
-  /** Whether the editor asks before it saves a text that is not JSON. */
-  readonly wasJson?: boolean;
-}
+const CHANGED: Failure = { kind: 'conflict', message: '' };
 
 export interface ChosenRowProps {
   readonly name: string;
@@ -28,10 +25,10 @@ export function ChosenRow({ name: key, closed, writes, written }: ChosenRowProps
   const all = useWords();
   const words = all.store;
   const live = useLive('row', { key }, { version: writes });
-  const [edit, setEdit] = useState<Edit>();
-  const [problem, setProblem] = useState<Failure | 'changed'>();
+  const [edit, setEdit] = useEdit({ href: linkTo('store', { key }), label: key });
+  const [problem, setProblem] = useState<Failure>();
   const conclude = (answer: Answer<{ done: boolean }>): void => {
-    setProblem('failure' in answer ? answer.failure : answer.result.done ? undefined : 'changed');
+    setProblem('failure' in answer ? answer.failure : answer.result.done ? undefined : CHANGED);
     if ('result' in answer && answer.result.done) setEdit(undefined);
     written();
   };
@@ -43,7 +40,9 @@ export function ChosenRow({ name: key, closed, writes, written }: ChosenRowProps
     <>
       <p class="buttons">
         {draft && (
-          <button onClick={() => switchTo({ ...draft, version, wasJson: json !== undefined })}>{words.edit}</button>
+          <button onClick={() => switchTo({ ...draft, original: draft.text, version, wasJson: json !== undefined })}>
+            {words.edit}
+          </button>
         )}
         <Confirmed
           label={words.delete}
@@ -74,16 +73,14 @@ export function ChosenRow({ name: key, closed, writes, written }: ChosenRowProps
         <Editor
           edit={edit}
           hint={edit.escaped ? words.escaped : undefined}
-          save={(text) => call('saveRow', { key, ...edit, text }).then(conclude)}
+          typed={setEdit}
+          save={() =>
+            call('saveRow', { key, version: edit.version, text: edit.text, escaped: edit.escaped }).then(conclude)
+          }
           cancel={() => switchTo(undefined)}
         />
       )}
-      {problem &&
-        (problem === 'changed' ? (
-          <Notice failure={{ kind: 'conflict', message: '' }} sentence={words.changed} />
-        ) : (
-          <Notice failure={problem} sentence={problem.kind === 'unavailable' ? all.notDone : undefined} />
-        ))}
+      {problem && <ChangeNotice failure={problem} sentence={problem === CHANGED ? words.changed : undefined} />}
     </Panel>
   );
 }
@@ -106,63 +103,4 @@ function Facts({ row: { value, writtenMs, expiry, version } }: { row: Row }) {
       ))}
     </dl>
   );
-}
-
-interface EditorProps {
-  readonly edit: Edit;
-  readonly hint: string | undefined;
-  readonly save: (text: string) => Promise<void>;
-  readonly cancel: () => void;
-}
-
-export function Editor({ edit, hint, save, cancel }: EditorProps) {
-  const all = useWords();
-  const words = all.store;
-  const [text, setText] = useState(edit.text);
-  const [isSent, setSent] = useState(false);
-  const field = useRef<HTMLTextAreaElement>(null);
-  useEffect(() => field.current?.focus(), []);
-  const breaksJson = edit.wasJson === true && !edit.escaped && !isJson(text);
-  const submit = (event: Event): void => {
-    event.preventDefault();
-    setSent(true);
-    void save(text).finally(() => setSent(false));
-  };
-  return (
-    <form onSubmit={submit}>
-      <textarea
-        ref={field}
-        rows={8}
-        value={text}
-        onInput={({ currentTarget }) => setText(currentTarget.value)}
-        aria-label={words.newValue}
-        autocapitalize="off"
-        spellcheck={false}
-      />
-      {hint && <p class="hint">{hint}</p>}
-      {breaksJson && <p class="notice">{words.noLongerJson}</p>}
-      <p class="buttons">
-        {breaksJson ? (
-          // The key withdraws the question when the text changes, so that the confirmation cannot save an older text.
-          <Confirmed key={text} label={words.save} confirmation={words.reallySave} action={() => save(text)} />
-        ) : (
-          <button class="primary" disabled={isSent}>
-            {words.save}
-          </button>
-        )}
-        <button type="button" class="leave" onClick={cancel}>
-          {all.cancel}
-        </button>
-      </p>
-    </form>
-  );
-}
-
-function isJson(text: string): boolean {
-  try {
-    JSON.parse(text);
-    return true;
-  } catch {
-    return false;
-  }
 }

@@ -12,7 +12,8 @@ import {
 } from '../../src/api';
 import { type PageProps, useWords } from '../context';
 import { numberText } from '../format';
-import { Choices, Pager } from '../parts/browse';
+import { Choices } from '../parts/browse';
+import { CursorPager } from '../parts/pager';
 import { Loaded, Panel } from '../parts/panel';
 import { type Column, Table } from '../parts/table';
 import { linkTo, type Place } from '../place';
@@ -87,7 +88,7 @@ function Collection({ name, query, version, refresh }: QueryProps & { name: stri
     event.preventDefault();
     const typed = Object.fromEntries(new FormData(event.currentTarget as HTMLFormElement)) as Query;
     const isSame = Object.entries({ scan: '', ...typed }).every(([field, text]) => text === (query[field] ?? ''));
-    if (isSame) refresh();
+    if (isSame) return refresh();
     // A sort has its own directions.
     location.hash = linkTo('collections', {
       name,
@@ -125,10 +126,17 @@ function Collection({ name, query, version, refresh }: QueryProps & { name: stri
             }}
           />
         </div>
-        <form key={JSON.stringify(asked)} class="conditions" onSubmit={show}>
-          {'where' in asked ? <IndexFields where={where} /> : <ConditionFields asked={asked} labels={labels} />}
+        {/* One form, so that each of its buttons applies all that was typed. */}
+        <form onSubmit={show}>
+          <div key={JSON.stringify(asked)} class="conditions">
+            {'where' in asked ? (
+              <IndexFields where={where} />
+            ) : (
+              <ConditionFields asked={asked} labels={labels} hasWords={indexes.some((each) => each.words)} />
+            )}
+          </div>
+          <RecordTotals asked={asked} query={query} version={version} />
         </form>
-        <RecordTotals asked={asked} query={query} version={version} />
         <Records asked={asked} keyLength={key.length} query={query} version={version} />
       </>
     );
@@ -167,7 +175,14 @@ function IndexFields({ where }: Pick<IndexQuery, 'where'>) {
   );
 }
 
-function ConditionFields({ asked, labels }: { asked: ConditionQuery; labels: [index: string, label: string][] }) {
+interface ConditionProps {
+  readonly asked: ConditionQuery;
+  readonly labels: [index: string, label: string][];
+  /** Whether the collection has a word index. */
+  readonly hasWords: boolean;
+}
+
+function ConditionFields({ asked, labels, hasWords }: ConditionProps) {
   const { collections: words, show } = useWords();
   const [index, setIndex] = useState(asked.index);
   return (
@@ -187,7 +202,9 @@ function ConditionFields({ asked, labels }: { asked: ConditionQuery; labels: [in
         {words.scan}
       </label>
       <button>{show}</button>
-      <p class="hint">{words.examples}</p>
+      <p class="hint">
+        {hasWords && words.search} {words.examples}
+      </p>
     </>
   );
 }
@@ -260,10 +277,10 @@ function Records({ asked, keyLength, query, version }: QueryProps & { asked: Rec
               />
             </div>
             {page.hiddenColumns > 0 && <p class="hint">{words.hiddenColumns(page.hiddenColumns)}</p>}
-            <Pager page="collections" query={query} next={page.next} />
           </>
         )}
       </Loaded>
+      <CursorPager page="collections" query={query} next={live.result?.next} />
     </>
   );
 }

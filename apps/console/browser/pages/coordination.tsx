@@ -1,7 +1,9 @@
-import type { WatchedRange } from '../../src/api';
+import type { JSX } from 'preact';
+import { type Lock, PAGE_LEASES, type WatchedRange } from '../../src/api';
 import { type PageProps, useWords } from '../context';
 import { bytesText, durationText, timeText } from '../format';
-import { Pager, PrefixField } from '../parts/browse';
+import { PrefixField } from '../parts/browse';
+import { CountPager, CursorPager, skipIn } from '../parts/pager';
 import { Loaded, Missing, Panel } from '../parts/panel';
 import { Bytes, Table, Value } from '../parts/table';
 import { linkTo } from '../place';
@@ -19,35 +21,33 @@ export function Coordination({ query }: PageProps) {
       <div>
         <Panel name="keys" title={words.keys} aside={<PrefixField page="coordination" prefix={prefix} />}>
           <Loaded live={keys}>
-            {({ rows, next }) => (
-              <>
-                <Table
-                  rows={rows}
-                  nameOf={(row) => row.key.text}
-                  chosen={key}
-                  empty={prefix === '' ? words.noKeys : all.noKeysWithPrefix}
-                  columns={[
-                    [
-                      all.key,
-                      (row) => <Bytes of={row.key} href={linkTo('coordination', { ...query, key: row.key.text })} />,
-                      'fill',
-                    ],
-                    [words.lease, ({ lease }) => <code class="faint">{lease}</code>, 'wide'],
-                    [words.version, ({ version }) => version, 'number'],
-                    [words.revision, ({ revision }) => revision, 'number'],
-                  ]}
-                />
-                <Pager page="coordination" query={query} next={next} />
-              </>
+            {({ rows }) => (
+              <Table
+                rows={rows}
+                nameOf={(row) => row.key.text}
+                chosen={key}
+                empty={prefix === '' ? words.noKeys : all.noKeysWithPrefix}
+                columns={[
+                  [
+                    all.key,
+                    (row) => <Bytes of={row.key} href={linkTo('coordination', { ...query, key: row.key.text })} />,
+                    'fill',
+                  ],
+                  [words.lease, ({ lease }) => <code class="faint">{lease}</code>, 'wide'],
+                  [words.version, ({ version }) => version, 'number'],
+                  [words.revision, ({ revision }) => revision, 'number'],
+                ]}
+              />
             )}
           </Loaded>
+          <CursorPager page="coordination" query={query} next={keys.result?.next} />
         </Panel>
-        <Leases />
+        <Leases query={query} />
       </div>
       <div>
         {key !== undefined && <History name={key} closed={linkTo('coordination', { ...query, key: '' })} />}
-        <Locks prefix={prefix} />
-        <Watches />
+        <Locks query={query} />
+        <Watches query={query} />
       </div>
     </div>
   );
@@ -77,58 +77,62 @@ function History({ name, closed }: { name: string; closed: string }) {
   );
 }
 
-function Locks({ prefix }: { prefix: string }) {
+function Locks({ query }: Pick<PageProps, 'query'>): JSX.Element {
   const words = useWords().coordination;
+  const { prefix = '', locks: from = '' } = query;
+  const live = useLive('locks', { prefix, from }, SLOWLY);
   return (
     <Panel name="locks" title={words.locks}>
-      <Loaded live={useLive('locks', { prefix }, SLOWLY)}>
-        {(locks) => (
+      <Loaded live={live}>
+        {({ rows, next }) => (
           <Table
-            rows={locks}
+            rows={rows}
             nameOf={({ name }) => name.text}
-            empty={words.noLocks}
+            empty={next === undefined ? words.noLocks : words.noLocksYet}
             columns={[
-              [words.lock, ({ name }) => <Bytes of={name} />, 'fill'],
-              [
-                words.queue,
-                ({ queue: [first, ...waiters], waiterCount, holder }) => (
-                  <ol class="queue">
-                    <li>
-                      <code>{first}</code> <b class="tag leads">{words.holds}</b>
-                      {holder && (
-                        <div class="faint">{words.holder(holder.host.text, holder.pid, timeText(holder.sinceMs))}</div>
-                      )}
-                    </li>
-                    {waiters.map((lease, index) => (
-                      <li key={index}>
-                        <code>{lease}</code> <b class="tag not-ready">{words.waits}</b>
-                      </li>
-                    ))}
-                    {waiterCount > waiters.length && <li class="faint">{words.more(waiterCount - waiters.length)}</li>}
-                  </ol>
-                ),
-              ],
+              [words.lock, ({ name }) => <Bytes of={name} />, 'half'],
+              [words.queue, (lock) => <LockQueue {...lock} />, 'wide'],
             ]}
           />
         )}
       </Loaded>
+      <CursorPager page="coordination" query={query} name="locks" next={live.result?.next} />
     </Panel>
   );
 }
 
-function Watches() {
+function LockQueue({ queue, waiterCount }: Lock): JSX.Element {
   const words = useWords().coordination;
-  const live = useLive('watches', {}, SLOWLY);
+  const hiddenCount = waiterCount - (queue.length - 1);
+  return (
+    <ol class="queue">
+      {queue.map(({ lease, process }, at) => (
+        <li key={at}>
+          <code>{lease}</code>{' '}
+          <b class={at === 0 ? 'tag leads' : 'tag not-ready'}>{at === 0 ? words.holds : words.waits}</b>
+          {process && (
+            <div class="faint">{words.holder(process.host.text, process.pid, timeText(process.sinceMs))}</div>
+          )}
+        </li>
+      ))}
+      {hiddenCount > 0 && <li class="faint">{words.more(hiddenCount)}</li>}
+    </ol>
+  );
+}
+
+function Watches({ query }: Pick<PageProps, 'query'>) {
+  const words = useWords().coordination;
+  const live = useLive('watches', { skip: skipIn(query, 'watches') }, SLOWLY);
   const keysOf = ({ kind, start, end }: WatchedRange): string =>
     kind === 'key' ? start.text : kind === 'prefix' ? `${start.text}*` : `${start.text} … ${end.text}`;
   return (
-    <Panel name="watches" title={words.watches} aside={<span class="faint">{live.result?.count || ''}</span>}>
+    <Panel name="watches" title={words.watches} aside={<span class="faint">{live.result?.watchCount || ''}</span>}>
       <Loaded live={live}>
-        {({ ranges, missing }) => (
+        {(listed) => (
           <>
-            <Missing nodes={missing} />
+            <Missing nodes={listed.missing} />
             <Table
-              rows={ranges}
+              rows={listed.rows}
               nameOf={(range) => `${range.member} ${keysOf(range)}`}
               empty={words.noWatches}
               columns={[
@@ -138,6 +142,7 @@ function Watches() {
                 [words.behind, ({ behindCount }) => behindCount, 'number'],
               ]}
             />
+            <CountPager page="coordination" query={query} name="watches" of={listed} />
           </>
         )}
       </Loaded>
@@ -145,16 +150,16 @@ function Watches() {
   );
 }
 
-function Leases() {
+function Leases({ query }: Pick<PageProps, 'query'>) {
   const words = useWords().coordination;
-  const live = useLive('leases', {}, SLOWLY);
+  const live = useLive('leases', { skip: skipIn(query, 'leases') }, SLOWLY);
   return (
     <Panel name="leases" title={words.leases} aside={<span class="faint">{live.result?.count || ''}</span>}>
       <Loaded live={live}>
-        {({ leases, count }) => (
+        {(listed) => (
           <>
             <Table
-              rows={leases}
+              rows={listed.rows}
               nameOf={({ id }) => id}
               empty={words.noLeases}
               columns={[
@@ -174,7 +179,7 @@ function Leases() {
                 ],
               ]}
             />
-            {count > leases.length && <p class="hint">{words.more(count - leases.length)}</p>}
+            <CountPager page="coordination" query={query} name="leases" of={listed} size={PAGE_LEASES} />
           </>
         )}
       </Loaded>

@@ -1,17 +1,19 @@
-import { useState } from 'preact/hooks';
-import type { Failure, JobDetails } from '../../src/api';
-import { useWords } from '../context';
+import { type JobDetails, pageOf } from '../../src/api';
+import { type PageProps, useWords } from '../context';
 import { bytesText, durationText, numberText, timeText } from '../format';
+import { Confirmed, useChange } from '../parts/actions';
 import { Examples } from '../parts/examples';
 import { ENDED, JobState } from '../parts/job-state';
-import { Loaded, Notice, Panel } from '../parts/panel';
+import { CountPager, skipIn } from '../parts/pager';
+import { Loaded, Panel } from '../parts/panel';
 import { Stages } from '../parts/stages';
 import { Progress, Table } from '../parts/table';
 import { Timeline } from '../parts/timeline';
 import { linkTo } from '../place';
 import { call, useLive } from '../server';
+import { JobLogs } from './job-logs';
 
-export function JobPage({ id }: { id: string }) {
+export function JobPage({ id, cluster, query }: { id: string } & Pick<PageProps, 'cluster' | 'query'>) {
   const words = useWords().job;
   const live = useLive('job', { id });
   const job = live.result;
@@ -41,8 +43,8 @@ export function JobPage({ id }: { id: string }) {
           )}
           <div class="grid halves">
             <div>
-              <BadRecords job={job} />
-              <Logs id={id} isRunning={ENDED[job.state] === undefined} />
+              <BadRecords job={job} query={query} />
+              <JobLogs {...{ id, cluster, query }} isRunning={ENDED[job.state] === undefined} />
             </div>
             <Panel name="counters" title={words.counters}>
               <Table
@@ -64,6 +66,7 @@ export function JobPage({ id }: { id: string }) {
 
 function Summary({ job }: { job: JobDetails }) {
   const words = useWords().job;
+  const [change, notice] = useChange();
   const { state, maps, reduces } = job;
   const done = (isDone: boolean) => ({ share: Number(isDone), note: '' });
   const tasks = ({ completed, total }: JobDetails['maps']) => ({
@@ -126,56 +129,53 @@ function Summary({ job }: { job: JobDetails }) {
           {job.reason}
         </p>
       )}
+      {job.lastFault && state !== 'succeeded' && (
+        <p class="notice fault">
+          {words.lastFault} <span lang="en">{job.lastFault}</span>
+        </p>
+      )}
+      {notice}
       {/* Cancelling a stage would cancel its whole pipeline. */}
-      {ENDED[state] === undefined && state !== 'committing' && job.parent === '' && <Cancel id={job.id} />}
+      {ENDED[state] === undefined && state !== 'committing' && job.parent === '' && (
+        <p class="buttons">
+          <Confirmed
+            label={words.cancel}
+            confirmation={words.reallyCancel}
+            refusal={words.keep}
+            action={() => change(call('cancelJob', { id: job.id }))}
+          />
+        </p>
+      )}
     </>
   );
 }
 
-/** Cancels a job after a second press, because a cancelled job loses its work. */
-function Cancel({ id }: { id: string }) {
-  const words = useWords().job;
-  const [step, setStep] = useState<'idle' | 'asked' | 'sent'>('idle');
-  const [failure, setFailure] = useState<Failure>();
-  const press = async (): Promise<void> => {
-    if (step === 'idle') setStep('asked');
-    if (step !== 'asked') return;
-    setStep('sent');
-    const answer = await call('cancelJob', { id });
-    if ('result' in answer) return;
-    setFailure(answer.failure);
-    setStep('idle');
-  };
-  return (
-    <>
-      {failure && <Notice failure={failure} />}
-      <p class="buttons">
-        <button class={step === 'idle' ? undefined : 'danger'} onClick={() => void press()}>
-          {words.cancel[step]}
-        </button>
-        {step === 'asked' && <button onClick={() => setStep('idle')}>{words.keep}</button>}
-      </p>
-    </>
-  );
-}
-
-function BadRecords({ job: { badRecords, skippedCount, state } }: { job: JobDetails }) {
+function BadRecords({
+  job: { badRecords, skippedCount, state },
+  query,
+}: { job: JobDetails } & Pick<PageProps, 'query'>) {
   const words = useWords().job;
   const aside = skippedCount > 0 && <span class="faint">{words.skipped(numberText(skippedCount))}</span>;
   const listed = badRecords.reduce((sum, { count }) => sum + count, 0);
+  const groups = pageOf(badRecords, skipIn(query, 'errors'));
   return (
     <Panel name="records" title={words.badRecords} aside={aside}>
       {badRecords.length === 0 && <p class="empty">{state === 'failed' ? words.noneListed : words.noBadRecords}</p>}
       {listed < skippedCount && <p class="hint">{words.listedOnly(numberText(listed))}</p>}
-      {badRecords.map((group) => {
+      {groups.rows.map((group) => {
         const [{ source, message }] = group.examples;
         return (
           <div class="record">
             <b class="tag silent">{numberText(group.count)} ×</b> {source && <code class="source">{source}</code>}
             <p lang="en">{group.count > 1 ? group.name : message}</p>
             <Examples of={group}>
-              {({ document, offset, preview }) => (
+              {({ document, offset, preview, message: own }) => (
                 <>
+                  {own !== message && (
+                    <p class="hint" lang="en">
+                      {own}
+                    </p>
+                  )}
                   {document && <p class="hint">{words.position(document, numberText(offset))}</p>}
                   {preview && <pre tabIndex={0}>{preview}</pre>}
                 </>
@@ -184,32 +184,7 @@ function BadRecords({ job: { badRecords, skippedCount, state } }: { job: JobDeta
           </div>
         );
       })}
-    </Panel>
-  );
-}
-
-function Logs({ id, isRunning }: { id: string; isRunning: boolean }) {
-  const words = useWords().job;
-  return (
-    <Panel name="job-logs" title={words.logs}>
-      <Loaded live={useLive('jobLogs', { id }, { everyMs: isRunning ? 3_000 : 30_000 })}>
-        {({ logs, cut }) => (
-          <>
-            {logs.length === 0 && <p class="empty">{words.noLogs}</p>}
-            {logs.map(({ attempt, node, text }) => (
-              <div key={attempt} class="version">
-                <p class="hint">{`${attempt} · ${node}`}</p>
-                <pre tabIndex={0}>{text}</pre>
-              </div>
-            ))}
-            {cut && (
-              <p class="hint">
-                {words.moreLogs} <code>synod mr logs {id}</code>
-              </p>
-            )}
-          </>
-        )}
-      </Loaded>
+      <CountPager page="jobs" query={query} name="errors" of={groups} />
     </Panel>
   );
 }

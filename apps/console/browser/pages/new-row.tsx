@@ -1,8 +1,13 @@
 import { useState } from 'preact/hooks';
 import type { Failure } from '../../src/api';
 import { useWords } from '../context';
-import { Notice, Panel } from '../parts/panel';
+import { ChangeNotice, useOneAtATime } from '../parts/actions';
+import { useDraft } from '../parts/drafts';
+import { Panel } from '../parts/panel';
+import { linkTo } from '../place';
 import { call } from '../server';
+
+const EXISTS: Failure = { kind: 'conflict', message: '' };
 
 interface NewRowProps {
   /** Beginning of the new key. */
@@ -16,28 +21,32 @@ interface NewRowProps {
 export function NewRow({ prefix, closed, added }: NewRowProps) {
   const all = useWords();
   const words = all.store;
-  const [key, setKey] = useState(prefix);
-  const [text, setText] = useState('');
-  const [isSent, setSent] = useState(false);
-  const [problem, setProblem] = useState<Failure | 'exists'>();
-  const submit = async (event: Event): Promise<void> => {
-    event.preventDefault();
-    setSent(true);
+  const subject = { href: linkTo('store', { add: 'key' }), label: words.addKey };
+  const [draft, keep] = useDraft<{ key: string; text: string }>(subject);
+  const { key, text } = draft ?? { key: prefix, text: '' };
+  const [isSent, start] = useOneAtATime();
+  const [problem, setProblem] = useState<Failure>();
+  const save = async (): Promise<void> => {
     const answer = await call('addRow', { key, text });
-    setSent(false);
-    if ('failure' in answer) setProblem(answer.failure);
-    else if (answer.result.done) added(key);
-    else setProblem('exists');
+    if ('failure' in answer) return setProblem(answer.failure);
+    if (!answer.result.done) return setProblem(EXISTS);
+    keep(undefined);
+    added(key);
+  };
+  const submit = (event: Event): void => {
+    event.preventDefault();
+    start(save);
   };
   return (
     <Panel name="new-row" title={words.addKey} chosen="new" aside={<a href={closed}>{all.close}</a>}>
-      <form onSubmit={(event) => void submit(event)}>
+      <form onSubmit={submit}>
         <label>
           {words.newKey}
           <input
             required
             value={key}
-            onInput={({ currentTarget }) => setKey(currentTarget.value)}
+            onInput={({ currentTarget }) => keep({ key: currentTarget.value, text })}
+            readOnly={isSent}
             autocapitalize="off"
             spellcheck={false}
           />
@@ -47,7 +56,8 @@ export function NewRow({ prefix, closed, added }: NewRowProps) {
           <textarea
             rows={6}
             value={text}
-            onInput={({ currentTarget }) => setText(currentTarget.value)}
+            onInput={({ currentTarget }) => keep({ key, text: currentTarget.value })}
+            readOnly={isSent}
             autocapitalize="off"
             spellcheck={false}
           />
@@ -56,14 +66,14 @@ export function NewRow({ prefix, closed, added }: NewRowProps) {
           <button class="primary" disabled={isSent}>
             {words.save}
           </button>
+          {draft && (
+            <button type="button" onClick={() => keep(undefined)}>
+              {all.discard}
+            </button>
+          )}
         </p>
       </form>
-      {problem &&
-        (problem === 'exists' ? (
-          <Notice failure={{ kind: 'conflict', message: '' }} sentence={words.exists} />
-        ) : (
-          <Notice failure={problem} sentence={problem.kind === 'unavailable' ? all.notDone : undefined} />
-        ))}
+      {problem && <ChangeNotice failure={problem} sentence={problem === EXISTS ? words.exists : undefined} />}
     </Panel>
   );
 }

@@ -4,7 +4,7 @@ import { type PageProps, useWords } from '../context';
 import { bytesText, durationText, timeText } from '../format';
 import { Axis, Plot, type PlotProps, RangeChoice, rangeMsOf, usePointer } from '../parts/chart';
 import { NodeName, useNodeActions } from '../parts/node';
-import { Loaded, Notice, Panel } from '../parts/panel';
+import { Loaded, Panel } from '../parts/panel';
 import { Table } from '../parts/table';
 import type { Place } from '../place';
 import { useLive } from '../server';
@@ -14,7 +14,7 @@ const SLOWLY = { everyMs: 2_000 };
 export function Nodes({ cluster, query, refresh }: PageProps) {
   const all = useWords();
   const words = all.nodes;
-  const { buttonsOf, failure } = useNodeActions(refresh);
+  const { buttonsOf, notices } = useNodeActions(refresh);
   const chosen = cluster.nodes.find(({ name }) => name === query['node']) ?? cluster.nodes[0];
   const measured = (text: (vitals: NodeVitals) => string) => (node: NodeView) =>
     node.vitals ? text(node.vitals) : '–';
@@ -22,7 +22,7 @@ export function Nodes({ cluster, query, refresh }: PageProps) {
   return (
     <div class="grid">
       <Panel name="node-list" title={words.list} aside={hasActions && <span class="faint">{words.development}</span>}>
-        {failure && <Notice failure={failure} />}
+        {notices}
         {cluster.restricted && <p class="notice permission-denied">{words.restricted}</p>}
         <Table
           rows={cluster.nodes}

@@ -1,14 +1,14 @@
 import { type ClusterEvent, type ResultOf, WORK_KINDS, type WorkKind } from '../../src/api';
 import { linearScale, logarithmicScale } from '../../src/scale';
 import { type PageProps, useWords } from '../context';
-import { durationText, numberText, timeText } from '../format';
+import { clockText, durationText, numberText, timeText } from '../format';
 import { Backups } from '../parts/backups';
 import { BrokenLinks } from '../parts/broken-links';
 import { Axis, Plot, RangeChoice, rangeMsOf, usePointer } from '../parts/chart';
 import { Findings } from '../parts/findings';
 import { LocateField } from '../parts/locator';
 import { NodeName, useNodeActions } from '../parts/node';
-import { Loaded, Notice, Panel } from '../parts/panel';
+import { Loaded, Panel } from '../parts/panel';
 import { Ring } from '../parts/ring';
 import { useLive } from '../server';
 import type { Words } from '../text/en';
@@ -20,13 +20,13 @@ const SAME_START_MS = 20_000;
 export function Overview({ cluster, query, refresh }: PageProps) {
   const words = useWords();
   const rates = useLive('rates', { rangeMs: rangeMsOf(query) }, { everyMs: 2_000 });
-  const { buttonsOf, failure } = useNodeActions(refresh);
+  const { buttonsOf, notices } = useNodeActions(refresh);
   const roles = [...new Set(cluster.nodes.map(({ role }) => role))];
   const events = sentencesOf(cluster.events, words).slice(0, EVENTS_SHOWN);
   return (
     <div class="grid overview">
       <BrokenLinks cluster={cluster} />
-      {!cluster.restricted && <Findings />}
+      {!cluster.restricted && <Findings cluster={cluster} />}
       <Panel name="rates" title={words.rates} aside={<RangeChoice page="overview" query={query} />}>
         <Loaded live={rates}>
           {(all) => (
@@ -39,7 +39,7 @@ export function Overview({ cluster, query, refresh }: PageProps) {
         </Loaded>
       </Panel>
       <Panel name="roles" title={words.pages.nodes}>
-        {failure && <Notice failure={failure} />}
+        {notices}
         {roles.length === 0 && <p class="empty">{words.noNodes}</p>}
         {roles.map((role) => (
           <div key={role} class="role">
@@ -138,7 +138,7 @@ function sentenceOf(event: ClusterEvent, { events: words }: Words): string {
   switch (event.kind) {
     case 'leads': {
       const cause = event.previous === '' ? 'leads' : event.previousSilent ? 'leadsAfterSilence' : 'leadsAfterTransfer';
-      return words[cause](event.node, timeText(event.timeMs).slice(0, 'HH:MM'.length), event.previous);
+      return words[cause](event.node, clockText(event.timeMs).slice(0, 'HH:MM'.length), event.previous);
     }
     case 'stalled':
       return words.stalled(event.node, durationText(event.delayMs));

@@ -1,15 +1,14 @@
-import { useState } from 'preact/hooks';
 import type { Level } from '../../src/api';
 import { useWords } from '../context';
+import { CursorPager } from '../parts/pager';
 import { Loaded, Panel } from '../parts/panel';
-import { linkTo } from '../place';
+import { linkTo, type Place } from '../place';
 import { useLive } from '../server';
 
 /** Shows the path from the top of the store to a prefix, and the prefixes one level below it. */
-export function Prefixes({ prefix, writes }: { prefix: string; writes: number }) {
-  const all = useWords();
-  const words = all.store;
-  const [from, setFrom] = useState('');
+export function Prefixes({ query, writes }: { query: Place['query']; writes: number }) {
+  const words = useWords().store;
+  const { prefix = '', prefixes: from = '' } = query;
   const live = useLive('prefixes', { prefix, from }, { everyMs: 10_000, version: writes });
   const link = (level: Level) => (
     <a
@@ -40,19 +39,8 @@ export function Prefixes({ prefix, writes }: { prefix: string; writes: number })
     );
   return (
     <Panel name="prefixes" title={words.prefixes}>
-      <Loaded live={live}>
-        {({ above, rows, next }) => (
-          <>
-            {branch([{ prefix: '', name: words.allKeys }, ...above], rows)}
-            {(from !== '' || next !== undefined) && (
-              <p class="buttons">
-                {from !== '' && <button onClick={() => setFrom('')}>{all.firstPage}</button>}
-                {next !== undefined && <button onClick={() => setFrom(next)}>{words.morePrefixes}</button>}
-              </p>
-            )}
-          </>
-        )}
-      </Loaded>
+      <Loaded live={live}>{({ above, rows }) => branch([{ prefix: '', name: words.allKeys }, ...above], rows)}</Loaded>
+      <CursorPager page="store" query={query} name="prefixes" next={live.result?.next} />
     </Panel>
   );
 }

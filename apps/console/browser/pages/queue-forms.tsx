@@ -1,8 +1,11 @@
-import type { ComponentChildren } from 'preact';
+import type { ComponentChildren, JSX } from 'preact';
 import { useState } from 'preact/hooks';
-import type { Failure, QueueLimits, QueueSettings } from '../../src/api';
+import type { NewMessage, QueueLimits, QueueSettings } from '../../src/api';
 import { useWords } from '../context';
-import { Loaded, Notice, Panel } from '../parts/panel';
+import { Action, useChange, useOneAtATime } from '../parts/actions';
+import { useDraft } from '../parts/drafts';
+import { Loaded, Panel } from '../parts/panel';
+import { linkTo } from '../place';
 import { call, useLive } from '../server';
 
 export const EVERY_MS = 2_000;
@@ -14,27 +17,19 @@ export interface QueueProps {
   readonly written: () => void;
 }
 
-type Answer = { readonly failure: Failure } | { readonly result: unknown };
+/** Texts of a form by the names of its fields. */
+type Texts = Readonly<Record<string, string | undefined>>;
 
-/** Values of a form by the names of its fields. An empty field is undefined. */
-interface Fields {
-  readonly text: (name: string) => string | undefined;
-  readonly number: (name: string) => number | undefined;
-}
-
-/** Returns a function that awaits a change, and the notice about the last one if it has failed. */
-export function useChange(written: () => void): [(sent: Promise<Answer>) => Promise<void>, ComponentChildren] {
-  const [failure, setFailure] = useState<Failure>();
-  const change = async (sent: Promise<Answer>): Promise<void> => {
-    const answer = await sent;
-    setFailure('failure' in answer ? answer.failure : undefined);
-    written();
-  };
-  return [change, failure && <Notice failure={failure} />];
-}
+/** Returns the attributes that tie an input to a field of its form. */
+type Bind = (name: string) => {
+  name: string;
+  value: string;
+  readOnly: boolean;
+  onInput: (event: { currentTarget: { value: string } }) => void;
+};
 
 /** Panel that pauses and configures a queue, and adds messages to it. */
-export function QueueControls({ queue, writes, written }: QueueProps) {
+export function QueueControls({ queue, writes, written }: QueueProps): JSX.Element {
   const words = useWords().queues;
   const [change, notice] = useChange(written);
   return (
@@ -43,53 +38,37 @@ export function QueueControls({ queue, writes, written }: QueueProps) {
         {({ paused, ...settings }) => (
           <>
             <p class="buttons">
-              <button onClick={() => void change(call('pauseQueue', { queue, paused: !paused }))}>
-                {paused ? words.resume : words.pause}
-              </button>
+              <Action
+                label={paused ? words.resume : words.pause}
+                action={() => change(call('pauseQueue', { queue, paused: !paused }))}
+              />
             </p>
             <Form
-              title={words.limits}
+              queue={queue}
+              name="limits"
               label={words.save}
-              submit={(fields) => change(call('configureQueue', { queue, ...settingsOf(fields) }))}
+              stored={textsOf(settings)}
+              submit={(texts) => change(call('configureQueue', { queue, ...settingsOf(texts) }))}
             >
-              <LimitFields name="" legend={words.wholeQueue} limits={settings} />
-              <LimitFields name="key-" legend={words.eachKey} limits={settings.perKey ?? {}} />
-              <NumberField name="ttl" label={words.deadLetterTtl} value={settings.deadLetterTtlMs} />
+              {(bind) => (
+                <>
+                  <LimitFields bind={bind} name="" legend={words.wholeQueue} />
+                  <LimitFields bind={bind} name="key-" legend={words.eachKey} />
+                  <NumberField bind={bind} name="ttl" label={words.deadLetterTtl} />
+                </>
+              )}
             </Form>
           </>
         )}
       </Loaded>
       <Form
-        title={words.newMessage}
+        queue={queue}
+        name="newMessage"
         label={words.enqueue}
-        submit={({ text, number }) =>
-          change(
-            call('enqueue', {
-              queue,
-              json: text('json') ?? '',
-              id: text('id'),
-              group: text('group'),
-              limitKey: text('limitKey'),
-              priority: number('priority'),
-              delayMs: number('delayMs'),
-              resultTtlMs: number('resultTtlMs'),
-            }),
-          )
-        }
+        stored={{}}
+        submit={(texts) => change(call('enqueue', messageOf(queue, texts)))}
       >
-        <label>
-          {words.fields.json}
-          <textarea name="json" required rows={3} spellcheck={false} />
-        </label>
-        {(['id', 'group', 'limitKey'] as const).map((name) => (
-          <label key={name}>
-            {words.fields[name]}
-            <input name={name} autocapitalize="off" spellcheck={false} />
-          </label>
-        ))}
-        {(['priority', 'delayMs', 'resultTtlMs'] as const).map((name) => (
-          <NumberField key={name} name={name} label={words.fields[name]} />
-        ))}
+        {(bind) => <MessageFields bind={bind} />}
       </Form>
       {notice}
     </Panel>
@@ -97,66 +76,138 @@ export function QueueControls({ queue, writes, written }: QueueProps) {
 }
 
 interface FormProps {
-  readonly title: string;
+  readonly queue: string;
+  readonly name: 'limits' | 'newMessage';
   readonly label: string;
-  readonly submit: (fields: Fields) => Promise<void> | void;
-  readonly children: ComponentChildren;
+  /** Texts of the fields in which the visitor has typed nothing. */
+  readonly stored: Texts;
+  /** Sends the form, and reports whether it was saved. */
+  readonly submit: (texts: Texts) => Promise<boolean>;
+  readonly children: (bind: Bind) => ComponentChildren;
 }
 
-/** Form that is folded until the visitor needs it. */
-export function Form({ title, label, submit, children }: FormProps) {
-  const [isSent, setSent] = useState(false);
-  const send = async (event: Event): Promise<void> => {
+/** Form that is folded until the visitor needs it. Its typed fields are a draft until they are saved. */
+function Form({ queue, name, label, stored, submit, children }: FormProps): JSX.Element {
+  const words = useWords();
+  const title = words.queues[name];
+  const [draft, keep] = useDraft<Texts>({ href: linkTo('queues', { queue }), form: name, label: `${queue}: ${title}` });
+  const [isOpen, setOpen] = useState(draft !== undefined);
+  const [isSent, start] = useOneAtATime();
+  const texts = { ...stored, ...draft };
+  const bind: Bind = (field) => ({
+    name: field,
+    value: texts[field] ?? '',
+    readOnly: isSent,
+    onInput: ({ currentTarget }) => keep({ ...draft, [field]: currentTarget.value }),
+  });
+  const send = (event: Event): void => {
     event.preventDefault();
-    const data = new FormData(event.currentTarget as HTMLFormElement);
-    const text: Fields['text'] = (name) => (data.get(name) as string | null) || undefined;
-    setSent(true);
-    await submit({ text, number: (name) => (text(name) === undefined ? undefined : Number(text(name))) });
-    setSent(false);
+    start(async () => {
+      if (await submit(texts)) keep(undefined);
+    });
   };
   return (
-    <details class="folded-form">
+    <details class="folded-form" open={isOpen} onToggle={({ currentTarget }) => setOpen(currentTarget.open)}>
       <summary>{title}</summary>
-      <form onSubmit={(event) => void send(event)}>
-        {children}
+      <form onSubmit={send}>
+        {children(bind)}
         <p class="buttons">
           <button class="primary" disabled={isSent}>
             {label}
           </button>
+          {draft && (
+            <button type="button" onClick={() => keep(undefined)}>
+              {words.discard}
+            </button>
+          )}
         </p>
       </form>
     </details>
   );
 }
 
-function LimitFields({ name, legend, limits }: { name: string; legend: string; limits: QueueLimits }) {
+function MessageFields({ bind }: { bind: Bind }): JSX.Element {
+  const words = useWords().queues.fields;
+  return (
+    <>
+      <label>
+        {words.json}
+        <textarea {...bind('json')} required rows={3} spellcheck={false} />
+      </label>
+      {(['id', 'group', 'limitKey'] as const).map((name) => (
+        <label key={name}>
+          {words[name]}
+          <input {...bind(name)} autocapitalize="off" spellcheck={false} />
+        </label>
+      ))}
+      {(['priority', 'delayMs', 'resultTtlMs'] as const).map((name) => (
+        <NumberField key={name} bind={bind} name={name} label={words[name]} />
+      ))}
+    </>
+  );
+}
+
+function LimitFields({ bind, name, legend }: { bind: Bind; name: string; legend: string }): JSX.Element {
   const words = useWords().queues;
   return (
     <fieldset>
       <legend>{legend}</legend>
-      <NumberField name={`${name}concurrency`} label={words.concurrency} value={limits.concurrency} />
-      <NumberField name={`${name}max`} label={words.rateMax} value={limits.rate?.max} />
-      <NumberField name={`${name}perMs`} label={words.ratePeriod} value={limits.rate?.perMs ?? 1_000} />
+      <NumberField bind={bind} name={`${name}concurrency`} label={words.concurrency} />
+      <NumberField bind={bind} name={`${name}max`} label={words.rateMax} />
+      <NumberField bind={bind} name={`${name}perMs`} label={words.ratePeriod} />
     </fieldset>
   );
 }
 
-function NumberField({ name, label, value }: { name: string; label: string; value?: number | undefined }) {
+function NumberField({ bind, name, label }: { bind: Bind; name: string; label: string }): JSX.Element {
   return (
     <label>
       {label}
-      <input key={value} name={name} type="number" defaultValue={String(value ?? '')} />
+      <input {...bind(name)} type="number" />
     </label>
   );
 }
 
-function settingsOf({ number }: Fields): QueueSettings {
+function messageOf(
+  queue: string,
+  { json = '', id, group, limitKey, priority, delayMs, resultTtlMs }: Texts,
+): NewMessage {
+  return {
+    queue,
+    json,
+    id: id || undefined,
+    group: group || undefined,
+    limitKey: limitKey || undefined,
+    priority: numberIn(priority),
+    delayMs: numberIn(delayMs),
+    resultTtlMs: numberIn(resultTtlMs),
+  };
+}
+
+function textsOf(settings: QueueSettings): Texts {
+  const limitTexts = (name: string, { concurrency, rate }: QueueLimits): Texts => ({
+    [`${name}concurrency`]: concurrency?.toString(),
+    [`${name}max`]: rate?.max.toString(),
+    [`${name}perMs`]: String(rate?.perMs ?? 1_000),
+  });
+  return {
+    ...limitTexts('', settings),
+    ...limitTexts('key-', settings.perKey ?? {}),
+    ttl: settings.deadLetterTtlMs?.toString(),
+  };
+}
+
+function settingsOf(texts: Texts): QueueSettings {
   const limitsOf = (name: string): QueueLimits => {
-    const max = number(`${name}max`);
+    const max = numberIn(texts[`${name}max`]);
     return {
-      concurrency: number(`${name}concurrency`),
-      rate: max === undefined ? undefined : { max, perMs: number(`${name}perMs`) ?? 0 },
+      concurrency: numberIn(texts[`${name}concurrency`]),
+      rate: max === undefined ? undefined : { max, perMs: numberIn(texts[`${name}perMs`]) ?? 0 },
     };
   };
-  return { ...limitsOf(''), perKey: limitsOf('key-'), deadLetterTtlMs: number('ttl') };
+  return { ...limitsOf(''), perKey: limitsOf('key-'), deadLetterTtlMs: numberIn(texts['ttl']) };
+}
+
+function numberIn(text: string | undefined): number | undefined {
+  return text ? Number(text) : undefined;
 }

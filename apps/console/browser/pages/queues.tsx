@@ -1,24 +1,15 @@
 import { Fragment } from 'preact';
 import { useState } from 'preact/hooks';
-import {
-  type Failure,
-  type Message,
-  MESSAGE_STATES,
-  type MessageState,
-  PAGE_ROWS,
-  type QueueCounts,
-  type RequestOf,
-} from '../../src/api';
+import { MESSAGE_STATES, type MessageState, type QueueCounts } from '../../src/api';
 import { type PageProps, useWords } from '../context';
 import { durationText, numberText, timeText } from '../format';
-import { Choices } from '../parts/browse';
-import { Confirmed } from '../parts/confirmed';
-import { Examples } from '../parts/examples';
-import { Loaded, Notice, Panel } from '../parts/panel';
-import { type Column, Table, Value } from '../parts/table';
-import { linkTo, type Place } from '../place';
+import { Confirmed, useChange } from '../parts/actions';
+import { Loaded, Panel } from '../parts/panel';
+import { type Column, Table } from '../parts/table';
+import { linkTo } from '../place';
 import { call, useLive } from '../server';
-import { EVERY_MS, Form, QueueControls, type QueueProps, useChange } from './queue-forms';
+import { EVERY_MS, QueueControls, type QueueProps } from './queue-forms';
+import { Messages } from './queue-messages';
 
 export function Queues({ query }: PageProps) {
   const words = useWords().queues;
@@ -36,7 +27,7 @@ export function Queues({ query }: PageProps) {
           {numberText(count)}
         </a>
       ),
-    state === 'waiting' || state === 'dead' ? 'number' : 'number wide',
+    'number',
   ];
   return (
     <div class="grid halves">
@@ -140,155 +131,5 @@ function Schedules({ writes, written }: Omit<QueueProps, 'queue'>) {
         )}
       </Loaded>
     </Panel>
-  );
-}
-
-function Messages({ queue, query, writes, written }: QueueProps & { readonly query: Place['query'] }) {
-  const all = useWords();
-  const words = all.queues;
-  const state = MESSAGE_STATES.find((each) => each === query['state']) ?? 'waiting';
-  const [id, setId] = useState<string>();
-  return (
-    <Panel name="messages" title={words.messages} chosen={queue} aside={<a href={linkTo('queues')}>{all.close}</a>}>
-      <code class="subject">{queue}</code>
-      <Form title={words.byId} label={words.find} submit={({ text }) => setId(text('id'))}>
-        <label>
-          {words.id}
-          <input name="id" autocapitalize="off" spellcheck={false} />
-        </label>
-      </Form>
-      {id !== undefined && <ById key={id} {...{ queue, id, writes, written }} />}
-      <Choices page="queues" query={query} name="state" choices={words.states} />
-      {state === 'dead' ? (
-        <DeadLetters {...{ queue, writes, written }} />
-      ) : (
-        <InState {...{ queue, state, writes, written }} />
-      )}
-    </Panel>
-  );
-}
-
-function InState({ queue, state, writes, written }: QueueProps & { readonly state: MessageState }) {
-  const words = useWords().queues;
-  return (
-    <Loaded live={useLive('messages', { queue, state }, { everyMs: EVERY_MS, version: writes })}>
-      {(messages) => (
-        <>
-          {messages.length === 0 && <p class="empty">{words.noMessages}</p>}
-          {messages.length === PAGE_ROWS && <p class="hint">{words.firstOnly(PAGE_ROWS)}</p>}
-          {messages.map((message) => (
-            <div key={`${message.id} ${message.enqueuedAtMs}`} class="record">
-              <Details {...{ queue, message, written }} />
-            </div>
-          ))}
-        </>
-      )}
-    </Loaded>
-  );
-}
-
-function DeadLetters({ queue, writes, written }: QueueProps) {
-  const words = useWords().queues;
-  const [failure, setFailure] = useState<Failure>();
-  const act = async (action: RequestOf<'deadLetters'>['action'], id?: string): Promise<void> => {
-    const answer = await call('deadLetters', { queue, action, id });
-    setFailure('failure' in answer ? answer.failure : undefined);
-    written();
-  };
-  const letter = (message: Message, sharedError: string | undefined) => (
-    <div key={`${message.id} ${message.enqueuedAtMs}`} class="record">
-      <Details
-        {...{ queue, written }}
-        message={message.error === sharedError ? { ...message, error: undefined } : message}
-      />
-      <p class="buttons">
-        <button onClick={() => void act('retry', message.id)}>{words.retry}</button>
-        <Confirmed label={words.delete} confirmation={words.reallyDelete} action={() => act('purge', message.id)} />
-      </p>
-    </div>
-  );
-  return (
-    <>
-      {failure && (
-        <Notice failure={failure} sentence={failure.kind === 'unavailable' ? words.interrupted : undefined} />
-      )}
-      <Loaded live={useLive('deadGroups', { queue }, { everyMs: 5_000, version: writes })}>
-        {({ groups, count, more }) => (
-          <>
-            {count === 0 && <p class="empty">{words.noMessages}</p>}
-            {more && <p class="hint">{words.firstOnly(count)}</p>}
-            {groups.length === PAGE_ROWS && <p class="hint">{words.commonestOnly(PAGE_ROWS)}</p>}
-            {count > 1 && (
-              <p class="buttons">
-                <Confirmed label={words.retryAll} confirmation={words.reallyRetryAll} action={() => act('retry')} />
-                <Confirmed label={words.deleteAll} confirmation={words.reallyDeleteAll} action={() => act('purge')} />
-              </p>
-            )}
-            {groups.map((group) => (
-              <div key={group.name} class="letters">
-                <b class="tag silent">{words.withError(group.count)}</b>
-                <pre class="error" tabIndex={0}>
-                  {group.examples[0].error}
-                </pre>
-                <Examples of={group}>{(message) => letter(message, group.examples[0].error)}</Examples>
-              </div>
-            ))}
-          </>
-        )}
-      </Loaded>
-    </>
-  );
-}
-
-function ById({ queue, id, writes, written }: QueueProps & { readonly id: string }) {
-  const words = useWords().queues;
-  return (
-    <Loaded live={useLive('message', { queue, id }, { everyMs: EVERY_MS, version: writes })}>
-      {({ message, result }) => (
-        <div class="record found">
-          <p class="hint">{message ? words.states[message.state] : result ? words.result : words.noSuchId}</p>
-          {message && <Details {...{ queue, message, written }} />}
-          {result && <Value of={result} />}
-        </div>
-      )}
-    </Loaded>
-  );
-}
-
-function Details({ queue, message, written }: Omit<QueueProps, 'writes'> & { readonly message: Message }) {
-  const [change, notice] = useChange(written);
-  const all = useWords();
-  const words = all.queues;
-  const { id, state, group, limitKey, priority, data, attempts, enqueuedAtMs, dueAtMs, error } = message;
-  const facts = [
-    words.enqueued(timeText(enqueuedAtMs)),
-    state === 'delayed' && words.due(timeText(dueAtMs)),
-    state === 'dead' && words.failed(timeText(dueAtMs)),
-    attempts > 0 && all.job.attempts(attempts),
-    group !== undefined && words.group(group),
-    limitKey !== undefined && words.limitKey(limitKey),
-    priority !== undefined && words.priority(priority),
-  ];
-  return (
-    <>
-      <code class="line">{id}</code>
-      <p class="hint">{facts.filter(Boolean).join(' · ')}</p>
-      <Value of={data} />
-      {error !== undefined && (
-        <pre class="error" tabIndex={0}>
-          {error}
-        </pre>
-      )}
-      {(state === 'waiting' || state === 'delayed') && (
-        <p class="buttons">
-          <Confirmed
-            label={words.delete}
-            confirmation={words.reallyDelete}
-            action={() => change(call('cancelMessage', { queue, id }))}
-          />
-        </p>
-      )}
-      {notice}
-    </>
   );
 }

@@ -3,7 +3,7 @@ import { type RecordQuery, type RequestOf, SHOWN_GROUPS_MAX, TOTALS_INPUTS, type
 import { useWords } from '../context';
 import { Loaded } from '../parts/panel';
 import { type Column, Table } from '../parts/table';
-import { linkTo, type Place } from '../place';
+import type { Place } from '../place';
 import { useLive } from '../server';
 
 /** Pause between two reads. Totals read every matching record. */
@@ -14,7 +14,7 @@ export function totalsIn(query: Place['query']): Place['query'] {
   return Object.fromEntries(TOTALS_INPUTS.map((name) => [`totals.${name}`, query[`totals.${name}`]]));
 }
 
-/** Shows the form for the totals of the matching records, and their table. */
+/** Shows the inputs for the totals of the matching records, and their table. The inputs belong to the form of the query. */
 export function RecordTotals({
   asked,
   query,
@@ -28,19 +28,12 @@ export function RecordTotals({
   const totals = Object.fromEntries(TOTALS_INPUTS.map((name) => [name, query[`totals.${name}`] ?? ''])) as TypedTotals;
   const isAsked = Object.values(totals).some((typed) => typed !== '');
   const [isOpened, setOpened] = useState<boolean>();
-  const [repeats, setRepeats] = useState(0);
   const isOpen = isOpened ?? isAsked;
-  const show = (event: Event): void => {
-    event.preventDefault();
-    const typed = Object.fromEntries(new FormData(event.currentTarget as HTMLFormElement)) as Place['query'];
-    if (TOTALS_INPUTS.every((name) => typed[`totals.${name}`] === totals[name])) setRepeats(repeats + 1);
-    location.hash = linkTo('collections', { ...query, ...typed });
-  };
   return (
     <details class="totals" open={isOpen} onToggle={({ currentTarget }) => setOpened(currentTarget.open)}>
       <summary>{words.title}</summary>
       {isOpen && (
-        <form key={JSON.stringify(totals)} class="conditions" onSubmit={show}>
+        <div key={JSON.stringify(totals)} class="conditions">
           {TOTALS_INPUTS.map((name) => (
             <label>
               {words.inputs[name]}
@@ -55,9 +48,9 @@ export function RecordTotals({
           ))}
           <button>{words.show}</button>
           <p class="hint">{words.examples}</p>
-        </form>
+        </div>
       )}
-      {isOpen && isAsked && <Groups request={{ ...asked, totals }} version={version + repeats} />}
+      {isOpen && isAsked && <Groups request={{ ...asked, totals }} version={version} />}
     </details>
   );
 }

@@ -1,8 +1,11 @@
-import { type ListedShard, PAGE_ROWS, SHARD_ORDERS } from '../../src/api';
+import type { ComponentChildren } from 'preact';
+import { type ListedShard, SHARD_ORDERS } from '../../src/api';
+import { hasLeader, type ShardState, silentStorage, stateOfShard } from '../../src/shard-state';
 import { type PageProps, useWords } from '../context';
 import { bytesText, numberText } from '../format';
-import { Choices, Pager } from '../parts/browse';
+import { Choices } from '../parts/browse';
 import { Locator } from '../parts/locator';
+import { CountPager, skipIn } from '../parts/pager';
 import { Loaded, Panel } from '../parts/panel';
 import { Table } from '../parts/table';
 import { useLive } from '../server';
@@ -11,8 +14,16 @@ export function Shards({ cluster, query }: PageProps) {
   const all = useWords();
   const words = all.shards;
   const order = SHARD_ORDERS.find((each) => each === query['order']) ?? 'span';
-  const skip = Math.max(0, Number(query['from']) | 0);
-  const live = useLive('shards', { order, skip }, { everyMs: 2_000 });
+  const live = useLive('shards', { order, skip: skipIn(query) }, { everyMs: 2_000 });
+  const silent = silentStorage(cluster);
+  const stateOf = ({ shard, leader }: ListedShard): ShardState =>
+    stateOfShard({ voters: [], learners: [], bytes: 0, ...cluster.shards[shard], leader }, silent);
+  const leaderOf = (shard: ListedShard): ComponentChildren => {
+    const state = stateOf(shard);
+    return hasLeader(state) ? shard.leader : <b class="tag silent">{words.states[state]}</b>;
+  };
+  const loadOf = (shard: ListedShard): string =>
+    shard.load === undefined || !hasLeader(stateOf(shard)) ? '–' : numberText(shard.load);
   return (
     <div class="grid halves">
       <Locator cluster={cluster} query={query} />
@@ -22,25 +33,21 @@ export function Shards({ cluster, query }: PageProps) {
         aside={<Choices page="shards" query={query} name="order" choices={words.orders} />}
       >
         <Loaded live={live}>
-          {({ shards, count }) => (
+          {(listed) => (
             <>
               <Table
-                rows={shards}
+                rows={listed.rows}
                 nameOf={({ shard }) => String(shard)}
                 empty={all.ring.empty}
                 columns={[
                   [all.store.shard, ({ shard }) => shard],
                   [words.span, (shard) => <SpanOf {...shard} />, 'fill span'],
-                  [words.leader, ({ leader }) => leader, 'wide'],
+                  [words.leader, leaderOf, 'wide'],
                   [all.store.size, ({ bytes }) => bytesText(bytes), 'number'],
-                  [words.load, ({ load }) => (load === undefined ? '–' : numberText(load)), 'number'],
+                  [words.load, loadOf, 'number'],
                 ]}
               />
-              <Pager
-                page="shards"
-                query={query}
-                next={skip + PAGE_ROWS < count ? String(skip + PAGE_ROWS) : undefined}
-              />
+              <CountPager page="shards" query={query} of={listed} />
             </>
           )}
         </Loaded>

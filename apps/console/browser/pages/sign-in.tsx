@@ -32,7 +32,10 @@ export function SignIn({ done }: { done: () => void }) {
         <Notice
           {...(state.kind === 'unauthenticated'
             ? { failure: { ...state, message: '' }, sentence: words.wrong }
-            : { failure: state })}
+            : {
+                failure: state,
+                sentence: ['no-console', 'unavailable'].includes(state.kind) ? words.unanswered : undefined,
+              })}
         />
       )}
       <button class="primary">{state === 'waiting' ? words.waiting : words.title}</button>

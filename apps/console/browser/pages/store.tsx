@@ -2,7 +2,8 @@ import { useState } from 'preact/hooks';
 import type { ClusterView, ResultOf } from '../../src/api';
 import { type PageProps, useWords } from '../context';
 import { bytesText, durationText, numberText, timeText } from '../format';
-import { Pager, PrefixField } from '../parts/browse';
+import { PrefixField } from '../parts/browse';
+import { CursorPager } from '../parts/pager';
 import { Loaded, Missing, Panel } from '../parts/panel';
 import { Bytes, ListedKey, Progress, Table } from '../parts/table';
 import { linkTo, type Place } from '../place';
@@ -34,40 +35,38 @@ export function Store({ cluster, query }: PageProps) {
           }
         >
           <Loaded live={listed}>
-            {({ rows, next }) => (
-              <>
-                <Table
-                  rows={rows}
-                  nameOf={(row) => row.key.text}
-                  chosen={key}
-                  empty={prefix === '' ? words.noRows : all.noKeysWithPrefix}
-                  columns={[
-                    [
-                      all.key,
-                      (row) => (
-                        <ListedKey
-                          of={row.key}
-                          among={rows}
-                          href={linkTo('store', { ...query, add: '', key: row.key.text })}
-                        />
-                      ),
-                      'half',
-                    ],
-                    [words.value, ({ value }) => <Bytes of={value} />, 'half'],
-                    [words.size, ({ value }) => bytesText(value.bytes), 'number wide'],
-                    [words.shard, ({ shard }) => shard, 'number wide'],
-                    [words.written, ({ writtenMs }) => timeText(writtenMs), 'number wide'],
-                    rows.some(({ expiry }) => expiry) && [
-                      words.expiresIn,
-                      ({ expiry }) => (expiry ? durationText(expiry.leftMs) : '–'),
-                      'number',
-                    ],
-                  ]}
-                />
-                <Pager page="store" query={query} next={next} />
-              </>
+            {({ rows }) => (
+              <Table
+                rows={rows}
+                nameOf={(row) => row.key.text}
+                chosen={key}
+                empty={prefix === '' ? words.noRows : all.noKeysWithPrefix}
+                columns={[
+                  [
+                    all.key,
+                    (row) => (
+                      <ListedKey
+                        of={row.key}
+                        among={rows}
+                        href={linkTo('store', { ...query, add: '', key: row.key.text })}
+                      />
+                    ),
+                    'half',
+                  ],
+                  [words.value, ({ value }) => <Bytes of={value} />, 'half'],
+                  [words.size, ({ value }) => bytesText(value.bytes), 'number wide'],
+                  [words.shard, ({ shard }) => shard, 'number wide'],
+                  [words.written, ({ writtenMs }) => timeText(writtenMs), 'number wide'],
+                  rows.some(({ expiry }) => expiry) && [
+                    words.expiresIn,
+                    ({ expiry }) => (expiry ? durationText(expiry.leftMs) : '–'),
+                    'number',
+                  ],
+                ]}
+              />
             )}
           </Loaded>
+          <CursorPager page="store" query={query} next={listed.result?.next} />
         </Panel>
       </div>
       <div>
@@ -90,7 +89,7 @@ export function Store({ cluster, query }: PageProps) {
             written={() => setWrites((old) => old + 1)}
           />
         )}
-        <Prefixes key={`below ${prefix}`} prefix={prefix} writes={writes} />
+        <Prefixes query={query} writes={writes} />
         <HotKeys live={activity} query={query} />
         <InDoubt live={activity} />
         <Moves cluster={cluster} />
@@ -137,7 +136,7 @@ function InDoubt({ live }: { live: Live<ResultOf<'activity'>> }) {
   return (
     <Panel name="doubts" title={words.inDoubt} aside={<span class="faint">{live.result?.inDoubtCount || ''}</span>}>
       <Loaded live={live}>
-        {({ inDoubt, missing }) => (
+        {({ inDoubt, inDoubtCount, missing }) => (
           <>
             <Missing nodes={missing} />
             <Table
@@ -151,6 +150,7 @@ function InDoubt({ live }: { live: Live<ResultOf<'activity'>> }) {
                 [words.age, ({ ageMs }) => durationText(ageMs), 'number'],
               ]}
             />
+            {inDoubtCount > inDoubt.length && <p class="hint">{words.oldestOnly(inDoubt.length)}</p>}
           </>
         )}
       </Loaded>

@@ -21,7 +21,7 @@ export function Top({ query }: PageProps) {
   const last = TOP_WINDOWS.find((each) => each === query['last']) ?? 'minute';
   const live = useLive('top', { by, sort, last }, { everyMs: 2_000 });
   const place = { page: 'top', query } as const;
-  // A narrow screen has room only for the figure by which the rows are sorted.
+  // A screen of medium width has room only for the main figures.
   const columnOf = (figure: TopSort): Column<TopRow> => [
     words.figures[figure],
     (row) => <Figure {...{ row, figure }} />,
@@ -39,9 +39,16 @@ export function Top({ query }: PageProps) {
           <Choices {...place} name="sort" choices={words.figures} />
         </p>
         <Loaded live={live}>
-          {({ rows, highest, missing, ownOnly, coveredMs }) => (
+          {({ rows, highest, missing, ownOnly, coveredMs, recentStarts }) => (
             <>
               <Missing nodes={missing} />
+              {recentStarts.length > 0 && (
+                <p class="notice anew">
+                  {words.anew(
+                    recentStarts.map((start) => `${start.node} (${durationText(start.coveredMs)})`).join(', '),
+                  )}
+                </p>
+              )}
               {ownOnly && <p class="notice permission-denied">{words.ownOnly}</p>}
               <dl class="highest" hidden={highest.length === 0}>
                 {highest.map(({ figure, row }) => (
@@ -60,9 +67,14 @@ export function Top({ query }: PageProps) {
                 columns={[
                   [
                     words.groupings[by],
-                    ({ labels, advice }) => (
+                    ({ labels, advice, failures, figures }) => (
                       <>
                         <Names of={labels} />
+                        {failures > 0 && (
+                          <p>
+                            <b class="tag silent">{words.failed(numberText(failures), numberText(figures.calls))}</b>
+                          </p>
+                        )}
                         <Advice text={advice} />
                       </>
                     ),

@@ -1,6 +1,7 @@
 import { useLayoutEffect, useState } from 'preact/hooks';
 import { useWords } from '../context';
 import { linkTo, type PageName, type Place } from '../place';
+import { firstPage } from './pager';
 
 export function PrefixField({ page, prefix }: { page: PageName; prefix: string }) {
   const words = useWords();
@@ -27,25 +28,16 @@ export function PrefixField({ page, prefix }: { page: PageName; prefix: string }
   );
 }
 
-/** Shows links to the first and the next page of a list. The URL parameter `from` identifies the current page. */
-export function Pager({ page, query, next }: Place & { next: string | undefined }) {
-  const words = useWords();
-  if (!query['from'] && next === undefined) return null;
-  return (
-    <p class="pager">
-      {query['from'] && <a href={linkTo(page, { ...query, from: '' })}>{words.firstPage}</a>}
-      {next !== undefined && <a href={linkTo(page, { ...query, from: next })}>{words.nextPage}</a>}
-    </p>
-  );
-}
-
 /** Shows a group of links, and marks the selected link. Each link sets the URL parameter `name`. The first choice is the default. */
 export function Choices({ page, query, name, choices }: Place & { name: string; choices: Record<string, string> }) {
   const [first] = Object.keys(choices);
   return (
     <span class="choices">
       {Object.entries(choices).map(([value, label]) => (
-        <a href={linkTo(page, { ...query, from: '', [name]: value })} aria-current={value === (query[name] ?? first)}>
+        <a
+          href={linkTo(page, { ...query, ...firstPage(), [name]: value })}
+          aria-current={value === (query[name] ?? first)}
+        >
           {label}
         </a>
       ))}

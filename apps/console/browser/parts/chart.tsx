@@ -2,7 +2,7 @@ import { useState } from 'preact/hooks';
 import type { Series } from '../../src/api';
 import type { Scale } from '../../src/scale';
 import { useWords } from '../context';
-import { timeText } from '../format';
+import { clockText } from '../format';
 import type { Place } from '../place';
 import { Choices } from './browse';
 
@@ -73,7 +73,7 @@ export function Plot({ area, line, scaleOf, format, label, marked }: PlotProps) 
 
 /** Shows the times of the first, the middle and the last point. While the pointer marks a point, shows its time instead of the middle. */
 export function Axis({ series: { endMs, stepMs, values }, marked }: { series: Series; marked: number | undefined }) {
-  const timeOf = (at: number): string => timeText(endMs - (values.length - 1 - at) * stepMs);
+  const timeOf = (at: number): string => clockText(endMs - (values.length - 1 - at) * stepMs);
   return (
     <p class="axis">
       <span>{timeOf(0)}</span>

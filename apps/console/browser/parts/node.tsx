@@ -1,8 +1,10 @@
-import { useRef, useState } from 'preact/hooks';
+import type { ComponentChildren, JSX } from 'preact';
+import { useState } from 'preact/hooks';
 import type { Failure, NodeAction, NodeView } from '../../src/api';
 import { useWords } from '../context';
 import { linkTo } from '../place';
 import { call } from '../server';
+import { Action, ChangeNotice } from './actions';
 
 /** Shows a node's id and a health indicator. A node that is paused or unhealthy also gets a text label. */
 export function NodeName({ node }: { node: NodeView }) {
@@ -23,32 +25,33 @@ export function NodeName({ node }: { node: NodeView }) {
   );
 }
 
-/** Returns a function that draws the buttons of a node, and the failure of the latest action. */
-export function useNodeActions(refresh: () => void) {
+/** Returns a function that draws the buttons of a node, and a notice for each node whose latest action has failed. */
+export function useNodeActions(refresh: () => void): {
+  buttonsOf: (node: NodeView) => JSX.Element;
+  notices: ComponentChildren;
+} {
   const words = useWords();
-  const [failure, setFailure] = useState<Failure>();
-  const busy = useRef(false);
+  const [failures, setFailures] = useState<Readonly<Record<string, Failure | undefined>>>({});
   const act = async ({ name }: NodeView, action: NodeAction): Promise<void> => {
-    if (busy.current) return;
-    busy.current = true;
     const answer = await call('nodeAction', { node: name, action });
-    busy.current = false;
-    setFailure('failure' in answer ? answer.failure : undefined);
+    setFailures((old) => ({ ...old, [name]: 'failure' in answer ? answer.failure : undefined }));
     refresh();
   };
   // The buttons have no keys, so Kill becomes Start in place and keeps the focus.
-  const buttonsOf = (node: NodeView) => (
+  const buttonsOf = (node: NodeView): JSX.Element => (
     <span class="actions">
       {node.actions.map((action) => (
-        <button
-          class={action}
-          aria-label={`${words.actions[action]} ${node.id}`}
-          onClick={() => void act(node, action)}
-        >
-          {words.actions[action]}
-        </button>
+        <Action
+          kind={action}
+          label={words.actions[action]}
+          name={`${words.actions[action]} ${node.id}`}
+          action={() => act(node, action)}
+        />
       ))}
     </span>
   );
-  return { buttonsOf, failure };
+  const notices = Object.entries(failures).map(
+    ([name, failure]) => failure && <ChangeNotice key={name} failure={failure} />,
+  );
+  return { buttonsOf, notices };
 }

@@ -1,10 +1,10 @@
 import { useMemo } from 'preact/hooks';
 import { Ring as HashRing, TOKEN_COUNT, tokenOfShard } from '@synod/consistent-hashing';
 import type { ClusterView, ShardView } from '../../src/api';
+import { hasLeader, silentStorage, stateOfShard } from '../../src/shard-state';
 import { useWords } from '../context';
 import { bytesText } from '../format';
 import { Table } from './table';
-import { silentStorage } from './verdict';
 
 /** Radius of the nodes' arcs. The picture reaches from -100 to 100. */
 const ARC_RADIUS = 92;
@@ -22,7 +22,10 @@ const HUES = [258, 70, 158, 315, 210, 115];
  * its node. Each dot is a shard at its position, in the colour of its leader.
  */
 export function Ring({ cluster, chosen }: { cluster: ClusterView; chosen?: number | undefined }) {
-  const words = useWords().ring;
+  const {
+    ring: words,
+    shards: { states },
+  } = useWords();
   const { shards, moves, ring } = cluster;
   const arcs = useMemo(() => arcsOf(ring), [JSON.stringify(ring)]);
   const dots = useMemo(() => dotsOf(shards.length), [shards.length]);
@@ -34,6 +37,8 @@ export function Ring({ cluster, chosen }: { cluster: ClusterView; chosen?: numbe
   const ids = storageIds(cluster);
   const held = (id: string): ShardView[] =>
     shards.filter(({ voters, learners }) => voters.includes(id) || learners.includes(id));
+  const led = (id: string): ShardView[] =>
+    shards.filter((shard) => shard.leader === id && hasLeader(stateOfShard(shard, silent)));
   const found = dots.find(({ shard }) => shard === chosen);
   return (
     <>
@@ -45,18 +50,24 @@ export function Ring({ cluster, chosen }: { cluster: ClusterView; chosen?: numbe
         ))}
         {found && <path class="pointer" d={`M${point(found.turn, 28).join()}L${point(found.turn, 100).join()}`} />}
         {dots.map(({ shard, turn, radius }) => {
-          const { leader, voters } = shards[shard] as ShardView;
+          const view = shards[shard] as ShardView;
+          const state = stateOfShard(view, silent);
+          const replicas = view.voters.join(', ');
           const [x, y] = point(turn, radius);
-          const mark = silent.has(leader) ? 'silent' : moving.has(shard) ? 'moving' : undefined;
+          const mark = state === 'leaderless' ? 'silent' : moving.has(shard) ? 'moving' : undefined;
           return (
             <g
               key={shard}
-              class="shard"
+              class={`shard ${state}`}
               data-shard={shard}
-              style={{ color: colourOf(ids, leader) }}
+              style={hasLeader(state) ? { color: colourOf(ids, view.leader) } : undefined}
               transform={`translate(${x} ${y})`}
             >
-              <title>{words.shard(shard, voters.join(', '), leader)}</title>
+              <title>
+                {hasLeader(state)
+                  ? words.shard(shard, replicas, view.leader)
+                  : words.stopped(shard, replicas, states[state])}
+              </title>
               {mark && <circle class={`halo ${mark}`} r={1.3 * size} />}
               <circle r={size} />
               {isNumbered && <text>{shard}</text>}
@@ -76,6 +87,10 @@ export function Ring({ cluster, chosen }: { cluster: ClusterView; chosen?: numbe
             {words.marks[mark]}
           </span>
         ))}
+        <span>
+          <i class="swatch unavailable" />
+          {states.unavailable}
+        </span>
       </p>
       <Table
         rows={ids}
@@ -83,7 +98,7 @@ export function Ring({ cluster, chosen }: { cluster: ClusterView; chosen?: numbe
         empty=""
         columns={[
           [words.node, (id) => <RingNode cluster={cluster} id={id} />],
-          [words.leads, (id) => (silent.has(id) ? 0 : shards.filter(({ leader }) => leader === id).length), 'number'],
+          [words.leads, (id) => led(id).length, 'number'],
           [words.replicas, (id) => held(id).length, 'number'],
           [words.data, (id) => bytesText(held(id).reduce((sum, { bytes }) => sum + bytes, 0)), 'number wide'],
         ]}

@@ -4,7 +4,7 @@ import { partsOf } from '../../src/key-parts';
 import { useWords } from '../context';
 import { bytesText } from '../format';
 
-/** Heading, content and classes of a column. The class `number` aligns to the right, and `wide` hides the column on a phone. */
+/** Heading, content and classes of a column. The class `number` aligns to the right, and `wide` marks a column that a phone has no room for. */
 export type Column<Row> = readonly [heading: string, cell: (row: Row) => ComponentChildren, classes?: string];
 
 interface TableProps<Row> {
@@ -20,8 +20,10 @@ interface TableProps<Row> {
 export function Table<Row>({ rows, columns, nameOf, chosen, empty }: TableProps<Row>) {
   if (rows.length === 0) return <p class="empty">{empty}</p>;
   const shown = columns.filter((column) => column !== false);
+  // On a phone, each row of such a table takes several lines, and each cell shows its heading.
+  const isStacked = shown.some(([, , classes]) => classes?.includes('wide'));
   return (
-    <table>
+    <table class={isStacked ? 'stacked' : undefined}>
       <thead>
         <tr>
           {shown.map(([heading, , classes]) => (
@@ -34,8 +36,10 @@ export function Table<Row>({ rows, columns, nameOf, chosen, empty }: TableProps<
       <tbody>
         {rows.map((row) => (
           <tr key={nameOf(row)} class={nameOf(row) === chosen ? 'chosen' : undefined}>
-            {shown.map(([, cell, classes]) => (
-              <td class={classes}>{cell(row)}</td>
+            {shown.map(([heading, cell, classes]) => (
+              <td class={classes} data-heading={heading}>
+                {cell(row)}
+              </td>
             ))}
           </tr>
         ))}

@@ -1,12 +1,6 @@
 import type { ClusterView } from '../../src/api';
+import { type ShardState, silentStorage, stateOfShard } from '../../src/shard-state';
 import { useWords } from '../context';
-
-/** Returns the ids of the storage nodes that do not answer. */
-export function silentStorage({ nodes }: ClusterView): Set<string> {
-  return new Set(
-    nodes.filter(({ role, health }) => role === 'storage-shard' && health === 'silent').map(({ id }) => id),
-  );
-}
 
 /** Sums up the cluster in one sentence, on every page. */
 export function Verdict({ cluster }: { cluster: ClusterView | undefined }) {
@@ -27,17 +21,19 @@ function judge(
   const { nodes, shards, failure } = cluster;
   const count = (health: string): number => nodes.filter((node) => node.health === health).length;
   const silent = silentStorage(cluster);
-  const unanswered = shards.filter(({ leader }) => silent.has(leader)).length;
-  const weakened = shards.filter(({ voters }) => voters.some((id) => silent.has(id))).length;
+  const inState = (state: ShardState): number => shards.filter((shard) => stateOfShard(shard, silent) === state).length;
+  const [unavailable, unanswered, weakened] = [inState('unavailable'), inState('leaderless'), inState('weakened')];
   const links = cluster.brokenLinks.flatMap((group) => group.links);
   const [first] = links;
   const overloaded = nodes.filter(({ vitals }) => vitals?.overloaded).length;
   const [fullNamespace, ...otherFull] = cluster.fullNamespaces;
   const problems = [
+    cluster.lacksMajority && words.noMajority,
     cluster.sick.length > 0 && words.sick(cluster.sick),
     first !== undefined && (links.length === 1 ? words.brokenLink(...first.nodes) : words.brokenLinks(links.length)),
     count('silent') > 0 && words.silent(count('silent'), nodes.length),
-    count('not-ready') > 0 && words.notReady(count('not-ready')),
+    count('not-ready') > 0 && !cluster.lacksMajority && words.notReady(count('not-ready')),
+    unavailable > 0 && words.unavailable(unavailable, shards.length),
     unanswered > 0 && words.unanswered(unanswered),
     unanswered === 0 && weakened > 0 && words.weakened(weakened),
     overloaded > 0 && words.overloaded(overloaded),
@@ -46,7 +42,8 @@ function judge(
       (otherFull.length === 0 ? words.fullQuota(fullNamespace) : words.fullQuotas(otherFull.length + 1)),
     cluster.backups.some(({ behind }) => behind) && words.backupBehind,
   ].filter((problem) => problem !== false);
-  if (problems.length > 0) return [unanswered > 0 || failure ? 'silent' : 'not-ready', problems.join(' ')];
+  const hasStopped = unavailable + unanswered > 0 || cluster.lacksMajority || failure !== undefined;
+  if (problems.length > 0) return [hasStopped ? 'silent' : 'not-ready', problems.join(' ')];
   if (failure !== undefined) return ['silent', words.gone];
   if (shards.length === 0 || count('unknown') > 0) return ['unknown', words.asking];
   const well = words.well(nodes.length, shards.length);

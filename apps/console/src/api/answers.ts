@@ -31,9 +31,24 @@ export interface Page<Row> {
   next?: string | undefined;
 }
 
+/** Page of a list whose pages are chosen by a number of rows to skip. */
+export interface CountedPage<Row> {
+  rows: Row[];
+  /** Number of rows before this page. It is less than the requested number if the list has shrunk. */
+  skip: number;
+  /** Number of all rows. A list that is not read to its end counts one row beyond this page. */
+  count: number;
+}
+
+/** Returns the page that begins after `skip` rows. Returns the last page if there are not that many. */
+export function pageOf<Row>(all: readonly Row[], skip: number, size: number = PAGE_ROWS): CountedPage<Row> {
+  const first = skip < all.length ? skip : Math.max(0, Math.ceil(all.length / size) - 1) * size;
+  return { rows: all.slice(first, first + size), skip: first, count: all.length };
+}
+
 /** Items with an equal error. */
 export interface Group<Item> {
-  /** Text that the items share. */
+  /** Text that the items share, or the error of the first one. */
   name: string;
   count: number;
   /** First items; at least one. */

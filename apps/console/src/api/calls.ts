@@ -1,8 +1,8 @@
 // Calls from the page to the server. Each call is `POST /api/NAME` with a JSON body.
 // The body may name a `namespace`, in which the calls on keys, collections, queues and jobs then work.
 // Keys and values travel as text, with `\xNN` for bytes that cannot be shown (byte-text.ts). Times are in milliseconds since 1970.
-import type { Group, Listing, Page, Partly, Shown } from './answers';
-import type { ClusterView, Examination, LogLine, NodeAction, Series, WorkKind } from './cluster';
+import type { CountedPage, Listing, Page, Partly, Shown } from './answers';
+import type { ClusterView, LogLine, NodeAction, Series, WorkKind } from './cluster';
 import type {
   Cell,
   ChosenRecord,
@@ -13,8 +13,18 @@ import type {
   TypedTotals,
 } from './collections';
 import type { CoordinationKey, KeyHistory, Lease, Lock, WatchedRange } from './coordination';
-import type { Job, JobDetails, JobFilter } from './jobs';
-import type { Message, MessageState, NewMessage, QueueCounts, QueueSettings, Schedule } from './queues';
+import type { Examination } from './doctor';
+import type { Job, JobDetails, JobFilter, JobLogs } from './jobs';
+import type {
+  DeadGroup,
+  DeadLetterChoice,
+  Message,
+  MessageState,
+  NewMessage,
+  QueueCounts,
+  QueueSettings,
+  Schedule,
+} from './queues';
 import type { ListedShard, Location, ShardOrder, Sought } from './shards';
 import type { ChosenRow, Draft, HotKey, InDoubt, Level, StoreRow } from './store';
 import type { Story } from './stories';
@@ -43,9 +53,9 @@ export interface Calls {
   nodeAction: [{ node: string; action: NodeAction }, object];
   keys: [Listing, Page<CoordinationKey>];
   keyHistory: [{ key: string }, KeyHistory];
-  leases: [object, { count: number; leases: Lease[] }];
-  locks: [{ prefix: string }, Lock[]];
-  watches: [object, { count: number; ranges: WatchedRange[] } & Partly];
+  leases: [{ skip: number }, CountedPage<Lease>];
+  locks: [Listing, Page<Lock>];
+  watches: [{ skip: number }, CountedPage<WatchedRange> & { watchCount: number } & Partly];
   rows: [Listing, Page<StoreRow>];
   /** Lists the prefixes one level below `prefix`. `above` leads from the top level down to `prefix`. */
   prefixes: [Listing, Page<Level> & { above: Level[] }];
@@ -67,16 +77,17 @@ export interface Calls {
     { collection: string; key: string; version: string; text: string; raw?: boolean | undefined },
     { done: boolean },
   ];
-  shards: [{ order: ShardOrder; skip: number }, { count: number; shards: ListedShard[] }];
+  shards: [{ order: ShardOrder; skip: number }, CountedPage<ListedShard>];
   locate: [Sought, Location];
   activity: [object, { hotKeys: HotKey[]; inDoubt: InDoubt[]; inDoubtCount: number } & Partly];
   queues: [object, QueueCounts[]];
   schedules: [object, Schedule[]];
-  messages: [{ queue: string; state: MessageState }, Message[]];
-  /** Groups the oldest `count` dead letters by the first line of their error. `more` says that there are further ones. */
-  deadGroups: [{ queue: string }, { groups: Group<Message>[]; count: number; more: boolean }];
-  /** Enqueues the dead letters of a queue again, or deletes them; with `id`, only that one. */
-  deadLetters: [{ queue: string; action: 'retry' | 'purge'; id?: string | undefined }, { count: number }];
+  /** With `error`, lists only the messages of that `DeadGroup`. */
+  messages: [{ queue: string; state: MessageState; skip: number; error?: string | undefined }, CountedPage<Message>];
+  /** Groups the oldest `letterCount` dead letters by their error. `more` says that there are further ones. */
+  deadGroups: [{ queue: string; skip: number }, CountedPage<DeadGroup> & { letterCount: number; more: boolean }];
+  /** Enqueues the chosen dead letters of a queue again, or deletes them. */
+  deadLetters: [{ queue: string; action: 'retry' | 'purge' } & DeadLetterChoice, { count: number }];
   /** Latest message with an id, or its result if it is done. */
   message: [{ queue: string; id: string }, { message?: Message | undefined; result?: Shown | undefined }];
   /** Adds a message, which replaces a waiting one with its id. */
@@ -87,9 +98,9 @@ export interface Calls {
   configureQueue: [{ queue: string } & QueueSettings, object];
   pauseQueue: [{ queue: string; paused: boolean }, object];
   scheduleAction: [{ name: string; action: 'trigger' | 'unschedule' }, object];
-  jobs: [{ filter: JobFilter; skip: number }, { count: number; jobs: Job[] }];
+  jobs: [{ filter: JobFilter; skip: number }, CountedPage<Job>];
   job: [{ id: string }, JobDetails];
-  jobLogs: [{ id: string }, { logs: { attempt: string; node: string; text: string }[]; cut: boolean }];
+  jobLogs: [{ id: string; skip: number }, JobLogs];
   cancelJob: [{ id: string }, object];
   /** Steps of all nodes for one trace id. `inFull` adds the calls that a job makes to other services. */
   story: [{ id: string; inFull: boolean }, Story];

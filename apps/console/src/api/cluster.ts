@@ -1,4 +1,4 @@
-// Nodes with their health, events, charts and logs, and the doctor's findings.
+// Nodes with their health, events, charts and logs.
 import type { Failure } from './answers';
 import type { Move, ShardView } from './shards';
 
@@ -13,6 +13,8 @@ export interface ClusterView {
   clusterId?: string | undefined;
   /** Reason why the coordination service does not answer. The shards then show their last known state. */
   failure?: Failure | undefined;
+  /** Whether so many consensus members are silent that the others cannot serve. */
+  lacksMajority: boolean;
   /** Whether this user was denied access to the nodes' metrics. */
   restricted: boolean;
   nodes: NodeView[];
@@ -31,6 +33,8 @@ export interface ClusterView {
   fullNodes: string[];
   /** Namespaces that have used up their quotas, among those that the visitor may see. */
   fullNamespaces: string[];
+  /** Text that changes whenever a node, a link or the coordination service fails or returns. */
+  outage: string;
   /** Number of problems in a recent answer to `findings`. */
   problemCount: number;
   /** Events of the last hour, newest first. */
@@ -102,16 +106,4 @@ export interface LogLine {
   level: string;
   message: string;
   fields: Record<string, string>;
-}
-
-/** Result of `synod doctor`. Its sentences are in English. */
-export interface Diagnosis {
-  findings: readonly { severity: 'problem' | 'warning'; rule: string; what: string; advice: string }[];
-  notChecked: readonly string[];
-}
-
-export interface Examination extends Diagnosis {
-  atMs: number;
-  /** Whether the visitor may read the nodes' logs and settings. */
-  isRoot: boolean;
 }

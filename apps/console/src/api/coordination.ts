@@ -16,6 +16,9 @@ export interface KeyHistory {
   older?: 'compacted' | 'more' | undefined;
 }
 
+/** Number of leases on one page. */
+export const PAGE_LEASES = 50;
+
 export interface Lease {
   id: string;
   remainingSeconds: number;
@@ -26,11 +29,15 @@ export interface Lease {
 
 export interface Lock {
   name: Shown;
-  /** Lease ids of the holder, and then of the first waiters. */
-  queue: string[];
+  /** Holder, and then the first waiters. */
+  queue: LockPlace[];
   waiterCount: number;
-  /** Process that holds the lock; absent for an election, and for other clients of etcd. */
-  holder?: { host: Shown; pid: number; sinceMs: number } | undefined;
+}
+
+export interface LockPlace {
+  lease: string;
+  /** Process that holds the lock or waits for it; absent for an election, and for other clients of etcd. */
+  process?: { host: Shown; pid: number; sinceMs: number } | undefined;
 }
 
 export interface WatchedRange {

@@ -2,6 +2,7 @@
 export * from './calls';
 export * from './answers';
 export * from './cluster';
+export * from './doctor';
 export * from './shards';
 export * from './coordination';
 export * from './store';

@@ -1,5 +1,5 @@
 // Jobs and pipelines.
-import type { Group } from './answers';
+import type { CountedPage, Group } from './answers';
 
 export const JOB_FILTERS = ['all', 'running', 'succeeded', 'failed', 'cancelled'] as const;
 export type JobFilter = (typeof JOB_FILTERS)[number];
@@ -13,6 +13,8 @@ export interface Job {
   progress: number;
   submittedMs: number;
   elapsedMs: number;
+  /** Reason why the job waits, or the latest fault of a machine; empty if there is none. */
+  lastFault: string;
 }
 
 export interface BadRecord {
@@ -31,6 +33,24 @@ export interface Attempt {
   startedMs: number;
   endedMs: number;
   outcome: string;
+}
+
+/** Number of logs on one page. Each has up to 64 KiB. */
+export const PAGE_LOGS = 10;
+
+export interface AttemptLog {
+  attempt: string;
+  node: string;
+  /** End of the output. */
+  text: string;
+  droppedBytes: number;
+  hasFailed: boolean;
+}
+
+/** Logs of a job, those of failed attempts first. */
+export interface JobLogs extends CountedPage<AttemptLog> {
+  /** Workers that have run attempts and have sent no log, each with the start of its first attempt. */
+  quietWorkers: { node: string; sinceMs: number }[];
 }
 
 export interface JobDetails extends Job {

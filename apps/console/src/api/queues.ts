@@ -1,5 +1,5 @@
 // Queues, their messages, and schedules.
-import type { Shown } from './answers';
+import type { Group, Shown } from './answers';
 
 export const MESSAGE_STATES = ['waiting', 'delayed', 'running', 'dead'] as const;
 export type MessageState = (typeof MESSAGE_STATES)[number];
@@ -52,4 +52,21 @@ export interface Message {
   enqueuedAtMs: number;
   dueAtMs: number;
   error?: string | undefined;
+}
+
+/** Dead letters with one error. */
+export interface DeadGroup extends Group<Message> {
+  /** Id of the error, for the calls `messages` and `deadLetters`. */
+  error: string;
+  /** Time at which the newest of these letters has failed. */
+  untilMs: number;
+}
+
+/** Conditions on dead letters. Without any, all are chosen. */
+export interface DeadLetterChoice {
+  id?: string | undefined;
+  /** See `DeadGroup.error`. */
+  error?: string | undefined;
+  /** Latest time of failure. It spares the letters that have arrived since the visitor looked. */
+  untilMs?: number | undefined;
 }

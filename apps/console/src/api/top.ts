@@ -45,6 +45,8 @@ export interface TopRow {
   labels: Labels;
   /** Times are in milliseconds, and `latency` is the mean. */
   figures: Record<TopSort, number>;
+  /** Number of calls that have ended in an error other than a refusal or a conflict. */
+  failures: number;
   cpuShare: number;
   latencyMsMax: number;
   advice: string;
@@ -65,8 +67,11 @@ export interface SlowQuery {
 
 export interface Top extends Partly {
   coveredMs: number;
+  /** Nodes that have started within the window, each with the time that its figures cover. */
+  recentStarts: readonly { node: string; coveredMs: number }[];
   /** Whether the visitor may see only their own calls. */
   ownOnly: boolean;
+  /** Empty if the figures of a node cover so little of the time that they might name the wrong caller. */
   highest: { figure: 'cpu' | 'conflicts' | 'written' | 'refusals'; row: TopRow }[];
   rows: TopRow[];
   slowQueries: SlowQuery[];

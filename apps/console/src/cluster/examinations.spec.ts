@@ -2,10 +2,11 @@ import type { Examination } from '../api';
 import { Examinations } from './examinations';
 
 const FOUND: Examination = {
-  findings: (['problem', 'warning'] as const).map((severity) => ({ severity, rule: '', what: '', advice: '' })),
+  findings: (['problem', 'warning'] as const).map((severity) => ({ severity, rule: 'alarm', what: '', advice: '' })),
   notChecked: [],
   atMs: 0,
   isRoot: true,
+  outage: 'a',
 };
 let seconds: number;
 let examinations: Examinations;
@@ -31,7 +32,7 @@ it('no examination starts while another runs', () => {
   expect(examine).toHaveBeenCalledTimes(1);
 });
 
-it('problems count until the state changes or a minute has passed', async () => {
+it('problems count until the outage changes or a minute has passed', async () => {
   await examinations.current('a', () => Promise.resolve(FOUND));
   expect([examinations.problemCount('a'), examinations.problemCount('b')]).toEqual([1, 0]);
   seconds = 60;

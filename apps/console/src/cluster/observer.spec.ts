@@ -68,3 +68,19 @@ it('a former operator loses the measurements, even if the page asks for nothing 
   now.mockReturnValue(1e12 + 2_001);
   await expect(observer.measurements()).rejects.toMatchObject({ kind: 'permission-denied' });
 });
+
+it('a node that refuses requests is overloaded only while the members have a majority', async () => {
+  const silent = new Set<string>();
+  const callUnary = async (address: string, { path }: { path: string }): Promise<unknown> => {
+    if (silent.has(address)) throw new SynodError('unavailable', 'no');
+    return path.endsWith('/Check') ? { status: 'SERVING' } : { samples: [], leadership: null, overloaded: true };
+  };
+  const observer = new Observer({ endpoints: [] }, { callUnary } as unknown as GrpcChannels, undefined, () => [
+    { service: 'consensus', nodeId: 'c1', address: 'c1:1' },
+    { service: 'storage-shard', nodeId: 's1', address: 's1:1' },
+  ]);
+  jest.spyOn(observer.connection, 'client').mockRejectedValue(new SynodError('unavailable', 'no layout'));
+  expect(await observer.look()).toMatchObject({ lacksMajority: false, nodes: [{}, { vitals: { overloaded: true } }] });
+  silent.add('c1:1');
+  expect(await observer.look()).toMatchObject({ lacksMajority: true, nodes: [{}, { vitals: { overloaded: false } }] });
+});

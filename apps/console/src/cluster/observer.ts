@@ -95,6 +95,8 @@ export class Observer {
   async look(): Promise<ClusterView> {
     await this.refresh();
     const { clusterId, shards = [], ring = [], moves = [], movesPaused = false } = this.layout ?? {};
+    // Without a majority, requests wait until a node refuses further ones. That is no overload.
+    const lacksMajority = this.lacksMajority();
     return {
       ...{ user: this.credentials?.user, clusterId, shards, ring, moves, movesPaused },
       backups: (this.layout?.backups ?? []).map((backup) => withAge(backup, Date.now())),
@@ -103,11 +105,14 @@ export class Observer {
       sick: this.sick(),
       fullNodes: this.fullNodes(),
       fullNamespaces: this.full.namespaces,
-      problemCount: this.isOperator ? this.examinations.problemCount(this.state()) : 0,
+      lacksMajority,
+      outage: this.outage(),
+      problemCount: this.isOperator ? this.examinations.problemCount(this.outage()) : 0,
       failure: this.failure === undefined ? undefined : failureOf(this.failure),
       restricted: typeof this.verdict === 'object',
       nodes: this.roster.list().map(({ name, service: role, nodeId: id, address, health, vitals }) => {
-        return { name, role, id, address, health, vitals: health === 'silent' ? undefined : vitals, actions: [] };
+        const shown = vitals && { ...vitals, overloaded: vitals.overloaded && !lacksMajority };
+        return { name, role, id, address, health, vitals: health === 'silent' ? undefined : shown, actions: [] };
       }),
       events: this.events.newestFirst(Date.now()),
     };
@@ -124,8 +129,10 @@ export class Observer {
   async examination(doctor: Doctor): Promise<Examination> {
     await this.measurements();
     return this.examinations.current(this.state(), async () => {
+      const outage = this.outage();
+      const silent = this.silent();
       const visitor = await this.visitor();
-      return { ...(await doctor(this.target, visitor)), isRoot: visitor.isRoot, atMs: Date.now() };
+      return { ...(await doctor(this.target, visitor, silent)), isRoot: visitor.isRoot, outage, atMs: Date.now() };
     });
   }
 
@@ -170,7 +177,23 @@ export class Observer {
   private state(): string {
     const nodes = this.roster.list().map(({ health, vitals }) => [health, vitals?.overloaded === true]);
     const full = [this.fullNodes(), this.full.namespaces];
-    return JSON.stringify([nodes, this.layout?.registered.length, full, this.brokenLinks(), this.sick()]);
+    return JSON.stringify([nodes, this.layout?.registered.length, full, this.outage(), this.sick()]);
+  }
+
+  /** Returns the part of the state whose change makes earlier findings wrong. Readiness and load change too often for that. */
+  private outage(): string {
+    return JSON.stringify([this.silent().map(({ name }) => name), this.brokenLinks(), this.lacksMajority()]);
+  }
+
+  private silent(): KnownNode[] {
+    return this.roster.list().filter(({ health }) => health === 'silent');
+  }
+
+  /** Reports whether half of the members are silent, and no member passes its health check. */
+  private lacksMajority(): boolean {
+    const members = this.roster.list().filter(({ service }) => service === 'consensus');
+    const silentCount = members.filter(({ health }) => health === 'silent').length;
+    return silentCount > 0 && 2 * silentCount >= members.length && !members.some(({ health }) => health === 'up');
   }
 
   private fullNodes(): string[] {

@@ -2,31 +2,28 @@ import { inspect } from 'node:util';
 import { LOGICAL_BITS } from '@synod/metadata';
 import {
   type Fields,
-  indexSearchOf,
   type OptionWords,
-  parseOperators,
   parseRecord,
-  parseSort,
   parseWholeRecord,
   refuseOperators,
   rewordAdvice,
   stringifyRecord,
   withAdviceIn,
 } from '@synod/records';
-import type { Client, Collection, Query, RecordCondition } from '@synod/sdk';
+import type { Client } from '@synod/sdk';
 import { type Cell, COUNTED_RECORDS_MAX, PAGE_ROWS, type RecordQuery, type RequestOf, type ResultOf } from '../api';
 import { shownValue } from '../byte-text';
-import { conditionOf, quotedIfUnclear } from '../condition-text';
+import { quotedIfUnclear } from '../condition-text';
 import { isKind } from '../failure';
 import { editableJson } from '../json-text';
+import { requireFields } from './known-fields';
+import { QUERY_MS, queryOf, sortOf } from './record-query';
 
 const COLUMNS_MAX = 30;
 const CELL_CHARACTERS = 120;
 const RECORD_SHOWN_BYTES = 65_536;
 /** Size of the editor's text. Quoting at most doubles the text, which then still fits the body of a call. */
 const DRAFT_BYTES_MAX = 48 << 10;
-/** Time limit of a query, so that a scan ends before the page stops waiting for it. */
-export const QUERY_MS = 30_000;
 export const FORM_FIELDS: OptionWords = { scan: 'tick "Allow a scan"', index: (name) => `choose the index ${name}` };
 
 export async function listRecords(synod: Client, request: RequestOf<'records'>): Promise<ResultOf<'records'>> {
@@ -37,6 +34,7 @@ export async function listRecords(synod: Client, request: RequestOf<'records'>):
     collection.describe(),
     withAdviceIn(FORM_FIELDS, query.page(page)),
   ]);
+  if (records.length > 0) await requireFields(synod, request.collection, Object.keys(sortOf(request) ?? {}));
   const fields = [...new Set([...key, ...records.flatMap((record) => Object.keys(record))])];
   const columns = fields.slice(0, COLUMNS_MAX);
   return {
@@ -107,20 +105,6 @@ export async function saveRecord(synod: Client, request: RequestOf<'saveRecord'>
     if (mayHaveChanged && (await collection.getEntry(key))?.version !== ifVersion) return { done: false };
     throw error;
   }
-}
-
-export async function queryOf(collection: Collection, request: RecordQuery): Promise<Query<Fields>> {
-  if ('where' in request) {
-    const where: Fields = Object.fromEntries(request.where.map(([field, typed]) => [field, conditionOf(typed)]));
-    const search = indexSearchOf(await collection.describe(), request.index, where);
-    return collection.find(search.condition as RecordCondition<Fields>, search.options);
-  }
-  const { condition, sort, scan, index } = request;
-  return collection.find(parseOperators(condition.trim() || '{}') as RecordCondition<Fields>, {
-    sort: sort.trim() === '' ? undefined : parseSort(sort),
-    scan,
-    index: index || undefined,
-  });
 }
 
 export function cellOf(value: unknown): Cell {

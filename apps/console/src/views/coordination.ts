@@ -1,13 +1,22 @@
-import { type etcdserverpb, Namespace, rangeWith, serviceDefinition } from '@synod/messages';
-import { decodeHolder, type EtcdCoordination, lockNameOf, queueRange } from '@synod/metadata';
+import { type etcdserverpb, rangeWith, serviceDefinition } from '@synod/messages';
+import type { EtcdCoordination } from '@synod/metadata';
 import { statusOf } from '@synod/rpc';
 import { prefixEnd, successor } from '@synod/runtime';
 import type { Client } from '@synod/sdk';
 import { readableText } from '@synod/service-kit';
-import { type KeyHistory, type Listing, type Lock, PAGE_ROWS, type ResultOf, type WatchedRange } from '../api';
+import {
+  type CountedPage,
+  type KeyHistory,
+  type Listing,
+  PAGE_LEASES,
+  PAGE_ROWS,
+  pageOf,
+  type RequestOf,
+  type ResultOf,
+  type WatchedRange,
+} from '../api';
 import { bytesOf, KEY_SHOWN_BYTES, shownKey, shownValue } from '../byte-text';
 import type { Observer } from '../cluster/observer';
-import { isKind } from '../failure';
 import { askEachNode } from './each-node';
 
 const KV = serviceDefinition('etcdserverpb.KV');
@@ -18,12 +27,9 @@ const WATCHERS = serviceDefinition('synod.consensus.v1.Watchers');
 const ZERO = Buffer.from([0]);
 /** Limits on a key's history: the number of versions, the total bytes read, and the bytes shown per version. */
 const HISTORY = { versionsMax: 20, readBytesMax: 2 << 20, shownBytes: 4_096 };
-const LEASES_MAX = 50;
 const LEASE_KEYS_SHOWN = 3;
-/** Limits on the lock listing: the number of keys scanned, locks shown, and queue entries shown per lock. */
-const LOCKS = { keysMax: 200, queueKeysMax: 2_000, locksMax: 20, queueMax: 10 };
 
-type Keys = Pick<Client, 'etcd' | 'namespace'>;
+export type Keys = Pick<Client, 'etcd' | 'namespace'>;
 
 export async function listKeys(client: Keys, listing: Listing): Promise<ResultOf<'keys'>> {
   const { kvs, more } = await readKeys(client, listing, PAGE_ROWS);
@@ -60,11 +66,11 @@ export async function keyHistory({ etcd, namespace }: Keys, text: string): Promi
   return { versions, older: 'more' };
 }
 
-export async function listLeases(etcd: EtcdCoordination): Promise<ResultOf<'leases'>> {
-  const { count, leases } = await readLeases(etcd);
+export async function listLeases(etcd: EtcdCoordination, { skip }: RequestOf<'leases'>): Promise<ResultOf<'leases'>> {
+  const page = await readLeases(etcd, skip);
   return {
-    count,
-    leases: leases.map(({ ID, TTL, grantedTTL, keys }) => ({
+    ...page,
+    rows: page.rows.map(({ ID, TTL, grantedTTL, keys }) => ({
       id: hexOf(ID),
       remainingSeconds: Number(TTL),
       grantedSeconds: Number(grantedTTL),
@@ -74,36 +80,7 @@ export async function listLeases(etcd: EtcdCoordination): Promise<ResultOf<'leas
   };
 }
 
-/**
- * Lists the locks and elections under a key prefix. Each is a queue of keys named `NAME/LEASE`, in which the oldest key is the holder. Only
- * a limited number of keys under the prefix are scanned. If the user may list leases, the keys attached to leases are scanned too.
- */
-export async function listLocks(client: Keys, prefix: string): Promise<Lock[]> {
-  const { etcd, namespace } = client;
-  const { kvs } = await readKeys(client, { prefix, from: '' }, LOCKS.keysMax);
-  const { leases } = await readLeases(etcd).catch((error: unknown) => {
-    if (!isKind(error, 'permission-denied')) throw error;
-    return { leases: [] };
-  });
-  const leased = leases.flatMap(({ ID, keys }) =>
-    keys
-      .filter((key) => Namespace.ofKey(key, 'coordination').name === namespace.name)
-      .map((key) => ({ key: namespace.coordination.remove(key), lease: ID })),
-  );
-  const start = bytesOf(prefix).toString('latin1');
-  const names = [...kvs, ...leased].flatMap(
-    ({ key, lease }) => lockNameOf({ key, lease: BigInt(lease) })?.toString('latin1') ?? [],
-  );
-  const below = new Set(names.filter((name) => `${name}/`.startsWith(start)));
-  return Promise.all(
-    [...below]
-      .sort()
-      .slice(0, LOCKS.locksMax)
-      .map((name) => readLock(client, Buffer.from(name, 'latin1'))),
-  ).then((locks) => locks.filter(({ queue }) => queue.length > 0));
-}
-
-export async function listWatches(observer: Observer): Promise<ResultOf<'watches'>> {
+export async function listWatches(observer: Observer, { skip }: RequestOf<'watches'>): Promise<ResultOf<'watches'>> {
   const { answers, missing } = await askEachNode(observer, 'consensus', WATCHERS.ListWatches);
   const ranges = answers.flatMap(({ node: member, answer }) =>
     answer.ranges.map(({ start, end, count, behindCount }): WatchedRange => {
@@ -112,40 +89,28 @@ export async function listWatches(observer: Observer): Promise<ResultOf<'watches
     }),
   );
   return {
-    ranges: ranges.sort((a, b) => b.count - a.count).slice(0, PAGE_ROWS),
-    count: answers.reduce((sum, { answer }) => sum + answer.count, 0),
+    ...pageOf(
+      ranges.sort((a, b) => b.count - a.count),
+      skip,
+    ),
+    watchCount: answers.reduce((sum, { answer }) => sum + answer.count, 0),
     missing,
   };
 }
 
-async function readLeases(etcd: EtcdCoordination) {
-  const all = (await etcd.read(LEASE.LeaseLeases, {})).leases.map(({ ID }) => ID).sort();
-  const leases = await Promise.all(
-    all.slice(0, LEASES_MAX).map((ID) => etcd.read(LEASE.LeaseTimeToLive, { ID, keys: true })),
-  );
+/** Reads one page of the leases, with their keys. */
+export async function readLeases(
+  etcd: EtcdCoordination,
+  skip: number,
+): Promise<CountedPage<etcdserverpb.LeaseTimeToLiveResponse__Output>> {
+  const page = pageOf((await etcd.read(LEASE.LeaseLeases, {})).leases.map(({ ID }) => ID).sort(), skip, PAGE_LEASES);
+  const leases = await Promise.all(page.rows.map((ID) => etcd.read(LEASE.LeaseTimeToLive, { ID, keys: true })));
   // A lease that has expired since the first call has a negative time to live.
-  return { count: all.length, leases: leases.filter(({ TTL }) => Number(TTL) >= 0) };
-}
-
-async function readLock({ etcd, namespace }: Keys, ownName: Buffer): Promise<Lock> {
-  const name = namespace.coordination.add(ownName);
-  const order = { sortTarget: 'CREATE', sortOrder: 'ASCEND' } as const;
-  const request = { ...queueRange(name), keysOnly: true, limit: LOCKS.queueKeysMax, ...order };
-  const { kvs, count } = await etcd.read(KV.Range, request);
-  const places = kvs.filter(({ key, lease }) => lockNameOf({ key, lease: BigInt(lease) })?.equals(name) === true);
-  const [first] = places[0] === undefined ? [] : (await etcd.read(KV.Range, { key: places[0].key })).kvs;
-  const holder = first && decodeHolder(first.value);
-  return {
-    name: shownKey(ownName),
-    queue: places.slice(0, LOCKS.queueMax).map(({ lease }) => hexOf(lease)),
-    // The keys that were not read count as waiters.
-    waiterCount: Number(count) - (kvs.length - places.length) - 1,
-    holder: holder && { host: shownKey(Buffer.from(holder.host)), pid: holder.pid, sinceMs: holder.since.getTime() },
-  };
+  return { ...page, rows: leases.filter(({ TTL }) => Number(TTL) >= 0) };
 }
 
 /** Reads the first keys of a listing, as the namespace names them. Steps over the reserved keys. */
-async function readKeys(
+export async function readKeys(
   { etcd, namespace: { coordination: own } }: Keys,
   { prefix, from }: Listing,
   limit: number,
@@ -169,6 +134,6 @@ async function readKeys(
 }
 
 /** Formats a lease id as etcdctl does. */
-function hexOf(lease: string): string {
+export function hexOf(lease: string): string {
   return BigInt.asUintN(64, BigInt(lease)).toString(16);
 }

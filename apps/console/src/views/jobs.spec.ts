@@ -9,7 +9,7 @@ const JOBS = Array.from({ length: 10_000 }, (_, index) => ({
 const master = { list: () => Promise.resolve(JOBS as JobStatus[]) };
 
 async function page(filter: 'all' | 'running', skip: number) {
-  const { count, jobs } = await listJobs(master, { filter, skip });
+  const { count, rows: jobs } = await listJobs(master, { filter, skip });
   return [count, jobs.length, jobs[0]?.id, jobs.at(-1)?.id];
 }
 

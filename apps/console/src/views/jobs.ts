@@ -1,20 +1,16 @@
 import { parseAttemptId } from '@synod/mapreduce';
+import { SynodError } from '@synod/runtime';
 import type { JobStatus, Masters } from '@synod/sdk';
-import { type BadRecord, type Job, type JobDetails, PAGE_ROWS, type RequestOf, type ResultOf } from '../api';
-import { groupsOf } from './groups';
+import { type BadRecord, type Group, type Job, type JobDetails, pageOf, type RequestOf, type ResultOf } from '../api';
+import { groupsByError, patternOf } from './groups';
 
-/** Limits on the job logs in one response: the number of task attempts, and the total number of characters. */
-const LOGS = { attemptsMax: 100, lengthMax: 200_000 };
 /** Number of records that are shown for one error. */
 const EXAMPLES_MAX = 10;
 /** Start of a message, up to the name of the document. The master reports the error only within this sentence. */
 const PLACE = /^(\w+) failed on (?:the key )?"(?:[^"\\]|\\.)*"(?: at \w+ \d+ of )?/;
 const ENDED: readonly Job['state'][] = ['succeeded', 'failed', 'cancelled'];
 
-/**
- * Returns one page of jobs, newest first. If the requested page is past the end, returns the last page instead. This can happen because
- * masters drop old jobs from the list.
- */
+/** Returns one page of jobs, newest first. */
 export async function listJobs(
   client: Pick<Masters, 'list'>,
   { filter, skip }: RequestOf<'jobs'>,
@@ -22,8 +18,8 @@ export async function listJobs(
   const jobs = (await client.list())
     .filter(({ state }) => filter === 'all' || (filter === 'running' ? !ENDED.includes(state) : state === filter))
     .reverse();
-  const first = skip < jobs.length ? skip : Math.max(0, jobs.length - PAGE_ROWS);
-  return { count: jobs.length, jobs: jobs.slice(first, first + PAGE_ROWS).map(summaryOf) };
+  const page = pageOf(jobs, skip);
+  return { ...page, rows: page.rows.map(summaryOf) };
 }
 
 export async function readJob(client: Masters, id: string): Promise<JobDetails> {
@@ -35,9 +31,7 @@ export async function readJob(client: Masters, id: string): Promise<JobDetails> 
     stages: job.stages.map((stage) =>
       stage.state === 'waiting' && ENDED.includes(job.state) ? { ...stage, state: 'unstarted' } : stage,
     ),
-    badRecords: [badRecord === undefined ? [] : [badRecord], skipped].flatMap((records) =>
-      groupsOf(records, errorOf, EXAMPLES_MAX),
-    ),
+    badRecords: [badRecord === undefined ? [] : [badRecord], skipped].flatMap(groupRecords),
     skippedCount: job.skipped,
     timeline: timeline.map(({ nodeId: node, ...span }) => {
       return { ...span, node, kind: parseAttemptId(span.attempt)?.kind ?? 'map' };
@@ -45,16 +39,23 @@ export async function readJob(client: Masters, id: string): Promise<JobDetails> 
   };
 }
 
-export async function readJobLogs(client: Masters, id: string): Promise<ResultOf<'jobLogs'>> {
-  const logs: ResultOf<'jobLogs'>['logs'] = [];
-  let room = LOGS.lengthMax;
-  for await (const { attempt, nodeId: node, text } of client.logs(id)) {
-    if (logs.length === LOGS.attemptsMax) return { logs, cut: true };
-    logs.push({ attempt, node, text: text.slice(0, room) });
-    room -= text.length;
-    if (room < 0) return { logs, cut: true };
-  }
-  return { logs, cut: false };
+/** @throws {SynodError} `failed-precondition` if the job has ended or is committing */
+export async function cancelJob(client: Masters, id: string): Promise<object> {
+  const { state } = await client.cancel(id);
+  if (state === 'cancelled') return {};
+  throw new SynodError('failed-precondition', `it is too late to cancel the job; its state is ${state}`);
+}
+
+function groupRecords(records: readonly BadRecord[]): Group<BadRecord>[] {
+  const namesOf = (record: BadRecord): string[] => {
+    const error = errorOf(record);
+    const names = [error, `${record.source} ${patternOf(error)}`];
+    return record.source ? [...names, record.source] : names;
+  };
+  return groupsByError(records, namesOf, EXAMPLES_MAX).map((group) => ({
+    ...group,
+    name: errorOf(group.examples[0]),
+  }));
 }
 
 /** Returns a record's message without the record and its position. A message of another form stays whole. */
@@ -66,7 +67,7 @@ function errorOf({ message, document }: BadRecord): string {
 }
 
 function summaryOf(job: JobStatus): Job {
-  const { jobId: id, program, owner, progress, submittedAtMs, elapsedMs } = job;
+  const { jobId: id, program, owner, progress, submittedAtMs, elapsedMs, lastFault } = job;
   const state = job.state === 'mapping' && job.stages.length > 0 ? 'running' : job.state;
-  return { id, state, program, owner, progress, submittedMs: submittedAtMs, elapsedMs };
+  return { id, state, program, owner, progress, submittedMs: submittedAtMs, elapsedMs, lastFault };
 }

@@ -1,3 +1,4 @@
+import { hash } from 'node:crypto';
 import { jsonOfPayload, jsonOfValue } from '@synod/queues';
 import { SynodError } from '@synod/runtime';
 import {
@@ -10,24 +11,14 @@ import {
   scanMessages,
   type StoredMessage,
 } from '@synod/sdk';
-import {
-  type Group,
-  type Message,
-  PAGE_ROWS,
-  type QueueLimits,
-  type RequestOf,
-  type ResultOf,
-  type Shown,
-} from '../api';
+import { type Message, PAGE_ROWS, pageOf, type QueueLimits, type RequestOf, type ResultOf, type Shown } from '../api';
 import { bytesOf, shownName, shownValue } from '../byte-text';
 import { indentedJson } from '../json-text';
-import { groupsOf } from './groups';
+import { patternOf } from './groups';
 
 type Queues = Client['queues'];
 
 const DATA_SHOWN_BYTES = 2_048;
-/** Number of dead letters that are grouped. Each row has a few KiB at most, because large data lies apart. */
-const GROUPED_MAX = 1_000;
 
 export async function listQueues(queues: Queues): Promise<ResultOf<'queues'>> {
   return (await queues.list()).map((counts) => ({ ...counts, name: shownName(counts.name) }));
@@ -43,35 +34,26 @@ export async function listSchedules(queues: Queues): Promise<ResultOf<'schedules
   }));
 }
 
-export async function listMessages(
-  queues: Queues,
-  { queue, state }: RequestOf<'messages'>,
-): Promise<ResultOf<'messages'>> {
-  return (await queues.peek(nameOf(queue), { state, limit: PAGE_ROWS })).map(shownMessage);
-}
-
-export function groupDeadLetters(synod: Client, { queue }: RequestOf<'deadGroups'>): Promise<ResultOf<'deadGroups'>> {
+/** Lists one page of the messages in a state. It reads the rows before the page too, but not their data. */
+export function listMessages(synod: Client, request: RequestOf<'messages'>): Promise<ResultOf<'messages'>> {
+  const { queue, state, skip, error } = request;
   const keys = queueKeys(nameOf(queue), synod.namespace);
   return synod.stored.snapshot(async (now) => {
-    const letters: FoundMessage[] = [];
-    for await (const letter of scanMessages(now, keys, ['dead'])) {
-      letters.push(letter);
-      if (letters.length > GROUPED_MAX) break;
+    const found: FoundMessage[] = [];
+    for await (const message of scanMessages(now, keys, state === 'dead' ? ['dead'] : ['due', 'held'])) {
+      if (message.state === state && (error === undefined || errorIdsOf(message).includes(error))) found.push(message);
+      if (found.length > skip + PAGE_ROWS) break;
     }
-    const found = groupsOf(letters.slice(0, GROUPED_MAX), ({ row }) => row?.error?.split('\n', 1)[0] ?? '', PAGE_ROWS);
-    // The groups share one page of examples, because the data of each may take a read.
-    const othersMax = Math.floor(PAGE_ROWS / found.length) - 1;
-    const shown = async (letter: FoundMessage): Promise<Message> => shownMessage(await messageOf(now, keys, letter));
-    const groups = found.map(async ({ examples: [first, ...others], ...group }): Promise<Group<Message>> => ({
-      ...group,
-      examples: await Promise.all([shown(first), ...others.slice(0, othersMax).map(shown)]),
-    }));
-    return {
-      groups: await Promise.all(groups),
-      count: Math.min(letters.length, GROUPED_MAX),
-      more: letters.length > GROUPED_MAX,
-    };
+    const page = pageOf(found, skip);
+    const messages = await Promise.all(page.rows.map((message) => messageOf(now, keys, message)));
+    return { ...page, rows: messages.map(shownMessage) };
   });
+}
+
+/** Returns the ids of the groups to which a dead letter may belong: by the first line of its error, and by the pattern of that line. */
+export function errorIdsOf({ row }: FoundMessage): string[] {
+  const line = row?.error?.split('\n', 1)[0] ?? '';
+  return [`line ${line}`, `pattern ${patternOf(line)}`].map((name) => hash('sha256', name).slice(0, 16));
 }
 
 export async function readMessage(
@@ -124,17 +106,7 @@ export async function actOnSchedule(queues: Queues, { name, action }: RequestOf<
   return {};
 }
 
-export async function handleDeadLetters(
-  queues: Queues,
-  { queue, action, id }: RequestOf<'deadLetters'>,
-): Promise<ResultOf<'deadLetters'>> {
-  const [name, chosen] = [nameOf(queue), id === undefined ? {} : { id: nameOf(id) }];
-  return {
-    count: await (action === 'retry' ? queues.retry(name, chosen) : queues.purge(name, { ...chosen, state: 'dead' })),
-  };
-}
-
-function shownMessage({ id, group, limitKey, data = null, error, ...rest }: StoredMessage): Message {
+export function shownMessage({ id, group, limitKey, data = null, error, ...rest }: StoredMessage): Message {
   return {
     ...rest,
     id: shownName(id),
@@ -160,6 +132,6 @@ function parsed(json: string): JsonText {
   }
 }
 
-function nameOf(shown: string): string {
+export function nameOf(shown: string): string {
   return bytesOf(shown).toString();
 }

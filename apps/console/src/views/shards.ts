@@ -3,7 +3,7 @@ import { spanText } from '@synod/records';
 import { systemClock } from '@synod/runtime';
 import { type Client, locate, type NodeClient } from '@synod/sdk';
 import { definitionsAt } from '@synod/store-client';
-import { PAGE_ROWS, type RequestOf, type ResultOf, type ShardOrder, type Sought } from '../api';
+import { pageOf, type RequestOf, type ResultOf, type ShardOrder, type Sought } from '../api';
 import { bytesOf, shownValue } from '../byte-text';
 
 const RANKS: Record<ShardOrder, (shard: ShardOutline) => number> = {
@@ -16,14 +16,14 @@ const RANKS: Record<ShardOrder, (shard: ShardOutline) => number> = {
 export async function listShards(synod: Client, { order, skip }: RequestOf<'shards'>): Promise<ResultOf<'shards'>> {
   const rank = RANKS[order];
   const all = outlineShards(await readStoreState(synod.etcd)).sort((a, b) => rank(b) - rank(a) || bySpan(a, b));
-  const page = all.slice(skip, skip + PAGE_ROWS);
-  const spans = page.map(({ span }) => span);
+  const page = pageOf(all, skip);
+  const spans = page.rows.map(({ span }) => span);
   const definitions = await definitionsAt(synod.store, spans, systemClock);
-  const shards = page.map(({ shard, span, slots, splitsFrom, report: { leader, bytes, load } }) => {
+  const rows = page.rows.map(({ shard, span, slots, splitsFrom, report: { leader, bytes, load } }) => {
     const { text } = shownValue(Buffer.from(spanText(span, definitions)), Infinity);
     return { shard, span: text, hashed: slots !== undefined, leader, bytes, load, splitsFrom };
   });
-  return { count: all.length, shards };
+  return { ...page, rows };
 }
 
 export function locateSought(

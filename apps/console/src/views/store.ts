@@ -1,4 +1,4 @@
-import { type Row, serviceDefinition } from '@synod/messages';
+import { Namespace, type Row, serviceDefinition } from '@synod/messages';
 import { LOGICAL_BITS } from '@synod/metadata';
 import { rangeOf } from '@synod/routing';
 import { successor } from '@synod/runtime';
@@ -89,14 +89,17 @@ function shownRow(synod: Client, { key, value, version, deadline }: Row, now: bi
   };
 }
 
-export async function readActivity(observer: Observer): Promise<ResultOf<'activity'>> {
+/** Returns the hot keys of one namespace, and the transactions in doubt of all. */
+export async function readActivity(observer: Observer, { name, keys }: Namespace): Promise<ResultOf<'activity'>> {
   const { answers, missing } = await askEachNode(observer, 'storage-shard', STORAGE.Activity);
+  const isOwn = (key: Buffer): boolean => Namespace.ofKey(key).name === name && !keys.hides(key);
   return {
     hotKeys: answers
       .flatMap(({ node, answer }) => answer.hotKeys.map((hot) => ({ ...hot, node })))
+      .filter(({ key }) => isOwn(key))
       .sort((a, b) => b.readsPerSecond + b.writesPerSecond - a.readsPerSecond - a.writesPerSecond)
       .slice(0, HOT_KEYS_MAX)
-      .map((hot) => ({ ...hot, key: shownKey(hot.key) })),
+      .map((hot) => ({ ...hot, key: shownKey(keys.remove(hot.key)) })),
     inDoubt: answers
       .flatMap(({ answer }) => answer.inDoubt.map((doubt) => ({ ...doubt, ageMs: Number(doubt.ageMs) })))
       .sort((a, b) => b.ageMs - a.ageMs)

@@ -14,9 +14,12 @@ export async function readTop(observer: Observer, { by, sort, last }: RequestOf<
   const report = await accounts.readAccounts(observer.connection.nodes, asked, last);
   if (report.missing.length === asked.length)
     throw new SynodError('unavailable', `no storage node has answered: ${report.missing[0]?.reason ?? 'none runs'}`);
-  const highest = accounts.highestOf(report.accounts);
+  const { coveredMs, recentStarts } = report;
+  const isUneven = recentStarts.some((start) => start.coveredMs < coveredMs / 2);
+  const highest = isUneven ? {} : accounts.highestOf(report.accounts);
   return {
-    coveredMs: report.coveredMs,
+    coveredMs,
+    recentStarts,
     ownOnly: report.ownOnly,
     missing: [
       ...nodes.filter((node) => !asked.includes(node)).map(({ nodeId }) => nodeId),
@@ -36,9 +39,9 @@ export async function readTop(observer: Observer, { by, sort, last }: RequestOf<
 }
 
 function shownRow(row: accounts.TopRow): TopRow {
-  const { cpuShare, latencyMsMax, advice = '' } = row;
+  const { failures, cpuShare, latencyMsMax, advice = '' } = row;
   const figures = Object.fromEntries(TOP_SORTS.map((sort) => [sort, row[accounts.SORTS[sort]]])) as TopRow['figures'];
-  return { labels: shownLabels(row), figures, cpuShare, latencyMsMax, advice: shownName(advice) };
+  return { labels: shownLabels(row), figures, failures, cpuShare, latencyMsMax, advice: shownName(advice) };
 }
 
 export function shownLabels(labels: Labels): Labels {

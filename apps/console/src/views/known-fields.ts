@@ -1,0 +1,36 @@
+import { type Fields, recordShapeOf } from '@synod/records';
+import { SynodError } from '@synod/runtime';
+import { type Client, not, type RecordCondition, some } from '@synod/sdk';
+import { QUERY_MS } from './record-query';
+
+/**
+ * Refuses a field that neither the shape nor any record has. A misspelt name would add up to 0, form one group, or leave the order as it is.
+ * The search for a record ends at the first one that has the field.
+ * @param each array whose elements the paths may lead into
+ * @throws {SynodError} `invalid-argument`
+ */
+export async function requireFields(
+  synod: Client,
+  name: string,
+  paths: readonly string[],
+  each?: string,
+): Promise<void> {
+  if (paths.length === 0) return;
+  const collection = await synod.collection(name, undefined, { raw: true });
+  const shape = recordShapeOf(await collection.describe());
+  const isMet = async (condition: Fields): Promise<boolean> => {
+    const query = collection.find(condition as RecordCondition<Fields>, { scan: true });
+    return (await query.count({ limit: 1, timeoutMs: QUERY_MS })) > 0;
+  };
+  for (const path of paths) {
+    if (shape?.fieldAt(path)?.types !== undefined || (await isMet(hasValue(path, each)))) continue;
+    // In an empty collection, no name can give a wrong result.
+    if (!(await isMet({}))) return;
+    throw new SynodError('invalid-argument', `no record of ${name} has a value in the field ${JSON.stringify(path)}`);
+  }
+}
+
+function hasValue(path: string, each: string | undefined): Fields {
+  if (each === undefined || !path.startsWith(`${each}.`)) return { [path]: not(null) };
+  return { [each]: some({ [path.slice(each.length + 1)]: not(null) }) };
+}
