@@ -20,6 +20,7 @@ const LONGEST_FIRST = [
   'apps/cli/e2e/up',
   'apps/cli/e2e/doctor',
   'apps/cli/e2e/queues',
+  'apps/console/e2e/outages',
   'apps/cli/e2e/lifetime',
   'apps/consensus/e2e/consensus',
   'apps/cli/e2e/single',

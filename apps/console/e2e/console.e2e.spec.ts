@@ -1,15 +1,13 @@
-import { permissionOf, type Right } from '@synod/access';
 import { slotOf } from '@synod/consistent-hashing';
 import { eventually, installedChromium, processesNaming, succeeds, whereInstalled } from '@synod/harness';
 import { collectionPrefix, serviceDefinition } from '@synod/messages';
 import { connect, gte, ref } from '@synod/sdk';
 import { type Browser, chromium } from 'playwright-core';
-import { ODD_KEY, persistently, ShownCluster } from './shown-cluster';
+import { ODD_KEY, PASSWORD, persistently, ShownCluster } from './shown-cluster';
 import { Visitor } from './visitor';
 
 const AUTH = serviceDefinition('etcdserverpb.Auth');
 const ADMIN = serviceDefinition('synod.consensus.v1.StoreAdmin');
-const PASSWORD = 'correct horse';
 const SMALL = ['--storage', '1', '--coordinators', '1', '--masters', '1', '--workers', '1'];
 
 whereInstalled('chromium', 'the console of a secure cluster', () => {
@@ -18,19 +16,6 @@ whereInstalled('chromium', 'the console of a secure cluster', () => {
   let visitor: Visitor;
   let lock: { holder: string; waiter: string };
   let killed: string;
-
-  async function addUser(name: string, right: Right | 'root'): Promise<void> {
-    const { etcd: coordination } = cluster.client;
-    const steps = [
-      () => coordination.write(AUTH.UserAdd, { name, password: PASSWORD }),
-      () => coordination.write(AUTH.RoleAdd, { name }),
-      async () => right === 'root' || coordination.write(AUTH.RoleGrantPermission, { name, perm: permissionOf(right) }),
-      () => coordination.write(AUTH.UserGrantRole, { user: name, role: right === 'root' ? right : name }),
-    ];
-    // A repeated step may find that its first attempt took effect.
-    const unlessDone = (error: Error) => (error.message.endsWith('already exists') ? undefined : Promise.reject(error));
-    for (const step of steps) await persistently<unknown>(step).catch(unlessDone);
-  }
 
   /** Calls the server's API directly from the page, as a visitor could do to bypass the user interface. */
   const call = (name: string, request: object): Promise<unknown> =>
@@ -52,9 +37,9 @@ whereInstalled('chromium', 'the console of a secure cluster', () => {
 
   beforeAll(async () => {
     cluster = await ShownCluster.start(['--secure', ...SMALL]);
-    await addUser('admin', 'root');
-    await addUser('ann', { kind: 'store', prefix: Buffer.from('orders/'), use: 'read' });
-    await addUser('olga', { kind: 'operate' });
+    await cluster.addUser('admin', 'root');
+    await cluster.addUser('ann', { kind: 'store', prefix: Buffer.from('orders/'), use: 'read' });
+    await cluster.addUser('olga', { kind: 'operate' });
     lock = await cluster.populate();
     browser = await chromium.launch(installedChromium());
     visitor = await Visitor.arrive(browser, cluster.ready.console);
@@ -409,7 +394,7 @@ whereInstalled('chromium', 'the console of a secure cluster', () => {
 
   it('a user who may read one collection sees only that one in the list, and cannot edit it', async () => {
     const hidden = await cluster.client.collection('salaries', { key: ['id'] });
-    await addUser('ida', { kind: 'store', prefix: collectionPrefix('issues'), use: 'read' });
+    await cluster.addUser('ida', { kind: 'store', prefix: collectionPrefix('issues'), use: 'read' });
     await switchTo('ida');
     await visitor.open('collections');
     await visitor.sees('.found', '29 records');

@@ -1,6 +1,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
+import { permissionOf, type Right } from '@synod/access';
 import { builtProgram, eventually, freePortBase, LoggedProcess } from '@synod/harness';
 import { DEFAULT_SHAPE, fixedPorts, planCluster } from '@synod/launcher';
 import { serviceDefinition } from '@synod/messages';
@@ -10,8 +11,12 @@ import { prefixEnd, silentLog, UNLIMITED } from '@synod/runtime';
 import { type Client, clientTracer, loadProgram, openClient } from '@synod/sdk';
 import { isKind } from '../src/failure';
 
+const AUTH = serviceDefinition('etcdserverpb.Auth');
 const KV = serviceDefinition('etcdserverpb.KV');
 const LOCK = serviceDefinition('v3lockpb.Lock');
+
+/** Password of each user that a test adds. */
+export const PASSWORD = 'correct horse';
 
 /** Test key that contains a control character, invalid UTF-8, markup and Chinese. `text` is the form that the console shows. */
 export const ODD_KEY = {
@@ -49,13 +54,14 @@ interface Ready {
   readonly console: string;
   readonly consoleLink: string;
   readonly consensus: string[];
+  readonly storage: string[];
   readonly certsDir?: string;
 }
 
 /** Cluster of `synod up`, with a client that acts as root. */
 export class ShownCluster {
   private readonly material: TlsMaterial | undefined;
-  private readonly channels: GrpcChannels;
+  readonly channels: GrpcChannels;
   private readonly stopped = new AbortController();
   private outputs = 0;
 
@@ -90,6 +96,19 @@ export class ShownCluster {
     const client = await persistently(() => openClient({ endpoints: ready.consensus, tls }));
     await client.store.routing.ready();
     return new ShownCluster(folder, up, ready, client);
+  }
+
+  async addUser(name: string, right: Right | 'root'): Promise<void> {
+    const { etcd: coordination } = this.client;
+    const steps = [
+      () => coordination.write(AUTH.UserAdd, { name, password: PASSWORD }),
+      () => coordination.write(AUTH.RoleAdd, { name }),
+      async () => right === 'root' || coordination.write(AUTH.RoleGrantPermission, { name, perm: permissionOf(right) }),
+      () => coordination.write(AUTH.UserGrantRole, { user: name, role: right === 'root' ? right : name }),
+    ];
+    // A repeated step may find that its first attempt took effect.
+    const unlessDone = (error: Error) => (error.message.endsWith('already exists') ? undefined : Promise.reject(error));
+    for (const step of steps) await persistently<unknown>(step).catch(unlessDone);
   }
 
   /**
@@ -151,6 +170,21 @@ export class ShownCluster {
     await worker.close();
   }
 
+  /** Adds one dead letter for each error to an empty queue. The error is also its data. */
+  async addDeadLetters(name: string, errors: readonly string[]): Promise<void> {
+    const { queues } = this.client;
+    await Promise.all(errors.map((error) => queues.enqueue(name, error)));
+    const worker = queues.work<string>(
+      name,
+      { attemptsMax: 1, concurrency: 20, onError: () => undefined },
+      ({ data }) => {
+        throw new Error(data);
+      },
+    );
+    await eventually('the dead letters', async () => (await queues.counts(name)).dead === errors.length);
+    await worker.close();
+  }
+
   /** Makes calls as root, with a trace id. */
   async trace(id: string, work: (client: Client) => Promise<unknown>): Promise<void> {
     const { consensus: endpoints, certsDir } = this.ready;
@@ -160,11 +194,15 @@ export class ShownCluster {
   }
 
   /** Submits the test job over a prefix of the store, and returns the job's id. */
-  async submit(prefix: string): Promise<string> {
+  submit(prefix: string): Promise<string> {
+    return this.submitSource(JOB, `store:${prefix}`);
+  }
+
+  async submitSource(source: string, input: string, splitBytes?: number): Promise<string> {
     const file = path.join(this.folder, 'orders.ts');
-    writeFileSync(file, JOB);
+    writeFileSync(file, source);
     const output = `store:totals/${this.outputs++}/`;
-    return this.client.masters.submit({ program: await loadProgram(file), input: `store:${prefix}`, output });
+    return this.client.masters.submit({ program: await loadProgram(file), input, output, splitBytes });
   }
 
   /** Stops the cluster, and returns the exit code of `synod up`. */

@@ -1,5 +1,5 @@
 import { BrowserTab, eventually } from '@synod/harness';
-import type { Browser, BrowserContextOptions, Response } from 'playwright-core';
+import type { Browser, BrowserContextOptions, Locator, Request, Response } from 'playwright-core';
 
 /** Browser tab on the console. */
 export class Visitor extends BrowserTab {
@@ -43,6 +43,32 @@ export class Visitor extends BrowserTab {
         cause,
       });
     }
+  }
+
+  link(name: string | RegExp, within: string = 'main'): Locator {
+    return this.page.locator(within).getByRole('link', { name });
+  }
+
+  /**
+   * Double-clicks a button as a person does: slowly enough for the first click to change the page.
+   * @param changed waits until the first click has had its effect
+   * @returns the number of calls with the name `call` that both clicks have sent
+   */
+  async doubleClick(button: Locator, call: string, changed: () => Promise<unknown>): Promise<number> {
+    const { page } = this;
+    let count = 0;
+    const note = (request: Request): void => {
+      if (request.url().endsWith(`/api/${call}`)) count++;
+    };
+    page.on('request', note);
+    await button.click();
+    await changed();
+    await page.mouse.down({ clickCount: 2 });
+    await page.mouse.up({ clickCount: 2 });
+    // A call of the second click would come before the next refresh.
+    await page.waitForRequest('**/api/cluster');
+    page.off('request', note);
+    return count;
   }
 
   /** Returns the id of the leading consensus member, from a page that lists the nodes. */
