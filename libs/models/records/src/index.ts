@@ -76,8 +76,8 @@ export {
   EVERYTHING,
   isUnclear,
   matches,
-  narrowsNothing,
   testsOf,
+  withoutGaps,
   withTests,
 } from './conditions/condition';
 export {
@@ -91,7 +91,8 @@ export {
 } from './conditions/operators';
 export { parseCondition, parseOperators } from './conditions/condition-json';
 export { type ComparedField, elementsAt, valuesAt } from './conditions/field-values';
-export { doubtAbout } from './conditions/unclear-paths';
+export { hasTestsOf } from './conditions/related-condition';
+export { doubtAbout, topNamesOf } from './conditions/unclear-paths';
 export { restrictionOf } from './conditions/implication';
 
 // Fields and types that a schema allows.
@@ -155,6 +156,7 @@ export {
   relatedText,
   type Relation,
   type Selection,
+  selectsAll,
   sortsByRelation,
   wholeConditionOf,
   withoutVersions,

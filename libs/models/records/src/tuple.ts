@@ -177,7 +177,9 @@ function encodeDouble(value: number): Packed {
 }
 
 function decodeDouble(text: Packed): number {
-  return text >= '\x80' ? -unpacked(text).readDoubleBE() : invert(unpacked(text)).readDoubleBE();
+  const isPositive = text >= '\x80';
+  for (let at = 0; at < 8; at++) scratch.setUint8(at, text.charCodeAt(at) ^ (isPositive ? 0 : 0xff));
+  return isPositive ? -scratch.getFloat64(0) : scratch.getFloat64(0);
 }
 
 /** Writes the signed size first, because a longer number is further from 0. */

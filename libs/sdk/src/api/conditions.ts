@@ -160,4 +160,6 @@ export interface CaseOptions {
 export interface WordOptions {
   /** Whether the last word may be unfinished, as while a person types. */
   readonly prefix?: boolean | undefined;
+  /** Whether a text in a script without spaces may consist of several words; true by default. Otherwise it needs all its pairs of characters. */
+  readonly gaps?: boolean | undefined;
 }

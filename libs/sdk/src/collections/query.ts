@@ -8,7 +8,6 @@ import {
   type FoundPage,
   type Match,
   naming,
-  narrowsNothing,
   packed,
   pathsOf,
   type Plan,
@@ -21,6 +20,7 @@ import {
   type RowView,
   type Selection,
   selectionOf,
+  selectsAll,
   totalsOf,
   withoutVersions,
 } from '@synod/records';
@@ -180,8 +180,7 @@ export class ScopedQuery<S extends Scope = Scope> implements RecordQuery<Fields>
 
   /** Reports whether the condition excludes no record. */
   selectsAll(): boolean {
-    const { condition, related } = this.query;
-    return related === undefined && narrowsNothing(condition);
+    return selectsAll(this.query);
   }
 
   /** Query for the calls that return records without their versions. */

@@ -99,3 +99,19 @@ it(
     expect(await things.check()).toMatchObject({ entries: 0, problems: [] });
   }),
 );
+
+it(
+  'without gaps, a search reads the index that has it as its where, and a bulk change that began so stays done',
+  inMemory(async (client) => {
+    const [loose, strict] = [{ text: hasWords('红色连衣裙') }, { text: hasWords('红色连衣裙', { gaps: false }) }];
+    const records = ['红色连衣裙', '红色纯棉连衣裙'].map((text, id) => ({ id, text }));
+    const things = await client.things({ indexes: { red: { fields: ['id'], where: loose } } }, records);
+    await expect(things.find(loose, { index: 'red' }).count()).rejects.toThrow('with gaps: false in hasWords');
+    expect(await things.find(strict, { index: 'red' }).count()).toBe(1);
+    await things.find(strict).updateMany({ isRed: true }, { id: 'red' });
+    expect(await things.find(loose).updateMany({ isRed: true }, { id: 'red' })).toMatchObject({
+      changed: 1,
+      alreadyDone: true,
+    });
+  }),
+);

@@ -45,7 +45,7 @@ export interface CascadeParts {
   /**
    * Reports whether the caller would delete a child in its own collection anyway. Such a child then goes at once, and restricts nothing.
    */
-  readonly takesAlong?: ((row: Row) => boolean) | undefined;
+  readonly takesAlong?: ((row: Row) => boolean | Promise<boolean>) | undefined;
   /** Edits records, and leaves their children to the caller. */
   edit(collection: OpenCollection, edits: readonly Edit[]): Promise<DeletedParents | undefined>;
 }
@@ -79,8 +79,8 @@ export async function cascade(parts: CascadeParts, first: DeletedParents): Promi
         if (onDelete === 'restrict') demandNoChildren(parts, children);
         if (onDelete === 'restrict' && takesAlong === undefined) continue;
         firstChanged ??= children;
-        const deletion = (row: Row): Replacement | undefined =>
-          takesAlong?.(row) === true || onDelete === 'cascade' ? { draft: undefined } : undefined;
+        const deletion = async (row: Row): Promise<Replacement | undefined> =>
+          (await takesAlong?.(row)) === true || onDelete === 'cascade' ? { draft: undefined } : undefined;
         if (onDelete === 'setNull') toClear.push(children);
         else deletions.push(editChildren(parts, children, deletion));
       }
@@ -144,14 +144,14 @@ function demandNoChildren(parts: CascadeParts, children: Children): void {
 async function editChildren(
   parts: CascadeParts,
   children: Children,
-  replace: (row: Row) => Replacement | undefined,
+  replace: (row: Row) => ReturnType<Edit['decide']>,
 ): Promise<DeletedParents[]> {
   const { parents, collection, reference } = children;
   const view = parts.view();
   const deleted: DeletedParents[] = [];
   const editAll = async (parent: Place): Promise<void> => {
     // Another call of the transaction may have moved the child since the view began.
-    const decide = (row: Row | undefined): Replacement | undefined =>
+    const decide: Edit['decide'] = (row) =>
       row !== undefined && parentPlace(reference, recordOf(row)) === parent ? replace(row) : undefined;
     for await (const places of childrenOf(view, children, parent)) {
       const edits = places.map((place) => ({ place, decide }));

@@ -38,7 +38,7 @@ export const RELATION_MUTANTS: readonly Mutant[] = [
     area: 'collections',
     breaks: 'A bulk change tests has again in the transaction that changes a record.',
     file: `${COLLECTIONS}/upkeep/sweep/batches.ts`,
-    find: 'await matchingWith(relations, layout, plan, read)',
+    find: 'await stillMatching(read)',
     replace: 'matching(plan, read)',
     test: { file: JOINS, title: 'a bulk change skips a record that gains a related record before its turn' },
   },

@@ -3,7 +3,7 @@
 import { describe, FieldError, QueryError } from '../field-error';
 import { isPlain, parseRecord } from '../record-json';
 import type { Condition } from './condition';
-import { checkLimit, conditionOf, GAPS, Operator, OPERATOR_NAMES, type OperatorName } from './operators';
+import { checkLimit, conditionOf, Operator, OPERATOR_NAMES, type OperatorName } from './operators';
 
 /** Meaning of the parts that depend on who has written the JSON. */
 interface Reading {
@@ -49,7 +49,9 @@ function operatorsOf(reading: Reading, json: unknown, field: string | undefined)
   }
   const ignoreCase = json['$ignoreCase'];
   const isOption = (name: string): boolean =>
-    name === '$ignoreCase' ? field !== undefined : ['$prefix', '$fields', GAPS].includes(name) && '$hasWords' in json;
+    name === '$ignoreCase'
+      ? field !== undefined
+      : ['$prefix', '$fields', '$gaps'].includes(name) && '$hasWords' in json;
   const names = Object.keys(json).filter((name) => !isOption(name));
   if (field !== undefined && names.length === 0) throw new FieldError(field, 'has neither a value nor an operator');
   const parts = names.map((name) => {
@@ -60,7 +62,7 @@ function operatorsOf(reading: Reading, json: unknown, field: string | undefined)
         {
           prefix: json['$prefix'],
           fields: json['$fields'],
-          [GAPS]: json[GAPS] ?? reading.gaps,
+          gaps: json['$gaps'] ?? reading.gaps,
           ...(ignoreCase === false && { ignoreCase }),
         },
       ]);

@@ -269,9 +269,10 @@ function conversionName(test: Test): string {
 export function valuesTest(compared: ComparedField, values: readonly unknown[]): Condition {
   if (values.length === 0) return NOTHING;
   const { field, ignoreCase } = compared;
-  const byElement = new Map(values.map((value) => [elementOf(compared, value), value]));
-  const elements = [...byElement.keys()].sort();
-  const list = elements.map((element) => stringifyValue(byElement.get(element))).join(',');
+  const byElement = new Map<Packed, unknown>();
+  for (const value of values) byElement.set(elementOf(compared, value), value);
+  const elements = [...byElement.keys()].sort(compareText);
+  const list = stringifyValue(elements.map((element) => byElement.get(element))).slice(1, -1);
   const operator = elements.length === 1 ? `"$equals":${list}` : `"$oneOf":[${list}]`;
   const json = elements.length === 1 && !ignoreCase ? list : operatorJson(compared, operator);
   return { kind: 'values', field, ignoreCase, json, ranges: elements.map(pointAt) };

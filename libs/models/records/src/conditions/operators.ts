@@ -46,8 +46,6 @@ export const OPERATOR_NAMES = Object.keys(ARGUMENTS) as readonly OperatorName[];
 const CALL = 'synod.operator';
 /** Limits for a condition as it is written. Its normal form may be much smaller. */
 export const WRITTEN_MAX = { depth: 2 * CONDITION_MAX.tests, parts: 64 * CONDITION_MAX.tests } as const;
-/** Option of `hasWords` that only its JSON sets. See `SearchOptions.gaps`. */
-export const GAPS = '$gaps';
 const FIELD_LENGTH_MAX = 1_000;
 
 /** Result of a call such as `gte(1)`. Its arguments are checked when a condition uses it, so that an error can name the field. */
@@ -78,10 +76,13 @@ export function operatorName(operator: Operator): OperatorName {
 
 /**
  * Checks and encodes a condition of a program. The result shares nothing with the argument.
+ * @param onEmptySearch called if a search in it has no word
  * @throws {QueryError}
  */
-export function conditionOf(given: unknown): Condition {
-  const condition = new Binder().bind(given, undefined, 0);
+export function conditionOf(given: unknown, onEmptySearch?: () => void): Condition {
+  const binder = new Binder();
+  const condition = binder.bind(given, undefined, 0);
+  if (binder.hasEmptySearch) onEmptySearch?.();
   checkLimit('tests', testsOf(condition).length);
   checkLimit('depth', depthOf(condition));
   checkLimit('bytes', Buffer.byteLength(conditionText(condition)));
@@ -99,6 +100,10 @@ export function checkLimit(limit: keyof typeof CONDITION_MAX, amount: number): v
   throw new QueryError(`the condition has over ${CONDITION_MAX[limit]} ${unit}`);
 }
 
+export function emptySearchUnderNot(): QueryError {
+  return new QueryError('a search under not has no word, so every record would match: leave it out');
+}
+
 export function checkFieldName(field: unknown, where: string): asserts field is string {
   if (typeof field !== 'string' || field === '' || field.length > FIELD_LENGTH_MAX)
     throw new QueryError(`a field of ${where} needs a name of 1 to ${FIELD_LENGTH_MAX} characters`);
@@ -107,6 +112,10 @@ export function checkFieldName(field: unknown, where: string): asserts field is 
 /** Gives each operator its field. It counts as it goes, so that a huge condition is refused before it is encoded. */
 class Binder {
   private readonly used = { parts: 0, values: 0, bytes: 0, emptySearches: 0 };
+
+  get hasEmptySearch(): boolean {
+    return this.used.emptySearches > 0;
+  }
 
   /** @param field undefined if `given` concerns the whole record */
   bind(given: unknown, field: string | undefined, depth: number): Condition {
@@ -161,7 +170,7 @@ class Binder {
     const { emptySearches } = this.used;
     const part = this.bind(given, field, depth);
     if (this.used.emptySearches === emptySearches) return negation(part);
-    throw new QueryError('a search under not has no word, so every record would match: leave it out');
+    throw emptySearchUnderNot();
   }
 
   private search(field: string | undefined, text: unknown, options: unknown = {}): Condition {
@@ -169,11 +178,11 @@ class Binder {
     const {
       prefix = false,
       fields,
-      [GAPS]: gaps = true,
+      gaps = true,
       ...others
     } = isPlain(options) ? options : ({ prefix: null } as Fields);
     if (typeof prefix !== 'boolean' || typeof gaps !== 'boolean' || Object.keys(others).length > 0)
-      throw new QueryError('hasWords has a wrong option: it takes fields, and true or false in prefix');
+      throw new QueryError('hasWords has a wrong option: it takes fields, and true or false in prefix and gaps');
     const names = field === undefined ? fields : fields === undefined && [field];
     if (!Array.isArray(names) || names.length === 0)
       throw new QueryError('hasWords stands either at one field, or by itself with an array of names in fields');

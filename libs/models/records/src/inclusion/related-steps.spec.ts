@@ -117,3 +117,20 @@ it('related records with too many joining values do not lead', async () => {
   const condition = new Operator('has', [relation('many', lists, { ids: 'id' }), { lead: 'related' }]);
   await expect(find(orders, condition).count()).rejects.toThrow('leads with over 100000 joining values');
 });
+
+it('without a sort, any number of parents follow the related records, by an index that lacks the order of their keys', async () => {
+  const busy = new ArrayCollection(
+    { byCustomer: ['customerId', 'at'] },
+    numbered(10_400, (id) => ({ customerId: 2 * (id % 2), at: -id })),
+  );
+  const few = new ArrayCollection(
+    {},
+    numbered(3, () => ({ country: 'DE' })),
+  );
+  const query = find(
+    busy,
+    new Operator('has', [relation('one', few, { id: 'customerId' }, { where: { country: 'DE' } })]),
+  );
+  expect((await query.page(3)).ids).toEqual([0, 1, 2]);
+  expect(await query.all()).toHaveLength(10_400);
+});

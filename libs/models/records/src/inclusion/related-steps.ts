@@ -14,6 +14,7 @@ import {
   type RelatedCondition,
 } from '../conditions/related-condition';
 import { checkPaths } from '../conditions/unclear-paths';
+import { FieldPicker } from '../field-picker';
 import { flatMapped } from '../flat-mapped';
 import { recordOf } from '../layout';
 import { sortedPathsOf } from '../ordering';
@@ -29,6 +30,7 @@ import type { QueryScope, Steps } from '../queries/plan-steps';
 import type { Goal, Match, StepLimits, StepResult } from '../queries/step';
 import type { Fields } from '../record-json';
 import { kindAt } from '../relations/sort-relations';
+import { storedRowOf } from '../step-view';
 import { pathsOf } from '../totals/aggregation';
 import { Totals } from '../totals/totals';
 import { Inclusion, includedValues, type JoinedRow, type Relations, type Visit } from './inclusion';
@@ -41,7 +43,7 @@ interface Candidate {
 }
 
 /** Sizes of the batches of candidates. Each costs two round trips, so the first expects that only one in `firstFactor` matches. */
-const BATCH = { min: 32, max: SHARE.values, firstFactor: 4, margin: 1.3 } as const;
+const BATCH = { min: 32, max: SHARE.values, firstFactor: 4, margin: 1.1 } as const;
 
 /** Returns the reader of the relations in one snapshot. */
 export function relationsBy<Target>(visit: Visit<Target>): Relations<Target> {
@@ -71,6 +73,8 @@ class RelatedSteps implements Steps {
   /** Whether the candidates come in any order, although the call needs one. */
   private readonly sortsHere: boolean;
   private readonly guard: PathGuard;
+  /** Parser of the fields that this process reads in a candidate. */
+  private readonly picker: FieldPicker;
   /** Numbers of candidates and matches so far. */
   private readonly seen = { candidates: 0, matches: 0 };
 
@@ -87,7 +91,9 @@ class RelatedSteps implements Steps {
       lead?.test.relation.parentFields.includes(field) === true && !definition.key.includes(field);
     this.sortsHere = sortsByRelation(query) || order.some(({ field }) => movesRecords(field));
     this.guard = new PathGuard(scope.layout, plan);
-    const own = this.candidateQuery();
+    const paths = this.pathsReadHere();
+    this.picker = new FieldPicker([...paths, ...(query.select ?? [])]);
+    const own = this.candidateQuery(paths);
     const keep = this.open.length === 0 ? goal.keep : undefined;
     const ownGoal: Goal = this.sortsHere
       ? { output: 'records', reverse: false }
@@ -109,7 +115,11 @@ class RelatedSteps implements Steps {
   async step({ wanted, rejectedMax }: StepLimits): Promise<StepResult> {
     const { relations, scope, plan, seen, sortsHere } = this;
     const batch = await this.candidates.step({ wanted: this.batchSize(wanted), rejectedMax });
-    const candidates = batch.matches.map(({ row, position }) => ({ row, position, record: recordOf(row) }));
+    const candidates = batch.matches.map(({ row, position }) => ({
+      row,
+      position,
+      record: this.picker.pick(storedRowOf(row)),
+    }));
     const passed = await passing(relations, scope, plan, this.open, candidates);
     seen.candidates += candidates.length;
     seen.matches += passed.length;
@@ -119,21 +129,25 @@ class RelatedSteps implements Steps {
     return { ...batch, ...this.outputOf(await this.positioned(passed)), ...group, rejected };
   }
 
-  /** Returns the query of the candidates, with the fields that this process reads in them. */
-  private candidateQuery(): Query {
-    const { query, order, lead } = this.plan;
-    const { output, after } = this.goal;
+  private pathsReadHere(): string[] {
+    const { query, order } = this.plan;
+    const { output } = this.goal;
     const related = query.related ?? [];
     const joining = [
       ...hasTestsOf(related).map(({ relation }) => relation),
       ...(this.sortsHere ? (query.sortRelations ?? []) : []),
     ];
-    const paths = [
+    return [
       ...flatMapped(joining, ({ parentFields }) => parentFields),
       ...flatMapped(ownPartsOf(related), testsOf).map(({ field }) => field),
       ...(this.sortsHere ? sortedPathsOf(order) : []),
       ...(typeof output === 'object' ? pathsOf(output) : []),
     ];
+  }
+
+  private candidateQuery(paths: readonly string[]): Query {
+    const { query, order, lead } = this.plan;
+    const { output, after } = this.goal;
     const needsOrder = output === 'records' || output === 'keys' || after !== undefined;
     const sort = this.sortsHere || !needsOrder ? [] : lead === undefined || query.sort.length > 0 ? query.sort : order;
     const select = output === 'records' ? query.select : [];
@@ -146,7 +160,7 @@ class RelatedSteps implements Steps {
     if (this.sortsHere) return BATCH.max;
     if (this.open.length === 0 || wanted === 0) return wanted;
     const { candidates, matches } = this.seen;
-    const factor = candidates === 0 ? BATCH.firstFactor : (BATCH.margin * candidates) / Math.max(0.5, matches);
+    const factor = candidates === 0 ? BATCH.firstFactor : (BATCH.margin * candidates) / (matches + 0.5);
     return Math.min(BATCH.max, Math.max(BATCH.min, Math.ceil(wanted * factor)));
   }
 
@@ -192,21 +206,30 @@ async function passing<C extends Candidate>(
 ): Promise<C[]> {
   const whole = { kind: 'all', parts } as const;
   const guard = new PathGuard(scope.layout, plan);
-  const states = candidates.map((candidate) => ({ candidate, known: new Map<HasTest<Relation>, boolean>() }));
-  const answerOf = ({ candidate, known }: (typeof states)[number]): ReturnType<typeof answerOrOpenTest<Relation>> =>
-    atRecord(guard, candidate, () => answerOrOpenTest(whole, candidate.record, known));
+  const known = candidates.map((): boolean[] => []);
+  const tests = hasTestsOf(parts);
+  const answerAt = (at: number): boolean | HasTest<Relation> => {
+    const candidate = candidates[at] as C;
+    return atRecord(guard, candidate, () =>
+      answerOrOpenTest(whole, candidate.record, (test) => known[at]?.[tests.indexOf(test)]),
+    );
+  };
+  const answers = candidates.map((_, at) => answerAt(at));
   // The open test of a candidate is always the first that it lacks, so one pass in the order of writing answers all.
-  for (const test of hasTestsOf(parts)) {
-    const asking = states.filter((state) => answerOf(state) === test);
+  for (const [number, test] of tests.entries()) {
+    const asking = [...answers.keys()].filter((at) => answers[at] === test);
     const parents = await joined(
       relations,
       scope,
       [test.relation],
-      asking.map(({ candidate }) => candidate),
+      asking.map((at) => candidates[at] as C),
     );
-    for (const [at, { known }] of asking.entries()) known.set(test, (parents[at]?.related[0]?.count ?? 0) > 0);
+    for (const [asker, at] of asking.entries()) {
+      (known[at] as boolean[])[number] = (parents[asker]?.related[0]?.count ?? 0) > 0;
+      answers[at] = answerAt(at);
+    }
   }
-  return states.filter((state) => answerOf(state) === true).map(({ candidate }) => candidate);
+  return candidates.filter((_, at) => answers[at] === true);
 }
 
 function joined(

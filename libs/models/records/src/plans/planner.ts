@@ -1,7 +1,15 @@
 // The planner is a pure function of a query and the indexes. It keeps no statistics, so a test with ten records gets the plan of
 // production. Invariant `indexes-never-change-results`: every plan of a query has the same records, and with `sort` the same order.
 // Source: the rule-based planner in Chrysafis et al., "FoundationDB Record Layer", SIGMOD 2019.
-import { type Condition, conjunction, conjunctsOf, EVERYTHING, NOTHING, valuesTest } from '../conditions/condition';
+import {
+  type Condition,
+  conjunction,
+  conjunctsOf,
+  EVERYTHING,
+  NOTHING,
+  valuesTest,
+  wordsTestsOf,
+} from '../conditions/condition';
 import { restrictionOf } from '../conditions/implication';
 import type { HasTest } from '../conditions/related-condition';
 import { type Definition, type Index, KEY_INDEX, whereOf } from '../definition';
@@ -336,9 +344,10 @@ function planWithIndex(layout: Layout, definition: Definition, query: Query, nam
       index: name,
     });
   }
+  const gaps = wordsTestsOf(query.condition).some(({ hasGaps }) => hasGaps) ? ', with gaps: false in hasWords' : '';
   throw layout.error(
     'invalid-argument',
-    `the index ${name} has only the records that match ${index?.where}: add that to the condition`,
+    `the index ${name} has only the records that match ${index?.where}: add that to the condition${gaps}`,
     { index: name },
   );
 }

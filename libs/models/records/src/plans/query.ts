@@ -1,4 +1,4 @@
-import { type Condition, EVERYTHING } from '../conditions/condition';
+import { type Condition, EVERYTHING, narrowsNothing, NOTHING } from '../conditions/condition';
 import { checkFieldName, conditionOf } from '../conditions/operators';
 import { type DividedCondition, hasTestsOf, ownPartsOf, type RelatedCondition } from '../conditions/related-condition';
 import { isCompound } from '../conditions/unclear-paths';
@@ -15,6 +15,8 @@ export interface Query {
   readonly condition: Condition;
   /** Parts with `has`, which must hold too. Absent if there are none. */
   readonly related?: readonly RelatedCondition<Relation>[] | undefined;
+  /** As in `DividedCondition`. */
+  readonly hasEmptySearch?: true;
   /** Empty if any order will do. */
   readonly sort: readonly SortField[];
   /** Relations whose results `sort` names, with only the fields that it needs. */
@@ -81,7 +83,11 @@ export function queryOf(layout: Layout, where: unknown, options: unknown = {}): 
 }
 
 /** Does the same for a condition that is checked already. */
-export function queryWith(layout: Layout, { condition, related }: DividedCondition<Relation>, options: unknown): Query {
+export function queryWith(
+  layout: Layout,
+  { condition, related, hasEmptySearch }: DividedCondition<Relation>,
+  options: unknown,
+): Query {
   return naming(layout.name, () => {
     if (!isPlain(options)) throw new QueryError(`the options of find are ${describe(options)}: pass an object`);
     const { sort = {}, select, scan = false, index } = options;
@@ -100,6 +106,7 @@ export function queryWith(layout: Layout, { condition, related }: DividedConditi
       select: select === undefined ? undefined : selectOf(select),
       scan,
       index,
+      ...(hasEmptySearch === true && { hasEmptySearch }),
     };
     return related.length === 0 ? query : { ...query, related };
   });
@@ -108,6 +115,17 @@ export function queryWith(layout: Layout, { condition, related }: DividedConditi
 /** Returns all that a query asks of a record's own fields, also beside a `has` in an `anyOf`. The result is no test of a record. */
 export function wholeConditionOf({ condition, related = [] }: Pick<Query, 'condition' | 'related'>): Condition {
   return related.length === 0 ? condition : { kind: 'all', parts: [condition, ...ownPartsOf(related)] };
+}
+
+/** Reports whether a query selects all records, or all that have a text, whatever the related collections hold. */
+export function selectsAll({ condition, related = [] }: Query): boolean {
+  const holds = (part: RelatedCondition<Relation>): boolean => {
+    if ('parts' in part) return part.kind === 'all' ? part.parts.every(holds) : part.parts.some(holds);
+    return part.kind === 'own'
+      ? narrowsNothing(part.condition)
+      : part.isNegated && part.relation.query.condition === NOTHING;
+  };
+  return narrowsNothing(condition) && related.every(holds);
 }
 
 export function sortsByRelation({ sort }: Query): boolean {

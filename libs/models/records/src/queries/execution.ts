@@ -156,7 +156,8 @@ export class Execution {
     // A page of a search keeps only its best matches, however many a person's words find.
     const isPageOfSearch =
       goal.keep !== undefined && !sortsByRelation(plan.query) && wordsTestsOf(wholeConditionOf(plan.query)).length > 0;
-    const isCounted = isLimited(plan) && !isPageOfSearch;
+    // Without `sort`, the order only serves to merge the parents of the records that lead.
+    const isCounted = isLimited(plan) && !isPageOfSearch && plan.query.sort.length > 0;
     if (isCounted && count > WASTE.max) throw await this.tooMuch('sort');
     if (matches.reduce((sum, match) => sum + sizeOf(match), this.steps.heldBytes) > SORTED_BYTES_MAX)
       throw await this.tooMuch('sort', `over ${SORTED_BYTES_MAX >> 20} MiB of`);

@@ -31,10 +31,13 @@ export function linkOf({ parentFields }: Pick<Relation, 'parentFields'>, parent:
     const doubt = doubtAbout(parent, field);
     if (doubt !== undefined) throw new FieldError(field, doubt);
     const elements = elementsAt(parent, { field, ignoreCase: false });
-    const distinct = elements.length === 1 ? elements : [...new Set(elements)];
-    return distinct.filter((element) => element !== NULL && element !== UNSORTABLE);
+    return elements.length === 1 && joins(elements[0] as Packed) ? elements : [...new Set(elements)].filter(joins);
   });
   return link.some(({ length }) => length === 0) ? undefined : link;
+}
+
+function joins(element: Packed): boolean {
+  return element !== NULL && element !== UNSORTABLE;
 }
 
 /** A link combines each value of one field with each value of another. Across the elements of an array, that would name strangers. */
@@ -62,6 +65,8 @@ function sharedSteps(paths: readonly string[]): { readonly step: string; readonl
 
 /** Returns a text that only equal links share. */
 export function linkText(link: Link): string {
+  const [first, second] = link;
+  if (first?.length === 1 && second === undefined) return first[0] as Packed;
   return link.map((elements) => elements.join('')).join(NULL);
 }
 

@@ -163,7 +163,10 @@ function conditionWithRelations(where: unknown): DividedCondition<Relation> {
   return condition;
 }
 
-function hasTestOf([call, options = {}, ...surplus]: readonly unknown[]): Pick<HasTest<Relation>, 'relation' | 'lead'> {
+function hasTestOf([call, options = {}, ...surplus]: readonly unknown[]): Pick<
+  HasTest<Relation>,
+  'relation' | 'lead'
+> & { readonly hasEmptySearch: boolean } {
   const given = relationIn(call);
   if (given?.kind !== 'one' && given?.kind !== 'many')
     throw new QueryError("has takes one or many, as in has(one(users, { id: 'authorId' }, { where }))");
@@ -176,7 +179,11 @@ function hasTestOf([call, options = {}, ...surplus]: readonly unknown[]): Pick<H
       "has has one option, lead, which is 'parent' or 'related'; pass a condition as where of the relation",
     );
   const query = { ...given.query, sort: [], select: undefined, shown: undefined, uses: [] };
-  return { relation: { ...given, query, kind: 'countOf', select: undefined, include: [], limit: 1 }, lead };
+  return {
+    relation: { ...given, query, kind: 'countOf', select: undefined, include: [], limit: 1 },
+    lead,
+    hasEmptySearch: query.hasEmptySearch === true,
+  };
 }
 
 /** The query of a relation runs for each parent, and would read all related records of its own `has` each time. */

@@ -18,11 +18,24 @@ export function relationNamedBy(include: readonly Relation[], path: string): Rel
  * @throws {SynodError} `invalid-argument` for a path that does not lead to one value
  */
 export function withSortRelations(layout: Layout, query: Query, include: readonly Relation[]): Query {
+  for (const { field } of query.sort) checkOneMeaning(layout, include, field);
   const sort = query.sort.map((order) =>
     order.relevance === undefined && relationNamedBy(include, order.field) ? { ...order, isRelated: true } : order,
   );
   const paths = sort.flatMap(({ field, isRelated }) => (isRelated === true ? field : []));
   return paths.length === 0 ? query : { ...query, sort, sortRelations: narrowedTo(layout, include, paths, '') };
+}
+
+/** Refuses `author.name` if the relation `author` joins by `author.id`. The stored object and the related record may both have that field. */
+function checkOneMeaning(layout: Layout, include: readonly Relation[], path: string): void {
+  const relation = include.find(({ name }) => path.startsWith(`${name}.`));
+  if (relation === undefined || relationNamedBy(include, path) !== undefined) return;
+  if (include.some(({ parentFields }) => parentFields.includes(path))) return;
+  throw layout.error(
+    'invalid-argument',
+    `the sort by ${JSON.stringify(path)} can mean the stored field or the relation ${JSON.stringify(relation.name)}: give the relation another name`,
+    { field: path },
+  );
 }
 
 /** Returns the kind of the relation whose own result a path names; undefined for a field of a related record. */
@@ -34,6 +47,7 @@ export function kindAt(relations: readonly Relation[], path: string): Relation['
 
 /** @param above path of the relations' parent in the sort */
 function narrowedTo(layout: Layout, include: readonly Relation[], paths: readonly string[], above: string): Relation[] {
+  for (const path of paths) checkOneMeaning(layout, include, path);
   return include.flatMap((relation) => {
     const { name, kind, query } = relation;
     const own = paths.filter((path) => relationNamedBy(include, path) === relation);

@@ -1,6 +1,5 @@
 import {
   decidingRelations,
-  elementsAt,
   type Fields,
   isUnclear,
   type JoinedRow,
@@ -11,8 +10,10 @@ import {
   type Relation,
   relationsReadBy,
   type Selection,
+  topNamesOf,
   unionOf,
 } from '@synod/records';
+import { isSame } from '../../schema/paths';
 import { contextOf, type Target } from '../relations/target';
 import type { Dependency } from './dependency';
 import type { Transition } from './transitions';
@@ -47,12 +48,14 @@ function decidingDependencies(relation: Relation<Target>): Dependency[] {
   const { kind, query, fields } = relation;
   const { condition } = query;
   const isMatch = (record: Fields | undefined): record is Fields => record !== undefined && matches(condition, record);
-  const linkOf = (record: Fields): string =>
-    JSON.stringify(fields.map((field) => elementsAt(record, { field, ignoreCase: false })));
+  // Two paths into one array must meet in one element, so their values alone do not tell the link.
+  const joining = fields.flatMap(topNamesOf);
   const affects = ({ before, after }: Transition): boolean => {
     if ([before, after].some((record) => record !== undefined && isUnclear(condition, record))) return true;
     if (!isMatch(before) || !isMatch(after)) return isMatch(before) || isMatch(after);
-    return kind !== 'countOf' || query.related !== undefined || linkOf(before) !== linkOf(after);
+    return (
+      kind !== 'countOf' || query.related !== undefined || joining.some((name) => !isSame(before[name], after[name]))
+    );
   };
   const own: Dependency = { condition, places: [], absorb: (transitions) => !transitions.some(affects) };
   return [own, ...relationsReadBy(relation).flatMap(decidingDependencies)];

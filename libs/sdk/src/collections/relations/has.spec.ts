@@ -1,7 +1,7 @@
 import type { AnyRecord, Collection } from '../../api/collections';
 import type { Synod } from '../../api/synod';
 import { inMemory } from '../../testing/memory-collections';
-import { allOf, anyOf, not, some } from '../operators';
+import { allOf, anyOf, hasWords, not, oneOf, some } from '../operators';
 import { ref } from '../rules/ref';
 import { countOf, has, many, maxOf, one, sumOf } from './builders';
 
@@ -135,6 +135,19 @@ it(
         'cannot sort by "ordered.at"',
       ],
       [() => orders.find({}, { include: { german }, sort: { german: 'asc' } }), 'cannot sort by "german"'],
+      [() => orders.find(anyOf({}, test)).deleteMany(), 'selects all records'],
+      [
+        () => orders.find(not(has(many(customers, { id: 'customerId' }, { where: { id: oneOf([]) } })))).deleteMany(),
+        'selects all records',
+      ],
+      [
+        () => orders.find(not(has(many(customers, { id: 'customerId' }, { where: { name: hasWords(' ') } })))),
+        'a search under not has no word',
+      ],
+      [
+        () => orders.find({}, { include: { by: one(customers, { id: 'by.id' }) }, sort: { 'by.country': 'asc' } }),
+        'give the relation another name',
+      ],
       [() => sumOf(orders, { customerId: 'id' }, {} as never), 'needs the name of a field'],
       [
         () => customers.find({}, { include: { a: sumOf(orders, { customerId: 'id' }, 'status') } }).first(),
@@ -142,5 +155,70 @@ it(
       ],
     ];
     for (const [call, text] of cases) await expect(Promise.resolve().then(call)).rejects.toThrow(text);
+  }),
+);
+
+it(
+  'a bulk deletion takes along the descendants that match its has, whatever the batches',
+  inMemory(async ({ synod }) => {
+    const banned = await synod.collection('banned', { key: ['id'] });
+    const replies = await synod.collection('replies', {
+      key: ['id'],
+      references: { up: ref('replies', { id: 'up' }) },
+    });
+    await banned.put({ id: 'eve' });
+    await fill(replies, 260, (id) => ({ by: 'eve', up: id === 259 ? 0 : null }));
+    expect(await replies.find(has(one(banned, { id: 'by' }))).deleteMany()).toMatchObject({ changed: 260 });
+  }),
+);
+
+it(
+  'a bulk change that could change what its has finds needs a transaction',
+  inMemory(async ({ synod }) => {
+    const staff = await synod.collection('staff', { key: ['id'] });
+    await fill(staff, 3, () => ({ boss: 0, team: 'a' }));
+    const inTeam = has(one(staff, { id: 'boss' }, { where: { team: 'a' } }));
+    const query = staff.find(inTeam);
+    for (const call of [
+      () => query.updateMany({ team: 'b' }),
+      () => query.updateMany((each) => each),
+      () => query.deleteMany(),
+    ])
+      await expect(call()).rejects.toThrow('run it in a transaction');
+    expect(await query.updateMany({ floor: 2 })).toMatchObject({ changed: 3 });
+    expect(await synod.transaction((tx) => staff.in(tx).find(inTeam).updateMany({ team: 'b' }))).toMatchObject({
+      changed: 3,
+    });
+    expect(await staff.find(not(has(many(staff, { boss: 'id' })))).deleteMany()).toMatchObject({ changed: 2 });
+  }),
+);
+
+it(
+  'a live count follows a value that moves to another element of an array',
+  inMemory(async ({ synod }) => {
+    const [spots, routes] = [
+      await synod.collection('spots', { key: ['x', 'y'] }),
+      await synod.collection('routes', { key: ['id'] }),
+    ];
+    await spots.put({ x: 1, y: 2 });
+    await routes.put({
+      id: 1,
+      stops: [
+        { x: 3, y: [4, 2] },
+        { x: 1, y: 6 },
+      ],
+    });
+    const counts: number[] = [];
+    for await (const count of spots.find(has(many(routes, { 'stops.x': 'x', 'stops.y': 'y' }))).liveCount()) {
+      if (counts.push(count) === 2) break;
+      await routes.put({
+        id: 1,
+        stops: [
+          { x: 3, y: 4 },
+          { x: 1, y: [2, 6] },
+        ],
+      });
+    }
+    expect(counts).toEqual([0, 1]);
   }),
 );

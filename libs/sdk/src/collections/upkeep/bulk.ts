@@ -8,9 +8,7 @@ import {
   type Edit,
   isPlain,
   jsonOf,
-  matches,
   type Place,
-  type Plan,
   plannedWrite,
   type Query,
   progressPlace,
@@ -31,8 +29,9 @@ import { argumentOf, updatedDraft } from '../writes/draft';
 import { checkErasesNothing, checkLeavesNoDoubt } from '../writes/erasures';
 import { type Decide, Decisions } from './decisions';
 import { isRefusal, Rehearsal } from './dry-run';
+import { checkStableDeletion, checkStableUpdate, selfRelationsOf } from './self-relations';
 import { Sweep } from './sweep/sweep';
-import type { Counts, SweepTask } from './sweep/task';
+import type { Counts, RowFilter, SweepTask } from './sweep/task';
 import { refuseSelected } from '../writes/selected-writes';
 
 type BulkTask = Omit<SweepTask, 'progressAt' | 'isRefusal' | 'onCounts' | 'onProgress'>;
@@ -80,6 +79,7 @@ export async function updateMany(
 ): Promise<BulkProgress> {
   const { query } = selection;
   const decide = bulkDecision(context, query, changeOf(context, given));
+  checkStableUpdate(context, query, given);
   const nextCall = beginSteps(context, options, [...OPTIONS, 'concurrency', 'dryRun']);
   const { concurrency = Infinity } = options;
   if (concurrency !== Infinity) checkInteger(concurrency, 'concurrency', 1);
@@ -114,6 +114,7 @@ export async function deleteMany(
   guard?: (tx: Pick<TransactionRows, 'read'>) => Promise<void>,
 ): Promise<BulkProgress> {
   const { query } = selection;
+  checkStableDeletion(context, query);
   const nextCall = beginSteps(context, options, OPTIONS);
   if (query.related !== undefined) await openTargets(context, selection, nextCall());
   const task: BulkTask = {
@@ -121,9 +122,10 @@ export async function deleteMany(
     // A conditional write cannot check that a range has no children.
     needsTransactions: ({ referrers }) => referrers !== undefined,
     plan: (row) => plannedWrite(context, context.layout.placeOf(row.key), row, { draft: undefined }),
-    async visit(tx, rows, _definition, plan) {
+    async visit(tx, rows, _definition, stillMatching) {
       await guard?.(tx);
-      return deleteBatch(context, tx, rows, plan);
+      // A child must not match only because of this batch.
+      return deleteBatch(context, tx, rows, selfRelationsOf(context, query).length === 0 ? stillMatching : undefined);
     },
   };
   return editMany(context, task, nextCall, options);
@@ -137,12 +139,11 @@ async function deleteBatch(
   { layout }: Context,
   tx: TransactionRows,
   rows: readonly Row[],
-  plan: Plan,
+  stillMatching: RowFilter | undefined,
 ): Promise<number> {
   const places = new Set(rows.map(({ key }) => layout.placeOf(key)));
-  const takesAlong = (child: Row): boolean => {
-    // A child's relations are not at hand here, so it waits for its own turn.
-    const isMatch = plan.query.related === undefined && matches(plan.query.condition, recordOf(child));
+  const takesAlong = async (child: Row): Promise<boolean> => {
+    const isMatch = (await stillMatching?.([child]))?.[0] !== undefined;
     if (isMatch) places.add(layout.placeOf(child.key));
     return isMatch;
   };

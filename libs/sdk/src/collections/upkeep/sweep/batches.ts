@@ -15,7 +15,7 @@ import { type Context, hasKind } from '../../context';
 import { contextOf, relationsIn, type Target } from '../../relations/target';
 import { newestRow } from '../../writes/single-write';
 import type { SameCollection } from './same-collection';
-import { matching, matchingWith, present, type Progress, progressIn, type SweepTask } from './task';
+import { matching, matchingWith, present, type Progress, progressIn, type RowFilter, type SweepTask } from './task';
 
 export interface BatchParts {
   readonly context: Context;
@@ -258,9 +258,10 @@ export class Batches {
           const related = contextOf(target);
           return readRelated(related.reader, new TransactionRows(related, buffered).view());
         });
-        const rows = await matchingWith(relations, layout, plan, read);
+        const stillMatching: RowFilter = (given) => matchingWith(relations, layout, plan, given);
+        const rows = await stillMatching(read);
         const count = await this.readyCount(rows);
-        const changed = await task.visit(tx, present(rows.slice(0, count)), definition, plan);
+        const changed = await task.visit(tx, present(rows.slice(0, count)), definition, stillMatching);
         // A transaction has room for more index entries, but such a commit holds up the shard's other writers.
         if (count > 1 && buffered.size.rowCount > TRANSACTION_KEYS_MAX) throw tooLarge('the batch has too many rows');
         const next = this.advanced(batch[count - 1], count, changed);

@@ -3,6 +3,7 @@ import {
   ALL_RECORDS,
   conditionText,
   continuedPlan,
+  type Definition,
   Execution,
   hasFilter,
   keepsPositions,
@@ -11,6 +12,7 @@ import {
   rehearse,
   relatedText,
   storedRangeOf,
+  withoutGaps,
 } from '@synod/records';
 import { type Call, crc32, pause } from '@synod/runtime';
 import { BATCH, SnapshotView } from '@synod/store-client';
@@ -103,7 +105,7 @@ export class Sweep {
     const nowTs = await store.timestamps.nextFor(this.nextCall());
     const now = new SnapshotView(store.reader, nowTs, this.nextCall);
     const [definitionRow] = await now.read([layout.prefix]);
-    const best = planOf(layout, await this.collection.definitionIn(definitionRow), this.task.query);
+    const best = this.planFor(await this.collection.definitionIn(definitionRow), stored);
     const { choice } = best;
     const progress = stored ?? this.firstProgress(best, nowTs);
     if (progress.query !== this.checksumOf(best, progress))
@@ -147,6 +149,14 @@ export class Sweep {
       if (hasKind(error, 'expired') && hasFirst && !(await this.isFirstSnapshot(firstTs))) return undefined;
       throw error;
     }
+  }
+
+  /** Old data: work that release 0.5.0 has begun goes on with its stricter search. */
+  private planFor(definition: Definition, stored: Progress | undefined): Plan {
+    const { query } = this.task;
+    const best = planOf(this.context.layout, definition, query);
+    if (stored === undefined || stored.query === this.checksumOf(best, stored)) return best;
+    return planOf(this.context.layout, definition, { ...query, condition: withoutGaps(query.condition) });
   }
 
   private firstProgress(plan: Plan, readTs: Timestamp): Progress {

@@ -37,7 +37,7 @@ export interface SweepTask {
   /** Plans the change of a prepared record by the known definition. Returns undefined if it needs a transaction, or is refused. */
   plan(row: Row): PlannedWrite | 'unchanged' | undefined;
   /** Handles the records of a batch that still match, in its transaction, and returns the number of changed records. */
-  visit(tx: TransactionRows, rows: readonly Row[], definition: Definition, plan: Plan): Promise<number>;
+  visit(tx: TransactionRows, rows: readonly Row[], definition: Definition, stillMatching: RowFilter): Promise<number>;
   /** Reports whether an error is about one record, so that a smaller batch may end before that record. */
   readonly isRefusal?: (error: unknown) => boolean;
   /** Notes the counts after each batch. */
@@ -45,6 +45,9 @@ export interface SweepTask {
   /** Callback of the application. Only if there is one are the records counted in advance. */
   readonly onProgress?: ((progress: BulkProgress) => void) | undefined;
 }
+
+/** Function that replaces the rows that do not match the query in the present transaction by undefined. */
+export type RowFilter = (rows: readonly (Row | undefined)[]) => Promise<(Row | undefined)[]>;
 
 export type Counts = Pick<BulkProgress, 'visited' | 'changed'>;
 
