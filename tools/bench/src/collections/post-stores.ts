@@ -74,13 +74,13 @@ export async function mongoBlog(client: MongoClient): Promise<BlogStore> {
   return {
     load: (name, batch) => db.collection(name).insertMany(batch),
     page: (topic) => posts.aggregate<ListedPost>([{ $match: { topic } }, ...stages]).toArray(),
+    // With $unwind before the second $match, MongoDB takes several times as long.
     postsFrom: (country, until) =>
       posts
         .aggregate<Post>([
           { $match: { at: { $lte: until } } },
           { $sort: { at: -1 } },
           { $lookup: { from: 'authors', localField: 'authorId', foreignField: '_id', as: 'author' } },
-          ...(process.env['UNWIND'] ? [{ $unwind: '$author' }] : []),
           { $match: { 'author.country': country } },
           { $limit: PAGE },
           { $unset: 'author' },

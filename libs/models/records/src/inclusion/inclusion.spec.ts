@@ -2,7 +2,7 @@ import { CollectionReader } from '../collection-reader';
 import { conditionText } from '../conditions/condition';
 import { conditionOf } from '../conditions/operators';
 import type { Fields } from '../record-json';
-import { ArrayCollection } from '../testing/array-collection';
+import { ArrayCollection, type Indexes } from '../testing/array-collection';
 import { encodeElement, NULL, unpacked } from '../tuple';
 import { Inclusion, joinedRecord } from './inclusion';
 import { decodeLinks, encodeLinks } from '../queries/link-steps';
@@ -143,4 +143,24 @@ it('a node refuses malformed links', () => {
     ...tuples.map((tuple) => linksOf(['a', 'b'], tuple)),
   ];
   for (const links of malformed) expect(() => decodeLinks(links)).toThrow('malformed or too large');
+});
+
+it('one pass counts for the parents with few children, and leaves the others to their walks', async () => {
+  const sizes = [3, 0, 2, 500, 1];
+  const records = sizes.flatMap((size, parent) =>
+    Array.from({ length: size }, (_, at) => ({
+      id: 1_000 * parent + at,
+      parent,
+      tags: parent === 2 ? ['a', 'b'] : 'a',
+    })),
+  );
+  for (const indexes of [
+    BY_PARENT,
+    { byTags: ['parent', 'tags'] },
+    { down: { fields: ['parent'], descending: ['parent'] } },
+  ] as Indexes[]) {
+    const children = new ArrayCollection(indexes, records);
+    expect(await include(children, 5, 'countOf')).toEqual(sizes);
+    expect(await include(children, 5, 'countOf', { limit: 2 })).toEqual([2, 0, 2, 2, 1]);
+  }
 });

@@ -11,7 +11,7 @@ import { runCountOf, STEP_RUNS_MAX } from '../plans/source';
 import { Execution, stepsOf } from '../queries/execution';
 import { MergedSteps } from '../queries/merged-steps';
 import type { QueryScope, Steps } from '../queries/plan-steps';
-import type { Goal, Match, StepLimits, StepResult } from '../queries/step';
+import { type Goal, type Match, NO_RESULT, type StepLimits, type StepResult } from '../queries/step';
 import { type Link, linkOf, reachOf, valuesOf, withValues } from '../relations/links';
 import { checkSingleMatch } from '../relations/single-match';
 import { type Packed, packed, splitTuple } from '../tuple';
@@ -165,7 +165,7 @@ class ChainedSteps implements Steps {
       this.current = stepsOf(scope, plan, this.goal);
       this.begunCount++;
     }
-    const result = (await this.current?.step(limits)) ?? NO_RESULT;
+    const result = (await this.current?.step(limits)) ?? { ...NO_RESULT, matches: [] };
     if (result.resume === undefined) this.current = undefined;
     const matches = plans.length > 1 ? result.matches.filter((match) => this.isNew(match)) : result.matches;
     const resume = result.resume ?? (this.begunCount < plans.length ? { group: '', run: 0, place: '' } : undefined);
@@ -181,13 +181,3 @@ class ChainedSteps implements Steps {
     return isNew;
   }
 }
-
-const NO_RESULT: StepResult = {
-  matches: [],
-  subtotals: [],
-  count: 0,
-  rejected: 0,
-  sorted: 0,
-  isGroupOpen: false,
-  resume: undefined,
-};

@@ -8,9 +8,10 @@ import { Holder } from './pushdown/holder';
 import { parseStored, stringifyRecord } from '../record-json';
 import { withValues } from '../relations/links';
 import { placeInKey, readPlaces, type StepView } from '../step-view';
-import { packed } from '../tuple';
+import { encodeElement, packed } from '../tuple';
+import { countByValue } from './link-counts';
 import { encodeResults, type StepLinks, stepLinks } from './link-steps';
-import { type Match, readMatch, type StepResult, writeMatch } from './step';
+import { type Match, NO_RESULT, readMatch, type StepResult, writeMatch } from './step';
 import type { StepRecord } from './step-record';
 import { check, type RemoteStep } from './step-text';
 import { Walk } from './walk';
@@ -68,18 +69,26 @@ async function runLinks(
 ): Promise<Buffer> {
   const all = { examined: 0, sample: [] as Walk['sample'] };
   let hasBegun = false;
+  const planFor = (values: readonly unknown[][]): Plan | undefined =>
+    chosenPlan(definition, { ...query, condition: withValues(query.condition, links.fields, values) }, choice);
+  const begin = (plan: Plan): void => {
+    if (record === undefined || hasBegun) return;
+    hasBegun = true;
+    record.began(plan, goal, all);
+    record.shape = `include ${record.shape}`;
+  };
+  const counted = goal.output === 'count' ? await countTogether(view, layout, links, planFor, all) : undefined;
+  const first = counted && planFor(links.values[0] as unknown[][]);
+  if (first !== undefined) begin(first);
   const results = await stepLinks(links, async (values) => {
-    const condition = withValues(query.condition, links.fields, values);
-    const plan = chosenPlan(definition, { ...query, condition }, choice);
+    const count = counted?.(values);
+    if (count !== undefined) return { result: { ...NO_RESULT, count: Math.min(count, limits.wanted) }, work: 0 };
+    const plan = planFor(values);
     if (plan === undefined || !fitsOneStep(plan)) {
       if (view.isLate?.() === true) await view.pause?.();
       return { result: undefined, work: 0 };
     }
-    if (record !== undefined && !hasBegun) {
-      hasBegun = true;
-      record.began(plan, goal, all);
-      record.shape = `include ${record.shape}`;
-    }
+    begin(plan);
     if (hasManyRanges(plan)) await view.pause?.();
     const walk = new Walk(view, layout, plan, goal, undefined, 'parent');
     const result = await walk.step(limits);
@@ -95,6 +104,26 @@ async function runLinks(
     record.returned = found.reduce((sum, { matches }) => sum + (goal.output === 'records' ? matches.length : 1), 0);
   }
   return encodeResults(results);
+}
+
+/** Counts for parents that differ in one value of one field. Returns the function that gives a parent's count, if that is known then. */
+async function countTogether(
+  view: StepView,
+  layout: Layout,
+  { fields, values }: StepLinks,
+  planFor: (values: readonly unknown[][]) => Plan | undefined,
+  all: { examined: number },
+): Promise<((link: readonly unknown[][]) => number | undefined) | undefined> {
+  if (values.length < 2 || values.some((link) => link.some(({ length }) => length > 1))) return undefined;
+  const union = fields.map((_, at) => values.map((link) => link[at]?.[0]));
+  const differs = (list: readonly unknown[]): boolean => list.some((value) => value !== list[0]);
+  const at = union.findIndex(differs);
+  const plan = at >= 0 && at === union.findLastIndex(differs) ? planFor(union) : undefined;
+  if (plan === undefined) return undefined;
+  if (hasManyRanges(plan)) await view.pause?.();
+  const { counts, examined } = await countByValue(view, layout, plan, fields[at] as string);
+  all.examined += examined;
+  return (link) => counts.get(encodeElement(link[at]?.[0], ''));
 }
 
 function hasManyRanges({ sources }: Plan): boolean {

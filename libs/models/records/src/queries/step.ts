@@ -51,6 +51,17 @@ export interface StepResult {
   readonly resume: Mark | undefined;
 }
 
+/** Last step of a call, which has found nothing. */
+export const NO_RESULT: StepResult = {
+  matches: [],
+  subtotals: [],
+  count: 0,
+  rejected: 0,
+  sorted: 0,
+  isGroupOpen: false,
+  resume: undefined,
+};
+
 /** Cost of the steps of one call. It travels in the mark, because a node keeps nothing between two steps. */
 export interface Spent {
   readonly timeUs: number;
