@@ -97,7 +97,7 @@ export function orderText(order: SortField): string {
 /** Converts a sort into JSON for another process. */
 export function encodeSort(sort: readonly SortField[]): Record<string, unknown> {
   return Object.fromEntries(
-    sort.map((order) => {
+    sort.map((order): [string, unknown] => {
       const { relevance } = order;
       if (relevance) return [order.field, ['relevance', Object.fromEntries(relevance.weights), relevance.terms]];
       const name = order.isDescending ? 'desc' : 'asc';

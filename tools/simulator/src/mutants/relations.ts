@@ -2,7 +2,7 @@ import type { Mutant } from './mutant';
 
 const COLLECTIONS = 'libs/sdk/src/collections';
 const RECORDS = 'libs/models/records/src';
-const JOINS = 'tools/simulator/src/queries/joins.sim.spec.ts';
+const HAS = `${COLLECTIONS}/relations/has.spec.ts`;
 const TESTS = `${COLLECTIONS}/relations/relations.spec.ts`;
 
 export const RELATION_MUTANTS: readonly Mutant[] = [
@@ -40,7 +40,7 @@ export const RELATION_MUTANTS: readonly Mutant[] = [
     file: `${COLLECTIONS}/upkeep/sweep/batches.ts`,
     find: 'await stillMatching(read)',
     replace: 'matching(plan, read)',
-    test: { file: JOINS, title: 'a bulk change skips a record that gains a related record before its turn' },
+    test: { file: HAS, title: 'a bulk change skips a record that loses its related record before its turn' },
   },
   {
     name: 'shares-repeat-a-parent',
@@ -61,6 +61,18 @@ export const RELATION_MUTANTS: readonly Mutant[] = [
     file: `${COLLECTIONS}/live/related.ts`,
     find: 'return isMatch(before) || isMatch(after);',
     replace: 'return isMatch(after);',
-    test: { file: JOINS, title: 'a live query follows a related record that comes, changes and goes' },
+    test: { file: HAS, title: 'a live query follows a related record that comes, changes and goes' },
+  },
+  {
+    name: 'pass-counts-an-unfinished-parent',
+    area: 'collections',
+    breaks: 'One pass counts only for the parents whose entries it has read to the end.',
+    file: `${RECORDS}/queries/link-counts.ts`,
+    find: 'value >= last',
+    replace: 'value > last',
+    test: {
+      file: `${RECORDS}/inclusion/inclusion.spec.ts`,
+      title: 'one pass counts for the parents with few children, and leaves the others to their walks',
+    },
   },
 ];

@@ -45,7 +45,7 @@ export const STORED_FIELD_MUTANTS: readonly Mutant[] = [
     area: 'collections',
     breaks: 'A copy stands for its record only if it has the sorted fields.',
     file: `${RECORDS}/plans/source.ts`,
-    find: '[...uses, ...order.map(({ field }) => field)]',
+    find: '[...uses, ...sortedPathsOf(order)]',
     replace: 'uses',
     test: { file: TESTS, title: 'reads the records for a field that the index lacks' },
   },
@@ -65,7 +65,7 @@ export const STORED_FIELD_MUTANTS: readonly Mutant[] = [
     name: 'transaction-returns-a-stale-copy',
     area: 'collections',
     breaks: 'The loop of a transaction gets the records, with its own later writes.',
-    file: `${RECORDS}/queries/walk.ts`,
+    file: `${RECORDS}/queries/record-needs.ts`,
     find: '!mayBeStale && ',
     replace: '',
     test: {

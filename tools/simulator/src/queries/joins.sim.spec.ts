@@ -174,27 +174,3 @@ it(
     expect(await customers.find({ isIdle: true }, { select: ['id'] }).toArray()).toEqual([{ id: 0 }, { id: 1 }]);
   }),
 );
-
-it(
-  'a live query follows a related record that comes, changes and goes',
-  onCluster(async ({ synod, sleep }) => {
-    const customers = await synod.collection('customers', { key: ['id'] });
-    const orders = await synod.collection('orders', { key: ['id'] });
-    await customers.insertMany([{ id: 1 }, { id: 2 }]);
-    const end = new AbortController();
-    const shown: unknown[] = [];
-    const query = customers.find(has(many(orders, { customerId: 'id' }, { where: { isOpen: true } })));
-    const follow = async () => {
-      for await (const { records } of query.live({ signal: end.signal })) shown.push(records.map(({ id }) => id));
-    };
-    const following = follow();
-    for (const change of [{ customerId: 1 }, { customerId: 2 }, { customerId: 2, isOpen: false }]) {
-      await sleep(1_000);
-      await orders.put({ id: 1, isOpen: true, ...change });
-    }
-    await sleep(1_000);
-    end.abort();
-    await following;
-    expect(shown).toEqual([[], [1], [2], []]);
-  }),
-);

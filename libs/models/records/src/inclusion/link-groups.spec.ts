@@ -7,7 +7,6 @@ import { linkCondition, linkOf } from '../relations/links';
 import { RelationCall, selectionOf } from '../relations/relation';
 import type { RowView } from '../row-view';
 import { ArrayCollection, type Indexes } from '../testing/array-collection';
-import type { Aggregation } from '../totals/aggregation';
 import { Totals } from '../totals/totals';
 import { groupsOf, type LinkGroup } from './link-groups';
 import { goalOf, type LinkReader } from './link-reader';
@@ -29,7 +28,7 @@ function relationOf(children: ArrayCollection, kind: Relation['kind'], ...operan
 function readersOf(relation: Relation, parents: readonly Fields[]) {
   const { output } = goalOf(relation);
   return parents.map((parent) => {
-    const totals = typeof output === 'object' ? new Totals(output as Aggregation) : undefined;
+    const totals = typeof output === 'object' ? new Totals(output) : undefined;
     const ids: unknown[] = [];
     const reader: LinkReader = {
       link: linkOf(relation, parent)!,

@@ -151,8 +151,7 @@ class RelatedSteps implements Steps {
     const needsOrder = output === 'records' || output === 'keys' || after !== undefined;
     const sort = this.sortsHere || !needsOrder ? [] : lead === undefined || query.sort.length > 0 ? query.sort : order;
     const select = output === 'records' ? query.select : [];
-    const { checkBy: _, ...unchecked } = query;
-    return alsoSelecting({ ...unchecked, related: undefined, sort, select }, paths);
+    return alsoSelecting({ ...query, related: undefined, sort, select }, paths);
   }
 
   /** Estimates the number of candidates that give some matches. A step that wants none only completes its group. */

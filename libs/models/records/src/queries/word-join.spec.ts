@@ -106,7 +106,7 @@ describe('beside an index that narrows the query', () => {
     ['ord', true, 10_600],
   ])('a search for %j reads few records, at a node and in a transaction; prefix: %s', async (text, prefix, rowsMax) => {
     const plan = things.plan({ customer: 7, text: { $hasWords: text, $prefix: prefix } });
-    const { delegate: _, ...rows } = things.view;
+    const rows: RowView = { read: (keys) => things.view.read(keys), scan: (...args) => things.view.scan(...args) };
     for (const view of [things.view, { ...rows, isWritable: true }]) {
       things.work.rows = 0;
       expect(await countMatches({ view, layout: things.layout }, plan)).toBe(6);

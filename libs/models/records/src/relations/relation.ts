@@ -30,7 +30,7 @@ import {
   wholeConditionOf,
   withoutVersions,
 } from '../plans/query';
-import { type Fields, isPlain } from '../record-json';
+import { isPlain } from '../record-json';
 import { relationNamedBy, withSortRelations } from './sort-relations';
 
 /** Largest `include`. Relations count on all levels, also those of `has`. A record that several parents include counts for each. */
@@ -170,7 +170,7 @@ function hasTestOf([call, options = {}, ...surplus]: readonly unknown[]): Pick<
   const given = relationIn(call);
   if (given?.kind !== 'one' && given?.kind !== 'many')
     throw new QueryError("has takes one or many, as in has(one(users, { id: 'authorId' }, { where }))");
-  const { lead, ...others } = isPlain(options) ? options : ({ lead: null } as Fields);
+  const { lead, ...others } = isPlain(options) ? options : { lead: null };
   if (
     (lead !== undefined && lead !== 'parent' && lead !== 'related') ||
     Object.keys(others).length + surplus.length > 0

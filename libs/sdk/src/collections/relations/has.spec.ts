@@ -38,7 +38,7 @@ it(
       customers.find(has(ordered)),
     ];
     const leads = await Promise.all(queries.map(async (query) => (await query.explain()).has?.[0]?.lead));
-    expect(leads).toEqual([...Array(3).fill('related'), ...Array(6).fill('parent')]);
+    expect(leads).toEqual([...Array<string>(3).fill('related'), ...Array<string>(6).fill('parent')]);
     expect(await orders.find(has(german)).explain()).toMatchObject({
       reads: [{ index: 'byCustomer', ranges: ['customerId = "<customers.id>"'] }],
       has: [{ collection: 'customers', reads: [{ index: 'byCountry' }] }],
@@ -220,5 +220,42 @@ it(
       });
     }
     expect(counts).toEqual([0, 1]);
+  }),
+);
+
+it(
+  'a live query follows a related record that comes, changes and goes',
+  inMemory(async ({ synod, sleep }) => {
+    const { customers, orders } = await shop(synod, 0);
+    await fill(customers, 3, () => ({}));
+    const end = new AbortController();
+    const shown: unknown[] = [];
+    const query = customers.find(has(many(orders, { customerId: 'id' }, { where: { isOpen: true } })));
+    const follow = async () => {
+      for await (const { records } of query.live({ signal: end.signal })) shown.push(idsOf(records));
+    };
+    const following = follow();
+    for (const change of [{ customerId: 1 }, { customerId: 2 }, { customerId: 2, isOpen: false }]) {
+      await sleep(1_000);
+      await orders.put({ id: 1, isOpen: true, ...change });
+    }
+    await sleep(1_000);
+    end.abort();
+    await following;
+    expect(shown).toEqual([[], [1], [2], []]);
+  }),
+);
+
+it(
+  'a bulk change skips a record that loses its related record before its turn',
+  inMemory(async (client) => {
+    const { orders, german } = await shop(client.synod);
+    const theirs = await client.connect().collection('customers');
+    let moving: Promise<unknown> | undefined;
+    await orders.find(has(german)).updateMany(async (order) => {
+      await (moving ??= theirs.put({ id: 0, country: 'FR' }));
+      return { ...order, status: 'taxed' };
+    });
+    expect(idsOf(await orders.find({ status: 'taxed' }).toArray())).toEqual([1, 3]);
   }),
 );

@@ -100,7 +100,9 @@ function traceOf(name: string, value: unknown): string | undefined {
   if (value === null || typeof value === 'number') return `${value} ${name}`;
   if (isPlain(value)) return `record ${name}`;
   if (!Array.isArray(value))
-    return value === undefined ? undefined : `${typeof value} ${String(value).slice(0, TRACE_LENGTH_MAX)} ${name}`;
+    return value === undefined
+      ? undefined
+      : `${typeof value} ${String(value as string).slice(0, TRACE_LENGTH_MAX)} ${name}`;
   if (value.length === 0) return `no ${name}`;
   return isPlain(value[0]) ? `records ${name}` : undefined;
 }

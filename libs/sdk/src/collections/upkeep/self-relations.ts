@@ -1,15 +1,6 @@
 // A bulk change tests `has` again at each record's turn, and then sees its own earlier batches. If these can change the answer, the result
 // would depend on where a batch ends.
-import {
-  type Fields,
-  hasTestsOf,
-  isPlain,
-  type Query,
-  type Relation,
-  testsOf,
-  topNamesOf,
-  wholeConditionOf,
-} from '@synod/records';
+import { hasTestsOf, isPlain, type Query, type Relation, testsOf, topNamesOf, wholeConditionOf } from '@synod/records';
 import type { Context } from '../context';
 import type { Target } from '../relations/target';
 
@@ -37,7 +28,7 @@ export function checkStableDeletion(context: Context, query: Query): void {
 export function checkStableUpdate(context: Context, query: Query, change: unknown): void {
   const read = selfRelationsOf(context, query).flatMap(({ relation }) => pathsReadBy(relation).flatMap(topNamesOf));
   const isKnown = isPlain(change) && context.derive === undefined;
-  if (read.some((name) => !isKnown || Object.hasOwn(change as Fields, name)))
+  if (read.some((name) => !isKnown || Object.hasOwn(change, name)))
     throw refusal(context, ', or set only fields that the relation does not read');
 }
 
