@@ -2,6 +2,7 @@
 // A mark inside the record would show in logs and comparisons, so the marks lie outside:
 //   by identity   the record itself, and each related object or array. A spread copy of the record shares these.
 //   by key        the latest results of a connection. This finds a copy that has only a count or null, or that went through JSON.
+import { isDate } from 'node:util/types';
 import type { Row } from '@synod/messages';
 import {
   type Fields,
@@ -99,10 +100,10 @@ export function refuseIncluded(context: OpenCollection, record: unknown): void {
 function traceOf(name: string, value: unknown): string | undefined {
   if (value === null || typeof value === 'number') return `${value} ${name}`;
   if (isPlain(value)) return `record ${name}`;
-  if (!Array.isArray(value))
-    return value === undefined
-      ? undefined
-      : `${typeof value} ${String(value as string).slice(0, TRACE_LENGTH_MAX)} ${name}`;
+  if (typeof value === 'string') return `text ${value.slice(0, TRACE_LENGTH_MAX)} ${name}`;
+  if (typeof value === 'bigint' || typeof value === 'boolean') return `${typeof value} ${value} ${name}`;
+  if (isDate(value)) return `date ${value.getTime()} ${name}`;
+  if (!Array.isArray(value)) return undefined;
   if (value.length === 0) return `no ${name}`;
   return isPlain(value[0]) ? `records ${name}` : undefined;
 }
