@@ -3,7 +3,7 @@ import { prefixEnd, SynodError } from '@synod/runtime';
 import type { Timestamp } from '@synod/two-phase-commit';
 import { checkNotRestoring, type Declaration, decodeDefinition, type Definition } from './definition';
 import type { Layout } from './layout';
-import { type Plan, planOf } from './plans/planner';
+import { otherSidePlan, type Plan, planOf } from './plans/planner';
 import type { Query } from './plans/query';
 import { type QueryScope, WrongGuess } from './queries/plan-steps';
 import type { RowView } from './row-view';
@@ -34,6 +34,8 @@ export interface KnownDefinition {
   /** Stored form of the definition. */
   readonly value: Buffer;
 }
+
+type Work<T> = (scope: QueryScope, plan: Plan) => Promise<T>;
 
 /** Kinds of errors that another definition may spare a query. */
 const DEPEND_ON_INDEXES: readonly SynodError['kind'][] = ['not-found', 'failed-precondition', 'invalid-argument'];
@@ -95,7 +97,8 @@ export class CollectionReader {
    * Plans a query by the known definition, and calls `work`, which must run at least one step. The node checks the definition along with
    * that step, so a page is one request. If the snapshot has another definition, `work` runs again with a new plan.
    */
-  async run<T>(view: RowView, query: Query, work: (scope: QueryScope, plan: Plan) => Promise<T>): Promise<T> {
+  async run<T>(view: RowView, query: Query, given: Work<T>): Promise<T> {
+    const work = query.related === undefined ? given : withEitherSide(given);
     const { layout, warn, known } = this;
     let refusal: SynodError | undefined;
     try {
@@ -109,6 +112,23 @@ export class CollectionReader {
     if (refusal !== undefined && definition === known?.definition) throw refusal;
     return work({ view, layout, warn }, planOf(layout, definition, query));
   }
+}
+
+/** Only the data can tell which side of a `has` is short. So a call that meets a limit begins again with the other side, in the same snapshot. */
+export function withEitherSide<T>(work: Work<T>): Work<T> {
+  return async (scope, plan) => {
+    try {
+      return await work(scope, plan);
+    } catch (error) {
+      const other = error instanceof SynodError ? otherSidePlan(scope.layout, plan) : undefined;
+      if (other === undefined || !(error instanceof SynodError)) throw error;
+      if (error.details.reason === 'scan-needed') return work(scope, { ...other, isSecondTry: true });
+      // A transaction cannot forget what it has read.
+      if (error.details.reason !== 'too-large' || scope.view.isWritable !== true) throw error;
+      const advice = `pass { lead: '${other.lead === undefined ? 'parent' : 'related'}' } to has, or read in a snapshot`;
+      throw new SynodError(error.kind, `${error.message}; or ${advice}`, error.details);
+    }
+  };
 }
 
 /**

@@ -199,6 +199,7 @@ export {
   type KnownDefinition,
   type OpenCollection,
   readDefinitions,
+  withEitherSide,
   type Writer,
 } from './collection-reader';
 export { newCursorSecret } from './queries/cursor-seal';

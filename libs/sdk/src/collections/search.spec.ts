@@ -18,6 +18,8 @@ it.each([
   ['iphone手机壳', 'iPhone 15 手机保护壳', true],
   ['赤いワンピース', '赤い綿のワンピース', true],
   ['さくら', 'さく、ら', false],
+  ['새상품', '새 상품 교환', true],
+  ['안돼요', '결제가 안 돼요', true],
   ['빨간원피스', '빨간 면 원피스', true],
   ['ข้าวผัดกุ้ง', 'ข้าวผัดใส่กุ้ง', true],
 ])('the search %s finds %s: %s', (text, stored, isFound) =>

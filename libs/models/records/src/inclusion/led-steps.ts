@@ -112,7 +112,7 @@ export class LedSteps implements Steps {
     return this.scope.layout.error(
       'failed-precondition',
       `the relation ${JSON.stringify(name)} leads with over ${amount} joining values; ` +
-        "narrow its where, pass { lead: 'parent' } to has, or pass { scan: true } to find",
+        'narrow its where, or pass { scan: true } to find',
       { reason: 'scan-needed' },
     );
   }

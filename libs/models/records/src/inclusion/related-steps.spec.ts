@@ -4,7 +4,7 @@ import { recordOf } from '../layout';
 import { planOf } from '../plans/planner';
 import type { Relation } from '../plans/query';
 import { countMatches, Execution, rehearse } from '../queries/execution';
-import { readPage } from '../queries/page';
+import { readFirst, readPage } from '../queries/page';
 import type { Fields } from '../record-json';
 import { RelationCall, selectionOf } from '../relations/relation';
 import { ArrayCollection } from '../testing/array-collection';
@@ -76,11 +76,30 @@ it('a page that the parents lead reads few records, in few steps', async () => {
 
 it('parents that a has rejects count as wasted, and the advice works', async () => {
   const advice =
-    /by "status", the relation "things" examines over 10000 records .* pass \{ lead: 'related' \} to has, or pass \{ scan: true \}/;
-  await expect(find(orders, isOpenAndGerman()).count()).rejects.toThrow(advice);
-  await expect(find(orders, isOpenAndGerman()).rehearse()).rejects.toThrow(advice);
-  expect(await find(orders, isOpenAndGerman(), { scan: true }).count()).toBe(COUNT / 2);
+    /by "status", the relation "things" examines over 10000 records .*condition, or pass \{ lead: 'related' \} to has, or pass \{ scan: true \}/;
+  await expect(find(orders, isOpenAndGerman('parent')).count()).rejects.toThrow(advice);
+  await expect(find(orders, isOpenAndGerman('parent')).rehearse()).rejects.toThrow(advice);
+  expect(await find(orders, isOpenAndGerman('parent'), { scan: true }).count()).toBe(COUNT / 2);
   expect(await find(orders, isOpenAndGerman('related')).count()).toBe(COUNT / 2);
+});
+
+it('a call whose side meets a limit begins again with the other side, unless the caller has chosen', async () => {
+  const firstId = (where: object, options: object, lead?: string) => {
+    const condition = new Operator('has', [relation('one', customers, { id: 'customerId' }, { where }), { lead }]);
+    const { query } = selectionOf(orders.layout, condition, options);
+    return new CollectionReader(orders.layout).run(orders.view, query, async (scope, plan) => {
+      const row = await readFirst({ ...scope, relations }, plan, { reverse: false });
+      return [plan.lead === undefined ? 'parent' : 'related', row && recordOf(row)['id']];
+    });
+  };
+  const byKey = { sort: { id: 'asc' } };
+  expect(await firstId({ id: 7 }, byKey)).toEqual(['related', COUNT - 8]);
+  await expect(firstId({ id: 7 }, byKey, 'parent')).rejects.toThrow('examines over 10000');
+  // No index serves this condition, which only the last customer meets.
+  const isLast = { country: 'FR', id: new Operator('gt', [COUNT - 2]) };
+  const unindexed = new Operator('anyOf', [isLast, { isGone: true }]);
+  expect(await firstId(unindexed, {})).toEqual(['parent', 0]);
+  expect(await firstId(unindexed, { scan: true })).toEqual(['related', 0]);
 });
 
 it('a sort by a relation has the limit of a sort in memory', async () => {

@@ -11,7 +11,7 @@ import { checkIndexPaths } from '../index-paths';
 import type { Layout, Place } from '../layout';
 import { isComputed, nullsOf } from '../ordering';
 import type { Fields } from '../record-json';
-import { chosenPlan, hasFilter, leadsOf, type Plan, planOf } from './planner';
+import { chosenPlan, hasFilter, leadsOf, type Plan, planOf, unnarrowedFields } from './planner';
 import { sortsByRelation } from './query';
 import { searchesIn } from './search';
 import { type Column, firstLike, hasPoints, onlyValueOf, RANGES_MAX, rangesOf, type Source } from './source';
@@ -50,16 +50,18 @@ export function remedyFor(layout: Layout, plan: Plan, cost: Cost, sample: Sample
   const advice =
     plans.map((each) => adviceFor(layout, each, cost, sample)).find((text) => text !== undefined) ??
     ['narrow the condition', ...generalAdvice(plan, cost)].join(', ');
-  return [advice, ...otherLead(layout, plan, cost, sample), 'or pass { scan: true } to find'].join(', ');
+  return [advice, ...otherLead(layout, plan, sample), 'or pass { scan: true } to find'].join(', ');
 }
 
-/** Returns the steps after which the other side of a `has` leads, if that could lower a cost. */
-function otherLead(layout: Layout, plan: Plan, cost: Cost, sample: Sample): string[] {
-  if (plan.lead !== undefined) return ["pass { lead: 'parent' } to has"];
-  const [lead] = cost === 'filter' ? leadsOf(layout, plan) : [];
+/** Returns the steps after which the other side of a `has` leads, unless that side has failed too. */
+function otherLead(layout: Layout, plan: Plan, sample: Sample): string[] {
+  if (plan.isSecondTry) return [];
+  if (plan.lead !== undefined) return ["or pass { lead: 'parent' } to has"];
+  const [lead] = leadsOf(layout, plan);
   if (lead === undefined) return [];
-  const index = lead.plan.sources.some(hasFilter) ? adviceFor(layout, lead.plan, cost, sample) : undefined;
-  return [`${index === undefined ? '' : `${index} and `}pass { lead: 'related' } to has`];
+  const lacksIndex = unnarrowedFields(plan.query, lead.test, lead.plan).length > 0;
+  const index = lacksIndex ? adviceFor(layout, lead.plan, 'filter', sample) : undefined;
+  return [`or ${index === undefined ? '' : `${index} and `}pass { lead: 'related' } to has`];
 }
 
 /**

@@ -42,6 +42,8 @@ export interface Plan {
   readonly presortedCount: number;
   /** Present if the related records of a `has` are read first. `sources` then only tell which records can match. */
   readonly lead?: Lead | undefined;
+  /** Present if the other side of the `has` has met a limit already. */
+  readonly isSecondTry?: true;
 }
 
 export interface Lead {
@@ -98,7 +100,7 @@ export function leadsOf(layout: Layout, { definition, query }: Plan): Lead[] {
 }
 
 /** Returns the joining fields whose values neither narrow a plan, nor are fixed by the condition of the parents. */
-function unnarrowedFields({ condition }: Query, { relation }: HasTest<Relation>, { sources }: Plan): string[] {
+export function unnarrowedFields({ condition }: Query, { relation }: HasTest<Relation>, { sources }: Plan): string[] {
   return relation.parentFields.filter((field) => {
     const column = { field, ignoreCase: false, restriction: restrictionOf(condition, { field, ignoreCase: false }) };
     const narrows = ({ columns, depth }: Source): boolean =>
@@ -126,6 +128,17 @@ function leadsByRule(own: Plan, { test, plan }: Lead): boolean {
   return (
     !isOrdered && unnarrowedFields(own.query, test, plan).length === 0 && isBetter(narrowness(plan), narrowness(own))
   );
+}
+
+/** Returns the plan in which the other side of a `has` leads; undefined if the caller has chosen the side, or no index serves the other. */
+export function otherSidePlan(layout: Layout, { definition, query, lead }: Plan): Plan | undefined {
+  if (query.related === undefined || lead?.test.lead !== undefined) return undefined;
+  const own = ownPlanOf(layout, definition, query);
+  if (lead !== undefined) return own;
+  const other = leadsOf(layout, own).find(
+    ({ test, plan }) => test.lead === undefined && unnarrowedFields(query, test, plan).length === 0,
+  );
+  return other && ledPlan(own, other);
 }
 
 /** The parents come from many queries, which only an order can merge. Without `sort`, it is that of the key. */

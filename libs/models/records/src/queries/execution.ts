@@ -168,7 +168,8 @@ export class Execution {
     const { warn, layout } = this.scope;
     if (this.hasWarned || warn === undefined) return;
     this.hasWarned = true;
-    const problem = `${this.wasteText(cost, `${WASTE.warning} or more`)}, and will fail above ${WASTE.max}`;
+    const verb = this.plan.query.related === undefined ? 'will' : 'may';
+    const problem = `${this.wasteText(cost, `${WASTE.warning} or more`)}, and ${verb} fail above ${WASTE.max}`;
     const shape = `${problem} ${remedyFor(layout, this.plan, cost, [])}`;
     const known = remedies.get(this.plan.definition) ?? new Map<string, string>();
     const remedy = known.get(shape) ?? (await this.remedy(cost));

@@ -13,7 +13,13 @@
 //   queries/link-steps        runs the first steps of many parents in one request
 import { testsOf } from '../conditions/condition';
 import { checkFieldName } from '../conditions/operators';
-import { type DividedCondition, dividedCondition, type HasTest, hasTestsOf } from '../conditions/related-condition';
+import {
+  type DividedCondition,
+  dividedCondition,
+  type HasTest,
+  hasTestsOf,
+  type RelatedCondition,
+} from '../conditions/related-condition';
 import { describe, naming, QueryError } from '../field-error';
 import { flatMapped } from '../flat-mapped';
 import type { Layout } from '../layout';
@@ -112,14 +118,14 @@ export function selectionOf<Target>(layout: Layout, where: unknown, options: unk
     throw layout.error('invalid-argument', 'select is undefined: pass field names, or leave it out for whole records');
   const condition = naming(layout.name, () => conditionWithRelations(where));
   if (!isPlain(options) || !('include' in options))
-    return withinLimits(layout, withoutRelations(queryWith(layout, condition, options)));
+    return sharingScan(withinLimits(layout, withoutRelations(queryWith(layout, condition, options))));
   const { include: given = {}, ...rest } = options;
   const include = naming(layout.name, () => relationsOf<Target>(given));
   const query = withSortRelations(layout, queryWith(layout, condition, rest), include);
   const tested = testsOf(wholeConditionOf(query)).map(({ field }) => field);
   checkStored(layout, include, [...tested, ...sortedPathsOf(query.sort)]);
   const needed = flatMapped(include, ({ parentFields }) => parentFields);
-  return withinLimits(layout, { query: alsoSelecting(query, needed), select: query.select, include });
+  return sharingScan(withinLimits(layout, { query: alsoSelecting(query, needed), select: query.select, include }));
 }
 
 /**
@@ -209,6 +215,20 @@ function relationsOf<Target>(given: unknown): Relation<Target>[] {
       throw new QueryError(`include needs one, many, countOf or a total for ${JSON.stringify(name)}, ${example}`);
     return { ...relation, name };
   });
+}
+
+/** Passes the option `scan` on to all relations. So the advice of an error holds, whichever collection has met the limit. */
+function sharingScan<S extends Selection>(selection: S): S {
+  const { query, include } = selection;
+  if (!query.scan || relationsReadBy(selection).length === 0) return selection;
+  const scanning = (relation: Relation): Relation =>
+    sharingScan({ ...relation, query: { ...relation.query, scan: true } });
+  const within = (part: RelatedCondition<Relation>): RelatedCondition<Relation> => {
+    if ('parts' in part) return { ...part, parts: part.parts.map(within) };
+    return part.kind === 'has' ? { ...part, relation: scanning(part.relation) } : part;
+  };
+  const own = { ...query, related: query.related?.map(within), sortRelations: query.sortRelations?.map(scanning) };
+  return { ...selection, query: own, include: include.map(scanning) };
 }
 
 function withinLimits<Target>(layout: Layout, selection: Selection<Target>): Selection<Target> {

@@ -33,7 +33,8 @@ const FOLDABLE = /[^\0-@[-\x7f]/gu;
 const JAMO = /[\u1100-\u1112][\u1161-\u1175][\u11a8-\u11c2]?/g;
 /** Paired character, with the mark of a voiced kana. */
 const CHARACTER = /.[\u3099\u309a]?/gu;
-const IDEOGRAPH = /^[\u3400-\u9fff\uf900-\ufaff\u{20000}-\u{3ffff}]/u;
+/** Character that is often a word by itself: a Chinese one, or a Korean syllable. */
+const WORDLIKE = /^[\u3400-\u9fff\uac00-\ud7a3\uf900-\ufaff\u{20000}-\u{3ffff}]/u;
 
 let compiled: Rule | undefined;
 
@@ -76,14 +77,14 @@ export function typedTokensOf(text: string, mark: string): string[] {
 
 /**
  * Returns lists of words, of each of which a record must have one. The person has typed no spaces, so the run may be cut anywhere into words
- * of two characters or more. A Chinese character may be a word by itself too, but not beside another such word: that would find 海上 for 上海.
+ * of two characters or more. A `WORDLIKE` character may be a word by itself too, but not beside another such word: that would find 海上 for 上海.
  */
 function demandsWithGaps(characters: readonly string[]): string[][] {
   const pairs = pairsOf(characters);
   const pairsAt = (first: number, last: number): string[] => pairs.slice(Math.max(0, first - 1), last + 1);
   const covering = characters.flatMap((character, at) => {
-    if (!IDEOGRAPH.test(character)) return [pairsAt(at, at)];
-    return IDEOGRAPH.test(characters[at + 1] ?? '') ? [pairsAt(at, at + 1)] : [];
+    if (!WORDLIKE.test(character)) return [pairsAt(at, at)];
+    return WORDLIKE.test(characters[at + 1] ?? '') ? [pairsAt(at, at + 1)] : [];
   });
   const paired = new Set(covering.flatMap((list) => (list.length === 1 ? (list[0]?.match(CHARACTER) ?? []) : [])));
   return [...covering, ...characters.filter((character) => !paired.has(character)).map((character) => [character])];

@@ -12,6 +12,7 @@ import {
   rehearse,
   relatedText,
   storedRangeOf,
+  withEitherSide,
   withoutGaps,
 } from '@synod/records';
 import { type Call, crc32, pause } from '@synod/runtime';
@@ -105,7 +106,8 @@ export class Sweep {
     const nowTs = await store.timestamps.nextFor(this.nextCall());
     const now = new SnapshotView(store.reader, nowTs, this.nextCall);
     const [definitionRow] = await now.read([layout.prefix]);
-    const best = this.planFor(await this.collection.definitionIn(definitionRow), stored);
+    const planned = this.planFor(await this.collection.definitionIn(definitionRow), stored);
+    const best = stored === undefined ? await this.rehearsed(now, planned) : planned;
     const { choice } = best;
     const progress = stored ?? this.firstProgress(best, nowTs);
     if (progress.query !== this.checksumOf(best, progress))
@@ -124,7 +126,6 @@ export class Sweep {
     );
     if (plan === undefined)
       throw layout.error('failed-precondition', 'the index by which this id has begun was dropped; choose a new id');
-    if (stored === undefined) await this.checkCost(now, best);
     const readsKeyOnly = plan.sources.length === 1 && plan.sources[0]?.index === undefined;
     const needsFirst = stored !== undefined && this.task.visitsOnce === true && !readsKeyOnly;
     const firstTs = BigInt(progress.readTs);
@@ -178,8 +179,8 @@ export class Sweep {
     return range && checksum(range.start, range.end);
   }
 
-  /** Runs a query once in advance, so that a missing index or an unclear path fails the work before its first change. */
-  private async checkCost(view: SnapshotView, plan: Plan): Promise<void> {
+  /** Runs a query once in advance, so that a missing index or an unclear path fails the work before its first change. Returns the plan that has worked. */
+  private rehearsed(view: SnapshotView, plan: Plan): Promise<Plan> {
     const { context } = this;
     const scope = {
       view,
@@ -187,7 +188,8 @@ export class Sweep {
       relations: relationsIn(view),
       warn: warnOf(context, context.layout.name),
     };
-    await context.store.holds.during(view.readTs, () => rehearse(scope, plan));
+    const tryOut = withEitherSide((within, tried) => rehearse(within, tried).then(() => tried));
+    return context.store.holds.during(view.readTs, () => tryOut(scope, plan));
   }
 
   /** Reports whether the store has the snapshot at which the work began. A restored store has the progress, but nothing of its past. */
