@@ -3,6 +3,7 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { hostname } from 'node:os';
 import path from 'node:path';
 import { eventually, installedChromium, whereInstalled } from '@synod/harness';
+import { collectionPrefix } from '@synod/messages';
 import { connect, type Synod } from '@synod/sdk';
 import { type Browser, chromium, type Dialog, type Page } from 'playwright-core';
 import { PASSWORD, persistently, ShownCluster } from './shown-cluster';
@@ -118,6 +119,125 @@ whereInstalled('chromium', 'in the console', () => {
       await visitor.sees('.collection tbody', /Green.*tea <img src=x>/);
       await visitor.sees('.plan', 'byText');
     });
+
+    describe('the whole query language', () => {
+      const BOUGHT = '"bought":{"$countOf":"orders","on":{"buyerId":"id"}}';
+      const BUYER = '"buyer":{"$one":"buyers","on":{"id":"buyerId"}}';
+      const HAS_PEN = '"$many":"orders","on":{"buyerId":"id"},"where":{"item":"pen"}';
+      const showsIds = (...ids: number[]): Promise<unknown> =>
+        eventually(`the records ${ids.join()}`, async () => {
+          const shown = await page.locator('.collection tbody a').allTextContents();
+          return shown.join() === ids.join();
+        });
+
+      async function ask(typed: Record<string, string>): Promise<void> {
+        for (const [label, text] of Object.entries(typed)) await page.getByLabel(label, { exact: true }).fill(text);
+        await press('Show');
+      }
+
+      beforeAll(async () => {
+        const { client } = cluster;
+        const buyers = await client.collection('buyers', { key: ['id'] });
+        await buyers.insertMany([`Zoe ${MARKUP}`, 'Max', 'Abe'].map((name, at) => ({ id: at + 1, name })));
+        const orders = await client.collection('orders', { key: ['id'], indexes: { byBuyer: ['buyerId'] } });
+        await orders.insertMany([
+          { id: 1, buyerId: 1, item: 'ink', at: new Date('2029-05-01T10:10Z') },
+          { id: 2, buyerId: 2, item: 'pen', at: new Date('2030-05-01T10:10Z') },
+          { id: 3, buyerId: 2, item: 'pen', at: new Date('2030-05-01T10:50Z') },
+          { id: 4, buyerId: 2, item: 'ink', at: new Date('2030-05-01T11:10Z') },
+        ]);
+      });
+
+      it('$has filters the list and its count, and the plan names the side that leads', async () => {
+        await visitor.open('collections?name=buyers');
+        for (const [lead, side] of [
+          ['related', 'the related records'],
+          ['parent', 'the parents'],
+        ]) {
+          await ask({ Condition: `{"$has":{${HAS_PEN},"lead":"${lead}"}}` });
+          await visitor.sees('.plan', `Filters by a relation toordersReads first${side}`);
+          await showsIds(2);
+          await visitor.sees('.found', /^1 record/);
+        }
+      });
+
+      it('a list sorts by included values, and refuses a field that the related records lack', async () => {
+        await visitor.open('collections?name=buyers');
+        await ask({ Include: `{${BOUGHT}}`, Sort: 'bought:desc' });
+        await showsIds(2, 1, 3);
+        await visitor.sees('.collection tbody tr', /^23Max$/);
+        await visitor.sees('.plan', /bought: \$countOf orders.*byBuyer/);
+        expect(await visitor.inaccessible()).toEqual([]);
+        await visitor.open(`collections?name=orders&include={${BUYER}}&sort=buyer.name,id`);
+        await showsIds(2, 3, 4, 1);
+        await visitor.sees('.collection tbody', `Zoe ${MARKUP}`);
+        await ask({ Sort: 'buyer.nmae' });
+        await visitor.sees('.collection .invalid-argument', 'no record of buyers has a value in the field "nmae"');
+      });
+
+      it('an edit stores no included value, and no relation may hide the key', async () => {
+        await visitor.open(`collections?name=buyers&include={${BOUGHT}}`);
+        await visitor.link('2', '.collection tbody').click();
+        await press('Edit');
+        const editor = page.getByLabel('New value');
+        await editor.fill((await editor.inputValue()).replace('Max', 'Mia'));
+        await press('Save');
+        await visitor.sees('.collection tbody tr', /^23Mia$/);
+        expect(await (await cluster.client.collection('buyers')).get({ id: 2 })).toEqual({ id: 2, name: 'Mia' });
+        await ask({ Include: `{${BOUGHT.replace('bought', 'id')}}` });
+        await visitor.sees('.collection .invalid-argument', '"id" is a field of the key');
+      });
+
+      it('a skip moves the first page, and later pages leave out nothing', async () => {
+        await visitor.open('collections?name=sales');
+        await ask({ Skip: '7' });
+        await showsIds(...numbers(32).slice(7));
+        await visitor.link('Next page').click();
+        await showsIds(...numbers(57).slice(32));
+        await ask({ Skip: '-1' });
+        await visitor.sees('.collection .invalid-argument', 'an integer from 0');
+      });
+
+      it('a search puts the best hit first, unless a sort is typed', async () => {
+        const indexes = { byText: { fields: [], words: ['title', 'body'] } };
+        const posts = await cluster.client.collection('posts', { key: ['id'], indexes });
+        await posts.insertMany([
+          { id: 1, title: 'a long story about tea and other things', body: 'nothing' },
+          { id: 2, title: 'tea', body: 'tea tea' },
+          { id: 3, title: 'coffee', body: 'tea' },
+        ]);
+        await visitor.open('collections?name=posts&order=descending&condition=tea');
+        await showsIds(2, 3, 1);
+        await ask({ Sort: 'relevance(title:10)' });
+        await showsIds(2, 1, 3);
+        await ask({ Sort: 'id' });
+        await showsIds(1, 2, 3);
+      });
+
+      it('totals count distinct values by year and by hour', async () => {
+        await visitor.open('collections?name=orders&totals.by=yearOf(at)');
+        await page.getByLabel('Count distinct').fill('item');
+        await press('Add up');
+        await visitor.sees('.totals tbody tr:nth-child(2)', /^\D*2030.*32$/);
+        await visitor.open('collections?name=orders&totals.by=hourOf(at)&totals.distinct=item');
+        await visitor.sees('.totals tbody tr:nth-child(2)', /^\D*2030-05-01.10.*21$/);
+        await visitor.open('collections?name=orders&totals.distinct=itme');
+        await visitor.sees('.totals .invalid-argument', '"itme"');
+      });
+
+      it('a relation needs the right to read its collection', async () => {
+        await cluster.addUser('bea', { kind: 'store', prefix: collectionPrefix('buyers'), use: 'read' });
+        await switchTo('bea');
+        for (const relation of [`include={${BOUGHT}}`, `condition={"$has":{${HAS_PEN}}}`]) {
+          await visitor.open('collections?name=buyers');
+          await showsIds(1, 2, 3);
+          await visitor.open(`collections?name=buyers&${relation}`);
+          await visitor.sees('.collection .notice', 'You lack the right');
+          expect(await page.locator('.collection :is(tbody, .plan, .found)').count()).toBe(0);
+        }
+        await switchTo('admin');
+      });
+    });
   });
 
   it('Top marks a query that fails, and no other', async () => {
@@ -193,6 +313,17 @@ whereInstalled('chromium', 'in the console', () => {
         await visitor.link('Previous page', list).click();
         await beginsWith(first);
       }
+    });
+
+    it('also if the address of a list of records holds only its cursor', async () => {
+      const { cursor } = await (await cluster.client.collection('sales')).find({}).page({ limit: 50 });
+      await visitor.open(`collections?name=sales&from=${cursor}`);
+      for (const first of [150, 125]) {
+        await visitor.sees('.collection tbody tr:first-child', new RegExp(`^${first}`));
+        await visitor.link('Previous page').click();
+      }
+      await visitor.sees('.collection tbody tr:first-child', /^100/);
+      expect(await page.locator('.pager a').allTextContents()).toEqual(['Next page']);
     });
 
     it('and a damaged address still leads to page 1', async () => {

@@ -55,6 +55,7 @@ const SWEEP_MS = 10_000;
 const LOG_LINES = 200;
 
 const text = z.string();
+const optionalText = text.default('');
 const amount = z.number().optional();
 const limits = z.object({ concurrency: amount, rate: z.object({ max: z.number(), perMs: z.number() }).optional() });
 const nothing = z.object({});
@@ -62,7 +63,7 @@ const skip = z.number().int().min(0).default(0);
 const listing = z.object({ prefix: text, from: text });
 const versioned = z.object({ key: text, version: text.regex(/^\d{1,19}$/) });
 const recordQuery = z.union([
-  z.object({ collection: text, index: text, condition: text, sort: text, scan: z.boolean() }),
+  z.object({ collection: text, index: text, condition: text, include: optionalText, sort: text, scan: z.boolean() }),
   z.object({ collection: text, index: text, where: z.array(z.tuple([text, text])) }),
 ]);
 const rangeMs = z.number().min(SLOT_MS).max(HOUR_MS);
@@ -95,7 +96,7 @@ const REQUESTS: { readonly [Name in CallName]: z.ZodType<RequestOf<Name>> } = {
   deleteRow: versioned,
   collections: nothing,
   collection: z.object({ collection: text }),
-  records: recordQuery.and(z.object({ reverse: z.boolean(), from: text })),
+  records: recordQuery.and(z.object({ reverse: z.boolean(), from: text, before: optionalText, skip: optionalText })),
   recordPlan: recordQuery,
   recordCount: recordQuery,
   recordTotals: recordQuery.and(z.object({ totals: z.record(z.enum(TOTALS_INPUTS), text) })),

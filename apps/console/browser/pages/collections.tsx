@@ -5,7 +5,7 @@ import {
   type ConditionQuery,
   COUNTED_RECORDS_MAX,
   type IndexQuery,
-  type RecordPlan,
+  isSearch,
   type RecordQuery,
   type RecordRow,
   type ResultOf,
@@ -13,18 +13,19 @@ import {
 import { type PageProps, useWords } from '../context';
 import { numberText } from '../format';
 import { Choices } from '../parts/browse';
-import { CursorPager } from '../parts/pager';
+import { TwoWayPager } from '../parts/pager';
 import { Loaded, Panel } from '../parts/panel';
 import { type Column, Table } from '../parts/table';
 import { linkTo, type Place } from '../place';
 import { useLive } from '../server';
 import { ChosenRecord } from './chosen-record';
 import { CollectionRules } from './collection-rules';
+import { Plan } from './record-plan';
 import { RecordTotals, totalsIn } from './record-totals';
 
 /**
- * Parameters of the page: `name`, `order`, `from` and `record`. A query on any fields has `condition`, `sort`, `scan`, and `read` for its
- * index. A query by the fields of an index has `index`, and `where.FIELD` for each condition.
+ * Parameters of the page: `name`, `order`, `record`, and those of the pager. A query on any fields has `condition`, `include`, `sort`, `skip`,
+ * `scan`, and `read` for its index. A query by the fields of an index has `index`, and `where.FIELD` for each condition.
  */
 type Query = Place['query'];
 
@@ -83,17 +84,16 @@ export function Collections({ query }: PageProps) {
 function Collection({ name, query, version, refresh }: QueryProps & { name: string; refresh: () => void }) {
   const words = useWords().collections;
   const live = useLive('collection', { collection: name }, { everyMs: 5_000 });
-  const { index = '', order, condition = '', sort = '', read = '', scan } = query;
+  const { index = '', order, condition = '', include = '', sort = '', skip = '', read = '', scan } = query;
   const show = (event: Event): void => {
     event.preventDefault();
     const typed = Object.fromEntries(new FormData(event.currentTarget as HTMLFormElement)) as Query;
     const isSame = Object.entries({ scan: '', ...typed }).every(([field, text]) => text === (query[field] ?? ''));
     if (isSame) return refresh();
-    // A sort has its own directions.
     location.hash = linkTo('collections', {
       name,
       index,
-      order: typed['sort'] ? '' : order,
+      order: hasOwnOrder(typed) ? '' : order,
       ...totalsIn(query),
       ...typed,
     });
@@ -104,7 +104,7 @@ function Collection({ name, query, version, refresh }: QueryProps & { name: stri
     const where = fields.map((field): [string, string] => [field, query[`where.${field}`] ?? '']);
     const asked: RecordQuery =
       index === ''
-        ? { collection: name, condition, sort, index: read, scan: scan === 'on' }
+        ? { collection: name, condition, include, sort, index: read, scan: scan === 'on' }
         : { collection: name, index, where: where.filter(([, typed]) => typed.trim() !== '') };
     const labels = indexes.map(({ name, unique, state }): [string, string] => [
       name,
@@ -128,11 +128,11 @@ function Collection({ name, query, version, refresh }: QueryProps & { name: stri
         </div>
         {/* One form, so that each of its buttons applies all that was typed. */}
         <form onSubmit={show}>
-          <div key={JSON.stringify(asked)} class="conditions">
+          <div key={JSON.stringify([asked, skip])} class="conditions">
             {'where' in asked ? (
               <IndexFields where={where} />
             ) : (
-              <ConditionFields asked={asked} labels={labels} hasWords={indexes.some((each) => each.words)} />
+              <ConditionFields asked={asked} skip={skip} labels={labels} hasWords={indexes.some((each) => each.words)} />
             )}
           </div>
           <RecordTotals asked={asked} query={query} version={version} />
@@ -145,11 +145,16 @@ function Collection({ name, query, version, refresh }: QueryProps & { name: stri
     <Panel
       name="collection"
       title={name}
-      aside={sort === '' && <Choices page="collections" query={query} name="order" choices={words.orders} />}
+      aside={!hasOwnOrder(query) && <Choices page="collections" query={query} name="order" choices={words.orders} />}
     >
       <Loaded live={live}>{contentOf}</Loaded>
     </Panel>
   );
+}
+
+/** Reports whether a query has directions of its own: those of its sort, or the best hit first. */
+function hasOwnOrder({ sort = '', condition = '' }: Query): boolean {
+  return sort !== '' || isSearch(condition);
 }
 
 function TextField({ label, name, typed }: { label: string; name: string; typed: string }) {
@@ -177,18 +182,21 @@ function IndexFields({ where }: Pick<IndexQuery, 'where'>) {
 
 interface ConditionProps {
   readonly asked: ConditionQuery;
+  readonly skip: string;
   readonly labels: [index: string, label: string][];
   /** Whether the collection has a word index. */
   readonly hasWords: boolean;
 }
 
-function ConditionFields({ asked, labels, hasWords }: ConditionProps) {
+function ConditionFields({ asked, skip, labels, hasWords }: ConditionProps) {
   const { collections: words, show } = useWords();
   const [index, setIndex] = useState(asked.index);
   return (
     <>
       <TextField label={words.condition} name="condition" typed={asked.condition} />
+      <TextField label={words.include} name="include" typed={asked.include} />
       <TextField label={words.sort} name="sort" typed={asked.sort} />
+      <TextField label={words.skip} name="skip" typed={skip} />
       <label>
         {words.index}
         <select name="read" value={index} onChange={({ currentTarget }) => setIndex(currentTarget.value)}>
@@ -203,48 +211,18 @@ function ConditionFields({ asked, labels, hasWords }: ConditionProps) {
       </label>
       <button>{show}</button>
       <p class="hint">
-        {hasWords && words.search} {words.examples}
+        {hasWords && words.search} {words.examples} {words.relationExamples}
       </p>
     </>
   );
 }
 
-function Plan({ plan: { reads, sortedInMemory, advice } }: { plan: RecordPlan }) {
-  const words = useWords().collections;
-  const fact = (name: string, text: string | undefined) =>
-    text && (
-      <div>
-        <dt>{name}</dt>
-        <dd>
-          <code>{text}</code>
-        </dd>
-      </div>
-    );
-  return (
-    <div class="plan">
-      {reads.map(({ index, ranges, filter, covers }) => (
-        <dl>
-          {fact(words.reads, index)}
-          {fact(words.ranges, ranges.join('; ') || words.wholeIndex)}
-          {fact(words.filter, filter)}
-          {fact(words.covers, covers && words.covered[covers])}
-        </dl>
-      ))}
-      {(sortedInMemory.length > 0 || advice !== undefined) && (
-        <dl>
-          {fact(words.sortedInMemory, sortedInMemory.join(', '))}
-          {fact(words.advice, advice)}
-        </dl>
-      )}
-    </div>
-  );
-}
-
 function Records({ asked, keyLength, query, version }: QueryProps & { asked: RecordQuery; keyLength: number }) {
   const words = useWords().collections;
-  const { from = '', order, record } = query;
+  const { from = '', 'from.before': before = '', skip = '', order, record } = query;
+  const reverse = order === 'descending' && !hasOwnOrder(query);
   const every = (ms: number) => ({ everyMs: 'scan' in asked && asked.scan ? SCAN_EVERY_MS : ms, version });
-  const live = useLive('records', { ...asked, from, reverse: order === 'descending' }, every(2_000));
+  const live = useLive('records', { ...asked, from, before, skip, reverse }, every(2_000));
   const counted = useLive('recordCount', asked, every(10_000));
   const count = counted.failure ? undefined : counted.result?.count;
   // The plan has a call of its own, because it matters most when the query fails.
@@ -280,7 +258,7 @@ function Records({ asked, keyLength, query, version }: QueryProps & { asked: Rec
           </>
         )}
       </Loaded>
-      <CursorPager page="collections" query={query} next={live.result?.next} />
+      <TwoWayPager page="collections" query={query} of={live.result} />
     </>
   );
 }

@@ -17,7 +17,7 @@ interface ListProps extends Place {
 
 /** Returns the parameters that lead to the first page of a list. */
 export function firstPage(name: string = 'from'): Query {
-  return { [name]: '', [`${name}.trail`]: '' };
+  return { [name]: '', [`${name}.trail`]: '', [`${name}.before`]: '' };
 }
 
 /** Returns the number of rows that the address skips in a list with a `CountPager`. */
@@ -26,7 +26,7 @@ export function skipIn(query: Query, name: string = 'from'): number {
   return Number.isSafeInteger(skip) && skip > 0 ? skip : 0;
 }
 
-/** Pager for a list that is read from a cursor. A cursor leads only forward, so the address also keeps those of the pages before. */
+/** Pager for a list whose cursors lead only forward, so the address also keeps those of the pages before. */
 export function CursorPager({
   name = 'from',
   next,
@@ -45,6 +45,26 @@ export function CursorPager({
       first={from === '' ? undefined : firstPage(name)}
       previous={previous === undefined ? undefined : at(previous, trail.slice(0, -1))}
       next={next === undefined ? undefined : at(next, [...trail, from])}
+    />
+  );
+}
+
+interface TwoWayProps extends Place {
+  /** Cursors of the page; undefined while it loads, or if it cannot be read. */
+  readonly of: { readonly previous?: string | undefined; readonly next?: string | undefined } | undefined;
+}
+
+/** Pager for a list whose cursors lead both ways. The address has one of `from` and `from.before`. */
+export function TwoWayPager({ of, ...place }: TwoWayProps): JSX.Element | null {
+  const { previous, next } = of ?? {};
+  const hasCursor = Boolean(place.query['from'] || place.query['from.before']);
+  const isAtStart = of !== undefined && previous === undefined;
+  return (
+    <Links
+      {...place}
+      first={hasCursor && !isAtStart ? firstPage() : undefined}
+      previous={previous === undefined ? undefined : { ...firstPage(), 'from.before': previous }}
+      next={next === undefined ? undefined : { ...firstPage(), from: next }}
     />
   );
 }
@@ -73,7 +93,7 @@ type LinksProps = Place & Record<'first' | 'previous' | 'next', Query | undefine
 
 function Links({ page, query, position, first, previous, next }: LinksProps): JSX.Element | null {
   const words = useWords();
-  if (first === undefined && next === undefined) return null;
+  if ((first ?? previous ?? next) === undefined) return null;
   const link = (target: Query | undefined, label: string): JSX.Element | undefined =>
     target && <a href={linkTo(page, { ...query, ...target })}>{label}</a>;
   return (

@@ -7,6 +7,7 @@ import type {
   Cell,
   ChosenRecord,
   CollectionShape,
+  RecordPaging,
   RecordPlan,
   RecordQuery,
   RecordTable,
@@ -67,7 +68,7 @@ export interface Calls {
   deleteRow: [{ key: string; version: string }, { done: boolean }];
   collections: [object, string[]];
   collection: [{ collection: string }, CollectionShape];
-  records: [RecordQuery & { reverse: boolean; from: string }, RecordTable];
+  records: [RecordQuery & RecordPaging, RecordTable];
   recordPlan: [RecordQuery, RecordPlan];
   recordCount: [RecordQuery, { count: number }];
   recordTotals: [RecordQuery & { totals: TypedTotals }, { columns: string[]; rows: Cell[][]; hasMore: boolean }];

@@ -32,15 +32,38 @@ export type RecordQuery = ConditionQuery | IndexQuery;
 export interface ConditionQuery {
   collection: string;
   condition: string;
+  include: string;
   sort: string;
   scan: boolean;
   index: string;
+}
+
+/** Reports whether a condition is plain words, and not JSON. */
+export function isSearch(condition: string): boolean {
+  return /^[^{]/.test(condition.trim());
+}
+
+/** Place of one page among the records of a query. At most one cursor is given. */
+export interface RecordPaging {
+  reverse: boolean;
+  /** Cursor after which the page begins, or empty. */
+  from: string;
+  /** Cursor before which the page ends, or empty. */
+  before: string;
+  /** Number of records before the first page, as the visitor has typed it. */
+  skip: string;
 }
 
 export interface RecordPlan {
   reads: { index: string; ranges: string[]; filter: string | undefined; covers?: 'query' | 'filter' }[];
   sortedInMemory: string[];
   advice: string | undefined;
+  has: (RelatedPlan & { lead: 'parent' | 'related' })[];
+  include: (RelatedPlan & { name: string; kind: string })[];
+}
+
+interface RelatedPlan extends RecordPlan {
+  collection: string;
 }
 
 /** Query by the leading fields of an index. */
@@ -54,16 +77,18 @@ export interface IndexQuery {
 /** Number of records at which a count stops. */
 export const COUNTED_RECORDS_MAX = 10_000;
 
-export const TOTALS_INPUTS = ['by', 'sum', 'avg', 'min', 'max', 'each', 'sort', 'limit'] as const;
+export const TOTALS_INPUTS = ['by', 'sum', 'avg', 'min', 'max', 'distinct', 'each', 'sort', 'limit'] as const;
 /** Options of `aggregate`, as the visitor has typed them. */
 export type TypedTotals = Record<(typeof TOTALS_INPUTS)[number], string>;
 /** Number of groups that a table of totals shows. The days of a year fit. */
 export const SHOWN_GROUPS_MAX = 400;
 
 export interface RecordTable extends Page<RecordRow> {
-  /** Fields of the key, and then the other fields of this page's records. */
+  /** Fields of the key, the included relations, and then the other fields of this page's records. */
   columns: string[];
   hiddenColumns: number;
+  /** Cursor before which the previous page ends. */
+  previous?: string | undefined;
 }
 
 export interface RecordRow {

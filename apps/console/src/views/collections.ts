@@ -10,14 +10,14 @@ import {
   stringifyRecord,
   withAdviceIn,
 } from '@synod/records';
-import type { Client } from '@synod/sdk';
-import { type Cell, COUNTED_RECORDS_MAX, PAGE_ROWS, type RecordQuery, type RequestOf, type ResultOf } from '../api';
+import type { Client, QueryPlan } from '@synod/sdk';
+import { type Cell, COUNTED_RECORDS_MAX, PAGE_ROWS, type RecordPlan, type RecordQuery, type RequestOf, type ResultOf } from '../api';
 import { shownValue } from '../byte-text';
 import { quotedIfUnclear } from '../condition-text';
 import { isKind } from '../failure';
 import { editableJson } from '../json-text';
-import { requireFields } from './known-fields';
-import { QUERY_MS, queryOf, sortOf } from './record-query';
+import { requireSortedFields } from './known-fields';
+import { pagingOf, QUERY_MS, queryOf, relationsOf } from './record-query';
 
 const COLUMNS_MAX = 30;
 const CELL_CHARACTERS = 120;
@@ -28,14 +28,15 @@ export const FORM_FIELDS: OptionWords = { scan: 'tick "Allow a scan"', index: (n
 
 export async function listRecords(synod: Client, request: RequestOf<'records'>): Promise<ResultOf<'records'>> {
   const collection = await synod.collection(request.collection);
-  const query = await queryOf(collection, request);
-  const page = { limit: PAGE_ROWS, reverse: request.reverse, after: request.from, timeoutMs: QUERY_MS };
-  const [{ key }, { records, cursor }] = await Promise.all([
+  const query = await queryOf(synod, request);
+  const page = { ...pagingOf(request), limit: PAGE_ROWS, timeoutMs: QUERY_MS };
+  const [{ key }, { records, cursor, previous }] = await Promise.all([
     collection.describe(),
     withAdviceIn(FORM_FIELDS, query.page(page)),
   ]);
-  if (records.length > 0) await requireFields(synod, request.collection, Object.keys(sortOf(request) ?? {}));
-  const fields = [...new Set([...key, ...records.flatMap((record) => Object.keys(record))])];
+  if (records.length > 0) await requireSortedFields(synod, request);
+  const included = Object.keys(relationsOf(request));
+  const fields = [...new Set([...key, ...included, ...records.flatMap((record) => Object.keys(record))])];
   const columns = fields.slice(0, COLUMNS_MAX);
   return {
     columns: columns.map(shortened),
@@ -45,17 +46,21 @@ export async function listRecords(synod: Client, request: RequestOf<'records'>):
       cells: columns.map((field) => cellOf(Object.hasOwn(record, field) ? record[field] : undefined)),
     })),
     next: cursor,
+    previous,
   };
 }
 
 export async function countRecords(synod: Client, request: RecordQuery): Promise<ResultOf<'recordCount'>> {
-  const query = await queryOf(await synod.collection(request.collection), request);
+  const query = await queryOf(synod, request);
   return { count: await query.count({ limit: COUNTED_RECORDS_MAX, timeoutMs: QUERY_MS }) };
 }
 
 export async function explainRecords(synod: Client, request: RecordQuery): Promise<ResultOf<'recordPlan'>> {
-  const query = await queryOf(await synod.collection(request.collection), request);
-  const { reads, sortedInMemory, advice } = await query.explain();
+  const query = await queryOf(synod, request);
+  return shownPlan(await query.explain());
+}
+
+function shownPlan({ reads, sortedInMemory, advice, has = [], include = {} }: QueryPlan): RecordPlan {
   return {
     reads: reads.map(({ index, ranges, filter, covers }) => ({
       index,
@@ -65,6 +70,13 @@ export async function explainRecords(synod: Client, request: RecordQuery): Promi
     })),
     sortedInMemory: sortedInMemory.map(readable),
     advice: advice && readable(rewordAdvice(advice, FORM_FIELDS)),
+    has: has.map((plan) => ({ ...shownPlan(plan), collection: plan.collection, lead: plan.lead })),
+    include: Object.entries(include).map(([name, plan]) => ({
+      ...shownPlan(plan),
+      collection: plan.collection,
+      name: readable(name),
+      kind: plan.kind,
+    })),
   };
 }
 

@@ -1,7 +1,26 @@
-import { type Fields, recordShapeOf } from '@synod/records';
+import { type Fields, recordShapeOf, RELEVANCE } from '@synod/records';
 import { SynodError } from '@synod/runtime';
 import { type Client, not, type RecordCondition, some } from '@synod/sdk';
-import { QUERY_MS } from './record-query';
+import type { RecordQuery } from '../api';
+import { QUERY_MS, relationsOf, sortOf } from './record-query';
+
+/** JSON of a relation, as far as a sort can lead into it. */
+interface WrittenRelation {
+  readonly $one?: string;
+  readonly include?: Fields;
+}
+
+/** Refuses a sort by an unknown field, also of a related collection. The query must have run, so that its relations are well-formed. */
+export async function requireSortedFields(synod: Client, request: RecordQuery): Promise<void> {
+  const requireField = async (collection: string, path: string, relations: Fields): Promise<void> => {
+    const name = Object.keys(relations).find((each) => path === each || path.startsWith(`${each}.`));
+    if (name === undefined) return requireFields(synod, collection, [path]);
+    const { $one, include = {} } = relations[name] as WrittenRelation;
+    if ($one !== undefined && path !== name) await requireField($one, path.slice(name.length + 1), include);
+  };
+  const paths = Object.keys(sortOf(request) ?? {}).filter((path) => path !== RELEVANCE);
+  for (const path of paths) await requireField(request.collection, path, relationsOf(request));
+}
 
 /**
  * Refuses a field that neither the shape nor any record has. A misspelt name would add up to 0, form one group, or leave the order as it is.

@@ -1,10 +1,12 @@
 // Turns the form of the page Collections into the arguments of `find` and `aggregate`.
-import { type Fields, indexSearchOf, parseGroups, parseOperators, parseSort, recordShapeOf } from '@synod/records';
+import { type Fields, indexSearchOf, parseGroups, parseRecord, parseQuery, parseSort, recordShapeOf } from '@synod/records';
 import { SynodError } from '@synod/runtime';
-import { anyOf, type Collection, hasWords, type Query, type RecordCondition } from '@synod/sdk';
+import { anyOf, type Client, hasWords, type Query, type RecordCondition, relevance, type StoredCollection } from '@synod/sdk';
 import {
   type CollectionShape,
   type ConditionQuery,
+  isSearch,
+  type RecordPaging,
   type RecordQuery,
   SHOWN_GROUPS_MAX,
   type TypedTotals,
@@ -14,7 +16,9 @@ import { conditionOf } from '../condition-text';
 /** Time limit of a query, so that a scan ends before the page stops waiting for it. */
 export const QUERY_MS = 30_000;
 
-export async function queryOf(collection: Collection, request: RecordQuery): Promise<Query<Fields>> {
+/** Opens the collections of a query through the visitor's client, so that the cluster checks the visitor's right to read each. */
+export async function queryOf(synod: Client, request: RecordQuery): Promise<Query<Fields>> {
+  const collection = await synod.collection(request.collection);
   const info = await collection.describe();
   if ('where' in request) {
     const shape = recordShapeOf(info);
@@ -22,8 +26,32 @@ export async function queryOf(collection: Collection, request: RecordQuery): Pro
     const search = indexSearchOf(info, request.index, Object.fromEntries(where) as Fields);
     return collection.find(search.condition as RecordCondition<Fields>, search.options);
   }
-  const options = { sort: sortOf(request), scan: request.scan, index: request.index || undefined };
-  return collection.find(conditionIn(request, info) as RecordCondition<Fields>, options);
+  const search = searchIn(request, info);
+  const json = search === undefined ? request.condition.trim() : '';
+  const written = parseQuery(json || '{}', ifTyped(request.include, String));
+  requireVisibleKey(request, info);
+  const open = async (name: string) => [name, await synod.collection(name)] as const;
+  const related = new Map(await Promise.all(written.collections.map(open)));
+  const { condition, ...relations } = written.bind((name) => related.get(name));
+  return (collection as StoredCollection).find(search ?? condition, {
+    ...relations,
+    sort: sortOf(request) ?? (search && relevance()),
+    scan: request.scan,
+    index: request.index || undefined,
+  });
+}
+
+/** Returns the JSON of each included relation by its name. */
+export function relationsOf(request: RecordQuery): Fields {
+  return 'where' in request ? {} : (ifTyped(request.include, (text) => parseRecord(text, 'include')) ?? {});
+}
+
+/** Returns the options of `page` that choose its place. */
+export function pagingOf({ reverse, from, before, skip }: RecordPaging) {
+  // A skip counts from the cursor, so later pages would leave out records.
+  if (before !== '') return { reverse, before };
+  if (from !== '') return { reverse, after: from };
+  return { reverse, skip: ifTyped(skip, skipIn) ?? 0 };
 }
 
 export function sortOf(request: RecordQuery): ReturnType<typeof parseSort> | undefined {
@@ -31,7 +59,7 @@ export function sortOf(request: RecordQuery): ReturnType<typeof parseSort> | und
 }
 
 /** Returns the options of `aggregate`. */
-export function reportIn({ each, by, sum, avg, min, max, sort, limit }: TypedTotals): Fields {
+export function reportIn({ each, by, sum, avg, min, max, distinct, sort, limit }: TypedTotals): Fields {
   return {
     each: ifTyped(each, String),
     by: ifTyped(by, parseGroups),
@@ -39,19 +67,27 @@ export function reportIn({ each, by, sum, avg, min, max, sort, limit }: TypedTot
     avg: ifTyped(avg, namesIn),
     min: ifTyped(min, namesIn),
     max: ifTyped(max, namesIn),
+    distinct: ifTyped(distinct, namesIn),
     sort: ifTyped(sort, parseSort),
     // One more group tells that the table is incomplete.
     limit: Math.min(ifTyped(limit, limitIn) ?? Infinity, SHOWN_GROUPS_MAX + 1),
   };
 }
 
-/** Reads a condition as JSON. If the collection has word indexes, a text without an opening brace is a search in their fields. */
-function conditionIn({ condition, index }: ConditionQuery, { indexes }: CollectionShape): unknown {
-  const text = condition.trim() || '{}';
+/** Returns a search in the fields of the word indexes. Returns undefined for JSON, and for a collection without such an index. */
+function searchIn({ condition, index }: ConditionQuery, { indexes }: CollectionShape): object | undefined {
+  const text = condition.trim();
   const wordIndexes = indexes.filter(({ words }) => words !== undefined);
-  if (text.startsWith('{') || wordIndexes.length === 0) return parseOperators(text);
+  if (!isSearch(text) || wordIndexes.length === 0) return undefined;
   const chosen = wordIndexes.find(({ name }) => name === index);
   return anyOf(...(chosen ? [chosen] : wordIndexes).map(({ words = [] }) => hasWords(text, { fields: words })));
+}
+
+/** Refuses a relation that would hide a field of the key. Its row would then lead to another record, or to none. */
+function requireVisibleKey(request: ConditionQuery, { key }: CollectionShape): void {
+  const hidden = Object.keys(relationsOf(request)).find((name) => key.includes(name));
+  if (hidden !== undefined)
+    throw new SynodError('invalid-argument', `${JSON.stringify(hidden)} is a field of the key; give the relation another name`);
 }
 
 function ifTyped<T>(text: string, parse: (text: string) => T): T | undefined {
@@ -60,6 +96,11 @@ function ifTyped<T>(text: string, parse: (text: string) => T): T | undefined {
 
 function namesIn(text: string): string[] {
   return text.split(',').map((name) => name.trim());
+}
+
+function skipIn(text: string): number {
+  if (/^\d+$/.test(text)) return Number(text);
+  throw new SynodError('invalid-argument', 'the number of records to skip must be an integer from 0');
 }
 
 function limitIn(text: string): number {

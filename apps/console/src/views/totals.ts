@@ -10,7 +10,7 @@ export async function totalRecords(
   request: RequestOf<'recordTotals'>,
 ): Promise<ResultOf<'recordTotals'>> {
   const report = reportIn(request.totals);
-  const query = await queryOf(await synod.collection(request.collection), request);
+  const query = await queryOf(synod, request);
   const totals = await withAdviceIn(FORM_FIELDS, query.aggregate({ ...report, timeoutMs: QUERY_MS }));
   const aggregation = reportOf(report);
   await requireFields(synod, request.collection, pathsOf(aggregation), aggregation.each);
