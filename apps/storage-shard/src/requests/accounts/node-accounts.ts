@@ -120,7 +120,7 @@ export class NodeAccounts {
     if (step === undefined) return;
     if (step.plan !== undefined) this.usedIndexes.addPlan(collection, step.plan);
     if (isRepeated || step.earlier !== undefined) account.calls--;
-    if (step.hasRejectedTooMany) account.failures++;
+    if (step.hasWastedTooMuch) account.failures++;
     const spent = step.spent();
     account.rowsExamined += step.examined;
     account.rowsReturned += step.returned;
@@ -142,7 +142,7 @@ export class NodeAccounts {
     account.slowCalls++;
     this.slowLog.noteQuery(account, () => {
       const { plan, advice } = step?.describe() ?? PAGE_PLAN;
-      const answered = step?.hasRejectedTooMany === true ? 'failed-precondition' : 'ok';
+      const answered = step?.hasWastedTooMuch === true ? 'failed-precondition' : 'ok';
       const outcome = answer.kind === 'error' ? answer.error.kind : answered;
       return {
         durationMs: Math.round(spent.timeUs / 100) / 10,
