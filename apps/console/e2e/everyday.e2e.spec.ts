@@ -247,7 +247,12 @@ whereInstalled('chromium', 'in the console', () => {
     for (let at = 0; at < 3; at++)
       await expect(logs.find({ n: -1 }).count()).rejects.toMatchObject({ kind: 'failed-precondition' });
     await logs.find({ m: -1 }, { scan: true }).count();
+    for (let at = 0; at < 2; at++)
+      await expect(logs.find({}, { sort: { n: 'asc' } }).page()).rejects.toMatchObject({ kind: 'failed-precondition' });
+    await logs.find({}, { sort: { n: 'desc' }, scan: true }).page();
     await visitor.open('top?last=hour&sort=examined');
+    await visitor.sees('.callers tr', /looping.*find sort n using.*2 of \d+ failed/);
+    expect(await page.locator('.callers tr', { hasText: 'n desc' }).innerText()).not.toContain('failed');
     await visitor.sees('.callers tr', /looping.*count where n = \?.*3 of \d+ failed/);
     expect(await page.locator('.callers tr', { hasText: 'count where m = ?' }).innerText()).not.toContain('failed');
   });
@@ -323,7 +328,7 @@ whereInstalled('chromium', 'in the console', () => {
         await visitor.link('Previous page').click();
       }
       await visitor.sees('.collection tbody tr:first-child', /^100/);
-      expect(await page.locator('.pager a').allTextContents()).toEqual(['Next page']);
+      expect(await page.locator('.pager a').allTextContents()).toEqual(['Next page →']);
     });
 
     it('and a damaged address still leads to page 1', async () => {
@@ -361,6 +366,81 @@ whereInstalled('chromium', 'in the console', () => {
       await visitor.sees('.messages pre', '"1234567890123456789"');
       expect(await cluster.client.queues.peek('exact')).toMatchObject([{ data: { id: 1234567890123456789n } }]);
       expect(await field.inputValue()).toBe('');
+    });
+
+    /** Lets the next call of a name take effect, and drops its answer. */
+    async function loseAnswer(name: string, ...labels: string[]): Promise<void> {
+      // The browser sends the call, because only it has the page's Origin.
+      await page.evaluate(`{
+        const plain = fetch;
+        globalThis.fetch = async (address, options) => {
+          const response = await plain(address, options);
+          if (address !== 'api/${name}') return response;
+          globalThis.fetch = plain;
+          throw new TypeError('the answer is lost');
+        };
+      }`);
+      await press(...labels);
+      await visitor.sees('.change-notice', 'this may not have been saved');
+    }
+
+    it.each(['', 'chosen'])(
+      'a message with the id "%s" runs once if it is sent again after a lost answer',
+      async (id) => {
+        const { queues } = cluster.client;
+        const queue = `resent-${id}`;
+        const field = page.getByLabel('Data (JSON)');
+        const fill = async (): Promise<void> => {
+          await field.fill('1');
+          await page.fill('.queue-controls [name=id]', id);
+        };
+        const send = async (): Promise<number> => {
+          await press('Enqueue');
+          await eventually('an empty form', async () => (await field.inputValue()) === '');
+          return (await queues.counts(queue)).waiting;
+        };
+        await visitor.open(`queues?queue=${queue}`);
+        await visitor.sees('.messages .subject', queue);
+        await page.locator('summary', { hasText: 'New message' }).click();
+        await fill();
+        await loseAnswer('enqueue', 'Enqueue');
+        const started = Promise.withResolvers<unknown>();
+        const worker = queues.work(queue, ({ data }) => started.resolve(data));
+        expect(await started.promise).toBe(1);
+        await worker.close();
+        expect(await send()).toBe(0);
+        await fill();
+        expect(await send()).toBe(1);
+      },
+    );
+
+    it('"Run now" starts one run if it is pressed again after a lost answer', async () => {
+      await using owner = await connectAs({});
+      await owner.queues.schedule('leap', { cron: '0 0 29 2 *', queue: 'leaping' });
+      const run = async (): Promise<number> => {
+        await Promise.all([page.waitForResponse('**/api/scheduleAction'), press('Run now', 'Yes, run')]);
+        return (await owner.queues.counts('leaping')).waiting;
+      };
+      await visitor.open('queues');
+      await loseAnswer('scheduleAction', 'Run now', 'Yes, run');
+      expect([await run(), await run()]).toEqual([1, 2]);
+      await owner.queues.unschedule('leap');
+    });
+
+    it('deleting a dead letter spares an older one with the same id', async () => {
+      const { queues } = cluster.client;
+      const worker = queues.work('namesakes', { attemptsMax: 1, onError: () => undefined }, () => {
+        throw new Error('no');
+      });
+      for (const count of [1, 2]) {
+        await queues.enqueue('namesakes', count, { id: 'same', replace: true });
+        await eventually('a dead letter', async () => (await queues.counts('namesakes')).dead === count);
+      }
+      await worker.close();
+      await visitor.open('queues?queue=namesakes&state=dead&letters=all');
+      await page.locator('.messages .record').nth(1).getByRole('button', { name: 'Delete' }).click();
+      await Promise.all([page.waitForResponse('**/api/deadLetters'), press('Yes, delete the message')]);
+      expect(await queues.peek('namesakes', { state: 'dead' })).toMatchObject([{ data: 1 }]);
     });
 
     it('each of many dead letters can be reached and retried, and so can a group', async () => {

@@ -24,6 +24,7 @@ import type { Target } from './connection';
 import { isKind } from './failure';
 import type { LocalCluster } from './local-cluster';
 import type { OwnerKey } from './owner-key';
+import { RecentAnswers } from './recent-answers';
 import { Sessions } from './sessions';
 import { countRecords, explainRecords, listRecords, readRecord, saveRecord } from './views/collections';
 import { keyHistory, listKeys, listLeases, listWatches } from './views/coordination';
@@ -58,6 +59,7 @@ const text = z.string();
 const optionalText = text.default('');
 const amount = z.number().optional();
 const limits = z.object({ concurrency: amount, rate: z.object({ max: z.number(), perMs: z.number() }).optional() });
+const requestId = z.uuid();
 const nothing = z.object({});
 const skip = z.number().int().min(0).default(0);
 const listing = z.object({ prefix: text, from: text });
@@ -115,11 +117,13 @@ const REQUESTS: { readonly [Name in CallName]: z.ZodType<RequestOf<Name>> } = {
     id: text.min(1).optional(),
     error: text.min(1).optional(),
     untilMs: amount,
+    failedAtMs: amount,
   }),
   message: z.object({ queue: text, id: text }),
   enqueue: z.object({
     queue: text,
     json: text,
+    requestId,
     id: text.optional(),
     group: text.optional(),
     limitKey: text.optional(),
@@ -131,7 +135,7 @@ const REQUESTS: { readonly [Name in CallName]: z.ZodType<RequestOf<Name>> } = {
   queueSettings: z.object({ queue: text }),
   configureQueue: limits.extend({ queue: text, perKey: limits.optional(), deadLetterTtlMs: amount }),
   pauseQueue: z.object({ queue: text, paused: z.boolean() }),
-  scheduleAction: z.object({ name: text, action: z.enum(['trigger', 'unschedule']) }),
+  scheduleAction: z.object({ name: text, action: z.enum(['trigger', 'unschedule']), requestId }),
   jobs: z.object({ filter: z.enum(JOB_FILTERS), skip }),
   job: z.object({ id: text }),
   jobLogs: z.object({ id: text, skip }),
@@ -160,6 +164,7 @@ export class Calls {
   private readonly channels: GrpcChannels;
   private readonly sessions: Sessions<Observer>;
   private readonly sweeping: NodeJS.Timeout;
+  private readonly recentAnswers = new RecentAnswers();
   private readonly handlers = this.createHandlers();
 
   constructor(
@@ -283,12 +288,15 @@ export class Calls {
       deadGroups: async (request, visitor) => groupDeadLetters(await client(visitor), request),
       deadLetters: async (request, visitor) => handleDeadLetters(await client(visitor), request),
       message: async (request, visitor) => readMessage(await client(visitor), request),
-      enqueue: async (request, visitor) => enqueue(await queues(visitor), request),
+      enqueue: async (request, visitor) => enqueue(await client(visitor), request),
       cancelMessage: async (request, visitor) => cancelMessage(await queues(visitor), request),
       queueSettings: async (request, visitor) => readQueueSettings(await queues(visitor), request),
       configureQueue: async (request, visitor) => configureQueue(await queues(visitor), request),
       pauseQueue: async (request, visitor) => pauseQueue(await queues(visitor), request),
-      scheduleAction: async (request, visitor) => actOnSchedule(await queues(visitor), request),
+      scheduleAction: (request, visitor) =>
+        this.recentAnswers.once([visitor.token, visitor.namespace, request], async () =>
+          actOnSchedule(await queues(visitor), request),
+        ),
       jobs: async (request, visitor) => listJobs(await jobs(visitor), request),
       job: async ({ id }, visitor) => readJob(await jobs(visitor), id),
       jobLogs: async (request, visitor) => readJobLogs(await jobs(visitor), request),

@@ -132,7 +132,12 @@ function Collection({ name, query, version, refresh }: QueryProps & { name: stri
             {'where' in asked ? (
               <IndexFields where={where} />
             ) : (
-              <ConditionFields asked={asked} skip={skip} labels={labels} hasWords={indexes.some((each) => each.words)} />
+              <ConditionFields
+                asked={asked}
+                skip={skip}
+                labels={labels}
+                hasWords={indexes.some((each) => each.words)}
+              />
             )}
           </div>
           <RecordTotals asked={asked} query={query} version={version} />

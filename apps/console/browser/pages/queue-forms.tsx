@@ -86,7 +86,7 @@ interface FormProps {
   readonly children: (bind: Bind) => ComponentChildren;
 }
 
-/** Form that is folded until the visitor needs it. Its typed fields are a draft until they are saved. */
+/** Form that is folded until the visitor needs it. Its typed fields are a draft with a `requestId` until they are saved. */
 function Form({ queue, name, label, stored, submit, children }: FormProps): JSX.Element {
   const words = useWords();
   const title = words.queues[name];
@@ -98,7 +98,7 @@ function Form({ queue, name, label, stored, submit, children }: FormProps): JSX.
     name: field,
     value: texts[field] ?? '',
     readOnly: isSent,
-    onInput: ({ currentTarget }) => keep({ ...draft, [field]: currentTarget.value }),
+    onInput: ({ currentTarget }) => keep({ requestId: crypto.randomUUID(), ...draft, [field]: currentTarget.value }),
   });
   const send = (event: Event): void => {
     event.preventDefault();
@@ -170,11 +170,12 @@ function NumberField({ bind, name, label }: { bind: Bind; name: string; label: s
 
 function messageOf(
   queue: string,
-  { json = '', id, group, limitKey, priority, delayMs, resultTtlMs }: Texts,
+  { json = '', requestId = '', id, group, limitKey, priority, delayMs, resultTtlMs }: Texts,
 ): NewMessage {
   return {
     queue,
     json,
+    requestId,
     id: id || undefined,
     group: group || undefined,
     limitKey: limitKey || undefined,

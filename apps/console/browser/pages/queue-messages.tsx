@@ -179,7 +179,7 @@ function Details({
   const words = all.queues;
   const { id, state, group, limitKey, priority, data, attempts, enqueuedAtMs, dueAtMs, error } = message;
   const handle = (action: 'retry' | 'purge'): Promise<boolean> =>
-    change(call('deadLetters', { queue, action, id, untilMs: dueAtMs }));
+    change(call('deadLetters', { queue, action, id, failedAtMs: dueAtMs }));
   const facts = [
     words.enqueued(timeText(enqueuedAtMs)),
     state === 'delayed' && words.due(timeText(dueAtMs)),

@@ -1,5 +1,5 @@
 import { Fragment } from 'preact';
-import { useState } from 'preact/hooks';
+import { useRef, useState } from 'preact/hooks';
 import { MESSAGE_STATES, type MessageState, type QueueCounts } from '../../src/api';
 import { type PageProps, useWords } from '../context';
 import { durationText, numberText, timeText } from '../format';
@@ -83,6 +83,16 @@ function QueueLink({ name }: { name: string }) {
 function Schedules({ writes, written }: Omit<QueueProps, 'queue'>) {
   const [change, notice] = useChange(written);
   const words = useWords().queues;
+  /** Ids of the actions whose answers were lost. The next press sends the same id, so it cannot start a second run. */
+  const unanswered = useRef(new Map<string, string>()).current;
+  const act = async (name: string, action: 'trigger' | 'unschedule') => {
+    const subject = `${action} ${name}`;
+    const requestId = unanswered.get(subject) ?? crypto.randomUUID();
+    unanswered.set(subject, requestId);
+    const answer = await call('scheduleAction', { name, action, requestId });
+    if ('result' in answer || answer.failure.kind !== 'no-console') unanswered.delete(subject);
+    return answer;
+  };
   return (
     <Panel name="schedules" title={words.schedules}>
       {notice}
@@ -102,12 +112,12 @@ function Schedules({ writes, written }: Omit<QueueProps, 'queue'>) {
                       <Confirmed
                         label={words.trigger}
                         confirmation={words.reallyTrigger}
-                        action={() => change(call('scheduleAction', { name, action: 'trigger' }))}
+                        action={() => change(act(name, 'trigger'))}
                       />
                       <Confirmed
                         label={words.unschedule}
                         confirmation={words.reallyUnschedule}
-                        action={() => change(call('scheduleAction', { name, action: 'unschedule' }))}
+                        action={() => change(act(name, 'unschedule'))}
                       />
                     </p>
                   </>

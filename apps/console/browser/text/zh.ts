@@ -372,7 +372,8 @@ export const ZH: Words = {
     scan: '允许扫描',
     examples:
       '条件使用 JSON：{"status":{"$oneOf":["new","open"]},"hours":{"$gte":2}}。排序是字段列表：status,createdAt:desc。',
-    relationExamples: '包含关联的写法：{"author":{"$one":"users","on":{"id":"owner"}}}。在条件中用 {"$has":…} 按关联过滤。',
+    relationExamples:
+      '包含关联的写法：{"author":{"$one":"users","on":{"id":"owner"}}}。在条件中用 {"$has":…} 按关联过滤。',
     has: '按关联过滤',
     lead: '先读取',
     leads: { parent: '父记录', related: '关联记录' },

@@ -98,7 +98,8 @@ export interface Calls {
   /** Replaces all settings of a queue but its pause. */
   configureQueue: [{ queue: string } & QueueSettings, object];
   pauseQueue: [{ queue: string; paused: boolean }, object];
-  scheduleAction: [{ name: string; action: 'trigger' | 'unschedule' }, object];
+  /** A call with the `requestId` of an earlier one gets that call's answer. */
+  scheduleAction: [{ name: string; action: 'trigger' | 'unschedule'; requestId: string }, object];
   jobs: [{ filter: JobFilter; skip: number }, CountedPage<Job>];
   job: [{ id: string }, JobDetails];
   jobLogs: [{ id: string; skip: number }, JobLogs];

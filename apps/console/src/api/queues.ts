@@ -25,6 +25,8 @@ export interface QueueSettings extends QueueLimits {
 export interface NewMessage {
   queue: string;
   json: string;
+  /** Id of the draft. A request that repeats another one in all its fields adds nothing. */
+  requestId: string;
   id?: string | undefined;
   group?: string | undefined;
   limitKey?: string | undefined;
@@ -69,4 +71,6 @@ export interface DeadLetterChoice {
   error?: string | undefined;
   /** Latest time of failure. It spares the letters that have arrived since the visitor looked. */
   untilMs?: number | undefined;
+  /** Exact time of failure. It tells apart the letters that share an id. */
+  failedAtMs?: number | undefined;
 }

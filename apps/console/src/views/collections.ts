@@ -11,7 +11,15 @@ import {
   withAdviceIn,
 } from '@synod/records';
 import type { Client, QueryPlan } from '@synod/sdk';
-import { type Cell, COUNTED_RECORDS_MAX, PAGE_ROWS, type RecordPlan, type RecordQuery, type RequestOf, type ResultOf } from '../api';
+import {
+  type Cell,
+  COUNTED_RECORDS_MAX,
+  PAGE_ROWS,
+  type RecordPlan,
+  type RecordQuery,
+  type RequestOf,
+  type ResultOf,
+} from '../api';
 import { shownValue } from '../byte-text';
 import { quotedIfUnclear } from '../condition-text';
 import { isKind } from '../failure';

@@ -42,10 +42,12 @@ export function groupDeadLetters(synod: Client, request: RequestOf<'deadGroups'>
 /** @throws {SynodError} `not-found` if no dead letter fits the choice */
 export async function handleDeadLetters(
   { namespace, queueParts: { store } }: Client,
-  { queue, action, id, error, untilMs = Infinity }: RequestOf<'deadLetters'>,
+  { queue, action, id, error, untilMs = Infinity, failedAtMs }: RequestOf<'deadLetters'>,
 ): Promise<ResultOf<'deadLetters'>> {
   const where = (letter: FoundMessage): boolean =>
-    letter.dueAtMs <= untilMs && (error === undefined || errorIdsOf(letter).includes(error));
+    letter.dueAtMs <= untilMs &&
+    (failedAtMs === undefined || letter.dueAtMs === failedAtMs) &&
+    (error === undefined || errorIdsOf(letter).includes(error));
   const choice = { state: 'dead', id: id && nameOf(id), where } as const;
   const change = action === 'retry' ? retryMessages : purgeMessages;
   const count = await change(store, queueKeys(nameOf(queue), namespace), choice, () => ({}));

@@ -19,6 +19,8 @@ import { patternOf } from './groups';
 type Queues = Client['queues'];
 
 const DATA_SHOWN_BYTES = 2_048;
+/** Time for which a repeated enqueue is recognized. A draft may stay in a tab over a long weekend. */
+const SENT_TTL_MS = 7 * 86_400_000;
 
 export async function listQueues(queues: Queues): Promise<ResultOf<'queues'>> {
   return (await queues.list()).map((counts) => ({ ...counts, name: shownName(counts.name) }));
@@ -67,12 +69,22 @@ export async function readMessage(
   return { result: result === undefined ? undefined : shownJson(jsonOfPayload(result)) };
 }
 
-export function enqueue(
-  queues: Queues,
-  { queue, json, id, group, limitKey, ...numbers }: RequestOf<'enqueue'>,
-): Promise<object> {
+/**
+ * Adds a message at most once for each request. The same transaction stores the request's hash among the ids that the queue remembers.
+ * The message's own id cannot serve, because a replacement is added again once the first copy has started.
+ */
+export function enqueue({ namespace, queueParts }: Client, request: RequestOf<'enqueue'>): Promise<object> {
+  const { queue, json, id, group, limitKey, priority, delayMs, resultTtlMs } = request;
   const names = { id: id && nameOf(id), group: group && nameOf(group), limitKey: limitKey && nameOf(limitKey) };
-  return queues.enqueue(nameOf(queue), parsed(json), { ...names, ...numbers, replace: id !== undefined });
+  const options = { ...names, priority, delayMs, resultTtlMs, replace: id !== undefined };
+  const data = parsed(json);
+  const sentKey = queueKeys(nameOf(queue), namespace).id(hash('sha256', JSON.stringify(request)));
+  return queueParts.store.transaction(async (tx) => {
+    if ((await tx.get(sentKey)) !== undefined) return {};
+    await queueParts.producer.enqueueIn(tx, nameOf(queue), data, options, () => ({}));
+    tx.put(sentKey, 'sent', { ttlMs: SENT_TTL_MS });
+    return {};
+  });
 }
 
 export async function cancelMessage(queues: Queues, { queue, id }: RequestOf<'cancelMessage'>): Promise<object> {

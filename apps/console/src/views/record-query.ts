@@ -1,7 +1,23 @@
 // Turns the form of the page Collections into the arguments of `find` and `aggregate`.
-import { type Fields, indexSearchOf, parseGroups, parseRecord, parseQuery, parseSort, recordShapeOf } from '@synod/records';
+import {
+  type Fields,
+  indexSearchOf,
+  parseGroups,
+  parseRecord,
+  parseQuery,
+  parseSort,
+  recordShapeOf,
+} from '@synod/records';
 import { SynodError } from '@synod/runtime';
-import { anyOf, type Client, hasWords, type Query, type RecordCondition, relevance, type StoredCollection } from '@synod/sdk';
+import {
+  anyOf,
+  type Client,
+  hasWords,
+  type Query,
+  type RecordCondition,
+  relevance,
+  type StoredCollection,
+} from '@synod/sdk';
 import {
   type CollectionShape,
   type ConditionQuery,
@@ -87,7 +103,10 @@ function searchIn({ condition, index }: ConditionQuery, { indexes }: CollectionS
 function requireVisibleKey(request: ConditionQuery, { key }: CollectionShape): void {
   const hidden = Object.keys(relationsOf(request)).find((name) => key.includes(name));
   if (hidden !== undefined)
-    throw new SynodError('invalid-argument', `${JSON.stringify(hidden)} is a field of the key; give the relation another name`);
+    throw new SynodError(
+      'invalid-argument',
+      `${JSON.stringify(hidden)} is a field of the key; give the relation another name`,
+    );
 }
 
 function ifTyped<T>(text: string, parse: (text: string) => T): T | undefined {
