@@ -210,6 +210,8 @@ whereInstalled('chromium', 'in the console', () => {
         await showsIds(2, 3, 1);
         await ask({ Sort: 'relevance(title:10)' });
         await showsIds(2, 1, 3);
+        await ask({ Sort: 'relevance(titel:10)' });
+        await visitor.sees('.collection .invalid-argument', 'no record of posts has a value in the field "titel"');
         await ask({ Sort: 'id' });
         await showsIds(1, 2, 3);
       });

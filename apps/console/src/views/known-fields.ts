@@ -1,4 +1,4 @@
-import { type Fields, recordShapeOf, RELEVANCE } from '@synod/records';
+import { type Fields, recordShapeOf, relevanceOperandsIn } from '@synod/records';
 import { SynodError } from '@synod/runtime';
 import { type Client, not, type RecordCondition, some } from '@synod/sdk';
 import type { RecordQuery } from '../api';
@@ -18,7 +18,10 @@ export async function requireSortedFields(synod: Client, request: RecordQuery): 
     const { $one, include = {} } = relations[name] as WrittenRelation;
     if ($one !== undefined && path !== name) await requireField($one, path.slice(name.length + 1), include);
   };
-  const paths = Object.keys(sortOf(request) ?? {}).filter((path) => path !== RELEVANCE);
+  const paths = Object.entries(sortOf(request) ?? {}).flatMap(([path, direction]) => {
+    const operands = relevanceOperandsIn(direction);
+    return operands === undefined ? [path] : Object.keys(operands[0] ?? {});
+  });
   for (const path of paths) await requireField(request.collection, path, relationsOf(request));
 }
 

@@ -47,7 +47,7 @@ export {
   namesDirection,
 } from './definition';
 export { type Info, infoOf } from './info';
-export { isOrdering, orderedField, Ordering, RELEVANCE, sortedPathsOf } from './ordering';
+export { isOrdering, orderedField, Ordering, RELEVANCE, relevanceOperandsIn, sortedPathsOf } from './ordering';
 export { storedCondition, withIndexOptions } from './index-options';
 export { checkIndexPaths } from './index-paths';
 export {
@@ -79,6 +79,7 @@ export {
   testsOf,
   withoutGaps,
   withTests,
+  wordsTestsOf,
 } from './conditions/condition';
 export {
   CONDITION_MAX,
@@ -205,6 +206,7 @@ export {
 export { newCursorSecret } from './queries/cursor-seal';
 export { type FoundPage, PAGE_RECORDS, type PageRequest, readFirst, readPage } from './queries/page';
 export { countMatches, Execution, explainQuery, type QueryScope, rehearse, WASTE } from './queries/execution';
+export { REJECTED_AHEAD_MAX } from './queries/merged-steps';
 export type { Match, Spent } from './queries/step';
 export { StepRecord } from './queries/step-record';
 export { decodeStep, type RemoteStep } from './queries/step-text';

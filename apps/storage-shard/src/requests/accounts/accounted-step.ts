@@ -1,12 +1,9 @@
-import { type Condition, type Spent, StepRecord, WASTE } from '@synod/records';
+import { REJECTED_AHEAD_MAX, type Spent, StepRecord, WASTE, wordsTestsOf } from '@synod/records';
 
 type Ending = Parameters<StepRecord['ended']>;
 
 /** Cost of a call, with the number of matches so far in the group that it is sorting in memory. */
 type SortingSpent = Spent & { readonly sorted?: unknown };
-
-/** Limit of rejected records that `MergedSteps` gives each part of a plan. It only ends the step, and the query goes on. */
-const MERGED_PART_REJECTED_MAX = 1_000;
 
 /**
  * Record of a step that also knows whether its query fails. The client raises that error, so the node's answer has none. The rules here
@@ -23,7 +20,8 @@ export class AccountedStep extends StepRecord {
     const earlier: Partial<SortingSpent> = this.earlier ?? {};
     const sorted = result.sorted + (typeof earlier.sorted === 'number' ? earlier.sorted : 0);
     this.openGroupSize = result.isGroupOpen ? sorted : 0;
-    const isMergedPart = rejectedMax === MERGED_PART_REJECTED_MAX && (earlier.examined ?? 0) + rejectedMax < WASTE.max;
+    // The limit of a merged plan's part only ends the step, and the query goes on.
+    const isMergedPart = rejectedMax === REJECTED_AHEAD_MAX && (earlier.examined ?? 0) + rejectedMax < WASTE.max;
     if (rejectedMax > WASTE.max || isMergedPart) return;
     this.hasWastedTooMuch = rejectsTooMany(...ending) || (sorted > WASTE.max && !this.isPageOfSearch(goal));
     if (this.hasWastedTooMuch) this.goesOn = false;
@@ -34,13 +32,8 @@ export class AccountedStep extends StepRecord {
   }
 
   private isPageOfSearch({ keep }: Ending[0]): boolean {
-    return keep !== undefined && this.plan !== undefined && searchesWords(this.plan.query.condition);
+    return keep !== undefined && this.plan !== undefined && wordsTestsOf(this.plan.query.condition).length > 0;
   }
-}
-
-function searchesWords(condition: Condition): boolean {
-  if ('part' in condition) return searchesWords(condition.part);
-  return 'parts' in condition ? condition.parts.some(searchesWords) : condition.kind === 'words';
 }
 
 function rejectsTooMany(...[{ keep = 1, positions }, { wanted, rejectedMax }, result]: Ending): boolean {

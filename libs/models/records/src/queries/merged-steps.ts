@@ -22,7 +22,7 @@ interface Part {
 /** Text that sorts after every byte of a position. */
 const BEYOND = '\u0100';
 /** Number of records that a part may reject ahead of the merge. */
-const REJECTED_AHEAD_MAX = 1_000;
+export const REJECTED_AHEAD_MAX = 1_000;
 /** Number of matches that a part reads if as many are wanted, whatever its share. Each step reads all its runs again. */
 const SHARE_MIN = 100;
 
