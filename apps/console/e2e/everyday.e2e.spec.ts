@@ -76,6 +76,22 @@ whereInstalled('chromium', 'in the console', () => {
 
   afterAll(() => Promise.all([cluster.stop(), browser?.close()]));
 
+  /** Lets the next call of a name take effect, and drops its answer. */
+  async function loseAnswer(name: string, ...labels: string[]): Promise<void> {
+    // The browser sends the call, because only it has the page's Origin.
+    await page.evaluate(`{
+        const plain = fetch;
+        globalThis.fetch = async (address, options) => {
+          const response = await plain(address, options);
+          if (address !== 'api/${name}') return response;
+          globalThis.fetch = plain;
+          throw new TypeError('the answer is lost');
+        };
+      }`);
+    await press(...labels);
+    await visitor.sees('.change-notice', 'this may not have been saved');
+  }
+
   describe('on the page Collections', () => {
     it('totals obey a condition that was typed but not shown', async () => {
       await visitor.open('collections?name=sales');
@@ -106,6 +122,15 @@ whereInstalled('chromium', 'in the console', () => {
       await page.getByLabel('phone').fill('13800000077');
       await press('Show');
       await visitor.sees('.collection tbody', /^0"13800000077"$/);
+    });
+
+    it('"Find by" finds digits as a number and as a text if there is no shape', async () => {
+      const callers = await cluster.client.collection('callers', { key: ['id'], indexes: { byPhone: ['phone'] } });
+      await callers.insertMany([138, '138', 139].map((phone, id) => ({ id, phone })));
+      await visitor.open('collections?name=callers&index=byPhone');
+      await page.getByLabel('phone').fill('138');
+      await press('Show');
+      await visitor.sees('.collection tbody', /^01381"138"$/);
     });
 
     it('plain words search the word index', async () => {
@@ -146,6 +171,26 @@ whereInstalled('chromium', 'in the console', () => {
           { id: 3, buyerId: 2, item: 'pen', at: new Date('2030-05-01T10:50Z') },
           { id: 4, buyerId: 2, item: 'ink', at: new Date('2030-05-01T11:10Z') },
         ]);
+      });
+
+      it.each([
+        ['orders&condition={"itme":"pen"}', 'no record of orders has a value in the field "itme"'],
+        ['orders&condition={"at":{"$gte":"2030-01-01"}}', 'the field "at" holds dates'],
+        [
+          'buyers&include={"n":{"$countOf":"orders","on":{"buyerID":"id"}}}',
+          'orders has a value in the field "buyerID"',
+        ],
+        ['orders&condition={"$has":{"$one":"buyers","on":{"id":"buyer"}}}', 'orders has a value in the field "buyer"'],
+        ['buyers&condition=Max', 'the collection has no word index'],
+      ])('%s is refused with its cause', async (query, cause) => {
+        await visitor.open(`collections?name=${query}`);
+        await visitor.sees('.collection .invalid-argument', cause);
+      });
+
+      it('a well-formed condition may match nothing', async () => {
+        const condition = `{"item":"cup","gone":null,"at":{"$gte":{"$date":"2030-01-01T00:00:00Z"}},"$has":{"$one":"buyers","on":{"id":"buyerId"}}}`;
+        await visitor.open(`collections?name=orders&condition=${condition}`);
+        await visitor.sees('.collection', 'No record matches');
       });
 
       it('$has filters the list and its count, and the plan names the side that leads', async () => {
@@ -370,22 +415,6 @@ whereInstalled('chromium', 'in the console', () => {
       expect(await field.inputValue()).toBe('');
     });
 
-    /** Lets the next call of a name take effect, and drops its answer. */
-    async function loseAnswer(name: string, ...labels: string[]): Promise<void> {
-      // The browser sends the call, because only it has the page's Origin.
-      await page.evaluate(`{
-        const plain = fetch;
-        globalThis.fetch = async (address, options) => {
-          const response = await plain(address, options);
-          if (address !== 'api/${name}') return response;
-          globalThis.fetch = plain;
-          throw new TypeError('the answer is lost');
-        };
-      }`);
-      await press(...labels);
-      await visitor.sees('.change-notice', 'this may not have been saved');
-    }
-
     it.each(['', 'chosen'])(
       'a message with the id "%s" runs once if it is sent again after a lost answer',
       async (id) => {
@@ -519,6 +548,23 @@ whereInstalled('chromium', 'in the console', () => {
       expect([await field.inputValue(), await page.locator('[name=ttl]').inputValue()]).toEqual(['7', '60000']);
       await press('Discard');
       await eventually('the stored limit', async () => (await field.inputValue()) === '2');
+    });
+
+    it('that is saved again after a lost answer is no conflict', async () => {
+      const { client } = cluster;
+      await client.kv.put('notes/twice', 'old');
+      await (await client.collection('twice', { key: ['id'] })).insert({ id: 1, text: 'old' });
+      for (const [view, call, text] of [
+        ['store?key=notes/twice', 'saveRow', 'new'],
+        ['collections?name=twice&record={"id":1}', 'saveRecord', '{"text":"new","id":1}'],
+      ] as const) {
+        await visitor.open(view);
+        await press('Edit');
+        await page.locator('main textarea').last().fill(text);
+        await loseAnswer(call, 'Save');
+        await press('Save');
+        await visitor.button('Edit').waitFor();
+      }
     });
 
     it('stays when the network fails, and the page says that it may not have been saved', async () => {

@@ -126,6 +126,10 @@ whereInstalled('chromium', 'during an outage', () => {
     );
     expect(await page.locator('.ring .shard.unavailable').count()).toBe(17);
     expect(await page.locator('.locator [data-heading=Leads]').allTextContents()).toEqual(['0', '0', '0']);
+    expect(await page.locator('.locator tr:has(.tag.silent)').allTextContents()).toEqual([
+      expect.stringContaining('storage-shard-1 silent'),
+      expect.stringContaining('storage-shard-2 silent'),
+    ]);
     expect(await visitor.inaccessible()).toEqual([]);
   });
 

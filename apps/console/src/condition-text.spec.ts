@@ -1,10 +1,11 @@
+import { Readings } from '@synod/records';
 import { conditionOf, quotedIfUnclear } from './condition-text';
 
 it.each([
   [' web ', 'web'],
-  ['7', 7],
+  ['7', new Readings([7, '7'])],
   ['007', '007'],
-  ['-7n', -7n],
+  ['-7n', new Readings([-7n, '-7n'])],
   ['null', null],
   ['>= 1.5', { gte: 1.5 }],
   ['<2030-01-31', { lt: new Date('2030-01-31') }],
@@ -19,7 +20,8 @@ it.each([
   ['true', ['string'], 'true'],
   ['"7"', ['string'], '7'],
   ['null', ['string'], null],
-  ['7', ['string', 'number'], 7],
+  ['7', ['string', 'number'], new Readings([7, '7'])],
+  ['7', ['number'], 7],
   ['1234567890123456789', ['bigint'], 1234567890123456789n],
 ])('%s in a field of the types %j is read by the shape', (typed, types, condition) => {
   expect(conditionOf(typed, new Set(types))).toEqual(condition);

@@ -1,4 +1,4 @@
-import { fitsNumber } from '@synod/records';
+import { fitsNumber, Readings } from '@synod/records';
 import { SynodError } from '@synod/runtime';
 
 const BOUNDS: Readonly<Record<string, string>> = { '>': 'gt', '>=': 'gte', '<': 'lt', '<=': 'lte' };
@@ -7,6 +7,7 @@ const DATE = /^\d{4}-\d\d-\d\d(T\d\d:\d\d(:\d\d(\.\d{1,3})?)?Z)?$/;
 
 /**
  * Returns the condition that a visitor has typed for one field: a value, a bound such as `>= 7`, or the beginning of a text, as in `ab*`.
+ * A value that looks like another type also finds that text, if the field may hold texts.
  * @param types types that the collection's shape allows in the field; undefined if it allows any
  * @throws {SynodError} `invalid-argument` for a malformed date or quoted text, and for a number that would be rounded
  */
@@ -14,7 +15,10 @@ export function conditionOf(typed: string, types?: ReadonlySet<string>): unknown
   const [, operator = '', text = ''] = /^([<>]=?)?\s*(.*)$/s.exec(typed.trim()) ?? [];
   const bound = BOUNDS[operator];
   if (bound !== undefined) return { [bound]: valueOf(text, types) };
-  return text.endsWith('*') ? { startsWith: text.slice(0, -1) } : valueOf(text, types);
+  if (text.endsWith('*')) return { startsWith: text.slice(0, -1) };
+  const value = valueOf(text, types);
+  const mayBeText = typeof value !== 'string' && value !== null && types?.has('string') !== false;
+  return mayBeText ? new Readings([value, text]) : value;
 }
 
 /** Returns a text as a visitor must type it: in quotes only if it would otherwise read as something else. */

@@ -164,7 +164,11 @@ function alarms({ coordination }: Facts): Finding[] {
   });
 }
 
-function shards(store: StoreState): Finding[] {
+function shards(registered: StoreState, { nodes }: Facts): Finding[] {
+  // The registration of a node outlasts the node by some seconds.
+  const isDown = ({ service, nodeId }: StoreState['running'][number]): boolean =>
+    nodes.some((node) => node.service === service && node.nodeId === nodeId && node.down !== undefined);
+  const store = { ...registered, running: registered.running.filter((node) => !isDown(node)) };
   if (store.shards.length === 0) {
     // Without any storage node, the members serve in place of etcd.
     if (store.running.length === 0) return [];

@@ -298,3 +298,9 @@ it('the doctor names the machine whose connections a node has closed', () => {
   expect(summary(closedAt(NOW_MS))).toEqual([expect.stringMatching(/^warning too-many-connections: .* from app\.$/)]);
   expect(summary(closedAt(NOW_MS - DAY_MS))).toEqual([]);
 });
+
+it('shards have no majority as soon as their nodes are down, while these are still registered', () => {
+  const findings = summary(aCluster(/storage-shard-[23]/, { down: 'silence' })).join('\n');
+  expect(findings).toContain('problem shards-unavailable: 2 of 2 shards');
+  expect(findings).not.toContain('under-replicated');
+});

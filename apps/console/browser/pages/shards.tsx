@@ -41,7 +41,7 @@ export function Shards({ cluster, query }: PageProps) {
                 empty={all.ring.empty}
                 columns={[
                   [all.store.shard, ({ shard }) => shard],
-                  [words.span, (shard) => <SpanOf {...shard} />, 'fill span'],
+                  [words.span, (shard) => <SpanOf {...shard} state={stateOf(shard)} />, 'fill span'],
                   [words.leader, leaderOf, 'wide'],
                   [all.store.size, ({ bytes }) => bytesText(bytes), 'number'],
                   [words.load, loadOf, 'number'],
@@ -56,12 +56,12 @@ export function Shards({ cluster, query }: PageProps) {
   );
 }
 
-function SpanOf({ span, hashed, splitsFrom, bytes }: ListedShard) {
+function SpanOf({ span, hashed, splitsFrom, bytes, state }: ListedShard & { state: ShardState }) {
   const words = useWords().shards;
   return (
     <>
       {hashed && <span class="faint">{words.slots} </span>}
-      <code>{span}</code>{' '}
+      <code>{span}</code> {state === 'weakened' && <b class="tag not-ready">{words.states.weakened}</b>}
       {splitsFrom !== undefined && <b class="tag not-ready">{words.splitting(splitsFrom, bytesText(bytes))}</b>}
     </>
   );

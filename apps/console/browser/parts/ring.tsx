@@ -109,10 +109,17 @@ export function Ring({ cluster, chosen }: { cluster: ClusterView; chosen?: numbe
 
 /** Shows the id of a storage node, with its colour on the ring. */
 export function RingNode({ cluster, id }: { cluster: ClusterView; id: string }) {
+  const { health } = useWords();
   return (
     <>
       <i class="dot" style={{ color: colourOf(storageIds(cluster), id) }} />
       {id}
+      {silentStorage(cluster).has(id) && (
+        <>
+          {' '}
+          <b class="tag silent">{health.silent}</b>
+        </>
+      )}
     </>
   );
 }

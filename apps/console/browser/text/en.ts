@@ -506,7 +506,7 @@ export const EN = {
     to: 'To',
     copied: 'Copied',
     waiting: 'waiting',
-    noMoves: 'Every replica is where it belongs.',
+    noMoves: 'No replica is moving.',
   },
   queues: {
     list: 'All queues',
@@ -626,7 +626,7 @@ export const EN = {
     badRecords: 'Failed records',
     noBadRecords: 'The code has not failed on any record.',
     skipped: (count: string) => `${count} skipped`,
-    noneListed: 'The job lists no record. The reason for its failure is above.',
+    noneListed: "No record can be shown. See the reason for the job's failure above.",
     listedOnly: (count: string) => `The groups count only ${count} of these records.`,
     position: (document: string, offset: string) => `${document}, at byte ${offset}`,
     logs: 'Logs',
@@ -642,7 +642,7 @@ export const EN = {
   shards: {
     title: 'Shards',
     orders: { span: 'By span', size: 'Largest', load: 'Busiest' },
-    states: { unavailable: 'unavailable', leaderless: 'no leader' },
+    states: { unavailable: 'unavailable', leaderless: 'no leader', weakened: 'lacks a replica' },
     span: 'Span',
     slots: 'slots',
     leader: 'Leader',

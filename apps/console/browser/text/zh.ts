@@ -482,7 +482,7 @@ export const ZH: Words = {
     to: '目标节点',
     copied: '已复制',
     waiting: '等待中',
-    noMoves: '所有副本均已就位。',
+    noMoves: '没有正在迁移的副本。',
   },
   queues: {
     list: '全部队列',
@@ -602,7 +602,7 @@ export const ZH: Words = {
     badRecords: '出错的记录',
     noBadRecords: '代码没有在任何记录上出错。',
     skipped: (count) => `已跳过 ${count} 条`,
-    noneListed: '作业未列出任何记录。失败原因见上方。',
+    noneListed: '没有可显示的记录。请查看上方的作业失败原因。',
     listedOnly: (count) => `以下分组仅统计了其中 ${count} 条记录。`,
     position: (document, offset) => `${document}，第 ${offset} 字节处`,
     logs: '日志',
@@ -617,7 +617,7 @@ export const ZH: Words = {
   shards: {
     title: '分片',
     orders: { span: '按范围', size: '按大小', load: '按负载' },
-    states: { unavailable: '不可用', leaderless: '没有领导者' },
+    states: { unavailable: '不可用', leaderless: '没有领导者', weakened: '缺少副本' },
     span: '范围',
     slots: '哈希槽',
     leader: '领导者',

@@ -1,4 +1,4 @@
-import { inspect } from 'node:util';
+import { inspect, isDeepStrictEqual } from 'node:util';
 import { LOGICAL_BITS } from '@synod/metadata';
 import {
   type Fields,
@@ -25,6 +25,7 @@ import { quotedIfUnclear } from '../condition-text';
 import { isKind } from '../failure';
 import { editableJson } from '../json-text';
 import { requireSortedFields } from './known-fields';
+import { refuseHopelessCondition, refuseHopelessRelations } from './hopeless-queries';
 import { pagingOf, QUERY_MS, queryOf, relationsOf } from './record-query';
 
 const COLUMNS_MAX = 30;
@@ -42,7 +43,8 @@ export async function listRecords(synod: Client, request: RequestOf<'records'>):
     collection.describe(),
     withAdviceIn(FORM_FIELDS, query.page(page)),
   ]);
-  if (records.length > 0) await requireSortedFields(synod, request);
+  await refuseHopelessRelations(synod, request);
+  await (records.length > 0 ? requireSortedFields : refuseHopelessCondition)(synod, request);
   const included = Object.keys(relationsOf(request));
   const fields = [...new Set([...key, ...included, ...records.flatMap((record) => Object.keys(record))])];
   const columns = fields.slice(0, COLUMNS_MAX);
@@ -122,8 +124,11 @@ export async function saveRecord(synod: Client, request: RequestOf<'saveRecord'>
   } catch (error) {
     // Both kinds also have other causes, such as a restore of the collection.
     const mayHaveChanged = isKind(error, 'failed-precondition') || isKind(error, 'not-found');
-    if (mayHaveChanged && (await collection.getEntry(key))?.version !== ifVersion) return { done: false };
-    throw error;
+    if (!mayHaveChanged) throw error;
+    const entry = await collection.getEntry(key);
+    if (entry?.version === ifVersion) throw error;
+    // An earlier save may have lost only its answer.
+    return { done: isDeepStrictEqual(entry?.record, record) };
   }
 }
 

@@ -48,8 +48,13 @@ export async function requireFields(
     if (shape?.fieldAt(path)?.types !== undefined || (await isMet(hasValue(path, each)))) continue;
     // In an empty collection, no name can give a wrong result.
     if (!(await isMet({}))) return;
-    throw new SynodError('invalid-argument', `no record of ${name} has a value in the field ${JSON.stringify(path)}`);
+    throw unknownField(name, path);
   }
+}
+
+export function unknownField(collection: string, path: string): SynodError {
+  const problem = `no record of ${collection} has a value in the field ${JSON.stringify(path)}`;
+  return new SynodError('invalid-argument', problem);
 }
 
 function hasValue(path: string, each: string | undefined): Fields {

@@ -90,11 +90,16 @@ export function reportIn({ each, by, sum, avg, min, max, distinct, sort, limit }
   };
 }
 
-/** Returns a search in the fields of the word indexes. Returns undefined for JSON, and for a collection without such an index. */
+/** Returns a search in the fields of the word indexes. Returns undefined for JSON. */
 function searchIn({ condition, index }: ConditionQuery, { indexes }: CollectionShape): object | undefined {
   const text = condition.trim();
   const wordIndexes = indexes.filter(({ words }) => words !== undefined);
-  if (!isSearch(text) || wordIndexes.length === 0) return undefined;
+  if (!isSearch(text)) return undefined;
+  if (wordIndexes.length === 0)
+    throw new SynodError(
+      'invalid-argument',
+      'the collection has no word index to search; type the condition as JSON, such as {"name":"Ada"}',
+    );
   const chosen = wordIndexes.find(({ name }) => name === index);
   return anyOf(...(chosen ? [chosen] : wordIndexes).map(({ words = [] }) => hasWords(text, { fields: words })));
 }

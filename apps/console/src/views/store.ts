@@ -56,7 +56,9 @@ export function saveRow(synod: Client, request: RequestOf<'saveRow'>): Promise<R
   const [key, value] = [bytesOf(request.key), valueOfDraft(request)];
   return synod.transaction(async (tx) => {
     const entry = await tx.getEntry(key);
-    if (entry?.version !== BigInt(request.version)) return { done: false };
+    if (entry === undefined) return { done: false };
+    // An earlier save may have lost only its answer.
+    if (entry.version !== BigInt(request.version)) return { done: Buffer.from(value).equals(Buffer.from(entry.value)) };
     tx.put(key, value, { expiresAt: entry.expiresAt });
     return { done: true };
   });

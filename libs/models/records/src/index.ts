@@ -92,7 +92,7 @@ export {
 } from './conditions/operators';
 export { parseCondition, parseOperators } from './conditions/condition-json';
 export { type ComparedField, elementsAt, valuesAt } from './conditions/field-values';
-export { hasTestsOf } from './conditions/related-condition';
+export { dividedCondition, hasTestsOf } from './conditions/related-condition';
 export { doubtAbout, topNamesOf } from './conditions/unclear-paths';
 export { restrictionOf } from './conditions/implication';
 
@@ -163,7 +163,7 @@ export {
   withoutVersions,
 } from './plans/query';
 export { type Search, searchOf } from './plans/search';
-export { indexSearchOf } from './plans/index-search';
+export { indexSearchOf, Readings } from './plans/index-search';
 export { storedRangeOf } from './plans/stored-range';
 export {
   type Choice,

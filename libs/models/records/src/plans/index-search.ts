@@ -12,6 +12,11 @@ export interface IndexSearch {
   readonly options: { readonly index: string; readonly scan: true };
 }
 
+/** Values of which a field may have any, because the typed text has several readings. */
+export class Readings {
+  constructor(readonly values: readonly unknown[]) {}
+}
+
 const BOUNDS = ['gt', 'gte', 'lt', 'lte', 'startsWith'] as const;
 
 /**
@@ -57,6 +62,7 @@ function leadingFields(fields: readonly string[], values: Fields): string[] {
 }
 
 function testOf(field: string, value: unknown, options: { readonly ignoreCase: boolean }): Operator {
+  if (value instanceof Readings) return new Operator('oneOf', [value.values, options]);
   if (!isPlain(value)) return new Operator('equals', [value, options]);
   const unknown = Object.keys(value).find((name) => !BOUNDS.some((bound) => bound === name));
   if (unknown !== undefined)
