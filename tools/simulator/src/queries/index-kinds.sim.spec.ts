@@ -96,10 +96,10 @@ it(
       byMember,
       byLogin: { fields: ['logins.site', 'logins.name'], unique: true },
     });
-    await posts.put({ id: 1, body: wordsFrom(0, 4_000) });
-    await posts.put({ id: 1, body: wordsFrom(4_000, 4_000) });
+    await posts.put({ id: 1, body: wordsFrom(0, 30_000) });
+    await posts.put({ id: 1, body: wordsFrom(30_000, 30_000) });
     for (const [fields, text] of [
-      [{ body: wordsFrom(0, 4_001) }, '4001 different words in body, title: the index byText allows 4000'],
+      [{ body: wordsFrom(0, 30_001) }, '30001 different words in body, title: the index byText allows 30000'],
       [{ shelf: [1] }, 'allows only among its words'],
       [{ members: Array.from({ length: 32 }, (_, at) => ({ user: at, role: at })) }, '1024 combinations of values'],
       [{ logins: [1, 2].map((at) => ({ site: at, name: at })) }, 'join both in one field'],

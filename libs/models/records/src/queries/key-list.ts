@@ -22,8 +22,9 @@ const PAGE_ROWS = 1_000;
 export class KeyList {
   readonly keys = new Set<Packed>();
   private sorted: Packed[] | undefined;
-  /** Ranges that are left. The next stands last. */
+  /** Ranges that are left, including the one that is being read, which stands last. */
   private readonly unread: Range[];
+  private reading = Promise.resolve();
 
   /** @param keyOf returns the key of an entry's record; undefined if the entry does not count */
   constructor(
@@ -38,25 +39,9 @@ export class KeyList {
     return this.unread.length === 0;
   }
 
-  /** Reads about `rowCount` more entries. */
-  async extend(rowCount: number): Promise<void> {
-    const { view, layout, budget } = this.scope;
-    for (let left = rowCount; left > 0 && budget.rows < BUDGET.rows && budget.bytes < BUDGET.bytes;) {
-      const range = this.unread.pop();
-      if (range === undefined) return;
-      const [start, end] = [shortened(layout, range.start), shortened(layout, range.end)];
-      if (start >= end) continue;
-      const keys = { start: layout.keyAt(start), end: layout.keyAt(end), reverse: false, keysOnly: false };
-      const { rows, after } = await view.scan(keys, Math.min(left, PAGE_ROWS));
-      left -= rows.length;
-      budget.rows += rows.length;
-      for (const row of rows) {
-        budget.bytes += row.key.length + row.end - row.start;
-        const key = this.keyOf(row);
-        if (key !== undefined) this.keys.add(key);
-      }
-      if (after !== undefined) this.unread.push({ ...range, start: `${layout.placeOf(after)}\0` });
-    }
+  /** Reads about `rowCount` more entries. The runs of a walk call this at the same time, and take turns. */
+  extend(rowCount: number): Promise<void> {
+    return (this.reading = this.reading.then(() => this.read(rowCount)));
   }
 
   /** Returns the keys in `[from, to)` in their order. The list must be complete. */
@@ -65,5 +50,26 @@ export class KeyList {
     return sorted.slice(
       ...[from, to].map((bound) => partitionPoint(sorted.length, (at) => (sorted[at] as Packed) < bound)),
     );
+  }
+
+  private async read(rowCount: number): Promise<void> {
+    const { view, layout, budget } = this.scope;
+    for (let left = rowCount; left > 0 && budget.rows < BUDGET.rows && budget.bytes < BUDGET.bytes;) {
+      const range = this.unread.at(-1);
+      if (range === undefined) return;
+      const [start, end] = [shortened(layout, range.start), shortened(layout, range.end)];
+      const keys = { start: layout.keyAt(start), end: layout.keyAt(end), reverse: false, keysOnly: false };
+      const { rows, after } =
+        start < end ? await view.scan(keys, Math.min(left, PAGE_ROWS)) : { rows: [], after: undefined };
+      left -= rows.length;
+      budget.rows += rows.length;
+      for (const row of rows) {
+        budget.bytes += row.key.length + row.end - row.start;
+        const key = this.keyOf(row);
+        if (key !== undefined) this.keys.add(key);
+      }
+      this.unread.pop();
+      if (after !== undefined) this.unread.push({ ...range, start: `${layout.placeOf(after)}\0` });
+    }
   }
 }
