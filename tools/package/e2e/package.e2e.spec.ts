@@ -387,7 +387,7 @@ it('every exported name is documented, and the examples in the documentation com
   const examples = codeIn(declarations).map((code) => code.replace(/^import .* from 'synod';\n/, ''));
   expect(examples.length).toBeGreaterThanOrEqual(7);
   const operators =
-    'allOf, anyOf, between, contains, endsWith, equals, gt, gte, lt, lte, not, oneOf, startsWith, hasWords, some, asc, desc, hourOf, dayOf, weekOf, monthOf, yearOf';
+    'allOf, anyOf, between, contains, endsWith, equals, gt, gte, lt, lte, not, oneOf, startsWith, hasWords, has, some, asc, desc, relevance, hourOf, dayOf, weekOf, monthOf, yearOf';
   // These examples need the global setup of a test runner, so they are only compiled.
   const needsRunner = (code: string): boolean => /shareCluster|testNamespace/.test(code);
   const forRunner = program(
@@ -401,7 +401,7 @@ it('every exported name is documented, and the examples in the documentation com
   );
   const file = program(
     'documented.ts',
-    `import { connect, connectLazily, countOf, many, one, ref, ${operators} } from 'synod';\nimport { startCluster } from 'synod/testing';\nconst synod = await connect();\n${source}await synod.close();\n`,
+    `import { connect, connectLazily, countOf, many, maxOf, minOf, one, ref, sumOf, ${operators} } from 'synod';\nimport { startCluster } from 'synod/testing';\nconst synod = await connect();\n${source}await synod.close();\n`,
   );
   await typeCheck(file, forRunner);
   expect(await runProgram(file)).toContain('notes/1 buy milk');
@@ -455,7 +455,7 @@ describe('the examples', () => {
       '--test-reporter=tap',
       'examples/issue-tracker/tracker.test.js',
     ]);
-    expect(output).toMatch(/^# pass 12\n# fail 0$/m);
+    expect(output).toMatch(/^# pass 13\n# fail 0$/m);
   });
 
   whereInstalled('chromium', 'issue-tracker in a browser', () => {
