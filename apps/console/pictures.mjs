@@ -14,7 +14,7 @@ const PORT_BASE = '7379';
 const STEP_MS = 40_000;
 const PATIENCE_MS = 120_000;
 
-export default async function takePictures(browser) {
+export default async function takePictures(browser, save) {
   await buildProject('libs/sdk');
   const { openClient: connect } = createRequire(import.meta.url)(path.join(WORKSPACE, 'dist/libs/sdk/index.js'));
   const folder = mkdtempSync(path.join(tmpdir(), 'synod-pictures-'));
@@ -32,7 +32,7 @@ export default async function takePictures(browser) {
     await tellStory(page);
     for (const [name, locale] of Object.entries(PICTURES)) {
       const shown = await open(browser, ready.consoleLink, locale);
-      await shown.screenshot({ path: path.join(WORKSPACE, 'docs/operate', name), fullPage: true });
+      save(path.join(WORKSPACE, 'docs/operate', name), await shown.screenshot({ fullPage: true }));
       process.stdout.write(`docs/operate/${name}\n`);
     }
   } finally {

@@ -10,18 +10,21 @@ const PICTURES = {
   'playground.zh-CN.png': { lang: 'zh-CN', chapter: 'leader-dies', steps: 2 },
 };
 
-export default async function takePictures(browser) {
+export default async function takePictures(browser, save) {
   const play = [path.join(WORKSPACE, 'dist/apps/cli/main.js'), 'play', '--port', '0', '--no-open'];
   const server = spawn(process.execPath, play, { stdio: ['ignore', 'pipe', 'inherit'] });
   try {
     const [address] = /http\S+/.exec(await once(server.stdout, 'data'));
-    for (const [name, picture] of Object.entries(PICTURES)) await take(browser, address, name, picture);
+    for (const [name, picture] of Object.entries(PICTURES)) {
+      save(path.join(WORKSPACE, 'docs/internals', name), await take(browser, address, picture));
+      process.stdout.write(`docs/internals/${name}\n`);
+    }
   } finally {
     server.kill();
   }
 }
 
-async function take(browser, address, name, { lang, chapter, steps }) {
+async function take(browser, address, { lang, chapter, steps }) {
   const page = await browser.newPage({ viewport: { width: 1400, height: 940 } });
   await page.goto(`${address}?lang=${lang}#chapter=${chapter}`);
   await page.locator('.stage[aria-busy=false]').waitFor();
@@ -29,6 +32,5 @@ async function take(browser, address, name, { lang, chapter, steps }) {
     await page.locator('.tour button').click();
     await page.locator(`.tour[data-step="${step}"][data-state=reached]`).waitFor();
   }
-  await page.screenshot({ path: path.join(WORKSPACE, 'docs/internals', name) });
-  process.stdout.write(`docs/internals/${name}\n`);
+  return page.screenshot();
 }
