@@ -76,9 +76,9 @@ export const countOf: <T, const On extends Readonly<Record<string, string>>>(
  * Includes the sum of a field of the related records; 0 if there is none. Numbers are added exactly, as in `aggregate`.
  * @example
  * ```ts
- * const sales = await synod.collection('sales', { key: ['bookId', 'id'] });
+ * const orders = await synod.collection('orders', { key: ['bookId', 'id'] });
  * const books = await synod.collection('books', { key: ['id'] });
- * const revenue = sumOf(sales, { bookId: 'id' }, 'cents');
+ * const revenue = sumOf(orders, { bookId: 'id' }, 'cents');
  * console.log(await books.find({}, { include: { revenue }, sort: { revenue: 'desc' } }).page({ limit: 10 }));
  * ```
  */
