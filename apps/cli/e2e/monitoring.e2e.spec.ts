@@ -18,12 +18,10 @@ it('prometheus.yml lists the HTTP port of each node of synod up', () => {
 it('each alert has a test, a summary, and an action whose sections of the manual exist', () => {
   const rules = alertRules();
   expect(captures(readMonitoring('alerts.test.yml'), /alertname="(\w+)"/g)).toEqual(rules.map(({ alert }) => alert));
-  const headings = captures(readMonitoring('../../docs/operate/operations.md'), /^#+ (.+)$/gm);
   for (const { annotations } of rules) {
     expect(annotations).toEqual({ summary: expect.any(String) as string, action: expect.any(String) as string });
-    expect(headings).toEqual(
-      expect.arrayContaining(captures(annotations.action, /"([^"]+)" in docs\/operate\/operations\.md/g)),
-    );
+    for (const [, heading, page] of annotations.action.matchAll(/"([^"]+)" in (docs\/[\w/-]+\.md)/g))
+      expect(captures(readMonitoring(`../../${page}`), /^#+ (.+)$/gm)).toContain(heading);
   }
 });
 

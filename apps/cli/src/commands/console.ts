@@ -19,6 +19,30 @@ interface ConsoleOptions {
   readonly certsDir?: string;
 }
 
+const HELP = `
+In a secure cluster, the console reads only ca.pem and nodes/console.*, and calls the services as
+the visitor. It keeps the visitor's password in memory for the session: until 30 idle minutes, or 12
+hours. Without TLS, the logs and errors of jobs with code or files need the key in the printed link.
+
+A visitor needs:
+  any user     for nodes, health, the ring, moves, and their own calls in Top and Traces
+  read         for keys, locks, records and related collections, their sizes and their location;
+               for a quota, on the whole namespace
+  read, write  to edit a key or a record; for a record, also read on its parents
+  these two    on synod/queues/ and synod/schedules/, for queues and schedules
+  --jobs       for their own jobs
+  --operate    for all jobs, Top, Usage and Traces; findings, measurements, overloads, transactions
+               in doubt, kill and pause; and for hot keys that they may read
+  role root    for logs, watches, all leases, and findings about logs, settings and roles
+
+In the page, the keys 1 to 9 open the first nine pages, and / goes to the search field.
+"Find by" reads a text as its field's type. If the collection's shape gives none, the form decides:
+7, 7n, true, null, a date in UTC such as 2030-01-31T12:00Z, or else a text.
+
+Examples:
+  synod console --endpoints 10.0.0.1:2379
+  synod console --certs-dir certs --endpoints 10.0.0.1:2379 --listen '[::]:3380'`;
+
 export function consoleCommand(): Command {
   return new Command('console')
     .description('Serve the web console for a cluster, until Ctrl-C. "synod up" has its own.')
@@ -38,6 +62,7 @@ export function consoleCommand(): Command {
       'certificates of a secure cluster; the console then serves HTTPS (default: SYNOD_CERTS_DIR)',
     )
     .optionsGroup('Options:')
+    .addHelpText('after', HELP)
     .action(serveConsole);
 }
 

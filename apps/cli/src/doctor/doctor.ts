@@ -18,6 +18,18 @@ interface DoctorOptions extends ViewOptions {
   readonly report?: string;
 }
 
+const HELP = `
+The doctor changes no data. Warnings give exit code 0. A complete examination needs a certificate
+with the role root. With --json, each finding has the name of its rule.
+
+Outside "synod up", it notices dead coordinators, masters and workers only when none is left. It
+tells machines apart by the hosts that nodes advertise, so it cannot see that two containers share
+one. It examines queues only while all storage nodes are ready.
+
+Examples:
+  synod doctor
+  synod doctor --endpoints m1:2379,m2:2379,m3:2379 --report report.json`;
+
 export function doctorCommand(): Command {
   return viewCommand('doctor', 'Examine every node, and say what is wrong and what to do. Exit with 1 after a problem.')
     .summary('Say what is wrong with a cluster, and what to do.')
@@ -26,6 +38,7 @@ export function doctorCommand(): Command {
       '--data <folder>',
       `examine the cluster of "synod up" in this folder (default: ${DEFAULT_FOLDER}, if it fits)`,
     )
+    .addHelpText('after', HELP)
     .action(doctor);
 }
 

@@ -19,12 +19,27 @@ interface JoinOptions extends EndpointOptions {
   readonly name?: string;
 }
 
+const HELP = `
+A change needs a majority of the members, and in a secure cluster the role root. Change one member
+at a time. The member commands of etcdctl work too.
+
+Until it has caught up, a new member is a learner: it copies the data, and the majority does not
+wait for it. A removed member exits with 0, and refuses to start again.
+
+"replace" refuses a member that still answers, or that the others still hear from. Right after a
+crash, it takes about 10 s to find that out.
+
+Examples:
+  synod member add consensus-4 m4
+  synod member replace consensus-2 m5:2380`;
+
 export function memberCommand(): Command {
   const changing = (name: string, description: string): Command =>
     withEndpoints(new Command(name)).description(description);
   const noWait = ['--no-wait', 'return before the new member has started; run the command again to finish'] as const;
   return new Command('member')
     .description('List, add, remove and replace consensus members.')
+    .addHelpText('after', HELP)
     .addCommand(
       viewCommand('list', 'Show the members, and whether they answer. Exit with 1 without a majority.').action(list),
     )

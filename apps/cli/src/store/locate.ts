@@ -19,6 +19,16 @@ interface LocateOptions extends ViewOptions {
   readonly group?: string;
 }
 
+const HELP = `
+The key need not exist, but you need the permission to read it. A record is not hashed, and its
+index entries may lie on other shards. A queue's messages spread over all hashed shards, and the
+leader of the shard with its settings dispatches them.
+
+Examples:
+  synod locate greeting
+  synod locate --collection books '{"id":1}'
+  synod locate --queue mail --group ada`;
+
 export function locateCommand(): Command {
   return withNamespace(new Command('locate'))
     .description('Show the way from a key, a record or a queue to its shard and its nodes.')
@@ -27,6 +37,7 @@ export function locateCommand(): Command {
     .option('--queue <name>', 'locate the settings and the dispatcher of a queue, in place of a key')
     .option('--group <name>', 'with --queue: locate the messages of this group')
     .option('--json', 'one JSON object')
+    .addHelpText('after', HELP)
     .action((key: string | undefined, options: LocateOptions) => {
       const request = requestOf(key, options);
       return withClient(options, (client, target) =>

@@ -16,6 +16,14 @@ import { followStore, type Progress } from './follow';
 import { haltOf, MoveProgress, summarizeMoves } from './move-progress';
 import { splitsOf, splitText } from './splits/split-progress';
 
+const HELP = `
+A move is cancelled if its receiver stops, drains or runs full. A pause also holds back splits. It
+does not keep a busy node from handing over leaderships, because that copies no data.
+
+Examples:
+  synod moves --wait
+  synod moves pause`;
+
 export function movesCommand(): Command {
   const list = viewCommand('list', 'Show the unfinished moves, or follow them with --wait. This is the default.')
     .addOption(new Option('--wait', 'show progress until all moves are done').conflicts('json'))
@@ -34,6 +42,7 @@ export function movesCommand(): Command {
     });
   return new Command('moves')
     .description('Show, pause and resume the moves of replicas between nodes.')
+    .addHelpText('after', HELP)
     .addCommand(list, { isDefault: true })
     .addCommand(pauseMoves)
     .addCommand(resumeMoves);

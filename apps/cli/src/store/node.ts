@@ -28,6 +28,16 @@ interface LocalOptions extends MovingOptions {
   readonly data: string;
 }
 
+const HELP = `
+"add" prints the plan as it stands when the node joins. With more than four nodes, the cluster may
+then choose other shards, and the command names the difference. It waits for the splits that the
+node causes, but not for the grace time before them.
+
+Examples:
+  synod node drain storage-shard-1
+  synod node remove storage-shard-1
+  synod node cordon 10.0.0.2`;
+
 export function nodeCommand(): Command {
   const moving = (name: string, description: string): Command =>
     withEndpoints(new Command(name))
@@ -36,6 +46,7 @@ export function nodeCommand(): Command {
   const data = ['--data <folder>', 'folder of "synod up"', DEFAULT_FOLDER] as const;
   return new Command('node')
     .description('List, add, drain and remove storage nodes, and cordon machines.')
+    .addHelpText('after', HELP)
     .addCommand(viewCommand('list', 'Show the storage nodes and their replicas.').action(list))
     .addCommand(
       moving('add', 'Start one more storage node in a running "synod up", and say which shards will move.')

@@ -35,6 +35,18 @@ const MEANINGS = {
   slowQuery: 'time from which a query is logged as slow',
 };
 
+const HELP = `
+A change needs no restart. The grace time starts again when the consensus members elect a leader,
+and stands still while most storage nodes are down.
+
+With more nodes than replicas, the default split size follows the data for each node: 512 MiB up to
+1.5 GiB of data, 1 GiB up to 3 GiB, 2 GiB up to 6 GiB, and 4 GiB above. A size or load that you set
+holds for any number of nodes.
+
+Examples:
+  synod settings
+  synod settings --retention 1h --slow-query 250ms`;
+
 export function settingsCommand(): Command {
   return viewCommand('settings', 'Show or change the settings of the store.')
     .addOption(new Option('--replicas <count>', MEANINGS.replicas).choices(['1', '3', '5', '7']))
@@ -46,6 +58,7 @@ export function settingsCommand(): Command {
     .option('--split-size <size>', `${MEANINGS.splitSize}, such as 512MiB`, parseSize)
     .option('--split-load <count>', `${MEANINGS.splitLoad}, such as 10000`, parseCount)
     .option('--slow-query <duration>', `${MEANINGS.slowQuery}, such as 250ms`, parseDuration)
+    .addHelpText('after', HELP)
     .action((options: SettingsOptions) => settings(options));
 }
 

@@ -15,9 +15,18 @@ import { delayText, splitsOf, splitText } from './splits/split-progress';
 
 type Definitions = ReadonlyMap<string, Definition>;
 
+const HELP = `
+A span of collections reads: orders byName ["ad"]… – orders key [40]…. That is the collection, index
+and values at which the shard begins, and then those of the next shard. "…" marks the mere beginning
+of a value. An index appears as a number, such as #1, if its definition cannot be read.
+
+Sizes are those of one replica, uncompressed, with old versions and deleted rows. So a shard shrinks
+only some time after its split. A load below 100 operations a second is left out, and is 0 in JSON.`;
+
 export function shardsCommand(): Command {
   return viewCommand('shards', 'Show the span, replicas, leader, size and load of each shard.')
     .addCommand(splitCommand())
+    .addHelpText('after', HELP)
     .action((options: ViewOptions) =>
       withClient(options, async ({ store }) => {
         const status = await store.status();

@@ -58,12 +58,37 @@ export interface Status extends ClusterStatus {
   readonly timeAheadMs?: number | undefined;
 }
 
+const HELP = `
+A killed node counts as running for up to 10 s. A shard has "no leader" only if its replicas say so.
+One that gave "no answer" within 3 s may be slow, cut off or down; in JSON, it is "unanswered".
+
+--check has each leader take a timestamp and log a command that changes no key. This needs only a
+login. A shard fails if that takes over 5 s, and all probes end within 15 s. A clock is wrong if it
+is over a minute off.
+
+The age of a followed backup can reach a minute in an idle store. A new follower is behind until its
+first full backup is complete, and one that finds a bad file stands still until it has repaired the
+folder. The cluster remembers 16 places, and every user can read their names. Equal paths on
+different machines count as one place.
+
+Lists in JSON:
+  problems, hints  sentences
+  unwritable       shards that have failed --check, each with its "reason"
+  sickMachines     machines that lose packets, stall, or come and go
+  brokenLinks      links, each with its two "ends" and the relays in "via"
+  backups          "kind", "place", "host", "behind"; with a moment, "momentMs" and "ageMs"
+
+Examples:
+  synod status
+  synod status --check --json`;
+
 export function statusCommand(): Command {
   return viewCommand('status', 'Show the nodes, and whether every shard has a leader and all its replicas.')
     .option(
       '--check',
       'exit with 1 if a shard gives no answer, cannot write, has no leader or too few replicas, a machine is sick, a link is broken, rows are disputed, a disk is full, a clock is wrong, or an alarm is raised',
     )
+    .addHelpText('after', HELP)
     .action(status);
 }
 

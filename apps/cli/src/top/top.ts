@@ -19,6 +19,49 @@ interface TopOptions extends ViewOptions, Choice {
 const DEFAULT_GROUPINGS: readonly Grouping[] = ['user', 'application', 'shape'];
 const REFRESH_MS = 2_000;
 
+const HELP = `
+At a terminal, the screen is drawn again every two seconds. With the permission --operate you see
+all users, and otherwise only your own calls. Values never appear.
+
+Groups:
+  application  name that a client has given itself; "synod cli" and the like are Synod's own
+  prefix       first part of the keys of kv, up to a / or :; (others) if you may not read them
+  data         collection, queue or prefix
+  shape        operation, or query with a ? for each value; "using key" reads no index.
+               "write" changes a record or a message; "commit" and "lock" belong to transactions
+
+Columns, with their names in JSON:
+  CPU        cpuMs, cpuShare              processor time at the nodes
+  TIME       timeMs                       time from arrival to answer, added up
+  CALLS      calls                        operations that the nodes have answered
+  MEAN, MAX  latencyMsMean, latencyMsMax  time of one call, without the network
+  EXAMINED   rowsExamined                 keys, records or index entries looked at
+  RETURNED   rowsReturned                 rows in the answers; a count is one
+  WRITTEN    writtenBytes                 keys, values and index entries, for one copy
+  CONFLICTS  conflicts                    writes that lost a race, and waits for a lock
+  REFUSED    refusals                     for overload, a full disk, a quota or a permission
+             failures, slowCalls          calls with another error, and slow calls
+
+CPU is for comparing rows. It is measured for queries, lists and watches, and estimated for gets and
+writes. Background work is charged to nobody.
+
+Calls count as the nodes see them. An update is a get and a write. Each page and each retry is a
+call. A commit counts at each of its shards, and a list of keys at each node. A query in a writing
+transaction appears as "list" and "get". Watches over plain gRPC and the dispatchers of queues
+appear as "synod storage" or "synod coordinator".
+
+A node keeps about 500 rows for each period, and folds the smallest into (others), which is null in
+JSON. Its figures begin anew when it restarts. Locks, coordination keys, the functions of jobs, and
+errors that only a client or a coordinator sees do not appear.
+
+--slow shows a sample: in one minute, a node logs at most 5 slow queries for one caller and shape,
+30 for one user, and 60 in all.
+
+Examples:
+  synod top --by user --last hour
+  synod top --by application,collection --sort conflicts
+  synod top --by shape --sort examined --limit 50 --json`;
+
 export function topCommand(): Command {
   return viewCommand('top', 'Show who and what keeps the storage nodes busy.')
     .addOption(
@@ -31,6 +74,7 @@ export function topCommand(): Command {
     .option('--limit <count>', 'number of rows; one more holds the others', parseCount, 15)
     .addOption(new Option('--slow', 'list the slow queries, newest first').conflicts(['by', 'sort']))
     .option('--once', 'print once, also at a terminal')
+    .addHelpText('after', HELP)
     .action((options: TopOptions) =>
       withNodeClient(options, undefined, (nodes, client) =>
         top(options, () => readCluster(client, nodes, options.last)),

@@ -14,6 +14,19 @@ interface QuotaOptions extends ViewOptions {
   readonly remove?: boolean;
 }
 
+const HELP = `
+A quota is a setting of the cluster: "synod namespace drop" keeps it, and a backup holds it. Answers
+to the request ids of gRPC do not count towards it; "synod usage" shows them as "internal request
+ids".
+
+In a full namespace, a key can get a new TTL, but a record cannot. "synod sql" works there only with
+--via FOLDER.
+
+Examples:
+  synod namespace quota photos --size 10GiB
+  synod namespace quota photos --remove
+  synod namespace quota`;
+
 export function addQuotaCommand(namespace: Command): void {
   withEndpoints(namespace.command('quota'))
     .description('Limit the size of a namespace. Without --size or --remove, print the quotas and their use.')
@@ -21,6 +34,7 @@ export function addQuotaCommand(namespace: Command): void {
     .option('--size <size>', 'size above which writes that add data fail, such as 10GiB', parseSize)
     .addOption(new Option('--remove', 'remove the quota').conflicts('size'))
     .addOption(new Option('--json', 'one JSON object for each quota').conflicts(['size', 'remove']))
+    .addHelpText('after', HELP)
     .action((name: string | undefined, options: QuotaOptions) => {
       if (options.size === undefined && options.remove !== true) return print(name, options);
       if (name === undefined) throw new UsageError('--size and --remove need the name of a namespace');

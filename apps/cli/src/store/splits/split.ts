@@ -13,6 +13,16 @@ interface SplitOptions extends EndpointOptions {
   readonly yes?: boolean;
 }
 
+const HELP = `
+Ctrl-C stops only the wait. If you repeat the command during the split, it only waits again. If you
+repeat it after the split has ended, it halves the shard once more.
+
+To begin, a split needs all replicas of the shard running and in agreement, and moves must not be
+paused. It pauses while rows are disputed, or a node of the new shard has a full disk.
+
+Examples:
+  synod shards split 3 7`;
+
 export function splitCommand(): Command {
   return (
     withEndpoints(new Command('split'))
@@ -22,6 +32,7 @@ export function splitCommand(): Command {
         parseCount(text),
       ])
       .option('--yes', 'do not ask')
+      .addHelpText('after', HELP)
       // `synod shards` has the connection options too, and reads them wherever they stand.
       .action((shards: number[], _: unknown, command: Command) => split(shards, command.optsWithGlobals()))
   );
