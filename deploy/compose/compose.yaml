@@ -1,4 +1,4 @@
-# Three hosts and three workers on one machine, with TLS and users. See docs/operate/deployment.md.
+# Three hosts and three workers on one machine, with TLS and users. See README.md in this folder.
 name: synod
 
 x-container: &container

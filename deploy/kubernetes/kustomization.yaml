@@ -1,4 +1,4 @@
-# Three nodes of each service on three or more Kubernetes nodes, with TLS and users. See docs/operate/deployment.md.
+# Three nodes of each service on three or more Kubernetes nodes, with TLS and users. See README.md in this folder.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 # The namespace is part of the host names in the certificates and in SYNOD_INITIAL_CLUSTER.

@@ -139,7 +139,7 @@ describe('install.sh', () => {
 
   it('gives the units the settings of the manual, and the worker only its own key', () => {
     install('m1,m2,m3');
-    expect(readFileSync(path.join(folder, 'm1/host/config.yaml'), 'utf8')).toContain(block('Three machines', 1));
+    expect(readFileSync(path.join(folder, 'm1/host/config.yaml'), 'utf8')).toContain(block('The settings of a unit'));
     expect([...nodesOf('m2', 'host'), ...nodesOf('m2', 'worker')]).toEqual(SERVICES.map((service) => `${service}-2`));
     expect(readdirSync(path.join(folder, 'm2/worker/nodes'))).toEqual([
       'mapreduce-worker-2.key',

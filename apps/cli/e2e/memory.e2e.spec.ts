@@ -7,7 +7,7 @@ import { status } from '@synod/rpc';
 import { connect } from '@synod/sdk';
 import { Place, type ReadyLine } from './test-cluster';
 
-/** Shares of docs/operate/deployment.md. A worker's own process has none, and gets that of a member here. */
+/** Shares of `memoryShareMb`. A worker's own process has none, and gets that of a member here. */
 const NODES = {
   coordinators: { id: 'txn-coordinator-1', shareMiB: 256 },
   storage: { id: 'storage-shard-1', shareMiB: 1_024 },

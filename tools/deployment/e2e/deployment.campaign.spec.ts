@@ -1,4 +1,4 @@
-// Follows docs/operate/deployment.md as it is written. The last section of that page says what the test leaves out.
+// Follows docs/operate/deployment.md and the READMEs in deploy/ as they are written. deploy/README.md says what the test leaves out.
 import { statSync } from 'node:fs';
 import { eventually, whereInstalled } from '@synod/harness';
 import { block } from './guide';
@@ -107,12 +107,12 @@ function threeMachines(): void {
   afterAll(() => terminal.run(`sed -i '/^10[.]77[.]/d' /etc/hosts; podman rm --force --time 0 m1 m2 m3`));
 
   it('the commands lead to a secure cluster that works', async () => {
-    await terminal.run(block('Three machines'));
+    await terminal.run(block('Three machines with systemd'));
     await terminal.run(block('Try the cluster'));
     await becomesHealthy();
     await writesTransactsAndRunsAJob();
     expect((await terminal.attempt('SYNOD_CERTS_DIR= synod status')).err).toContain('requires TLS');
-    expect(await terminal.run('ssh m1 grep -v ^# /etc/synod/host/config.yaml')).toBe(block('Three machines', 1));
+    expect(await terminal.run('ssh m1 grep -v ^# /etc/synod/host/config.yaml')).toBe(block('The settings of a unit'));
   });
 
   it('the console shows the cluster', () => showsTheConsole('https://m2:3380'));
@@ -142,7 +142,7 @@ function threeMachines(): void {
       async () => (await terminal.attempt(`ssh m1 systemctl is-failed ${unit}`)).code === 0,
     );
     expect(await terminal.run(`ssh m1 'journalctl --sync; journalctl --output cat --unit ${unit}'`)).toContain(
-      block('Three machines', 2),
+      block('The settings of a unit', 1),
     );
     expect(await terminal.run(checksums)).toBe(before);
     await terminal.run(`ssh m1 'sed -i /many/d ${config} && systemctl start ${unit}'`);

@@ -16,6 +16,29 @@ import { checkNoNamespace, type EndpointOptions, withClient, withEndpoints, with
 
 type SaveOptions = EndpointOptions & Partial<FolderOptions> & { readonly storeOnly?: boolean; readonly json?: boolean };
 
+const SAVE_HELP = `
+If one change was acknowledged before another began, no backup has the second without the first. A backup holds all namespaces, so the
+command refuses to run while SYNOD_NAMESPACE is set. After an interruption, start again with an empty folder.
+
+Examples:
+  synod backup save /mnt/vault/monday
+  synod backup save s3://vault/monday --store-only`;
+
+const RESTORE_HELP = `
+Start your applications only afterwards. If a client writes a key before the restore does, its value stays, and the exit code is 1.
+Connections to the saved cluster cannot continue with the new one. The restore writes the users, but does not turn on authentication.
+After --allow-missing-shards, records may lack their parents; "synod collection check" finds them.
+
+The restore checks all files before its first write, and needs room in TMPDIR meanwhile:
+  - Up to about 400,000 changes, for the changes. It keeps the full backup there too if that takes at most a tenth of the free space,
+    and otherwise reads it twice.
+  - With more changes, for the full backup and twice the changes.
+  - With --collection, only for that collection.
+
+Examples:
+  synod backup restore /mnt/vault/monday --endpoints new1:2379
+  synod backup restore s3://vault/main --at 2027-01-31T11:59:00Z --collection orders --as oldOrders`;
+
 export function backupCommand(): Command {
   const backup = new Command('backup').description(
     'Save the cluster to a folder or to S3, and restore all of it or one collection.',
@@ -37,6 +60,7 @@ export function backupCommand(): Command {
     .option('--allow-disputed-rows', "take one node's rows where the replicas differed without a majority")
     .option('--shards <count>', 'number of shards of the lost cluster, if the keys do not show it', shardCount)
     .option('--json', 'print the report as one JSON object')
+    .addHelpText('after', SAVE_HELP)
     .action(save);
   addFollowCommand(backup);
   addForgetCommand(backup);
@@ -59,6 +83,7 @@ export function backupCommand(): Command {
     .option('--collection <name>', 'restore only this collection, with its indexes and rules; never overwrites one')
     .option('--as <name>', 'with --collection: name of the new collection; by default the same')
     .option('--without-references', 'with --collection: leave out its references, so that no parent needs to exist')
+    .addHelpText('after', RESTORE_HELP)
     .action(restoreChosen);
   return backup;
 }

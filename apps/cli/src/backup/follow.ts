@@ -32,6 +32,26 @@ type FollowOptions = EndpointOptions & {
   readonly takeTurns?: boolean;
 };
 
+const HELP = `
+The follower waits for its cluster, and continues where an earlier one has stopped. A disaster loses at most the changes of one interval.
+It exits with 0 when it is stopped. It exits with 1 if it cannot save its last changes within 10 s then, or if the place refuses the
+very first listing, as with wrong keys.
+
+Gaps: the follower logs GAP and saves a new full backup after a pause beyond the retention time, if the history of the coordination keys
+was compacted beyond the saved changes, or if over 64 MiB of their changes have no known time. Only the consensus leader knows these
+times, for its last 100,000 writes.
+
+Bad files: at its start, the follower reads all files of the latest moment. Then it checks every twelve intervals that they still exist.
+It notices changed bytes only when it merges or removes files. It replaces a bad full backup with a new one. For a bad segment, it saves
+the changes again if the cluster still has them, and otherwise a full backup.
+
+Space: --keep removes a full backup only after a later one was read without a fault. Small segments are merged into files of up to an
+hour or 8 MiB, unless the follower may not delete. Merging loses no moment, and a restore may run meanwhile.
+
+Examples:
+  synod backup follow s3://vault/main --keep 7d
+  synod backup follow /mnt/vault/main --take-turns --full-every 6h`;
+
 export function addFollowCommand(backup: Command): void {
   withEndpoints(backup.command('follow'))
     .description('Keep a backup current until stopped, so that any moment can be restored.')
@@ -41,6 +61,7 @@ export function addFollowCommand(backup: Command): void {
     .option('--keep <duration>', 'time for which a moment stays restorable; for ever by default', parseDuration)
     .option('--store-only', 'leave out the coordination keys, users, quotas and settings')
     .option('--take-turns', 'stand by while another follower with this flag writes to the same place')
+    .addHelpText('after', HELP)
     .action(follow);
 }
 

@@ -11,6 +11,14 @@ interface StatusOptions {
   readonly json?: boolean;
 }
 
+const STATUS_HELP = `
+A moment counts if its files exist, and those of the full backup have their sizes. Only "synod backup verify" reads every byte.
+The exit code is 1 if no moment can be restored, and with --max-lag also if the latest changes follow a gap. An idle store lags by up to
+a minute. Moments with the store alone ("storeOnly" in JSON) can be restored only with --store-only or --collection.
+From 5,000 files on, the command examines only the time since the latest full backup ("uncheckedFrom" in JSON), unless you pass --all.
+
+Example: synod backup status s3://vault/main --max-lag 5m`;
+
 /** Adds the commands that read a backup without a cluster. */
 export function addInspectCommands(backup: Command): void {
   backup
@@ -20,6 +28,7 @@ export function addInspectCommands(backup: Command): void {
     .option('--max-lag <duration>', 'exit with 1 if the latest moment is older, or lacks a file', parseDuration)
     .option('--all', 'in a large folder, also list the time before the latest full backup')
     .option('--json', 'print one JSON object')
+    .addHelpText('after', STATUS_HELP)
     .action(status);
   backup
     .command('verify')

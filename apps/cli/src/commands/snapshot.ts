@@ -52,6 +52,21 @@ interface RestoreOptions {
   readonly skipHashCheck?: boolean;
 }
 
+const SAVE_HELP = `
+If the cluster checks users, saving needs the role root. A majority must confirm that the member has all writes.
+
+Examples:
+  synod snapshot save coordination.snapshot
+  synod snapshot save last.snapshot --data-dir /var/lib/synod/consensus-3`;
+
+const RESTORE_HELP = `
+For members on other machines, give --members the names of their --initial-cluster, and move each folder to its machine. Use each folder
+only once. If no client has written since the snapshot, --bump-revision 0 keeps the revision and the history.
+
+Examples:
+  synod snapshot restore coordination.snapshot --data restored
+  synod snapshot restore etcd.snapshot --data restored --members infra0,infra1,infra2 --bump-revision 0`;
+
 export function snapshotCommand(): Command {
   const snapshot = new Command('snapshot').description(
     'Save the coordination keys to a file, and create a new cluster from it.',
@@ -74,6 +89,7 @@ export function snapshotCommand(): Command {
         'save a member that may lack later writes: one without a majority, or one that was removed',
       )
       .option('--allow-corrupt', 'with --data-dir: save a member that has found corruption')
+      .addHelpText('after', SAVE_HELP)
       .action((file: string, options: SaveOptions) => save(file, options)),
   );
   snapshot.addCommand(
@@ -100,6 +116,7 @@ export function snapshotCommand(): Command {
         'with --bump-revision: mark all earlier revisions as compacted, so that old watches fail',
       )
       .option('--skip-hash-check', "accept a file without a valid digest, such as a copy of etcd's member/snap/db")
+      .addHelpText('after', RESTORE_HELP)
       .action((file: string, options: RestoreOptions) => restore(file, options)),
   );
   return snapshot;

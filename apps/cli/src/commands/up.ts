@@ -46,6 +46,19 @@ import { announceReady, announceStart, type ReadyCluster } from '../up-report';
 /** Time limit for the whole cluster to become ready. */
 const READY_MS = 120_000;
 
+const HELP = `
+The first start fixes the counts and ports in cluster.json, and a later start refuses flags that differ. --bind holds for one start.
+--secure keeps its certificates in certs/ of --data, and renews them at a start within 30 days of their end.
+Ctrl-C or SIGTERM stops all nodes within 5 s. With --single, a crash loses nothing, but a lost disk loses everything.
+The first start of a newer release upgrades the folder, and no earlier release opens it afterwards.
+
+SYNOD_MEMORY_MB sets the memory that the nodes divide, and SYNOD_CACHE_SIZE, such as 4GiB, the cache of each storage node.
+Each worker plans with the share of all workers, so together they can exceed it.
+
+Examples:
+  synod up --single
+  synod up --secure --data /tmp/second --port-base 12379`;
+
 interface UpOptions {
   readonly data: string;
   readonly consensus: string;
@@ -100,6 +113,7 @@ export function upCommand(): Command {
     .option('--scratch <folder>', 'folder or s3:// URL for the rows between stages (default: scratch, in --data)')
     .option('--no-restart', 'do not restart processes that die')
     .option('--json', 'print the ready cluster as one JSON object, as if the output were not a terminal')
+    .addHelpText('after', HELP)
     .hook('preAction', checkPlatform)
     .action((options: UpOptions, command: Command) => up(options, command));
 }

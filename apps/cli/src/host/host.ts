@@ -16,9 +16,36 @@ const READY_POLL_MS = 500;
 /** Exit code of a service whose settings are wrong. */
 const WRONG_SETTING = 2;
 
+const HELP = `
+In the file of --config, a section takes the flags of one service in camelCase. Flags of this command take precedence over the file:
+  hosts: [m1, m2, m3]
+  host: m1
+  dataDir: /var/lib/synod
+  certsDir: /etc/synod
+  zone: rack-1
+  mapreduce-worker:
+    slots: 4
+
+The nodes log to standard error. To restart one node, as after a change of its section, send it SIGTERM: pkill -f 'node-id storage-shard-'
+
+For a new cluster with five consensus members, give all machines --members 5. To add a member later, run "synod member add", and start
+its machine with the higher --members and --join. Give both flags to the other machines at their next start.
+
+--backup runs "synod backup follow PLACE --take-turns", and restarts it if it ends. Its lines in the log begin with "backup:".
+  - In a secure cluster, --certs-dir needs the key of the user root, or of a user "backup" with the role root.
+  - Spell the place alike on all machines, or each spelling gets a follower of its own.
+  - If the following machine stops, another continues within 10 s; after a crash, within 40 s.
+  - If the folder is not shared, the next machine begins with a full backup. "synod status" names the machine with the latest moment.
+  - A follower keeps its turn while the place fails. If only its machine cannot reach the place, restart that machine without --backup.
+
+Examples:
+  synod host --hosts m1,m2,m3 --host m1 --certs-dir certs --data-dir data
+  synod host --config /etc/synod/config.yaml --backup s3://vault/main --backup-keep 7d`;
+
 export function hostCommand(): Command {
   return withHostOptions(new Command('host'))
     .description('Run all five services of this machine in a cluster of several machines, until Ctrl-C.')
+    .addHelpText('after', HELP)
     .hook('preAction', checkPlatform)
     .action((_: unknown, command: Command) => runHost(planHost(readHostOptions(command), hostname())));
 }

@@ -21,6 +21,16 @@ import { colorsOf, SYNOD } from '../terminal';
 import { layoutOf, machineOf, machinesOf, nodesAt } from './node-hosts';
 import { repeated } from './repeated';
 
+const HELP = `
+Each holder needs ca.pem and its own nodes/ID.* or users/NAME.*, under the same relative paths. No holder needs ca.key.
+"create --hosts" and "add host" collect the files of each machine in hosts/HOST/, and later commands keep those folders current.
+Nodes use new files within a second. An old certificate stays valid until it expires, or until "retire" removes its authority.
+
+Examples:
+  synod certs create --hosts m1,m2,m3
+  synod certs add user billing
+  synod certs add user root --replace    # if the key of root is lost, but not stolen`;
+
 interface FolderOptions {
   readonly certsDir?: string;
 }
@@ -35,7 +45,9 @@ interface AddOptions extends IssueOptions {
 
 /** Returns the `certs` command. Its subcommands work on files and need no running cluster. */
 export function certsCommand(): Command {
-  const certs = new Command('certs').description('Create and renew the certificates of a secure cluster.');
+  const certs = new Command('certs')
+    .description('Create and renew the certificates of a secure cluster.')
+    .addHelpText('after', HELP);
   issuing(certs.command('create'))
     .description('Create an authority, and certificates for the user root and for the nodes of "synod up".')
     .option('--no-nodes', 'leave out the nodes, to add them one by one')

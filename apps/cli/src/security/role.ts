@@ -20,20 +20,35 @@ import {
 
 type RoleOptions = ChangeOptions & RightOptions & { readonly readAll?: boolean; readonly writeAll?: boolean };
 
+const HELP = `
+"add", "grant" and "revoke" print what the role may do afterwards. They check all permissions first, and then apply them one by one.
+After an interruption, "synod role list" shows how far a command came.
+
+  - Permissions add up, so "revoke" fails and changes nothing if a wider permission still covers the revoked one.
+  - Keys, collections and queues lie in the namespace of --namespace, or else of SYNOD_NAMESPACE.
+  - Only --coordination, and --namespace alone, give coordination keys.
+  - --jobs and --operate hold for the whole cluster. With them, --namespace needs a flag that names a part of the namespace.
+  - A read of the past needs today's permissions.
+
+Examples:
+  synod role add shop --collection orders --queue mails --read prices/
+  synod role grant shop --coordination --read locks/shop --write locks/shop
+  synod role add staging --namespace staging`;
+
 export function roleCommand(): Command {
-  const role = new Command('role').description(
-    'Define roles: which keys their users may use, and whether they may run jobs.',
-  );
+  const role = new Command('role')
+    .description('Define roles: which keys their users may use, and whether they may run jobs.')
+    .addHelpText('after', HELP);
   const command = (usage: string, description: string): Command =>
     withChangeOptions(role.command(usage)).description(description);
-  withRights(command('add <role>', 'Add a role with the given rights.')).action(add);
+  withRights(command('add <role>', 'Add a role with the given permissions.')).action(add);
   command('remove <role>', 'Remove a role, also from its users.').action(remove);
   withEndpoints(role.command('list'))
-    .description('Show the roles and their rights.')
+    .description('Show the roles and their permissions.')
     .option('--json', 'one JSON object for each role')
     .action(list);
-  withRights(command('grant <role>', 'Add rights to a role.')).action(grant);
-  withRights(command('revoke <role>', 'Take rights from a role.')).action(revoke);
+  withRights(command('grant <role>', 'Add permissions to a role.')).action(grant);
+  withRights(command('revoke <role>', 'Take permissions from a role.')).action(revoke);
   return role;
 }
 

@@ -16,8 +16,16 @@ interface AddOptions extends ChangeOptions {
   readonly role?: readonly string[];
 }
 
+const HELP = `
+A password has at most 72 bytes. "revoke" fails if another role of the user gives one of the same permissions, unless you pass --keep-shared.
+If you reuse the name of a removed user, that user's certificates work again.
+
+Examples:
+  synod user add alice --role shop
+  synod user add billing --role shop --no-password && synod certs add user billing`;
+
 export function userCommand(): Command {
-  const user = new Command('user').description('Add and remove users, and give them roles.');
+  const user = new Command('user').description('Add and remove users, and give them roles.').addHelpText('after', HELP);
   const command = (usage: string, description: string): Command =>
     withChangeOptions(user.command(usage)).description(description);
   command('add <name>', 'Add a user. Reads the password from the terminal or from standard input.')
@@ -32,7 +40,7 @@ export function userCommand(): Command {
   command('passwd <name>', "Change a user's password, and end the user's tokens.").action(changePassword);
   command('grant <name> <role>', 'Give a role to a user.').action(grant);
   command('revoke <name> <role>', 'Take a role from a user.')
-    .option('--keep-shared', "leave the user those of the role's rights that other roles give too")
+    .option('--keep-shared', "leave the user those of the role's permissions that other roles give too")
     .action(revoke);
   return user;
 }
