@@ -1,4 +1,4 @@
-// Writes a record through generated stubs, and reads the reason of an error. docs/develop/stubs.md generates the stubs.
+// Writes a record through generated stubs, and reads the reason of an error. docs/develop/grpc.md generates the stubs.
 //
 //   javac Client.java && java Client COORDINATOR
 import com.google.rpc.ErrorInfo;

@@ -46,10 +46,13 @@ async function killFirstCoordinator(): Promise<void> {
 describe('a cluster with two coordinators', () => {
   useCluster('--consensus', '1', '--storage', '1', '--coordinators', '2', '--workers', '1', '--shards', '4');
 
-  whereInstalled('grpcurl', 'the commands of docs/develop/grpc.md', () => {
-    it('they print what the page shows, and call every method', async () => {
-      const page = readFileSync(path.join(WORKSPACE, 'docs/develop/grpc.md'), 'utf8');
-      const blocks = [...page.matchAll(/^```sh\n(.*?)^```\n(?:\n```json\n(.*?)^```$)?/gms)];
+  whereInstalled('grpcurl', 'the commands of docs/develop/grpc.md and of the examples', () => {
+    it('they print what the pages show, and call every method', async () => {
+      // stubs.campaign.spec.ts runs the last section of each page.
+      const pages = ['docs/develop/grpc.md', 'examples/plain-grpc/README.md']
+        .map((file) => readFileSync(path.join(WORKSPACE, file), 'utf8').split('\n## Stubs\n')[0])
+        .join('\n');
+      const blocks = [...pages.matchAll(/^```sh\n(.*?)^```\n(?:\n```json\n(.*?)^```$)?/gms)];
       const script = blocks.map(([, commands]) => `${commands}echo '${SEPARATOR}'\n`).join('');
       const outputs = (await runCommands(place, place.folder, script)).split(SEPARATOR);
       blocks.forEach(([, , shown], index) => {

@@ -1,5 +1,5 @@
-// Runs the commands of docs/develop/stubs.md on the installed package, compiles the stubs, and calls a cluster with the examples.
-// The libraries of Go and Java are Debian's.
+// Runs the commands under "Stubs" in docs/develop/grpc.md and in the examples' README on the installed package, compiles the stubs, and calls
+// a cluster with the examples. The libraries of Go and Java are Debian's.
 import { cpSync, existsSync, mkdirSync, readdirSync, symlinkSync } from 'node:fs';
 import path from 'node:path';
 import { PYTHON, where, whereInstalled, wherePythonHas, WORKSPACE } from '@synod/harness';
@@ -29,8 +29,10 @@ beforeAll(async () => {
 afterAll(() => installed.remove());
 
 function commandsFor(language: string): string[] {
-  const sections = installed.read('node_modules/synod/docs/develop/stubs.md').split('\n## ');
-  return codeIn(sections.find((section) => section.startsWith(language)) ?? '', 'sh');
+  return ['docs/develop/grpc.md', 'examples/plain-grpc/README.md']
+    .flatMap((file) => installed.read(`node_modules/synod/${file}`).split('\n### '))
+    .filter((section) => section.startsWith(`${language}\n`))
+    .flatMap((section) => codeIn(section, 'sh'));
 }
 
 /** Makes a folder with the package and the examples. Returns a function that runs shell commands there. */

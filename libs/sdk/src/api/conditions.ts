@@ -19,7 +19,21 @@ export type FieldPath<T, Depth extends unknown[] = []> = Depth['length'] extends
               : `${F}.${FieldPath<NonNullable<T[F]>, [...Depth, F]>}`;
       }[keyof T & string];
 
-/** Name of a field that can hold a `V`, also as an element. It may lead through arrays, as in `lines.price`. */
+/**
+ * Name of a field that can hold a `V`, also as an element. It may lead through arrays, as in `lines.price`.
+ *
+ * A path that can be read in two ways in a record fails with `invalid-argument`, or in an increment with `failed-precondition`:
+ *
+ * - `lines.0`, `lines[0]` or `lines.$`, if the array has an element at that position;
+ * - `lines.length`, if no element has such a field; `{ lines: null }` finds empty arrays;
+ * - `rows.n`, if `rows` is an array of arrays;
+ * - `a.b`, if the record has both `'a.b': 1` and `a: { b: 2 }`;
+ * - `hits.example.com`, if the record has `hits: { 'example.com': 1 }`.
+ *
+ * The record decides: `byYear.2024` works if `byYear` is an object, and `address.city` works for a top-level field of that name. A query fails
+ * only if it examines such a record, and the rest of the condition does not decide. A bulk change fails before its first write. An index on
+ * the path refuses a new record that it would hide from a query, and so does its build. A stored record can still be changed and deleted.
+ */
 export type QueryPath<T, V = Sortable, Depth extends unknown[] = []> = Depth['length'] extends 4
   ? never
   : T extends Sortable | readonly unknown[] | null | undefined
@@ -115,7 +129,15 @@ export type FieldConditions<T> = {
 
 /**
  * Object whose fields must all match, or a combination of such objects by `anyOf`, `allOf` and `not`. A field that is `undefined` is refused,
- * so write an optional filter as `...(owner !== undefined && { owner })`.
+ * so write an optional filter as `...(owner !== undefined && { owner })`. The compiler notices a value that may be `undefined` only with
+ * `exactOptionalPropertyTypes`.
+ *
+ * The collection's shape checks every condition, also in `if`, in the `where` of an index, and in a key that finds no record. The fields of
+ * sorts, `select`, totals, relations and indexes must exist too. Null fits every field, so `{ added: null }` finds the records that are older
+ * than a required field.
+ *
+ * A text that was cut within an emoji has half of a surrogate pair. Equality, order, groups and relations read each such half as U+FFFD, as
+ * UTF-8 does. A key or an index refuses the text, and so do `contains`, `startsWith` and `endsWith` as their argument.
  */
 export type RecordCondition<T> = FieldConditions<T> | Operator<RecordCondition<T>, QueryPath<T, Sortable | null>>;
 
@@ -160,6 +182,12 @@ export interface CaseOptions {
 export interface WordOptions {
   /** Whether the last word may be unfinished, as while a person types. */
   readonly prefix?: boolean | undefined;
-  /** Whether a text in a script without spaces may consist of several words; true by default. Otherwise it needs all its pairs of characters. */
+  /**
+   * Whether a text in a script without spaces may consist of several words; true by default. The text then matches if it can be cut into pieces
+   * whose pairs of neighbouring characters occur in the record. A piece may be a single Chinese character or Korean syllable, but not two in
+   * a row: `红裙子` finds `红色裙子`, and `上海` does not find `海上`.
+   *
+   * With false, the text needs all its pairs, as it always does in the `where` of an index and in a check.
+   */
   readonly gaps?: boolean | undefined;
 }

@@ -17,7 +17,9 @@ export interface FieldOrder<Field = undefined> {
 
 /** Type of `asc` and `desc`. */
 export interface OrderBuilder {
+  /** Returns the order of a field in the declaration of an index. */
   <const Field extends string>(field: Field, options?: OrderOptions): FieldOrder<Field>;
+  /** Returns an order for the option `sort`. */
   (options?: OrderOptions): FieldOrder;
 }
 

@@ -3,7 +3,7 @@ import type { FindOptions } from './queries';
 
 /**
  * Result of `one`, `many`, `countOf` or a total. JSON cannot express it, so no request can contain one. `Value` is the type of the included field.
- * `ParentField` names the fields that the parent must have.
+ * `ParentField` names the fields that the parent must have. Both collections must belong to one connection, whose user may read them.
  */
 export interface Relation<Value = unknown, ParentField = string> {
   readonly 'synod.relation': () => { readonly value?: Value; readonly parentFields: readonly ParentField[] };
@@ -15,7 +15,9 @@ export type Relations<T> = Readonly<Record<string, Relation<unknown, QueryPath<T
 /** Option `include` of `find`, `one` and `many`. */
 export interface IncludeOptions<Included> {
   /**
-   * Related records to add to each record, from the same snapshot. At most 16 relations on 4 levels.
+   * Related records to add to each record, from the same snapshot. At most 16 relations on 4 levels. `count`, `liveCount` and `aggregate`
+   * return no records, and so read no `include`. For the limit on included records, each counts once for each parent. In a loop, that limit holds
+   * for each parent alone.
    * @example
    * ```ts
    * const writers = await synod.collection('writers', { key: ['id'] });
@@ -27,7 +29,13 @@ export interface IncludeOptions<Included> {
 }
 
 // `infer` keeps the compiler from guessing the relations from the type that a caller expects.
-/** Record with the results of its relations. They hide stored fields of the same names. A write refuses such a record. */
+/**
+ * Record with the results of its relations. They hide stored fields of the same names.
+ *
+ * A write refuses such a record with `invalid-argument`, and also each copy that shares a related record with it, such as `{ ...found }`. It
+ * recognizes other copies by their key, among the last 10,000 results of the connection. To store a related value on purpose, give it another
+ * name. To store a count or null under the relation's name, pass only that field to `update`.
+ */
 export type IncludingRecord<T, Included> = [Included] extends [never]
   ? T
   : Included extends infer Given
@@ -38,19 +46,40 @@ export type IncludingRecord<T, Included> = [Included] extends [never]
 
 /** Collection as a relation takes it: the handle itself, also within a transaction. */
 export interface RelatedCollection<T> {
+  /** Name of the collection. */
   readonly name: string;
+  /**
+   * Reads a record. It is listed here so that the compiler can infer the type of the records.
+   * @example
+   * ```ts
+   * console.log((await users.get({ id: 1 }))?.name); // Ada
+   * ```
+   */
   get(key: never): Promise<T | undefined>;
 }
 
-/** Fields of a related record, each with the name of the parent's field that it must equal, as in `{ postId: 'id' }`. */
+/**
+ * Fields of a related record, each with the name of the parent's field that it must equal, as in `{ postId: 'id' }`. Neither side's `select`
+ * needs to name them.
+ *
+ * - A parent's field that is null, missing, an empty array or an object matches nothing.
+ * - Two paths into one array of the related record must match in the same element. Two paths into one array of the parent are refused.
+ * - `7` does not match `'7'`. A join of two types is refused if both collections have shapes.
+ */
 export type RelationFields<T, On> = On & KnownFields<T, keyof On>;
 
-/** Options of `many`. `one` and `countOf` have those that make sense for them. */
+/** Options of {@link many}, which apply to each parent. {@link one} takes all but `limit`. */
 export interface RelationOptions<T, Selected = never, Included = never>
   extends FindOptions<T, Record<string, unknown>, Selected, Included>, IncludeOptions<Included> {
   /** Further condition for the related records. It filters the parents only within `has`. */
   readonly where?: QueryCondition<T>;
-  /** Fields that lead the keys of both collections, such as a tenant, and on which the relation does not join, on purpose. */
+  /**
+   * Fields that lead the keys of both collections, such as a tenant, and on which the relation does not join, on purpose. Without this option,
+   * such a relation fails with `invalid-argument`, unless it names the field in `where` or joins on a unique index.
+   *
+   * Within a tenant, a relation may span a second shared field, such as `project`. But it fails too if it joins on a key field after that one,
+   * such as a `number` that counts within a project.
+   */
   readonly across?: readonly string[] | undefined;
   /** Maximum number of related records of each parent; by default all. */
   readonly limit?: number | undefined;
@@ -61,6 +90,18 @@ export type TotalOptions<T> = Pick<RelationOptions<T>, 'where' | 'scan' | 'index
 
 /** Options of `has`. */
 export interface HasOptions {
-  /** Side to read first, in place of the planner's choice: the queried records, or the related ones. */
+  /**
+   * Side to read first, in place of the planner's choice. {@link HasPlan.lead} shows that choice.
+   *
+   * - `parent` reads batches of the queried records, and then their related records. It suits a page, if many parents match.
+   * - `related` reads all matching related records, and then their parents. It suits counts, and conditions that few parents meet. Without `sort`,
+   *   the parents come in the order of their keys, and a page reads all matches, unless an index has just the joining fields. The related
+   *   records cannot lead under `not` or `anyOf`, and within a `where` only through this option.
+   *
+   * By default, the related records lead if the relation has a `where`, and the joining fields narrow an index of the parents further than the
+   * rest of the condition narrows any. The parents always lead if an index provides their sort. If the chosen side meets a limit, and an index
+   * serves the other, the call begins again with the other. A transaction cannot do that, nor a loop after its first records, nor a later page
+   * without `sort`.
+   */
   readonly lead?: 'parent' | 'related' | undefined;
 }

@@ -1,6 +1,14 @@
 import type { FieldElement, QueryValue, Sortable } from './conditions';
 
-/** Result of `hourOf`, `dayOf`, `weekOf`, `monthOf` or `yearOf`. JSON cannot express it, so no request can contain one. */
+/**
+ * Result of `hourOf`, `dayOf`, `weekOf`, `monthOf` or `yearOf`. JSON cannot express it, so no request can contain one.
+ *
+ * The field must hold Dates. Records without a value form the group null, and a text or a number fails the call. Unknown zones, and
+ * abbreviations such as `CST`, are refused. Periods follow the zone's clocks, also before 1970.
+ *
+ * The rules of a zone come from the Node.js of the calling process. If a storage node has other rules for the dates in question, the caller
+ * warns and reads the records itself. That is slower, so update Node.js on both sides when a country changes its clocks.
+ */
 export interface Period<Field> {
   readonly 'synod.period': () => {
     readonly unit: 'hour' | 'day' | 'week' | 'month' | 'year';
@@ -26,18 +34,37 @@ export type PeriodField<By> = By extends Period<infer Field extends string> ? Fi
 
 /** Options of `aggregate`. */
 export interface AggregateOptions<By, Sum, Min, Max, Avg = never, Each = never, Distinct = never> {
-  /** Array whose elements count in place of their record. A path into the array then means the value of one element. */
+  /**
+   * Array whose elements count in place of their record. A path into the array then means the value of one element, and the other fields repeat
+   * with each. `parcels.items` goes through both arrays. A record whose array is empty, null or missing does not count, and a single value
+   * counts as one element.
+   */
   readonly each?: Each | undefined;
-  /** Fields or periods whose values form the groups. A record with an array counts once for each different element. */
+  /** Fields or periods whose values form the groups; by default there is one group. A record with an array counts once for each different element. */
   readonly by?: readonly By[] | undefined;
-  /** Fields to add up. Numbers are added as exact decimals, and the sum is rounded once. */
+  /**
+   * Fields to add up. Numbers are added as exact decimals, and the sum is rounded once. A sum of bigints is a bigint. Any other value, or a mix
+   * of numbers and bigints in one group, fails the call.
+   */
   readonly sum?: readonly Sum[] | undefined;
+  /** Fields to average. They take the same values as `sum`, but the result is always a number. */
   readonly avg?: readonly Avg[] | undefined;
+  /** Fields whose lowest value is returned. */
   readonly min?: readonly Min[] | undefined;
+  /** Fields whose highest value is returned. */
   readonly max?: readonly Max[] | undefined;
-  /** Fields whose different values are counted, exactly. Null is left out. */
+  /**
+   * Fields whose different values are counted, exactly. Null is left out, each element of an array is a value, and an object fails the call. Values
+   * are equal if `by` would put them into one group, so `1`, `1n` and `'1'` differ, and so do `'a'` and `'A'`.
+   *
+   * The caller holds the values of all groups, each with about 40 bytes beyond its size. The limit of 128 MiB has room for 2.7 million numbers
+   * or 1.7 million UUIDs. Beyond it the call fails, also with `scan`.
+   */
   readonly distinct?: readonly Distinct[] | undefined;
-  /** Order of the groups, such as `{ 'sum.hours': 'desc' }`. The groups' values break ties. */
+  /**
+   * Order of the groups, such as `{ 'sum.hours': 'desc' }`. Null is the lowest value, and the groups' values break ties. The `sort` of `find`
+   * has no effect on groups.
+   */
   readonly sort?:
     | {
         readonly [
@@ -67,14 +94,39 @@ export type GroupTotals<
   Dated extends string = never,
   Distinct extends string = never,
 > = {
+  /** Value of each field in `by`, and the text of each period. */
   readonly group: [Dated] extends [never]
     ? { [F in By]: QueryValue<T, F> }
     : { [F in By | Dated]: F extends Dated ? string | Extract<QueryValue<T, F>, null> : QueryValue<T, F> };
+  /** Number of records in the group; with `each`, that of their elements. */
   readonly count: number;
 } & ([Sum] extends [never]
   ? unknown
-  : { readonly sum: { [F in Sum]: bigint extends QueryValue<T, F> ? bigint | number : number } }) &
-  ([Avg] extends [never] ? unknown : { readonly avg: { [F in Avg]: number | null } }) &
-  ([Min] extends [never] ? unknown : { readonly min: { [F in Min]: QueryValue<T, F> | null } }) &
-  ([Max] extends [never] ? unknown : { readonly max: { [F in Max]: QueryValue<T, F> | null } }) &
-  ([Distinct] extends [never] ? unknown : { readonly distinct: { [F in Distinct]: number } });
+  : {
+      /** Sum of each field in `sum`. */
+      readonly sum: { [F in Sum]: bigint extends QueryValue<T, F> ? bigint | number : number };
+    }) &
+  ([Avg] extends [never]
+    ? unknown
+    : {
+        /** Average of each field in `avg`. */
+        readonly avg: { [F in Avg]: number | null };
+      }) &
+  ([Min] extends [never]
+    ? unknown
+    : {
+        /** Lowest value of each field in `min`. */
+        readonly min: { [F in Min]: QueryValue<T, F> | null };
+      }) &
+  ([Max] extends [never]
+    ? unknown
+    : {
+        /** Highest value of each field in `max`. */
+        readonly max: { [F in Max]: QueryValue<T, F> | null };
+      }) &
+  ([Distinct] extends [never]
+    ? unknown
+    : {
+        /** Number of different values of each field in `distinct`. */
+        readonly distinct: { [F in Distinct]: number };
+      });

@@ -21,7 +21,8 @@ export const equals: <const V extends Sortable | null>(value: V, options?: CaseO
   operator('equals');
 
 /**
- * Matches any of some values. An empty array matches nothing.
+ * Matches any of some values. An empty array matches nothing. An index is read in one range for each value, and a sort by a later field of the
+ * index costs a seek in each range for every page. A field that would give over 10,000 combinations of values is a filter.
  * @example
  * ```ts
  * const books = await synod.collection('books', { key: ['id'] });
@@ -83,7 +84,7 @@ export const between: <const V extends Sortable>(low: V, high: V, options?: Case
   operator('between');
 
 /**
- * Matches texts with a beginning.
+ * Matches texts that begin with `text`.
  * @example
  * ```ts
  * const books = await synod.collection('books', { key: ['id'] });
@@ -93,7 +94,7 @@ export const between: <const V extends Sortable>(low: V, high: V, options?: Case
 export const startsWith: (text: string, options?: CaseOptions) => Comparison<string> = operator('startsWith');
 
 /**
- * Matches texts with an end. No index serves it.
+ * Matches texts that end with `text`. No index serves it.
  * @example
  * ```ts
  * const books = await synod.collection('books', { key: ['id'] });
@@ -103,7 +104,7 @@ export const startsWith: (text: string, options?: CaseOptions) => Comparison<str
 export const endsWith: (text: string, options?: CaseOptions) => Comparison<string> = operator('endsWith');
 
 /**
- * Matches texts with a part. No character is a wildcard.
+ * Matches texts that contain `text`. No character is a wildcard, and no index serves it.
  * @example
  * ```ts
  * const books = await synod.collection('books', { key: ['id'] });
@@ -113,8 +114,11 @@ export const endsWith: (text: string, options?: CaseOptions) => Comparison<strin
 export const contains: (text: string, options?: CaseOptions) => Comparison<string> = operator('contains');
 
 /**
- * Matches if all words of a text occur, in any order and letter case, with or without accents. The text has no operators, and one
- * without words matches nothing. With `fields`, it is a whole condition, and each word may occur in any of them.
+ * Matches if all words of a text occur, in any order and letter case, with or without accents. The text has no operators. One without words
+ * matches nothing, and is refused under `not`, where every record would match.
+ *
+ * The texts of an array count together, and other types have no words. The width of a character does not count, so `tea` finds `Ｔｅａ`. Indic
+ * marks are letters, so `कम` does not find `काम`. Hiragana differs from katakana, and simplified from traditional Chinese.
  * @example
  * ```ts
  * const books = await synod.collection('books', { key: ['id'], indexes: { byText: { words: ['title', 'blurb'] } } });
@@ -123,15 +127,21 @@ export const contains: (text: string, options?: CaseOptions) => Comparison<strin
  * ```
  */
 export const hasWords: {
+  /** Returns a whole condition, in which each word may occur in any of `fields`. */
   <const Field extends string>(
     text: string,
-    options: WordOptions & { readonly fields: readonly Field[] },
+    options: WordOptions & {
+      /** Fields to search. */
+      readonly fields: readonly Field[];
+    },
   ): Operator<never, Field>;
+  /** Returns a condition for one field, which is searched alone, whichever others the index has. */
   (text: string, options?: WordOptions): Comparison<string>;
 } = operator('hasWords');
 
 /**
- * Matches an array in which one object meets the whole condition.
+ * Matches an array in which one object meets the whole condition, whose paths begin at the element. A single object counts as an array of one,
+ * and other values never match. For "none", write `not(some(a))`, and for "every", `not(some(not(a)))`.
  * @example
  * ```ts
  * const books = await synod.collection('books', { key: ['id'], indexes: { byPerson: ['credits.name'] } });
@@ -151,7 +161,10 @@ export const some: <const V extends object>(condition: V) => ElementMatch<V, Ope
 export const not: <const V>(part: V) => Operator<V, OperandField<V>> = operator('not');
 
 /**
- * Matches if at least one argument does.
+ * Matches if at least one argument does; without arguments, it matches nothing.
+ *
+ * The planner reads an index for each branch, if the worst of them beats the best index for the whole condition. An `anyOf` inside a branch is
+ * not divided again. The branches are merged in order only if each index provides the sort, with the same bounds on the sorted fields.
  * @example
  * ```ts
  * const books = await synod.collection('books', { key: ['id'] });
@@ -162,7 +175,8 @@ export const anyOf: <const V extends readonly unknown[]>(...parts: V) => Operato
   operator('anyOf');
 
 /**
- * Matches if every argument does.
+ * Matches if every argument does. In an array, each argument may match another element. Only bounds, as in `allOf(gte(1), lt(5))`, form one
+ * range, in which a single element must lie.
  * @example
  * ```ts
  * const books = await synod.collection('books', { key: ['id'] });

@@ -2,7 +2,8 @@ import { Ordering, RELEVANCE } from '@synod/records';
 import type { OrderBuilder, RelevanceOrder } from '../api/orders';
 
 /**
- * Sorts from the lowest value up. It takes options in a sort, and a field with options in an index.
+ * Sorts from the lowest value up. It takes options in a sort, and a field with options in an index. With `ignoreCase`, texts sort in lower
+ * case, still by code point.
  * @example
  * ```ts
  * const order = { ignoreCase: true, nulls: 'last' } as const;
@@ -23,8 +24,14 @@ export const asc: OrderBuilder = (...operands: readonly unknown[]) => new Orderi
 export const desc: OrderBuilder = (...operands: readonly unknown[]) => new Ordering('desc', operands) as never;
 
 /**
- * Sorts the best hit of `hasWords` first. The score follows from the record alone: how often and how close the words occur in each field, and
- * the field's length.
+ * Sorts the best hit of `hasWords` first, and equal hits by their key from the highest down. If the condition searches for no word, it sorts
+ * nothing. Each field adds its weight times the sum of these scores:
+ *
+ * - for each searched word that occurs n times: n / (n + 0.5 + √length / 8), with the field's length in words;
+ * - for each two neighbours among the searched words: 0.5 / their shortest distance, which is one more in the opposite order.
+ *
+ * A word that only begins with the prefix counts half, and a Chinese character counts as a word. The first 256 different words count, except
+ * those under `not`.
  * @param weights factor for each field; 1 for a searched field without one
  * @example
  * ```ts

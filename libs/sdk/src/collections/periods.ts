@@ -2,8 +2,9 @@ import { periodCall } from '@synod/records';
 import type { Period } from '../api/totals';
 
 /**
- * Groups the Dates of a field by their hour in a time zone. The group has a text such as `2030-01-31T20:00+05:30`. An hour that the clocks
- * repeat gives two groups, with different offsets.
+ * Groups the Dates of a field by their hour in a time zone. The group has a text such as `2030-01-31T20:00+05:30`, and the groups come in the
+ * order of time. An hour that the clocks repeat gives two groups, with different offsets. As in PostgreSQL's `date_trunc`, the minutes are
+ * cleared at the date's own offset. So where the clocks move by half an hour, one group begins at half past.
  * @param zone name such as `Asia/Shanghai`, or an offset such as `+08:00`; `UTC` by default
  * @example
  * ```ts
@@ -29,7 +30,8 @@ export function dayOf<const Field extends string>(field: Field, zone: string = '
 }
 
 /**
- * Groups the Dates of a field by their ISO week in a time zone, which begins on Monday. The group has a text such as `2030-W05`.
+ * Groups the Dates of a field by their ISO week in a time zone. The group has a text such as `2030-W05`. A week begins on Monday, and belongs
+ * to the year of its Thursday, so 3 January 2021 lies in `2020-W53`.
  * @param zone name such as `Asia/Shanghai`, or an offset such as `+08:00`; `UTC` by default
  * @example
  * ```ts

@@ -1,6 +1,8 @@
 // No process can pause within a record. So the work on a record is counted before it begins: each comparison, total or indexed field costs
 // the values below its path. Invariant `bounded-record-work`: a call that would read too many values of one record is refused. The count
 // depends only on the record and the paths, so the SDK, a coordinator and a storage node all agree.
+// The limit holds, each by itself, for a condition, the fields of a sort, of a report and of an increment, all indexes of a collection, and all
+// its checks. In a report, a value counts again for each group and each element of `each` that it is added to.
 import { VALUE_BYTES_MAX } from '@synod/messages';
 import { FieldError } from '../field-error';
 import { type Fields, isPlain } from '../record-json';

@@ -251,7 +251,7 @@ export function keepsPositions({ sources, lead }: Plan): boolean {
   return sources.length === 1 && sources.every(isFixed);
 }
 
-/** Returns the merits of a source, the most important first. docs/develop/queries.md lists them. */
+/** Returns the merits of a source, the most important first. The comment of the SDK's `QueryPlan` lists them for users. */
 function rankOf(source: Source, { uses }: Pick<Query, 'uses'>): number[] {
   const used = source.columns.slice(0, source.depth);
   const last = used.at(-1)?.restriction?.kind;

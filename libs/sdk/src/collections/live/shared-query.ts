@@ -1,3 +1,12 @@
+// Cost of a live query:
+//   a loop joins an equal one               a check for new changes; no query
+//   a write that concerns no query          one parse and one look-up
+//   a write that can change a page          one read of that page, with its relations, so that each value shows one moment
+//   a batch of writes beside counts         one read of the old records, for all counts and all pages with `skip` together
+//   a count at its `limit` loses a match    at most one count up to the limit
+//   over 16 MiB of old records in a batch   each count is read again
+//   over 16 MiB of changes during a read    that query is read again
+// A count keeps only its number in memory.
 import type { Query } from '@synod/records';
 import { type Call, type Cancel, UNLIMITED } from '@synod/runtime';
 import { type Context, inSnapshot } from '../context';

@@ -15,8 +15,11 @@ import { invalid } from '../../arguments';
 import { isTarget } from './target';
 
 /**
- * Includes the related record, or null if there is none. A parent's field that is null or missing matches nothing. The joining fields and
- * the values in `where` must cover the key or a unique index. With `sort`, any fields will do, and the first match counts.
+ * Includes the related record, or null if there is none. A parent's field that is null or missing matches nothing.
+ *
+ * The joining fields and the values in `where` must cover the key or a unique index, and `where` must repeat that of a partial index. Any other
+ * join fails with `failed-precondition`, and a parent with several joining values with `invalid-argument`. With `sort`, any fields will do, and
+ * the first match counts.
  * @example
  * ```ts
  * const writers = await synod.collection('writers', { key: ['id'] });
@@ -37,7 +40,8 @@ export const one: <
 ) => NoInfer<Relation<IncludingRecord<SelectedRecord<T, Selected>, Included> | null, On[keyof On]>> = relation('one');
 
 /**
- * Includes an array of related records. If the parent's field is an array, each element names records.
+ * Includes an array of related records. If the parent's field is an array, each element names records, and each record comes once. Without
+ * `sort`, the order is that of the index that is read.
  * @example
  * ```ts
  * const reviews = await synod.collection('reviews', { key: ['bookId', 'id'] });
@@ -120,7 +124,12 @@ export const minOf: <T, const On extends Readonly<Record<string, string>>, Field
 export const maxOf: typeof minOf = relation('maxOf', 2);
 
 /**
- * Matches the records for which `one` or `many` finds a record. It is a whole condition, and combines with `allOf`, `anyOf` and `not`.
+ * Matches the records for which `one` or `many` finds a record. It is a whole condition, and combines with `allOf`, `anyOf` and `not`. For
+ * "every", write `not(has(…))` with the opposite `where`. It works in any query, and in the `where` of another relation. An index, a check, an
+ * `if` and the input of a job refuse it.
+ *
+ * A bulk change tests `has` again in the transaction that changes a record. Outside a transaction, a bulk change is refused if it could change
+ * what its own `has` finds, as when it deletes the records whose boss, in the same collection, is in some team.
  * @example
  * ```ts
  * const writers = await synod.collection('writers', { key: ['id'] });
