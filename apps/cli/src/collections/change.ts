@@ -5,6 +5,7 @@ import type { Command } from 'commander';
 import { confirm } from '../confirmation';
 import { print, withProgress } from '../terminal';
 import { countText } from '../units';
+import { DELETE_HELP, UPDATE_HELP } from './help';
 import { checkQuoted, exactly, parseWritten, type QueryFlags, withQueryClient } from './written-query';
 
 interface ChangeOptions extends QueryFlags {
@@ -19,7 +20,8 @@ export function defineUpdate(command: Command): void {
   withChangeOptions(command)
     .argument('<fields>', 'JSON with the fields to replace, such as {"status":"closed"}')
     .option('--raw', "skip the collection's shape, and write although the application derives fields")
-    .option('--dry-run', 'report what would change and what would be refused, but write nothing')
+    .option('--dry-run', 'write nothing, report what would change, and fail if a record would be refused')
+    .addHelpText('after', UPDATE_HELP)
     .action(update);
 }
 
@@ -27,6 +29,7 @@ export function defineUpdate(command: Command): void {
 export function defineDelete(command: Command): void {
   withChangeOptions(command)
     .option('--raw', "accept fields and types that the collection's shape excludes")
+    .addHelpText('after', DELETE_HELP)
     .action(remove);
 }
 
@@ -35,7 +38,10 @@ function withChangeOptions(command: Command): Command {
     .argument('<name>')
     .argument('<condition>', 'JSON as for find')
     .option('--all', 'allow a condition that selects all records')
-    .option('--id <name>', 'store the progress under this name, so that a repeat continues there')
+    .option(
+      '--id <name>',
+      'store the progress under this name, so that a repeat continues; each change needs a new name',
+    )
     .option('--scan', 'examine any number of records')
     .option('--index <name>', "read this index, or key, in place of the planner's choice")
     .option('--yes', 'do not ask');

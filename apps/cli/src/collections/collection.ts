@@ -8,26 +8,28 @@ import { defineDelete, defineUpdate } from './change';
 import { dropCollection, dropPart } from './drop';
 import { exportRecords } from './export';
 import { defineFind } from './find';
+import { CHECK_HELP, COLLECTION_HELP, DROP_HELP, EXPORT_HELP, IMPORT_HELP } from './help';
 import type { importRecords } from './import/import';
 import { parseNames, withFileOptions } from './import/options';
 import { listText } from './list-text';
 
 export function collectionCommand(): Command {
-  const collection = new Command('collection').description(
-    'Query, change, export, import, check and drop collections.',
-  );
+  const collection = new Command('collection')
+    .description('Query, change, export, import, check and drop collections.')
+    .addHelpText('after', COLLECTION_HELP);
   const subcommand = (name: string, description: string): Command =>
     withNamespace(collection.command(name)).description(description);
-  subcommand('list', 'Show the collections with their keys, indexes and rules.')
-    .option('--json', 'print JSON')
+  subcommand('list', 'Show the collections with their keys, indexes, versions, shapes and rules.')
+    .option('--json', 'print JSON, with the whole shape')
     .action(list);
   defineFind(subcommand('find', 'Print a page of records as JSON lines, or their count, totals or plan.'));
   defineUpdate(subcommand('update', 'Replace fields in the records that match, in batches. Asks first.'));
   defineDelete(subcommand('delete', 'Delete the records that match, in batches. Asks first.'));
-  subcommand('export', 'Print the name and all records as JSON lines, with their deadlines, from one snapshot.')
+  subcommand('export', 'Print the name and all records as JSON lines, with their expiries, from one snapshot.')
     .argument('<name>')
     .option('--declaration', 'begin with the key, the indexes and the rules, which an import then declares')
     .addOption(new Option('--records-only', 'leave out the first line, for other programs').conflicts('declaration'))
+    .addHelpText('after', EXPORT_HELP)
     .action(exportRecords);
   const importing = subcommand(
     'import',
@@ -40,14 +42,16 @@ export function collectionCommand(): Command {
     .option('--raw', "skip the collection's shape, and write although the application derives fields")
     .option('--without-references', 'do not declare the references in the first line of an export')
     .option('--dry-run', 'check the file and report its conversions, but write nothing');
-  withFileOptions(withExistingOptions(importing, 'record')).action(importFile);
+  withFileOptions(withExistingOptions(importing, 'record')).addHelpText('after', IMPORT_HELP).action(importFile);
   subcommand('check', 'Compare the records with the indexes, checks and references, and fail if they differ.')
     .argument('<name>')
     .option('--repair', 'write the carried values of an index with stores again where they are wrong')
+    .addHelpText('after', CHECK_HELP)
     .action(check);
   subcommand('drop', 'Remove a collection with all its records. Asks first.')
     .argument('<name>')
     .option('--yes', 'do not ask')
+    .addHelpText('after', DROP_HELP)
     .action(dropCollection);
   for (const kind of ['index', 'check', 'reference'] as const)
     subcommand(`drop-${kind}`, `Remove one ${kind}, and keep the records. Asks first.`)

@@ -2,8 +2,9 @@ import { type Fields, indexSearchOf, parseRecord, parseSort, stringifyRecord } f
 import type { Client, Query, RecordCondition, RecordPage } from '@synod/sdk';
 import { UsageError } from '@synod/service-kit';
 import { type Command, Option } from 'commander';
-import { print, SYNOD } from '../terminal';
+import { print } from '../terminal';
 import { defineTotals, parseTotals, type TotalsFlags, totalsText } from './find-totals';
+import { FIND_HELP } from './help';
 import { parseNames } from './import/options';
 import { planText } from './plan-text';
 import { checkQuoted, exactly, parseWritten, type QueryFlags, withQueryClient } from './written-query';
@@ -18,33 +19,6 @@ interface FindOptions extends QueryFlags, TotalsFlags {
   readonly live?: boolean;
   readonly explain?: boolean;
 }
-
-const HELP = `
-Operators:
-  $equals $oneOf $gt $gte $lt $lte $between $startsWith $endsWith $contains, with $ignoreCase
-  $hasWords, with $prefix and $fields
-  $some $not $anyOf $allOf $has
-
-Relations, for $has and --include:
-  {"$one":"users","on":{"id":"owner"}}, also $many $countOf, and $sumOf $minOf $maxOf with "field"
-
-Options of a field in --sort, after its direction:
-  :ignore-case :nulls-first :nulls-last
-
-The best hit of $hasWords first, in --sort:
-  relevance() relevance(title:3,body:1)
-
-Periods for --by:
-  hourOf(FIELD,ZONE) dayOf(FIELD,ZONE) weekOf(FIELD,ZONE) monthOf(FIELD,ZONE) yearOf(FIELD,ZONE)
-
-Examples:
-  ${SYNOD} collection find issues '{"status":{"$oneOf":["new","open"]}}' --sort createdAt:desc
-  ${SYNOD} collection find issues '{"$has":{"$one":"users","on":{"id":"owner"},"where":{"team":"web"}}}'
-  ${SYNOD} collection find issues --include '{"comments":{"$countOf":"comments","on":{"issueId":"id"}}}'
-  ${SYNOD} collection find issues '{"owner":{"$not":null}}' --by owner --sum hours
-  ${SYNOD} collection find issues --by 'weekOf(createdAt,Asia/Shanghai)' --sort count:desc --limit 3
-  ${SYNOD} collection find issues --by 'yearOf(createdAt)' --distinct owner
-  ${SYNOD} collection find issues key '{"project":"web","number":{"gte":7}}'`;
 
 /** Gives `collection find` its arguments and its action. */
 export function defineFind(command: Command): void {
@@ -64,16 +38,18 @@ export function defineFind(command: Command): void {
     .option('--reverse', 'begin with the last record')
     .option('--after <cursor>', 'continue after an earlier page')
     .addOption(new Option('--before <cursor>', 'go back from a later page').conflicts('after'))
-    .addOption(new Option('--count', 'print only the number of records').conflicts(ofPages));
+    .addOption(
+      new Option('--count', 'print only the number of records, up to --limit if it is given').conflicts(ofPages),
+    );
   defineTotals(command)
     .addOption(
       new Option('--live', 'print the page as one JSON line, or the count, at each change until Ctrl-C').conflicts(
         'explain',
       ),
     )
-    .option('--explain', 'print the plan in place of the records')
+    .option('--explain', 'print the plan: indexes, ranges, filters, relations and advice')
     .option('--json', 'print one JSON value: the page with its cursors, the totals, or the plan')
-    .addHelpText('after', HELP)
+    .addHelpText('after', FIND_HELP)
     .action(find);
 }
 

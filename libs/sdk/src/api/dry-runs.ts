@@ -16,8 +16,13 @@ export interface DryRun<Before = Record<string, unknown>, After = Before> {
   readonly changed: number;
   /** Number of records at which the real call would fail. */
   readonly refused: number;
-  /** First five changes, with the records as they are and as they would be stored. */
-  readonly samples: readonly { readonly before: Before; readonly after: After }[];
+  /** First five changes. */
+  readonly samples: readonly {
+    /** Record as it is stored. */
+    readonly before: Before;
+    /** Record as the real call would store it. */
+    readonly after: After;
+  }[];
   /** First 100 refusals. */
   readonly refusals: readonly RefusedRecord[];
   /** Mark of a run whose `id` has ended before, so that the real call would do nothing. */

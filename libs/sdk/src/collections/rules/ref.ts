@@ -4,7 +4,15 @@ import { isTarget } from '../relations/target';
 import { ReferenceCall } from './declared-rules';
 
 /**
- * Declares that some fields name the key of a record that must exist. If one of them is null or missing, the record refers to nothing.
+ * Declares that some fields name the key of a record that must exist. If one of them is null or missing, the record refers to nothing. The fields lie
+ * at the top of the record, and each holds one value of the parent's type. If two collections refer to each other, declare the first without its
+ * reference, then the second, and then the first again.
+ *
+ * The children are found by their key, or by an index without `where` that begins with these fields. If there is none, the reference gets an index of
+ * its own, named `ref:` and its name. Each parent gets one more index entry.
+ *
+ * Setting a reference needs permission to read the parents. Deleting a parent needs permission to read the children, and to write them if they
+ * change. Adding or dropping a reference needs permission to write both collections.
  * @param parents collection, or its name, which may be that of the collection that is being declared
  * @param on field of the child for each field of the parent's key
  * @example
