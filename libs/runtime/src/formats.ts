@@ -64,8 +64,9 @@ export const FORMATS = {
   /** Cursor of a list, which applications keep. 2: stays valid when a bound moves. A list without bounds keeps format 1. */
   listCursor: 2,
   /**
-   * Cursor of a query. 2: encrypted with the `cursorSecret` of its collection, which needs store version 8. A query also reads the cursor
-   * of a list of its index; see `stored-range.ts` in @synod/records.
+   * Cursor of a query. 2: encrypted with the `cursorSecret` of its collection, which needs store version 8. The coordinators add that
+   * field and `hadPlainCursors` to each definition when an upgrade is finalized. A query also reads the cursor of a list of its index; see
+   * `stored-range.ts` in @synod/records.
    */
   queryCursor: 2,
   /**
@@ -138,6 +139,15 @@ export const OLDEST_FORMATS = {
  * Store versions under which this program works: that of the previous release, and its own. The store version is a setting of the cluster.
  * It limits the features that nodes may use, so that the previous release understands them during a rolling upgrade.
  * `synod upgrade finalize` raises it. The peer protocols are the lowest that imply support for the store version.
+ *
+ * | release | store version | storage folder | storage protocol | consensus protocol |
+ * | ------- | ------------- | -------------- | ---------------- | ------------------ |
+ * | 0.2.0   | 3             | 4              | 5                |                    |
+ * | 0.2.1   | 4             | 5              | 6                | 3                  |
+ * | 0.3.0   | 5             | 6              | 7                | 3                  |
+ * | 0.4.0   | 6             | 7              | 8                | 3                  |
+ * | 0.5.0   | 7             | 8              | 9                | 3                  |
+ * | 0.6.0   | 8             | 9              | 10               | 4                  |
  */
 export const STORE_VERSIONS = [
   { version: 7, peerProtocols: { storage: 9, consensus: 3 }, features: [] },

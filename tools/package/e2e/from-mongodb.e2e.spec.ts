@@ -65,17 +65,6 @@ const TABLES = {
       { group: { city: 'Oslo' }, count: 2 },
       { group: { city: 'Rome' }, count: 1 },
     ],
-    [{ group: {}, count: 4, avg: { age: 41 } }],
-    [
-      { group: { 'teams.name': 'ops' }, count: 2 },
-      { group: { 'teams.name': 'web' }, count: 1 },
-    ],
-    [{ group: {}, count: 4 }],
-    [
-      { group: { city: 'Oslo' }, count: 2 },
-      { group: { city: null }, count: 1 },
-      { group: { city: 'Rome' }, count: 1 },
-    ],
     [TEA],
   ],
   Conditions: [
@@ -134,6 +123,8 @@ const TRAPS: Record<string, unknown> = {
   'users.update({ id }, { city: undefined })': ADA,
   "users.insertMany([{ email: 'new' }, { email }]).catch(() => users.find({}).count())": 4,
   'posts.find({ authorId: id }).explain().then(({ reads }) => reads[0]?.ranges.length)': 1,
+  'users.insert({ email }).catch((error) => error.details.index)': 'byEmail',
+  'users.delete({ id }).then(() => posts.find({}).count())': 0,
   "sortableId() < '65a1f0c2e4b0a1b2c3d4e5f6'": true,
 };
 
@@ -178,7 +169,7 @@ async function runImports(namespace: string): Promise<void> {
 
 /** Evaluates each expression after the page's declarations, on fresh records. Returns the results without `createdAt`. */
 async function evaluate(name: string, expressions: readonly string[]): Promise<unknown[]> {
-  const source = `${codeIn(page)[0]?.replace(/^const \{ id, email \}.*/m, '')}
+  const source = `${codeIn(page)[0]}
     const [id, email, city] = ${JSON.stringify([ADA.id, ADA.email, ADA.city])};
     async function print(call: () => unknown) {
       await users.find({}).deleteMany({ all: true });
@@ -187,7 +178,7 @@ async function evaluate(name: string, expressions: readonly string[]): Promise<u
       const result = await Promise.resolve()
         .then(call)
         .then((value) => (value as { toArray?(): unknown } | undefined)?.toArray?.() ?? value)
-        .catch((error: SynodError) => error.kind ?? error.message);
+        .catch((error: import('synod').SynodError) => error.kind ?? error.message);
       console.log(JSON.stringify(result, (field, value) => (field === 'createdAt' ? undefined : value)));
     }
     ${expressions.map((expression) => `await print(async () => ${expression});`).join('\n')}`;

@@ -4,7 +4,7 @@ import { finished, LoggedProcess, WORKSPACE } from '@synod/harness';
 
 const GUIDE = readFileSync(path.join(WORKSPACE, 'docs/start/guide.md'), 'utf8');
 /** Versions of the packages that the guide installs. */
-const PINNED = 'zod@4.7.4 tsx@4.23.18 @types/node@26.6.13';
+const PINNED = 'zod@4.7.4 @types/node@26.6.13';
 /** Output for which a reader waits after starting a command that keeps running. */
 const READY = { 'synod up': '"ready":true', 'server.ts': 'listening', 'backup follow': 'is current to' };
 
@@ -99,6 +99,6 @@ export class GuideReader {
       .replace(/synod (up|host)/, `$& --port-base ${base}`)
       .replace('npx ', '')
       .replace('npm install', 'NODE_EXTRA_CA_CERTS=$NPM_EXTRA_CA_CERTS $& --no-audit --prefer-offline')
-      .replace('zod tsx @types/node', PINNED);
+      .replace('zod @types/node', PINNED);
   }
 }
