@@ -72,10 +72,10 @@ it('synod kv watch prints a snapshot and changes, and another process resumes at
   expect(await metric('synod_store_watch_scans_total')).toBe(0);
 });
 
-it('runs the grpcurl command of docs/develop/watches.md with buf, and the SDK resumes at its cursor', async () => {
+it('runs the grpcurl command of docs/develop/keys.md with buf, and the SDK resumes at its cursor', async () => {
   await synod.kv.put('seat/1', 'ada');
-  const text = readFileSync(path.join(WORKSPACE, 'docs/develop/watches.md'), 'utf8');
-  const [, data = '', method] = /^grpcurl -plaintext -d '(\S+)' \S+ (\S+)$/m.exec(text) ?? [];
+  const text = readFileSync(path.join(WORKSPACE, 'docs/develop/keys.md'), 'utf8');
+  const [, data = '', method] = /^grpcurl -plaintext -d '(\S+)' \S+ (\S+\/Watch)$/m.exec(text) ?? [];
   const args = [
     'curl',
     '--protocol',
@@ -96,11 +96,11 @@ it('runs the grpcurl command of docs/develop/watches.md with buf, and the SDK re
   expect(await take(synod.kv.watch('seat/', { after }), 1)).toMatchObject([[{ type: 'delete', key: 'seat/1' }]]);
 });
 
-whereInstalled('grpcurl', 'the grpcurl command of docs/develop/watches.md', () => {
+whereInstalled('grpcurl', 'the grpcurl command of docs/develop/keys.md', () => {
   it('prints the present rows', async () => {
     await synod.kv.put('seat/2', 'bob');
-    const text = readFileSync(path.join(WORKSPACE, 'docs/develop/watches.md'), 'utf8');
-    const [, data = '', method = ''] = /^grpcurl -plaintext -d '(\S+)' \S+ (\S+)$/m.exec(text) ?? [];
+    const text = readFileSync(path.join(WORKSPACE, 'docs/develop/keys.md'), 'utf8');
+    const [, data = '', method = ''] = /^grpcurl -plaintext -d '(\S+)' \S+ (\S+\/Watch)$/m.exec(text) ?? [];
     const output = await eventually('the first response', async () => {
       const ended = await finished('grpcurl', [
         '-plaintext',

@@ -47,10 +47,13 @@ describe('a thin client', () => {
     expect(values).toEqual(['1', '2', '3']);
   });
 
-  it('runs the grpcurl commands of docs/develop/sdk.md, with buf', async () => {
-    const text = readFileSync(path.join(WORKSPACE, 'docs/develop/sdk.md'), 'utf8');
+  // store-watch.e2e.spec.ts runs the command with Watch, which never ends.
+  it('runs the grpcurl commands of docs/develop/keys.md, with buf', async () => {
+    const text = readFileSync(path.join(WORKSPACE, 'docs/develop/keys.md'), 'utf8');
     const answers: unknown[] = [];
-    for (const [, data = '', method] of text.matchAll(/^grpcurl -plaintext -d '(\S+)' 127\.0\.0\.1:2500 (\S+)$/gm)) {
+    for (const [, data = '', method] of text.matchAll(
+      /^grpcurl -plaintext -d '(\S+)' 127\.0\.0\.1:2500 (\S+)(?<!Watch)$/gm,
+    )) {
       const args = [
         'curl',
         '--protocol',
@@ -65,12 +68,12 @@ describe('a thin client', () => {
     expect(answers).toMatchObject([{ results: [{ written: true, number: '1' }] }, { value: btoa('1') }]);
   });
 
-  whereInstalled('grpcurl', 'the grpcurl commands of docs/develop/sdk.md', () => {
+  whereInstalled('grpcurl', 'the grpcurl commands of docs/develop/keys.md', () => {
     it('work as they stand', async () => {
-      const text = readFileSync(path.join(WORKSPACE, 'docs/develop/sdk.md'), 'utf8');
+      const text = readFileSync(path.join(WORKSPACE, 'docs/develop/keys.md'), 'utf8');
       const answers: unknown[] = [];
       for (const [, data = '', port, method = ''] of text.matchAll(
-        /^grpcurl -plaintext -d '(\S+)' \S+:(\d+) (\S+)$/gm,
+        /^grpcurl -plaintext -d '(\S+)' \S+:(\d+) (\S+)(?<!Watch)$/gm,
       )) {
         const [address = ''] = port === '2500' ? ready.storage : ready.coordinators;
         answers.push(JSON.parse((await finished('grpcurl', ['-plaintext', '-d', data, address, method])).output));

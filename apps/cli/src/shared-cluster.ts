@@ -5,9 +5,11 @@ import type { TestCluster, TestClusterOptions } from './cluster-types';
 
 /** Empty namespace in the shared cluster. It serves as the options of `connect`. */
 export interface TestNamespace {
+  /** Addresses of the shared cluster. */
   readonly endpoints: readonly string[];
   /** Certificate folder, if the cluster is secure. */
   readonly certsDir?: string;
+  /** Random name of the namespace. */
   readonly namespace: string;
 }
 
@@ -20,11 +22,11 @@ let shared: Promise<TestCluster> | undefined;
 
 /**
  * Starts the cluster of a whole test run. Call it in the runner's global setup. It sets SYNOD_ENDPOINTS and SYNOD_CERTS_DIR for this process
- * and its children. The cluster does not keep the process running, and is deleted when the process ends.
+ * and its children, and clears the other variables that choose a user, a namespace or a tunnel. The cluster does not keep the process
+ * running, and is deleted when the process ends.
  * @throws {Error} if the cluster does not start; the message contains the reason
- *
  * @example
- * ```ts
+ * ```ts no-run
  * export default async function setup() {
  *   await shareCluster();
  * }
@@ -51,11 +53,10 @@ export async function shareCluster(options: TestClusterOptions = {}): Promise<Te
 }
 
 /**
- * Returns a new namespace in the cluster of `shareCluster`. It sends no request.
+ * Returns a new namespace in the cluster of {@link shareCluster}. It sends no request, and never leads to another cluster.
  * @throws {Error} if the test run shares no cluster
- *
  * @example
- * ```ts
+ * ```ts no-run
  * await using synod = await connect(testNamespace());
  * ```
  */

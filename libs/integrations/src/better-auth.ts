@@ -8,17 +8,41 @@ import { operationsOf, withErrors } from './auth/operations';
 import { Rows } from './auth/rows';
 import { type Schema, type Tables, tablesOf } from './auth/tables';
 
-/** Options of `synodAdapter`. */
+/** Options of {@link synodAdapter}. */
 export interface AuthAdapterOptions {
   /** Beginning of the name of each collection; `auth.` by default. */
   readonly prefix?: string | undefined;
-  /** Further indexes, by model. Each lists its fields, as in `{ user: [['createdAt']] }`. */
+  /** Further indexes, by model. Each lists its fields, as in `{ user: [['createdAt']] }`. A request waits while a new index is built. */
   readonly indexes?: Readonly<Record<string, readonly (readonly string[])[]>> | undefined;
 }
 
 const NAMES = { adapterId: 'synod', adapterName: 'Synod' } as const;
 
-/** Returns the `database` of Better Auth. Each model is a collection, which the first request declares with its indexes. */
+/**
+ * Returns the `database` of Better Auth. Each model is a collection with the key `id`, which the first request declares with its indexes.
+ * With `generateId: 'serial'`, the counters are in `auth._serials`.
+ *
+ * - **Changes of the schema.** A new field is null in older rows. No index is dropped: if a field is no longer unique, use
+ *   `synod collection drop-index`.
+ * - **Failures.** If a change of several rows fails, so does its transaction, even if a hook catches the error. If the store fails, the
+ *   calls of the API key plugin, except `verifyApiKey`, throw an `APIError` with status 503.
+ * - **Many rows.** A transaction has room for 10,000 rows and 8 MiB. To delete a larger organization, first delete its members with
+ *   `deleteMany`. Outside a transaction, `updateMany` and `deleteMany` commit up to 100 rows at a time. If a later batch fails, the error is
+ *   `outcome-unknown`.
+ * - **Order and case.** A list without `sortBy` has no promised order, not even that of creation. `contains`, `starts_with` and `ends_with`
+ *   heed letter case, unless the call asks for `mode: 'insensitive'`.
+ * - **Values.** Arrays and JSON fields are stored as JSON text. `ne` and `not_in` match null, unlike in SQL. An indexed value has at most
+ *   about 1,000 bytes.
+ * @param synod connection or its promise; a rejected promise never recovers
+ * @example
+ * ```ts no-run
+ * import { betterAuth } from 'better-auth';
+ * import { connectLazily } from 'synod';
+ * import { synodAdapter } from 'synod/better-auth';
+ *
+ * export const auth = betterAuth({ database: synodAdapter(connectLazily()), emailAndPassword: { enabled: true } });
+ * ```
+ */
 export function synodAdapter(synod: Synod | PromiseLike<Synod>, options: AuthAdapterOptions = {}): DBAdapterInstance {
   const connection = connectionOf('synodAdapter', synod, options, ['prefix', 'indexes']);
   const database = new Database(connection, options.prefix ?? 'auth.');

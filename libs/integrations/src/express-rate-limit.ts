@@ -5,7 +5,7 @@ import { callOptionsOf, connectionOf, invalid } from './arguments';
 import { keyOf } from './keys';
 import { type PrefixUse, usePrefix } from './prefixes';
 
-/** Options of `SynodRateLimitStore`. */
+/** Options of {@link SynodRateLimitStore}. */
 export interface RateLimitStoreOptions {
   /** Beginning of all keys; `rate-limit/` by default. Limiters with the same prefix share their counters, and need the same window and limit. */
   readonly prefix?: string | undefined;
@@ -15,13 +15,29 @@ export interface RateLimitStoreOptions {
 
 /** Requests of one client in its present window. */
 export interface Hits {
+  /** Number of requests. */
   totalHits: number;
   /** End of the window, by the cluster's clock. */
   resetTime: Date | undefined;
 }
 
-/** Store for express-rate-limit. A client's window begins with its first request, and is the same in all processes. */
+/**
+ * Store for express-rate-limit. A client's window begins with its first request, and is the same in all processes.
+ *
+ * Each request is one increment, which takes effect once. A request that fails with an error of the store may have been counted. With
+ * `skipSuccessfulRequests` or `skipFailedRequests`, taking a request back costs as much as counting it. It counts until its answer is sent,
+ * so the limit must exceed the number of a client's concurrent requests.
+ * @example
+ * ```ts no-run
+ * import { rateLimit } from 'express-rate-limit';
+ * import { connectLazily } from 'synod';
+ * import { SynodRateLimitStore } from 'synod/express-rate-limit';
+ *
+ * export const limiter = rateLimit({ windowMs: 60_000, limit: 5, store: new SynodRateLimitStore(connectLazily()) });
+ * ```
+ */
 export class SynodRateLimitStore implements Store {
+  /** Beginning of all keys. The name of a client follows it. */
   readonly prefix: string;
   private readonly connection: Promise<Synod>;
   private readonly call: CallOptions;
@@ -58,6 +74,7 @@ export class SynodRateLimitStore implements Store {
     this.windowMs = Math.ceil(windowMs);
   }
 
+  /** Counts a request of a client. */
   async increment(key: string): Promise<Hits> {
     for (;;) {
       const { value, expiresAt } = await this.add(key, 1);
@@ -73,17 +90,20 @@ export class SynodRateLimitStore implements Store {
     if (value < 0) await kv.compareAndSet(this.keyOf(key), String(value), undefined, this.call);
   }
 
+  /** Returns the requests of a client; undefined if it has no window. */
   async get(key: string): Promise<Hits | undefined> {
     const { kv } = await this.connection;
     const entry = await kv.getEntry(this.keyOf(key), this.call);
     return entry && { totalHits: Math.max(0, Number(entry.value)), resetTime: entry.expiresAt };
   }
 
+  /** Deletes the counter of a client. */
   async resetKey(key: string): Promise<void> {
     const { kv } = await this.connection;
     await kv.delete(this.keyOf(key), this.call);
   }
 
+  /** Deletes every key with the prefix. */
   async resetAll(): Promise<void> {
     const { kv } = await this.connection;
     await kv.deleteRange({ prefix: this.prefix }, this.call);

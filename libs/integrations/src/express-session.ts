@@ -5,7 +5,7 @@ import { callOptionsOf, connectionOf } from './arguments';
 import { usePrefix } from './prefixes';
 import { Sessions } from './sessions';
 
-/** Options of `SynodSessionStore`. */
+/** Options of {@link SynodSessionStore}. */
 export interface SessionStoreOptions {
   /** Beginning of all keys; `sessions/` by default. */
   readonly prefix?: string | undefined;
@@ -20,7 +20,19 @@ export type Callback<T = void> = (error: unknown, result?: T) => void;
 
 const DAY_MS = 86_400_000;
 
-/** Store for express-session. A session expires with its cookie. */
+/**
+ * Store for express-session. Each session is a key, `sessions/ID` by default, which expires with its cookie. If a call without a callback
+ * fails, the store emits `error`.
+ * @example
+ * ```ts no-run
+ * import session from 'express-session';
+ * import { connectLazily } from 'synod';
+ * import { SynodSessionStore } from 'synod/express-session';
+ *
+ * const store = new SynodSessionStore(connectLazily());
+ * export const sessions = session({ store, secret: process.env['SESSION_SECRET'] ?? [], resave: false, saveUninitialized: false });
+ * ```
+ */
 export class SynodSessionStore extends session.Store {
   private readonly sessions: Sessions;
   /** Id of each session that a request has read from the store. */
@@ -34,6 +46,7 @@ export class SynodSessionStore extends session.Store {
     this.sessions = new Sessions(connection, prefix, ttlMs, callOptionsOf(options));
   }
 
+  /** Builds a request's session from stored data, and notes that it came from the store. */
   override createSession(
     ...parts: Parameters<session.Store['createSession']>
   ): ReturnType<session.Store['createSession']> {
@@ -42,6 +55,7 @@ export class SynodSessionStore extends session.Store {
     return created;
   }
 
+  /** Reads a session; null if there is none. */
   override get(id: string, callback: Callback<session.SessionData | null>): void {
     this.answer(
       this.sessions.get(id).then((found) => (found as session.SessionData | undefined) ?? null),
@@ -54,10 +68,12 @@ export class SynodSessionStore extends session.Store {
     this.answer(this.loaded.get(data) === id ? this.sessions.replace(id, data) : this.sessions.put(id, data), callback);
   }
 
+  /** Renews the expiry of a session that a request has not changed. */
   override touch(id: string, data: session.SessionData, callback?: Callback): void {
     this.answer(this.sessions.touch(id, data), callback);
   }
 
+  /** Deletes a session. */
   override destroy(id: string, callback?: Callback): void {
     this.answer(this.sessions.delete(id), callback);
   }
@@ -67,10 +83,12 @@ export class SynodSessionStore extends session.Store {
     this.answer(this.sessions.all() as Promise<(session.SessionData & { id: string })[]>, callback);
   }
 
+  /** Counts the sessions. */
   override length(callback: Callback<number>): void {
     this.answer(this.sessions.count(), callback);
   }
 
+  /** Deletes every key with the prefix. */
   override clear(callback?: Callback): void {
     this.answer(this.sessions.clear(), callback);
   }

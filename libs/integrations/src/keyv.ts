@@ -5,7 +5,7 @@ import { callOptionsOf, connectionOf, invalid } from './arguments';
 import { isHashed, keyOf, TTL_MS_MAX } from './keys';
 import { usePrefix } from './prefixes';
 
-/** Options of `SynodKeyvStore`. */
+/** Options of {@link SynodKeyvStore}. */
 export interface KeyvStoreOptions {
   /** Beginning of all keys; `keyv/` by default. */
   readonly prefix?: string | undefined;
@@ -16,7 +16,22 @@ export interface KeyvStoreOptions {
 /** Longest namespace of Keyv, as it stands in a key. */
 const NAMESPACE_LENGTH_MAX = 150;
 
-/** Storage adapter for Keyv 5 and 6. Each `Keyv` needs an instance of its own, because it writes its namespace into the store. */
+/**
+ * Storage adapter for Keyv 5 and 6. Each `Keyv` needs an instance of its own, because it writes its namespace into the store. Under Keyv 6,
+ * a store refuses a second namespace. Under Keyv 5, it then refuses to clear.
+ *
+ * A value is stored under `keyv/NAMESPACE/KEY` by default, and has at most 1 MiB. A key may have any length; one of over 500 bytes is stored
+ * under its hash.
+ * @example
+ * ```ts no-run
+ * import Keyv from 'keyv';
+ * import { connectLazily } from 'synod';
+ * import { SynodKeyvStore } from 'synod/keyv';
+ *
+ * export const prices = new Keyv<number>({ store: new SynodKeyvStore(connectLazily()), namespace: 'prices' });
+ * prices.on('error', console.error);
+ * ```
+ */
 export class SynodKeyvStore extends EventEmitter {
   /** Settings that Keyv reads. It offers `iterator()` only for the dialects on its own list. */
   readonly opts: Record<string, unknown> = { dialect: 'etcd', url: '' };
@@ -41,6 +56,7 @@ export class SynodKeyvStore extends EventEmitter {
     return this.ownNamespace;
   }
 
+  /** Takes the namespace from `Keyv`. Under Keyv 6, refuses a second one. */
   set namespace(name: string | undefined) {
     // The keys of Keyv 6 do not contain their namespace, so the first `Keyv` would read the values of the second.
     const changes = (this.ownNamespace ?? name) !== name;
@@ -76,11 +92,15 @@ export class SynodKeyvStore extends EventEmitter {
     }
   }
 
+  /** Returns the texts of several keys, in their order. */
   getMany<Value>(keys: string[]): Promise<(Value | undefined)[]> {
     return Promise.all(keys.map((key) => this.read(key) as Promise<Value | undefined>));
   }
 
-  /** @param ttl time to live in milliseconds, which may have a fraction */
+  /**
+   * Stores a text.
+   * @param ttl time to live, which is rounded up to whole milliseconds; one of over 100 years never ends
+   */
   async set(key: string, value: unknown, ttl?: number): Promise<void> {
     if (typeof value !== 'string') throw invalid("the value is no text; Keyv's option serialize must return one");
     const stored = this.keyOf(key);
@@ -91,7 +111,7 @@ export class SynodKeyvStore extends EventEmitter {
     await kv.put(stored, text, isPermanent ? this.call : { ...this.call, ttlMs: Math.max(1, Math.ceil(ttl)) });
   }
 
-  /** Reports whether the key existed. */
+  /** Deletes a key, and reports whether it existed. */
   async delete(key: string): Promise<boolean> {
     const { kv } = await this.connection;
     return kv.deleteIfExists(this.keyOf(key), this.call);

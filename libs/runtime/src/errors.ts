@@ -90,33 +90,49 @@ export const ERROR_REASONS = [
 /** Cause of a failure, where a caller needs more than the kind. docs/reference/errors.md explains each. */
 export type ErrorReason = (typeof ERROR_REASONS)[number];
 
-/** Error that callers are expected to handle. Its message describes the failure, its location and the remedy. */
+/**
+ * Error that callers are expected to handle. Its message describes the failure, its location and the remedy.
+ *
+ * If an application bundles the SDK several times, `instanceof` accepts the errors of every copy.
+ * @example
+ * ```ts
+ * try {
+ *   await users.insert({ id: 1, name: 'Ada' });
+ * } catch (error) {
+ *   if (error instanceof SynodError) console.log(error.kind, error.details.reason);
+ * }
+ * ```
+ */
 export class SynodError extends Error {
   static {
     shareClass(this, 'SynodError');
   }
 
   constructor(
+    /** Kind of the failure, which says whether the request took effect. */
     readonly kind: ErrorKind,
     message: string,
-    /**
-     * Details of the error. For `not-leader` and `wrong-shard`, `hint` is the address or node to try instead. For `already-exists` in a
-     * collection, `index` is the name of the unique index, or `key`.
-     */
+    /** Details that a program can act on. */
     readonly details: {
+      /** For `not-leader` and `wrong-shard`, the address or node to try instead. For `request-id-reused`, the id of the earlier job. */
       readonly hint?: string;
+      /** Precise cause, where the kind is not enough. */
       readonly reason?: ErrorReason;
+      /** Name of the collection. */
       readonly collection?: string;
+      /** Name of the index. For `already-exists` in a collection, the unique index, or `key`. */
       readonly index?: string;
       /** Name of a check or a reference. */
       readonly rule?: string;
       /** Field of a record. */
       readonly field?: string;
+      /** Name of the queue. */
       readonly queue?: string;
       /** Namespace whose quota is used up, or that is being dropped. */
       readonly namespace?: string;
       /** Place in a gRPC request with several operations, such as `then[2]`. */
       readonly operation?: string;
+      /** Error that led to this one. */
       readonly cause?: unknown;
     } = {},
   ) {

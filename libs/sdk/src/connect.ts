@@ -28,6 +28,11 @@ const suspects = new Suspects();
 /**
  * Connects to a cluster.
  * @throws {SynodError} `unavailable` if no cluster answers within `timeoutMs`, by default 8,000
+ * @example
+ * ```ts
+ * await using synod = await connect({ name: 'checkout' });
+ * await synod.kv.put('greeting', 'hello');
+ * ```
  */
 export function connect(options?: ConnectOptions): Promise<Synod>;
 export async function connect(options: ConnectOptions = {}, ...surplus: unknown[]): Promise<Synod> {
@@ -69,6 +74,9 @@ export async function connect(options: ConnectOptions = {}, ...surplus: unknown[
 /**
  * Returns a connection at once, for the top of a module. Its first call dials, and reads the options and the environment. If that fails, the
  * call fails as `connect` would, and the next call tries again.
+ *
+ * A call's `signal` and `timeoutMs` also end its wait for the start; after that wait, the time limit begins again. A worker keeps trying,
+ * and reports each failure to its `onError`.
  * @example
  * ```ts
  * const lazy = connectLazily();

@@ -1,4 +1,4 @@
-// Runs the recipes of "Tests and hot reload" and "Namespaces" in the installed package.
+// Runs the recipes for tests and hot reload in "The SDK", and that of "Namespaces", in the installed package.
 import { mkdirSync, readdirSync } from 'node:fs';
 import path from 'node:path';
 import { finished, WORKSPACE } from '@synod/harness';
@@ -22,7 +22,7 @@ async function runTests(args: readonly string[]): Promise<string> {
 beforeAll(async () => {
   await installed.start();
   mkdirSync(temporary);
-  for (const [, code = '', name = ''] of read('node_modules/synod/docs/develop/tests.md').matchAll(
+  for (const [, code = '', name = ''] of read('node_modules/synod/docs/develop/sdk.md').matchAll(
     /^```js\n(\/\/ (.+?)\n.*?)^```$/gms,
   ))
     program(name, code);

@@ -28,9 +28,18 @@ interface ScanOptions extends EndpointOptions {
 }
 
 const VALUE_HELP = 'the value, or - to read it from standard input';
+const HELP = `
+Examples:
+  synod kv put login/7 ada --ttl 1h
+  synod kv get login/7
+  synod kv scan login/ --limit 20
+  synod kv watch seat/ --snapshot --print-cursor
+  synod kv export notes/ > notes.jsonl
+  synod kv del-range notes/ --yes
+  synod kv import notes.jsonl`;
 
 export function kvCommand(): Command {
-  const kv = new Command('kv').description('Read and write the keys of the store.');
+  const kv = new Command('kv').description('Read and write the keys of the store.').addHelpText('after', HELP);
   const onKey = (name: string, description: string): Command =>
     withNamespace(kv.command(name)).description(description).argument('<key>', '1 to 1,024 bytes', keyOf);
   const writing = (name: string, description: string): Command =>
@@ -59,7 +68,7 @@ export function kvCommand(): Command {
     .action(append);
   onKey(
     'info',
-    'Print the version, the size and the deadline of a key as JSON. The exit code is 1 if the key does not exist.',
+    'Print the version, the size and the expiry time of a key as JSON. The exit code is 1 if the key does not exist.',
   ).action(info);
   onKey('renew', 'Give a key a new time to live. The exit code is 1 if the key does not exist.')
     .argument('<duration>', 'such as 30s or 7d, or "forever"', (text) =>

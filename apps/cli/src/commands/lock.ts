@@ -16,7 +16,9 @@ export function lockCommand(): Command {
     .addHelpText(
       'after',
       `
-Example: synod lock backup -- tar czf backup.tgz data
+Examples:
+  synod lock backup -- tar czf backup.tgz data
+  synod lock maintenance
 
 The exit code is that of the command. The variable SYNOD_FENCING_TOKEN has a number that grows with each holder of the lock.`,
     )

@@ -8,12 +8,28 @@ import { SYNOD } from '../terminal';
 import { countText } from '../units';
 import { addQuotaCommand } from '../usage/quota';
 
+const HELP = `
+Examples:
+  synod namespace list
+  synod namespace quota staging --size 10GiB
+  synod namespace drop staging --yes`;
+const DROP_HELP = `
+Until the namespace is empty, its new jobs and all writes but deletions fail. After an interruption they keep failing,
+so run the command again. Afterwards, the next write begins the namespace anew. The time of a drop grows with the number
+of collections and coordination keys, but not with that of records, keys or messages.
+
+The command refuses, and deletes nothing, in these cases:
+  - A job of any user runs in the namespace, or writes into it.
+  - No MapReduce master answers. If the cluster has no unfinished job, root and a cluster without users need none.
+  - The user lacks permission for some of the namespace's keys or collections.
+  - An upgrade is not finalized.`;
+
 export function namespaceCommand(): Command {
-  const namespace = new Command('namespace').description(
-    'List, limit and drop the namespaces that share this cluster.',
-  );
+  const namespace = new Command('namespace')
+    .description('List, limit and drop the namespaces that share this cluster.')
+    .addHelpText('after', HELP);
   withEndpoints(namespace.command('list'))
-    .description('Print the namespaces that hold anything.')
+    .description('Print the namespaces that hold anything. A user with collections in some namespaces sees only those.')
     .option('--json', 'one JSON object for each namespace')
     .action(list);
   addQuotaCommand(namespace);
@@ -21,6 +37,7 @@ export function namespaceCommand(): Command {
     .description('Delete the keys, collections, queues, schedules and locks of a namespace.')
     .argument('<name>', 'name of the namespace', namespaceName)
     .option('--yes', 'do not ask')
+    .addHelpText('after', DROP_HELP)
     .action(drop);
   return namespace;
 }

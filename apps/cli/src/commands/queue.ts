@@ -37,11 +37,29 @@ interface ChoiceOptions extends PrintOptions {
 const STATES = ['waiting', 'delayed', 'running', 'dead'] as const;
 /** Number of characters of data and of an error that a table shows. */
 const CELL_LENGTH_MAX = 60;
+const HELP = `
+Examples:
+  synod queue list
+  synod queue enqueue mail '{"to":"ada"}' --id welcome-ada
+  synod queue peek mail --state dead
+  synod queue retry mail
+  synod queue purge mail --state dead --yes
+  synod queue configure mail --concurrency 20 --rate 100/1s
+  synod queue trigger nightly`;
+const LIST_HELP = `
+Columns:
+  waiting  due, or held up by another message of its group
+  delayed  not due yet, also between two attempts
+  running  taken by a worker
+  dead     failed for good
+  lag      time for which the oldest waiting message has been due
+
+A + marks a lower bound; --exact then reads the messages.`;
 
 export function queueCommand(): Command {
-  const queue = new Command('queue').description(
-    'Look at queues and schedules, limit or pause queues, and add, retry or delete messages.',
-  );
+  const queue = new Command('queue')
+    .description('Look at queues and schedules, limit or pause queues, and add, retry or delete messages.')
+    .addHelpText('after', HELP);
   const onQueue = (name: string, description: string): Command =>
     withNamespace(queue.command(name))
       .description(description)
@@ -55,6 +73,7 @@ export function queueCommand(): Command {
     .option('--exact', 'read the messages of a queue whose counts would be lower bounds')
     .option('--json', 'one JSON object for each queue')
     .addOption(new Option('--prometheus', "as metrics in Prometheus's text format").conflicts('json'))
+    .addHelpText('after', LIST_HELP)
     .action(list);
   onQueue('peek', 'Print the first messages of a queue, without taking them.')
     .addOption(state(STATES))

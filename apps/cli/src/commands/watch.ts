@@ -8,6 +8,12 @@ import { colorsOf } from '../terminal';
 
 /** Amount of unread output at which the command gives up. A watch cannot pause, and must not drop a change. */
 const UNREAD_BYTES_MAX = 64 << 20;
+const HELP = `
+Examples:
+  synod watch config/
+  synod watch "" --json
+
+This command follows the coordination store. For the keys of "synod kv", use "synod kv watch".`;
 
 interface WatchOptions extends EndpointOptions {
   readonly json?: boolean;
@@ -19,6 +25,7 @@ export function watchCommand(): Command {
     .description('Print each change of the keys with a prefix, until Ctrl-C.')
     .argument('<prefix>', 'prefix of the keys, or "" for all keys')
     .option('--json', 'one JSON object for each change, with key and value in base64')
+    .addHelpText('after', HELP)
     .action((prefix: string, options: WatchOptions) => watch(prefix, options));
 }
 

@@ -40,6 +40,15 @@ interface DeleteOptions extends EndpointOptions {
 const CHUNK_BYTES = 1 << 16;
 /** Number of keys at which the count before a deletion stops. */
 const COUNTED_MAX = 10_000;
+const IMPORT_HELP = `
+The file is UTF-8 or UTF-16, with one key on each line. Bytes that are not UTF-8 need base64:
+  {"key":"notes/1","value":"buy milk","expiresAt":"2030-01-31T12:00:00.000Z"}
+  {"key":"bm90ZXMvMg==","value":"/wA=","encoding":"base64"}
+With --encoding base64, the command also reads the output of "kv scan --json".
+
+The import writes in batches, which are not atomic together. It keeps each expiry time, and skips expired keys.
+It refuses to give a key another value or expiry time, also if two lines of the file differ. An equal key passes,
+so you can repeat an interrupted import. With --keep-existing the earlier value stays; with --replace the later wins.`;
 
 /** Adds the commands of `synod kv` that work on all keys with a prefix. */
 export function addRangeCommands(kv: Command): void {
@@ -50,7 +59,7 @@ export function addRangeCommands(kv: Command): void {
     .option('--yes', 'do not ask')
     .action(deleteRange);
   withNamespace(kv.command('export'))
-    .description('Print all keys with a prefix as JSON lines, with values and deadlines, from one snapshot.')
+    .description('Print all keys with a prefix as JSON lines, with values and expiry times, from one snapshot.')
     .argument('<prefix>', '"" for all keys')
     .action(exportKeys);
   withExistingOptions(withNamespace(kv.command('import')), 'key')
@@ -59,6 +68,7 @@ export function addRangeCommands(kv: Command): void {
     .option('--prefix <prefix>', 'import only the keys with this prefix')
     .option('--with-queues', 'also write the rows of queues and schedules, which an export of 0.5.0 can hold')
     .addOption(new Option('--encoding <encoding>', 'of the lines that name none (default: utf8)').choices(ENCODINGS))
+    .addHelpText('after', IMPORT_HELP)
     .action(importFile);
 }
 

@@ -17,7 +17,18 @@ import type { Synod } from './synod';
 /** Connection that dials at its first call. Until then, it needs no cluster, and does not keep the process running. */
 export interface LazySynod extends Synod {
   // The overloads are those of `Collections.collection`, without the promise.
-  /** Returns at once a collection with derived fields. Its first call declares it. */
+  /**
+   * Returns at once a collection with derived fields. Its first call declares it.
+   *
+   * That call waits for new indexes, unless you pass the option `background`. A snapshot first declares all collections that are still
+   * unused. A transaction that creates its collection runs twice.
+   * @example
+   * ```ts
+   * await using lazy = connectLazily();
+   * const visits = lazy.lazyCollection('visits', { key: ['id'] });
+   * await visits.put({ id: 1 });
+   * ```
+   */
   lazyCollection<
     const K extends readonly (keyof T & string)[],
     Derived extends DerivedFields<AnyRecord extends T ? unknown : Input> & LiteralHint = never,

@@ -10,8 +10,9 @@ export interface StoryStep {
   readonly name: string;
   /** Plain sentence. Its wording may change, so a program should read `name` and `attributes`. */
   readonly text: string;
-  /** Estimated time from the start of the story. */
+  /** Estimated time from the start of the trace, in milliseconds. */
   readonly offsetMs: number;
+  /** Duration of the step, in milliseconds. */
   readonly durationMs: number;
   /** Whether the step has not ended yet. */
   readonly running: boolean;
@@ -21,13 +22,15 @@ export interface StoryStep {
   readonly attributes: Readonly<Record<string, string>>;
 }
 
-/** Steps of all processes for one trace id, each below its cause. */
+/** Trace of some calls: the steps of all processes for one trace id, each below its cause. */
 export interface Story {
+  /** Id of the trace. */
   readonly traceId: string;
   /** One indented line for each step, ready to print. */
   readonly lines: readonly string[];
-  /** Sentences that say what the story may lack. Empty if it is complete. */
+  /** Sentences that say what the trace may lack. Empty if it is complete. */
   readonly notes: readonly string[];
+  /** Steps, each after its cause. */
   readonly steps: readonly StoryStep[];
   /** Nodes that did not answer. */
   readonly silentNodes: readonly string[];
@@ -35,7 +38,7 @@ export interface Story {
   readonly droppedSteps: number;
 }
 
-/** Options of `story`. */
+/** Options of {@link Stories.story}. */
 export interface StoryOptions extends CallOptions {
   /** Whether to show the calls that the steps of a job make to other services. By default they are only counted. */
   readonly inFull?: boolean;
@@ -55,6 +58,13 @@ export interface Stories {
    * ```
    */
   trace<T>(traceId: string, work: () => Promise<T>): Promise<T>;
-  /** Gathers the steps of a trace id from all nodes. Waits up to 1.5 s for steps that still run, such as a late vote. */
+  /**
+   * Gathers the steps of a trace id from all nodes. Waits up to 1.5 s for steps that still run, such as a late vote.
+   * @example
+   * ```ts
+   * await synod.trace('visit-7', () => synod.kv.increment('visits'));
+   * for (const { node, name, durationMs } of (await synod.story('visit-7')).steps) console.log(node, name, durationMs);
+   * ```
+   */
   story(traceId: string, options?: StoryOptions): Promise<Story>;
 }
