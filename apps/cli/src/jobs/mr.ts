@@ -20,27 +20,59 @@ type JobAction = (client: Masters, jobId: string, options: Options, target: Targ
 
 const JOB_AS_JSON = ['--json', 'print the job as one JSON object'] as const;
 
+const PROGRAMS_HELP = `
+Built-in programs, and their output lines:
+  wordcount  word<TAB>count
+  index      word<TAB>documents
+  grep       document:offset<TAB>line, for a JavaScript --pattern with the flag u
+  sort       the lines in the order of their bytes, over all parts, as LC_ALL=C sort does
+
+Words follow the Unicode rules, and keep their case. The counter map-input-records has the number of lines.
+sort, --words whitespace, and grep with an ASCII pattern take any bytes. sort keeps the CR of a CRLF.`;
+
+const EXIT_HELP = `
+The exit code is 0 only if the job succeeds.`;
+
+const RUN_EXAMPLES = `
+Examples:
+  synod mr run wordcount --input 'books/*.txt' --output counts
+  synod mr run totals.ts --input collection:orders --where '{"cents":{"$gte":100}}' --output store:totals/ --replace
+  synod mr run daily.ts --time 2027-01-31 --param days=7`;
+
+const SUBMIT_EXAMPLES = `
+Examples:
+  job=$(synod mr submit totals.ts --request-id totals-2027-01)
+  synod mr watch "$job"`;
+
+const RESULTS_HELP = `
+The job must have succeeded, and the output is printed as it is now. A prefix gives key<TAB>value, without the prefix.
+A collection gives one record on each line.`;
+
 export function mrCommand(): Command {
   const commands = [
     withTrace(
       withJobArguments(command('run', 'Run a job or a pipeline, and wait for its end. Ctrl-C cancels the job.')),
     )
       .option(...JOB_AS_JSON)
+      .addHelpText('after', [PROGRAMS_HELP, EXIT_HELP, RUN_EXAMPLES].join('\n'))
       .action(run),
-    withJobArguments(command('submit', 'Start a job or a pipeline, and print its id.')).action(submit),
+    withJobArguments(command('submit', 'Start a job or a pipeline, and print its id.'))
+      .addHelpText('after', [PROGRAMS_HELP, SUBMIT_EXAMPLES].join('\n'))
+      .action(submit),
     command('list', 'Show the running jobs and the latest finished ones, oldest first.')
       .option('--json', 'one JSON object for each job')
       .action(list),
     jobCommand('watch', 'Wait for the end of a job. Ctrl-C leaves the job running.', (client, jobId, options) =>
       watch(client, jobId, options),
-    ).option(...JOB_AS_JSON),
+    )
+      .option(...JOB_AS_JSON)
+      .addHelpText('after', EXIT_HELP),
     jobCommand('show', 'Show the state, the faults, the counters and the stages of a job.', show).option(
       ...JOB_AS_JSON,
     ),
-    jobCommand('results', 'Print the output of a job: its files, its keys or its records.', results).option(
-      '--stage <name>',
-      'stage whose output to print, if a pipeline has several outputs',
-    ),
+    jobCommand('results', 'Print the output of a job: its files, its keys or its records.', results)
+      .option('--stage <name>', 'stage whose output to print, if a pipeline has several outputs')
+      .addHelpText('after', RESULTS_HELP),
     jobCommand('logs', 'Print the console output of the tasks of a job.', logs),
     jobCommand('skipped', 'List the records that a job has skipped.', skipped).option(
       '--json',

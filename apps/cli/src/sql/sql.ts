@@ -33,6 +33,21 @@ interface Options extends EndpointOptions {
 const FORMATS = ['jsonl', 'csv', 'parquet'] as const;
 const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'];
 
+const HELP = `
+Repeat a table's name to give it more paths. A table from store:PREFIX has the columns key and value, parsed as JSON.
+If an error asks for an option such as input.skipLines, pass it as --read NAME='{"skipLines":2}'.
+
+With --json and --csv, times are ISO 8601 text, and bytes are base64.
+A collection as --output must be empty or a table of the query, unless you add --merge or --replace.
+
+Without --output, the rows wait at --via until they are printed. They stay there if the command is killed.
+Name another place if you may not write there, or if the namespace is full.
+
+Examples:
+  synod sql 'SELECT status, count(*) AS n FROM orders GROUP BY status' --table orders
+  synod sql 'FROM sales WHERE cents >= $min' --table sales='data/*.csv' --param min=100 --output large --format parquet
+  synod sql 'DESCRIBE sales' --table sales=sales.csv --read sales='{"types":{"zip":"string?"}}'`;
+
 export function sqlCommand(): Command {
   return withNamespace(new Command('sql'))
     .description('Run a query over collections and files, with DuckDB on one worker. Ctrl-C cancels it.')
@@ -69,6 +84,7 @@ export function sqlCommand(): Command {
       ).conflicts('output'),
     )
     .option('--memory <size>', "limits.memoryMb of the query, such as 8GiB (default: the worker's)", parseSize)
+    .addHelpText('after', HELP)
     .action(run);
 }
 

@@ -1,27 +1,43 @@
 import type { Decimal } from '../values/decimal';
 import type { TemporalValue } from '../values/times';
 
-/** Value that each type of column gives to a row. */
+/** Value that each type of column gives to a row. Each type takes a value or its text. Every column of an output allows null. */
 export interface ColumnValues {
+  /** Text. A number, a boolean or a time becomes its text. */
   string: string;
+  /** Whole number. `read` takes one below 2^53. */
   integer: number;
+  /** Whole number, as a bigint in every row. Without this type, only an integer beyond ±(2^53 - 1) is a bigint. */
   bigint: bigint;
+  /** Number whose digits a double holds. */
   number: number;
+  /** `true`, `t`, `yes`, `y`, `1`, or their opposites. */
   boolean: boolean;
+  /** Day such as `2026-01-31`, or midnight of that day. */
   date: TemporalValue<'PlainDate'>;
+  /** Instant in milliseconds. Its text is ISO 8601 with a zone. */
   timestamp: Date;
+  /** Instant in milliseconds. Text without a zone counts as UTC. */
   'utc-timestamp': Date;
+  /** Instant in microseconds, with a zone. It takes several times as long to make as a `Date`. */
   'timestamp-micros': TemporalValue<'Instant'>;
+  /** Instant in nanoseconds, with a zone. */
   'timestamp-nanos': TemporalValue<'Instant'>;
+  /** Day and time without a zone, in microseconds. */
   'local-timestamp-micros': TemporalValue<'PlainDateTime'>;
+  /** Day and time without a zone, in nanoseconds. */
   'local-timestamp-nanos': TemporalValue<'PlainDateTime'>;
+  /** Time of day such as `08:30:00`, in microseconds. */
   'time-micros': TemporalValue<'PlainTime'>;
+  /** Time of day, in nanoseconds. */
   'time-nanos': TemporalValue<'PlainTime'>;
+  /** Bytes, or their base64. */
   binary: Uint8Array;
+  /** Any JSON data. */
   json: unknown;
 }
 
-/** Type of a decimal column: the number of all digits, and of those after the point, as in `decimal(12,2)`. */
+/** Type of a decimal column: the number of all digits, at most 76, and of those after the point, as in `decimal(12,2)`. */
 export type DecimalType = `decimal(${number},${number})`;
 
 /**

@@ -11,8 +11,8 @@ import type { JobSettings } from '../settings/settings';
 import { asTextOrBytes, toBuffer } from '../values/encoding';
 
 /**
- * Input of `runLocal`. An array lists the lines of one file, or values of the store. An object maps file names or keys to their contents.
- * Anything other than a string or bytes becomes JSON text.
+ * Input of `runLocal`. An array lists the lines of one file, or values of the store. An object maps file names or keys to their contents, as in
+ * `{ 'a.csv': 'id\n1\n' }`. Anything other than a string or bytes becomes JSON text.
  */
 export type LocalInput = readonly Value[] | Readonly<Record<string, Value>>;
 

@@ -34,6 +34,7 @@ export interface LocalResult {
   readonly pairs: [key: string, value: string][];
   /** Records of a job that writes a collection, in the order of `pairs`. A local run knows no indexes. */
   readonly records?: Record<string, unknown>[];
+  /** Counters of the job, by name. */
   readonly counters: Record<string, number>;
   /** Error message of each skipped record or key. */
   readonly skipped: string[];
@@ -55,6 +56,14 @@ export interface LocalOptions<P = Params> {
  * Runs a pipeline in this process. With `records`, touches none of its inputs and outputs. Without, reads its own files and writes its own folders.
  * @param records records of each input, by its collection, prefix or `files` as the pipeline writes it
  * @throws {Error} if the pipeline is invalid or fails; the message names the record
+ * @example
+ * ```ts
+ * const pipeline = definePipeline(({ read }) => {
+ *   read({ files: 'sales.csv', columns: { cents: 'integer' } }).write({ folder: 'out' });
+ * });
+ * const { outputs } = await runLocal(pipeline, { 'sales.csv': ['city,cents', 'Oslo,250'] });
+ * console.log(outputs); // { out: [ { cents: 250 } ] }
+ * ```
  */
 export function runLocal<P>(
   pipeline: Pipeline<P>,
@@ -73,6 +82,8 @@ export function runLocal<Sources, P>(
 /**
  * Runs a job in this process, with the same engine that the workers use. With `records`, does not access the input and output that the
  * job's definition names. Without, reads the job's own files, local or in S3, and writes its own output folder; `pairs` is then empty.
+ *
+ * It applies a collection's condition to the given records. It enforces no limits, and knows no indexes, shape or rules.
  * @throws {Error} if the job is invalid or fails; the message names the record
  */
 export function runLocal<Data, P = Params>(

@@ -13,11 +13,12 @@ export type Comparable<Value> = Value extends number | bigint | Decimal
 
 /**
  * Returns a negative number if `a` comes before `b`, a positive one if it comes after, and 0 if both are equal. The order is that of keys.
- * Takes two texts, two numbers of any form, or two times of one kind. It is many times quicker than the `compare` of `Temporal`.
+ * Takes two texts, two numbers of any form, or two times of one kind. It is several times quicker than `<` for Dates, and than the `compare` of
+ * `Temporal`.
  * @throws {TypeError} for any other pair, such as a day and a text
  * @example
  * ```ts
- * const isLarge = compare(Decimal.from('100.50'), 100) > 0;
+ * console.log(compare(Decimal.from('100.50'), 100) > 0); // true
  * ```
  */
 export function compare<Value extends string | number | bigint | Decimal | Time>(

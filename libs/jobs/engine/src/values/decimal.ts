@@ -38,7 +38,14 @@ export class Decimal {
     this.scale = scale;
   }
 
-  /** @throws {TypeError} unless the value is a finite number, or the text of one */
+  /**
+   * Returns the decimal of a value. A number counts as the digits that it prints, and text keeps its scale.
+   * @throws {TypeError} unless the value is a finite number, or the text of one
+   * @example
+   * ```ts
+   * console.log(Decimal.from('1.10').toString()); // 1.10
+   * ```
+   */
   static from(value: DecimalInput): Decimal {
     if (isDecimal(value)) return value;
     if (typeof value === 'bigint' || Number.isSafeInteger(value)) return Decimal.ofUnits(value as number | bigint, 0);
@@ -48,7 +55,14 @@ export class Decimal {
     throw new TypeError(`a Decimal needs a finite number, or its text such as '19.99', not ${given}`);
   }
 
-  /** Returns `units / 10 ** scale`, so `ofUnits(1999, 2)` is 19.99. @throws {RangeError} unless both are integers */
+  /**
+   * Returns `units / 10 ** scale`.
+   * @throws {RangeError} unless both are integers
+   * @example
+   * ```ts
+   * console.log(Decimal.ofUnits(1999, 2).toString()); // 19.99
+   * ```
+   */
   static ofUnits(units: number | bigint, scale: number): Decimal {
     const number = Number(units);
     if (scale >>> 0 === scale) {
@@ -62,16 +76,35 @@ export class Decimal {
     Object.defineProperty(this, Symbol.hasInstance, { value: isDecimal });
   }
 
-  /** Returns the exact sum, which has the larger of the two scales. */
+  /**
+   * Returns the exact sum, which has the larger of the two scales.
+   * @example
+   * ```ts
+   * console.log(Decimal.from('0.10').plus(0.2).toString()); // 0.30
+   * ```
+   */
   plus(other: DecimalInput): Decimal {
     return sum(this, Decimal.from(other), 1);
   }
 
+  /**
+   * Returns the exact difference, which has the larger of the two scales.
+   * @example
+   * ```ts
+   * console.log(Decimal.from(20).minus('0.01').toString()); // 19.99
+   * ```
+   */
   minus(other: DecimalInput): Decimal {
     return sum(this, Decimal.from(other), -1);
   }
 
-  /** Returns the exact product, whose scale is the sum of the two scales. */
+  /**
+   * Returns the exact product, whose scale is the sum of the two scales.
+   * @example
+   * ```ts
+   * console.log(Decimal.from('19.99').times('1.19').toString()); // 23.7881
+   * ```
+   */
   times(other: DecimalInput): Decimal {
     const { units, scale } = Decimal.from(other);
     const product = typeof units === 'number' && typeof this.units === 'number' ? this.units * units : NaN;
@@ -79,7 +112,14 @@ export class Decimal {
     return Decimal.ofUnits(exact, this.scale + scale);
   }
 
-  /** Returns the quotient with `scale` digits after the point. @throws {RangeError} for a divisor of 0 */
+  /**
+   * Returns the quotient with `scale` digits after the point. By default, a half goes away from zero.
+   * @throws {RangeError} for a divisor of 0
+   * @example
+   * ```ts
+   * console.log(Decimal.from(20).dividedBy(3, 2).toString()); // 6.67
+   * ```
+   */
   dividedBy(other: DecimalInput, scale: number, rounding: Rounding = 'halfExpand'): Decimal {
     const divisor = Decimal.from(other);
     if (divisor.units === 0) throw new RangeError(`${this.toString()} cannot be divided by 0`);
@@ -87,37 +127,82 @@ export class Decimal {
     return Decimal.from(new Rounded(this.toString()).div(divisor.toString()).toFixed(scale));
   }
 
-  /** Returns the value with exactly `scale` digits after the point. */
+  /**
+   * Returns the value with exactly `scale` digits after the point. By default, a half goes away from zero.
+   * @example
+   * ```ts
+   * console.log(Decimal.from('2.345').round(2, 'halfEven').toString()); // 2.34
+   * ```
+   */
   round(scale: number, rounding: Rounding = 'halfExpand'): Decimal {
     const Rounded = roundedBig(scale, rounding);
     return withScale(this, scale) ?? Decimal.from(new Rounded(this.toString()).toFixed(scale));
   }
 
+  /**
+   * Returns the value with the opposite sign.
+   * @example
+   * ```ts
+   * console.log(Decimal.from('1.50').negated().toString()); // -1.50
+   * ```
+   */
   negated(): Decimal {
     return Decimal.ofUnits(-this.units, this.scale);
   }
 
+  /**
+   * Returns the value without its sign.
+   * @example
+   * ```ts
+   * console.log(Decimal.from('-1.50').abs().toString()); // 1.50
+   * ```
+   */
   abs(): Decimal {
     return this.units < 0 ? this.negated() : this;
   }
 
-  /** Returns -1 if this value is smaller than the other, 1 if it is larger, and 0 if both are equal, whatever their scales. */
+  /**
+   * Returns -1 if this value is smaller than the other, 1 if it is larger, and 0 if both are equal, whatever their scales.
+   * @example
+   * ```ts
+   * console.log(Decimal.from('9.99').compare(10)); // -1
+   * ```
+   */
   compare(other: DecimalInput): -1 | 0 | 1 {
     const { units } = this.minus(other);
     return units === 0 ? 0 : units < 0 ? -1 : 1;
   }
 
+  /**
+   * Reports whether both values are equal, whatever their scales.
+   * @example
+   * ```ts
+   * console.log(Decimal.from('1.00').equals(1)); // true
+   * ```
+   */
   equals(other: DecimalInput): boolean {
     return this.compare(other) === 0;
   }
 
-  /** Returns the nearest number, which may lack digits after the 15th. */
+  /**
+   * Returns the nearest number, which may lack digits after the 15th.
+   * @example
+   * ```ts
+   * console.log(Decimal.from('1.10').toNumber()); // 1.1
+   * ```
+   */
   toNumber(): number {
     const power = POWERS[this.scale];
     return typeof this.units === 'number' && power !== undefined ? this.units / power : Number(this.toString());
   }
 
-  /** Returns all digits, without an exponent. */
+  /**
+   * Returns all digits, without an exponent.
+   * @example
+   * ```ts
+   * console.log(Decimal.from('2E-8').toString()); // 0.00000002
+   * ```
+   */
   toString(): string {
     const { units, scale } = this;
     if (scale === 0) return String(units);
@@ -125,12 +210,27 @@ export class Decimal {
     return `${units < 0 ? '-' : ''}${digits.slice(0, -scale)}.${digits.slice(-scale)}`;
   }
 
-  /** Makes `JSON.stringify` write a number with all digits. */
+  /**
+   * Makes `JSON.stringify` write a number with all digits.
+   * @example
+   * ```ts
+   * console.log(JSON.stringify({ price: Decimal.from('1.10') })); // {"price":1.10}
+   * ```
+   */
   toJSON(): unknown {
     return JSON.rawJSON(this.toString());
   }
 
-  /** @throws {TypeError} always, so that no operator rounds the value or compares its text */
+  /**
+   * Throws, so that no operator rounds the value or compares its text.
+   * @throws {TypeError} always
+   * @example
+   * ```ts
+   * import assert from 'node:assert';
+   *
+   * assert.throws(() => Number(Decimal.from('1.10')), TypeError);
+   * ```
+   */
   valueOf(): never {
     throw new TypeError(
       `the Decimal ${this.toString()} cannot be used with an operator; call plus, minus, times, negated, compare or toNumber`,

@@ -10,9 +10,14 @@ export type TemporalValue<Name extends string> = typeof globalThis extends {
   Temporal: Record<Name, { readonly prototype: infer Value }>;
 }
   ? Value
-  : { readonly [Symbol.toStringTag]: `Temporal.${Name}`; toString(): string };
+  : {
+      /** Name of the class. */
+      readonly [Symbol.toStringTag]: `Temporal.${Name}`;
+      /** Returns the value as ISO 8601 text. */
+      toString(): string;
+    };
 
-/** Instant, day, local time or time of day in a row. */
+/** Instant, day, local time or time of day in a row. A value that `Temporal` lacks, such as `infinity` or 24:00, is an error. */
 export type Time =
   | Date
   | TemporalValue<'Instant'>
