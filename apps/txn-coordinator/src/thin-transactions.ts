@@ -66,7 +66,7 @@ interface Session {
 
 const READ_TIMEOUT_US = 10_000_000;
 /** Size of the data that all sessions have read or buffered, and the memory for each of their keys. */
-const SESSIONS_BYTES_MAX = 48 << 20;
+export const SESSIONS_BYTES_MAX = 48 << 20;
 const KEY_BYTES = 1 << 10;
 const NO_FOOTPRINT: Footprint = { reads: [], ranges: [], writes: [] };
 

@@ -7,7 +7,7 @@ import { Timeline } from './timeline';
 import { type Budget, Window } from './window';
 
 /** Number of remembered starts at which a queue with a rate waits until some expire. A dispatcher must keep them all. */
-const STARTS_MAX = 3 * RATE_MAX;
+export const STARTS_MAX = 3 * RATE_MAX;
 
 /** Worker that has an offer, and the time on the dispatcher's clock until which the offer is its alone. */
 export interface Holder {

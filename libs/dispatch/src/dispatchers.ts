@@ -6,8 +6,8 @@ import type { DispatchParts } from './follower';
 import type { Budget } from './window';
 
 /** Memory for about a million messages. */
-const BUDGET: Budget = { itemBytes: 224 << 20, valueBytes: 32 << 20, rowsMin: 1_000 };
-const DISPATCHERS_MAX = 10_000;
+export const BUDGET: Budget = { itemBytes: 224 << 20, valueBytes: 32 << 20, rowsMin: 1_000 };
+export const DISPATCHERS_MAX = 10_000;
 /** Time for which a dispatcher outlives its last use. */
 const IDLE_US = 600_000_000;
 const WORKER_LENGTH_MAX = 64;

@@ -24,7 +24,7 @@ interface SettingsOptions extends ViewOptions {
   readonly slowQuery?: number;
 }
 
-const MEANINGS = {
+export const MEANINGS = {
   replicas: 'copies of each shard',
   grace: 'time before the replicas of a stopped node are rebuilt',
   retention: 'time for which overwritten values stay readable',

@@ -20,7 +20,7 @@ import { GATES_WITHOUT_EFFECT } from './settings/feature-gates';
 import { WITHOUT_EFFECT } from './settings/foreign';
 
 /** Default storage quota, as in etcd. */
-const QUOTA_BYTES = 2 * 2 ** 30;
+export const QUOTA_BYTES = 2 * 2 ** 30;
 /** Minimum number of heartbeats in an election timeout, as in etcd. With fewer, the loss of a single heartbeat could start an election. */
 const HEARTBEATS_PER_ELECTION = 5;
 /** Shortest interval between progress notifications, as in etcd. */

@@ -11,7 +11,7 @@ import { tunnelPortsOf } from './tunnel/member-ports';
 /** Time limit for the answer of one node. */
 const NODE_MS = 2_000;
 /** Number of stories that a member gathers at once. Each may hold 2 MiB from every node. */
-const GATHERING_MAX = 8;
+export const GATHERING_MAX = 8;
 
 export interface TraceParts {
   /** Steps of this member. */

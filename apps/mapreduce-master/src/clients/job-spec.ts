@@ -34,8 +34,8 @@ import { PARTITIONS_MAX } from '../planning/sizes';
 
 const NAME_LENGTH_MAX = 255;
 const SETTINGS_LENGTH_MAX = 16_384;
-const GLOBS_MAX = 256;
-const INPUTS_MAX = 32;
+export const GLOBS_MAX = 256;
+export const INPUTS_MAX = 32;
 /** Settings that only a user program can obey. */
 const USER_SETTINGS = ['inputs', 'params', 'sideFiles', 'lookups', 'outputTable'] as const;
 /** Maximum length of a path or glob, as in Linux. */

@@ -3,7 +3,7 @@ import type { JobSpec } from '../job';
 
 const MIB = 2 ** 20;
 /** Maximum number of map tasks in a job. */
-const SPLITS_MAX = 100_000;
+export const SPLITS_MAX = 100_000;
 export const PARTITIONS_MAX = 4_096;
 /** Smallest split of a pipeline's stage. Each stage starts its own executors, and one start costs as much as reading this many bytes. */
 const STAGE_SPLIT_BYTES_MIN = 8 * MIB;

@@ -9,11 +9,11 @@ import { getRecordStep, recordCondition, writeRecordStep } from './records';
 import { answerTooLarge, type Once } from './request-ids';
 import type { CallRights } from './rights';
 
-const STEPS_MAX = 1_000;
+export const STEPS_MAX = 1_000;
 /** Number of steps whose reads travel together. */
 const PREFETCH_STEPS = 32;
 /** Size of the values that one list may read. The transaction keeps them in memory. */
-const READ_BYTES_MAX = 2 * TRANSACTION_BYTES_MAX;
+export const READ_BYTES_MAX = 2 * TRANSACTION_BYTES_MAX;
 
 /** Step with its place in the request, such as `then[2]`. */
 type Named<Result> = Step<Result> & { readonly name: string; readonly item: object };

@@ -9,21 +9,21 @@ import type { Plan, StoreCall, StreamCall, StreamPlan } from './plan';
 import type { CallRights } from './rights';
 
 /** Size of the requests in progress. Each also counts `CALL_BYTES`, for what it reads and returns. */
-const INFLIGHT_BYTES_MAX = 64 << 20;
-const CALL_BYTES = 64 << 10;
+export const INFLIGHT_BYTES_MAX = 64 << 20;
+export const CALL_BYTES = 64 << 10;
 /** Size of the requests that wait for a message or a result, and of the streams, which is room for 4,096. */
-const WAITING_BYTES_MAX = 32 << 20;
-const WAIT_BYTES = 8 << 10;
+export const WAITING_BYTES_MAX = 32 << 20;
+export const WAIT_BYTES = 8 << 10;
 /** Size of what the streams keep between their messages, such as the pages of live queries. */
-const KEPT_BYTES_MAX = 64 << 20;
+export const KEPT_BYTES_MAX = 64 << 20;
 /** Size of what the live queries are reading: of all, and the least and the most that one read counts. */
 const LIVE_READ_BYTES = { all: 64 << 20, min: 256 << 10, max: 32 << 20 };
 /** Each bulk change holds three batches of records. */
-const BULK_CHANGES_MAX = 8;
+export const BULK_CHANGES_MAX = 8;
 /** Each client follows the cluster's metadata, and has its own streams. */
-const CLIENTS_MAX = 128;
+export const CLIENTS_MAX = 128;
 /** Time limit of a call that does not wait, even if the caller allows more. */
-const CALL_MS_MAX = 30_000;
+export const CALL_MS_MAX = 30_000;
 
 export interface StoreHostParts {
   readonly ports: Ports;

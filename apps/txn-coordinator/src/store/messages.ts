@@ -14,9 +14,9 @@ import { invalid, PAGE_BYTES_MAX, type Plan, type Step, type StoreCall } from '.
 import type { Once } from './request-ids';
 import type { CallRights } from './rights';
 
-const TAKE_COUNT_MAX = 100;
+export const TAKE_COUNT_MAX = 100;
 /** Longest wait. The server ends every call after a minute. */
-const WAIT_MS_MAX = 50_000;
+export const WAIT_MS_MAX = 50_000;
 /** Time before the caller's deadline at which a wait ends, so that the answer still arrives. */
 const ANSWER_MS = 1_000;
 const SETTINGS = ['concurrency', 'rate', 'perKey', 'deadLetterTtlMs'];

@@ -2,7 +2,7 @@ import { jsonSizeOf } from '@synod/records';
 import { tooLarge } from '@synod/runtime';
 
 /** Number of JSON objects and arrays in one request. The largest record has room for 350,000 empty objects. */
-const CONTAINERS_MAX = 400_000;
+export const CONTAINERS_MAX = 400_000;
 /** Memory for one of them, and for any further member. */
 const CONTAINER_BYTES = 64;
 const MEMBER_BYTES = 16;

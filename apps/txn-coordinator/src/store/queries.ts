@@ -18,7 +18,7 @@ import { answerTooLarge } from './request-ids';
 import type { CallRights } from './rights';
 
 /** Joining values that may lead a `$has`, even with `scan`. The query keeps them all in memory. */
-const LEAD_MAX = { values: 250_000, bytes: 64 << 20 };
+export const LEAD_MAX = { values: 250_000, bytes: 64 << 20 };
 /** Memory of a live page for each record, besides its text. */
 const LIVE_RECORD_BYTES = 256;
 /** Size of the tag and the length before a text in a message. */

@@ -15,7 +15,7 @@ import type { CallRights } from './rights';
 
 /** Time for which an answer is kept. */
 export const REQUEST_TTL_MS = 3_600_000;
-const ID_BYTES_MAX = 200;
+export const ID_BYTES_MAX = 200;
 const PREFIX = `${NAMESPACE_MARKS.keys.first}.requests/`;
 const HEADER_BYTES = 34;
 /** Time by which further parts outlive the first row, so that a reader of the first finds them. */

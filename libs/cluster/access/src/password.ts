@@ -1,7 +1,7 @@
 import { SynodError } from '@synod/runtime';
 
 /** Number of bytes that bcrypt reads. It ignores the rest, so a longer password would also match with a wrong tail. */
-const PASSWORD_BYTES_MAX = 72;
+export const PASSWORD_BYTES_MAX = 72;
 
 /**
  * Checks a password that is about to be set. A login is never checked, because a stored password may be longer.

@@ -5,7 +5,7 @@ export type InitialShards = number | 'auto';
 
 export const DEFAULT_SHARDS: InitialShards = 'auto';
 /** A single transaction assigns all shards to nodes, so their number is limited. */
-const INITIAL_SHARDS_MAX = 2_048;
+export const INITIAL_SHARDS_MAX = 2_048;
 export const SHARDS_WANTED = `a power of two up to ${INITIAL_SHARDS_MAX}, or auto`;
 
 /** Returns the value of `--shards`; undefined if the text is none. */

@@ -89,7 +89,7 @@ export const KEY_INDEX = 'ref:';
 /** Fields that need format 5. A definition without them keeps format 4, which release 0.5.0 reads during an upgrade. */
 const RULE_FIELDS = ['version', 'shape', 'derives', 'checks', 'references', 'referrers', 'dropped'] as const;
 const FORMAT_WITHOUT = { rules: 4, stores: 5 } as const;
-const NAME = /^[\p{L}\p{N}_][\p{L}\p{N}_.-]{0,63}$/u;
+export const NAME = /^[\p{L}\p{N}_][\p{L}\p{N}_.-]{0,63}$/u;
 
 const conditions = new WeakMap<DeclaredIndex, Condition>();
 

@@ -10,7 +10,7 @@ import type { Draft } from './draft';
 /** Number to add to each field. Dots in a name lead into nested objects. */
 export type Amounts = Readonly<Record<string, number | bigint>>;
 
-const FIELDS_MAX = 100;
+export const FIELDS_MAX = 100;
 /** Beyond this range, adding 1 may leave a number unchanged. */
 const EXACT_RANGE = `±${Number.MAX_SAFE_INTEGER}`;
 const IN_ARRAY = 'lies in an array, which an increment cannot enter: change the array with update';

@@ -10,7 +10,7 @@ import { type Fields, isPlain } from './record-json';
 import { encodeElement, type Packed } from './tuple';
 
 /** Maximum number of entries of one record in an index without words. */
-const ELEMENTS_MAX = 1_000;
+export const ELEMENTS_MAX = 1_000;
 
 /**
  * Returns the encoded fields of each entry, sorted and without duplicates.

@@ -59,7 +59,7 @@ export const DEFINITION: Place = '';
 export const RECORDS: Place = 'r';
 export const ENTRIES: Place = ENTRY_MARK;
 /** Maximum number of words of one record in one index. A write that replaces them all must fit into a transaction. */
-const WORDS_MAX = 30_000;
+export const WORDS_MAX = 30_000;
 /** Encoding of an empty list of dependents. */
 const NO_DEPENDENTS = '\0';
 /** Byte with which a copy begins, and size of that byte with the copy's size. The place of an entry begins with another byte. */

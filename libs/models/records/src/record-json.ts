@@ -20,7 +20,7 @@ const PLAIN_DEPTH_MAX = 1_000;
  * Maximum length of a bigint in a key, a condition or an increment. Converting digits takes more than linear time, in which a node serves
  * nobody else. Every amount that fits into an increment is shorter.
  */
-const REQUEST_DIGITS_MAX = AMOUNTS_BYTES_MAX;
+export const REQUEST_DIGITS_MAX = AMOUNTS_BYTES_MAX;
 
 /**
  * Length at which the conversion of a value for the store gives up. Forty arrays that each hold the next one twice would give a terabyte.

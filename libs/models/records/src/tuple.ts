@@ -18,7 +18,7 @@ export const HIGHEST: Packed = '\xff';
 /** Element for a value that no index takes, such as an object. It sorts last, and is never stored. */
 export const UNSORTABLE: Packed = 'z';
 
-const BIGINT_BYTES_MAX = 127;
+export const BIGINT_BYTES_MAX = 127;
 const PLAIN_ASCII = /^[\x02-\x7f]*$/;
 const scratch = new DataView(new ArrayBuffer(8));
 

@@ -6,7 +6,7 @@ import type { ClientParts } from './context';
 export type Options = Readonly<Record<string, unknown>>;
 
 export const PAGE_OPTIONS = ['limit', 'skip', 'reverse', 'after', 'before'];
-const PAGE_BYTES_MAX = 16 << 20;
+export const PAGE_BYTES_MAX = 16 << 20;
 
 /**
  * Starts a call of a collection. Refuses every option that the call does not have, because an ignored `where` or `upsert` would do harm.

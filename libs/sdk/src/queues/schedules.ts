@@ -13,10 +13,10 @@ import { decodeSchedule, encodeSchedule, enqueueDue, enqueueRun, isDue, type Sch
 import type { Shared } from './shared';
 
 /** The name of a job's queue adds `JOB_QUEUE` to the name of its schedule. */
-const NAME_BYTES_MAX = 90;
+export const NAME_BYTES_MAX = 90;
 const JOB_QUEUE = 'job:';
 /** One transaction may enqueue the data a hundred times. */
-const DATA_BYTES_MAX = 65_536;
+export const DATA_BYTES_MAX = 65_536;
 /** Lead of the cluster's time that several elections in a row can cause. */
 const AHEAD_MS_MAX = 60_000;
 const FIELDS = ['cron', 'timeZone', 'missed', 'overlap', 'signal', 'timeoutMs'];

@@ -3,7 +3,7 @@ import { checkFunction, checkInteger, checkObject } from '../arguments';
 import { QUEUE_RANGES } from './option-ranges';
 
 const DEFAULTS = { concurrency: 1, attemptsMax: 5, backoffMs: 1_000, leaseMs: 30_000, timeoutMs: 600_000 };
-const CONCURRENCY_MAX = 10_000;
+export const CONCURRENCY_MAX = 10_000;
 
 export type WorkSettings = Readonly<typeof DEFAULTS> & Pick<WorkOptions, 'signal' | 'onError'>;
 

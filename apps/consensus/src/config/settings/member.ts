@@ -5,7 +5,7 @@ import * as z from 'zod';
 import type { InitialMember } from '../../membership/bootstrap';
 import { etcd } from './schemas';
 
-const MEMBERS_MAX = 7;
+export const MEMBERS_MAX = 7;
 
 /** Entry in `--initial-cluster`: a member and the scheme of its peer URL. */
 export interface ListedMember extends InitialMember {

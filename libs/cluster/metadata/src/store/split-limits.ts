@@ -31,7 +31,7 @@ export interface CutRules {
  */
 const DELAYED_BYTES_MAX = 16 * 2 ** 30;
 /** Bounds of the default split size. The upper one limits the work of one copy. Below the lower one, data is not worth spreading. */
-const SPLIT_BYTES = { min: 512 * 2 ** 20, max: 4 * 2 ** 30 } as const;
+export const SPLIT_BYTES = { min: 512 * 2 ** 20, max: 4 * 2 ** 30 } as const;
 /** Number of full shards for each node beyond which further splits spread the data no better. */
 const SHARDS_PER_NODE = 3;
 

@@ -6,7 +6,7 @@ import { presentSpans, spanCodec, spanKey, type SpanPlacement } from './spans';
 import { readStoreState } from './store-state';
 
 /** A shard's number has two bytes in the keys of its rows. */
-const SHARD_COUNT_MAX = 0x10000;
+export const SHARD_COUNT_MAX = 0x10000;
 
 /**
  * Orders a shard to split, by founding its child. The shard's leader does the rest. Invariant `one-split-at-a-time`: if the shard is

@@ -40,8 +40,8 @@ const LEADING_SERVICES = [
   ['storage-shard', 'storage node'],
 ] as const;
 const DAY_MS = 86_400_000;
-const REPLICA_COUNTS = [1, 3, 5, 7];
-const RANGES = [
+export const REPLICA_COUNTS = [1, 3, 5, 7];
+export const RANGES = [
   { field: 'moveBytesPerSecond', min: 1_000, max: 2 ** 40, rule: 'the move rate must be from 1 kB to 1 TB a second' },
   { field: 'graceMs', min: 1_000, max: 7 * DAY_MS, rule: 'the grace time must be from 1 second to 7 days' },
   { field: 'retentionMs', min: 1_000, max: 365 * DAY_MS, rule: 'the retention must be from 1 second to 365 days' },

@@ -18,7 +18,7 @@ const WHOLE_PAGE_ROWS = 64;
 /** Maximum number of rows in one request. */
 const REQUEST_ROWS_MAX = 1_000;
 /** Page size limit in bytes. A page ends when its keys and values reach this total size. */
-const PAGE_BYTES_MAX = 8 << 20;
+export const PAGE_BYTES_MAX = 8 << 20;
 /** Number of times that a first page may begin again with a new timestamp. After that, it steps over the newer keys. */
 const RENEWALS_MAX = 8;
 

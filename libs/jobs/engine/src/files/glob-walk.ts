@@ -58,7 +58,7 @@ export function totalBytes({ files }: InputFiles): number {
   return files.reduce((sum, { size }) => sum + size, 0);
 }
 
-const FILES_MAX = 1_000_000;
+export const FILES_MAX = 1_000_000;
 /** Maximum number of folders that one search reads. Symbolic links could otherwise make the search visit the same folder countless times. */
 const FOLDERS_MAX = 1_000_000;
 /** Maximum number of concurrent `stat` calls. */

@@ -109,6 +109,9 @@ const twoNames = rule(
   (it) => Array.isArray(it) && it.length === 2 && it[0] !== it[1] && it.every((name) => typeof name === 'string'),
 );
 
+/** Largest `maxSkipped`. The journal holds every skipped record. */
+export const SKIPPED_MAX = 1_000;
+
 export const SETTING_RULES: Readonly<Record<keyof JobSettings, Rule>> = {
   ...READING_RULES,
   inputs: byName(
@@ -148,8 +151,7 @@ export const SETTING_RULES: Readonly<Record<keyof JobSettings, Rule>> = {
   asynchronous: aBoolean,
   concurrency: wholeNumber(1, 10_000),
   rate: positive,
-  // The journal holds every skipped record.
-  skippedMax: wholeNumber(0, 1_000),
+  skippedMax: wholeNumber(0, SKIPPED_MAX),
   deterministic: aBoolean,
   limits: fields({
     recordSeconds: positive,

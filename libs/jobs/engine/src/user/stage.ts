@@ -7,7 +7,7 @@ import { describeThrown, isFullDisk } from '../values/errors';
 import type { Outbox } from './outboxes';
 
 /** Limits on the counters that user code defines. Needed because the master's journal stores the counters of every task. */
-const COUNTERS_MAX = 100;
+export const COUNTERS_MAX = 100;
 const COUNTER_NAME_CHARACTERS_MAX = 64;
 
 const UNAWAITED =

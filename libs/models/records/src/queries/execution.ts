@@ -21,7 +21,7 @@ export type { QueryScope };
 
 /** Numbers of records that a query may reject or sort in memory before it warns, and before it fails. `scan` lifts both. */
 export const WASTE = { warning: 1_000, max: 10_000 } as const;
-const SORTED_BYTES_MAX = 256 << 20;
+export const SORTED_BYTES_MAX = 256 << 20;
 const NO_LIMIT = Number.MAX_SAFE_INTEGER;
 
 /** Remedies in the warnings so far, by their query's shape. A query that warns at each call must not read a sample each time. */

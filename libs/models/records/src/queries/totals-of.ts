@@ -5,7 +5,7 @@ import type { RowView } from '../row-view';
 import type { Aggregation, Total } from '../totals/aggregation';
 import { Totals } from '../totals/totals';
 
-const GROUPS_BYTES_MAX = 256 << 20;
+export const GROUPS_BYTES_MAX = 256 << 20;
 
 /**
  * Returns the totals of the matches. The plan must have no `sort`.

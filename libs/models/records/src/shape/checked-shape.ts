@@ -17,7 +17,7 @@ export const SHAPE_BYTES_MAX = 16 << 10;
 /** Number of schemas that may lie within each other. */
 export const SHAPE_DEPTH_MAX = 32;
 /** Number of schemas in a shape. Ajv compiles each into code, and a node serves nobody meanwhile. */
-const SCHEMAS_MAX = 512;
+export const SCHEMAS_MAX = 512;
 /** Number of instructions of all patterns of a shape. */
 const PATTERNS_SIZE_MAX = 20_000;
 

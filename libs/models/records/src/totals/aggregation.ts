@@ -35,7 +35,7 @@ export interface Aggregation extends Readonly<Record<'by' | Measure, readonly st
 
 export type Total = { readonly group: Fields; readonly count: number } & Partial<Record<Measure, Fields>>;
 
-const PERIODS_MAX = 4;
+export const PERIODS_MAX = 4;
 const ZONE_LENGTH_MAX = 64;
 
 /** Checks an aggregation in the form of a step. `reportOf` reads the options of a caller. */

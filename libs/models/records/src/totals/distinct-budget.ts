@@ -3,7 +3,7 @@ import { QueryError } from '../field-error';
 /** Size of the different values that one call of `aggregate` may hold, in all its groups and fields. */
 export const DISTINCT_BYTES_MAX = 128 << 20;
 /** Size of those that one record may add. A node cannot end a step within a record, so this bounds its memory and its answer. */
-const RECORD_BYTES_MAX = 8 << 20;
+export const RECORD_BYTES_MAX = 8 << 20;
 /** Memory of a value beyond its bytes: the header of a string, and an entry of a set. */
 const ENTRY_BYTES = 40;
 

@@ -5,7 +5,7 @@ import { FieldError, QueryError } from '../field-error';
 import { type Fields, isPlain } from '../record-json';
 
 /** Size of the values outside the array that `each` may repeat for the elements of one record. A node cannot pause within a record. */
-const REPEATED_BYTES_MAX = 4 << 20;
+export const REPEATED_BYTES_MAX = 4 << 20;
 /** Number of elements of a record whose repeated values are not measured. */
 const FEW_ELEMENTS = 8;
 

@@ -37,9 +37,9 @@ interface Group {
 }
 
 /** Number of groups in which one record, or one element of `each`, may count through the elements of its arrays. */
-const RECORD_GROUPS_MAX = 1_000;
+export const RECORD_GROUPS_MAX = 1_000;
 /** The same for all such elements of one record together. */
-const ELEMENT_GROUPS_MAX = 100_000;
+export const ELEMENT_GROUPS_MAX = 100_000;
 
 /** Adds up records at a node, and the subtotals of the nodes at the client. */
 export class Totals {

@@ -18,7 +18,7 @@ const LARGE: MethodLimits = { ...SMALL, requestBytesMax: 16 * MIB, entriesMax: 2
 /** Limits of etcd's API. A member raises both with `--max-request-bytes`. */
 const ETCD: MethodLimits = { ...SMALL, requestBytesMax: 2 * MIB, entriesMax: 2 ** 18 };
 /** Limits of the service `Store`. The size leaves room for the conditions of a transaction that writes as much as it may. */
-const STORE: MethodLimits = { ...SMALL, requestBytesMax: TRANSACTION_BYTES_MAX + MIB, entriesMax: 10_000 };
+export const STORE: MethodLimits = { ...SMALL, requestBytesMax: TRANSACTION_BYTES_MAX + MIB, entriesMax: 10_000 };
 /** Limits of a stream of batches. Clients split a batch at 1 MiB, and an entry has at least three bytes. */
 const BATCHES: MethodLimits = { ...LARGE, entriesMax: 350_000 };
 

@@ -26,7 +26,7 @@ export const NAMESPACE_HEADER = 'synod-namespace';
 export type NamespacePart = keyof typeof NAMESPACE_MARKS;
 
 /** The longest name leaves room in a key for a queue's name and an id. */
-const NAME = /^\w[\w.-]{0,31}$/;
+export const NAME = /^\w[\w.-]{0,31}$/;
 const STORED_COLLECTION = /^@([^:]*):(.*)$/s;
 
 /** Keys that exist only while a restore is unfinished. */

@@ -10,7 +10,7 @@ import { NODE_MARK } from './step';
 import { addressIn, count } from './step-words';
 
 /** Limits of a story, which keep it within one gRPC message. */
-const STEPS_MAX = 5_000;
+export const STEPS_MAX = 5_000;
 const DEPTH_MAX = 64;
 /** Name of the node for the steps that the caller has recorded itself. */
 const CALLER = 'client';

@@ -27,7 +27,7 @@ export interface PendingCall {
 }
 
 /** Maximum memory for unanswered calls, in bytes. Further calls fail with `overloaded`. */
-const PENDING_BYTES_MAX = 256 << 20;
+export const PENDING_BYTES_MAX = 256 << 20;
 const UNSENT = { inDoubt: false };
 
 /** Bounds the memory of unanswered calls, and ends each at its own deadline or abort, whatever becomes of its batch. */

@@ -14,7 +14,7 @@ const HEADER_BYTES_USUAL = 256;
 /** Maximum size of a page header, which may hold two values as statistics. */
 const HEADER_BYTES_MAX = 16 * 2 ** 20;
 /** Maximum size of the current pages and the dictionaries of all columns together, after decompression. */
-const PAGES_BYTES_MAX = 512 * 2 ** 20;
+export const PAGES_BYTES_MAX = 512 * 2 ** 20;
 
 export type Slice = (start: number, end: number) => Promise<Buffer>;
 
