@@ -7,7 +7,7 @@ import { WORKSPACE } from '../build/workspace.mjs';
 import { declarations } from './declarations.mjs';
 
 /** Exported value of each adapter, by the name that its entry point, its source file and its peer share. */
-const ADAPTERS = {
+export const ADAPTERS = {
   'better-auth': 'synodAdapter',
   'express-rate-limit': 'SynodRateLimitStore',
   'express-session': 'SynodSessionStore',
@@ -32,15 +32,14 @@ export const ADAPTER_ENTRIES = Object.fromEntries(Object.keys(ADAPTERS).map((nam
  */
 export async function addAdapters(folder) {
   for (const [name, exported] of Object.entries(ADAPTERS)) {
-    const source = path.join(WORKSPACE, 'libs/integrations/src', `${name}.ts`);
-    const types = declarations([source], [exported], { keepsPackageImports: true });
+    const types = adapterDeclarations(name, exported);
     for (const [format, letter] of /** @type {const} */ ([
       ['cjs', 'c'],
       ['esm', 'm'],
     ])) {
       await build({
         absWorkingDir: WORKSPACE,
-        entryPoints: [source],
+        entryPoints: [sourceOf(name)],
         outfile: path.join(folder, `${name}.${letter}js`),
         bundle: true,
         platform: 'node',
@@ -55,4 +54,18 @@ export async function addAdapters(folder) {
       writeFileSync(path.join(folder, `${name}.d.${letter}ts`), text);
     }
   }
+}
+
+/**
+ * Returns the text of an adapter's declaration file.
+ * @param {string} name
+ * @param {string} exported
+ */
+export function adapterDeclarations(name, exported) {
+  return declarations([sourceOf(name)], [exported], { keepsPackageImports: true });
+}
+
+/** @param {string} name */
+function sourceOf(name) {
+  return path.join(WORKSPACE, 'libs/integrations/src', `${name}.ts`);
 }

@@ -111,7 +111,8 @@ export function addBundle(bundler, folder, entry) {
  * @param {string} name
  * @param {Entry} entry
  */
-export function addFacades(folder, name, { file, names, types, onlyTypes = [] }) {
+export function addFacades(folder, name, entry) {
+  const { file, names } = entry;
   // Node scans an imported CommonJS file for its exports, which takes longer than loading the bundle. So the ES module imports a short file.
   const list = `{ ${names.join(', ')} }`;
   writeFileSync(
@@ -119,12 +120,20 @@ export function addFacades(folder, name, { file, names, types, onlyTypes = [] })
     `const ${list} = require('./${file}');\nmodule.exports = ${list};\n`,
   );
   writeFileSync(path.join(folder, `${name}.mjs`), `export ${list} from './${name}-names.cjs';\n`);
-  const text = declarations(types.flatMap(sourcesIn), names) + onlyTypes.flatMap(sourcesIn).map(exportedTypes).join('');
+  const text = declarationsOf(entry);
   for (const extension of ['d.cts', 'd.mts']) writeFileSync(path.join(folder, `${name}.${extension}`), text);
 }
 
+/**
+ * Returns the text of an entry point's declaration file.
+ * @param {Pick<Entry, 'names' | 'types' | 'onlyTypes'>} entry
+ */
+export function declarationsOf({ names, types, onlyTypes = [] }) {
+  return declarations(types.flatMap(sourcesIn), names) + onlyTypes.flatMap(sourcesIn).map(exportedTypes).join('');
+}
+
 /** @param {string} place file or folder in the workspace */
-function sourcesIn(place) {
+export function sourcesIn(place) {
   if (place.endsWith('.ts')) return [path.join(WORKSPACE, place)];
   return readdirSync(path.join(WORKSPACE, place)).map((name) => path.join(WORKSPACE, place, name));
 }

@@ -19,7 +19,7 @@ const SUBJECTS = {
   },
   'the rolling upgrade': { 'apps/cli': ['rolling'] },
   'the package and its public surface': { 'tools/package': ['package', 'surface'], 'apps/cli': ['usage'] },
-  "the manual's examples": { 'tools/package': ['manual'] },
+  "the manual's examples": { 'tools/package': ['manual', 'reference'] },
   adapters: { 'tools/package': ['adapters'] },
   TLS: { 'apps/consensus': ['tls'], 'apps/cli': ['secure-up'] },
   'rights, namespaces and plain gRPC': { 'apps/cli': ['security', 'namespaces', 'tunnel', 'plain-grpc'] },

@@ -3,6 +3,7 @@ import { cpSync, existsSync, mkdirSync, readdirSync, symlinkSync } from 'node:fs
 import path from 'node:path';
 import { eventually, finished, freePortBase, LoggedProcess, where } from '@synod/harness';
 import { DEFAULT_SHAPE, fixedPorts, planCluster } from '@synod/launcher';
+import { examplesIn } from '../reference/doc-comments';
 import { codeIn, InstalledPackage } from './installed-package';
 
 const ADAPTERS = ['better-auth', 'express-rate-limit', 'express-session', 'keyv'];
@@ -105,8 +106,13 @@ where(peersFolder !== undefined, 'the peers of .ci/tools.sh in NODE_PATH', 'adap
       // @ts-expect-error
       new SynodSessionStore('127.0.0.1:2379');`,
     );
+    const documented = ADAPTERS.flatMap((name) =>
+      examplesIn(read(`node_modules/synod/${name}.d.mts`)).map(({ code }, index) =>
+        program(`${name}-${index}.ts`, code),
+      ),
+    );
     // The declarations of Better Auth name optional packages.
-    await installed.typeCheck('--skipLibCheck', 'true', file, mistakes);
+    await installed.typeCheck('--skipLibCheck', 'true', file, mistakes, ...documented);
     const secret = 'a secret of a test, which has enough characters';
     const variables = {
       ...env(),

@@ -3,6 +3,8 @@ import { cpSync, existsSync, mkdirSync, readdirSync, symlinkSync, writeFileSync 
 import path from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { eventually, freePorts, IN_CAMPAIGN, where, whereInstalled, WORKSPACE } from '@synod/harness';
+import { examplesIn } from '../reference/doc-comments';
+import { brokenExamples, exampleFiles, type Outcome, SUPPORT_FILES } from '../reference/example-project';
 import { GuideReader } from './guide-reader';
 import { codeIn, freeSingleBase, InstalledPackage } from './installed-package';
 
@@ -14,7 +16,7 @@ const hasDuckDb = (process.env['NODE_PATH'] ?? '')
   .some((modules) => modules !== '' && existsSync(path.join(modules, '@duckdb/node-api')));
 
 const page = (name: string): string => read(`node_modules/synod/docs/${name}.md`);
-const firstProgram = (): string => program('first.ts', codeIn(read('node_modules/synod/README.md'))[0] ?? '');
+const firstProgram = (): string => program('first.mts', codeIn(read('node_modules/synod/README.md'))[0] ?? '');
 const FIRST_OUTPUT = "[ { id: 1, title: 'Try Synod', status: 'done' } ]\n";
 
 /** Compiles statements strictly, and runs them with a connection `synod`. */
@@ -35,7 +37,7 @@ it('no page with TypeScript lacks a test', () => {
     'develop/deploys',
     'develop/job-inputs',
     'develop/jobs',
-    'develop/live-queries',
+    'develop/keys',
     'develop/modelling',
     'develop/pipelines',
     'develop/queries',
@@ -48,10 +50,8 @@ it('no page with TypeScript lacks a test', () => {
     'develop/search',
     'develop/sql',
     'develop/transactions',
-    'develop/watches',
     'develop/writing-jobs',
-    'operate/stories',
-    'operate/top',
+    'operate/diagnose',
   ];
   const elsewhere = [
     'start/mongodb-and-prisma', // from-mongodb.e2e.spec.ts
@@ -66,23 +66,47 @@ it('no page with TypeScript lacks a test', () => {
   ];
   const withCode = readdirSync(path.join(folder, 'node_modules/synod/docs'), { recursive: true, encoding: 'utf8' })
     .flatMap((file) => /.*(?=\.md$)/.exec(file) ?? [])
-    .filter((name) => codeIn(page(name)).length > 0);
+    .filter((name) => !name.startsWith('reference/api/') && codeIn(page(name)).length > 0);
   expect(new Set(withCode)).toEqual(new Set([...here, ...elsewhere]));
+});
+
+it('the examples of the API reference compile strictly, run, and print what their comments say', async () => {
+  const [synod = '', jobs = '', testing = ''] = ['index', 'jobs', 'testing'].map((name) =>
+    read(`node_modules/synod/${name}.d.mts`),
+  );
+  const own = examplesIn(synod + testing);
+  // Both modules have the operators.
+  const ofJobs = examplesIn(jobs).filter(({ code }) => !own.some((each) => each.code === code));
+  const examples = [
+    ...exampleFiles('synod', own, { synod, 'synod/testing': testing }),
+    ...exampleFiles('jobs', ofJobs, { 'synod/jobs': jobs, synod }),
+  ];
+  const cwd = path.join(folder, 'reference');
+  mkdirSync(path.join(cwd, 'node_modules'), { recursive: true });
+  symlinkSync(path.join(WORKSPACE, 'node_modules/zod'), path.join(cwd, 'node_modules/zod'));
+  for (const [file, source] of Object.entries(SUPPORT_FILES)) program(`reference/${file}`, source);
+  await typeCheck(...examples.map(({ file, source }) => program(`reference/${file}`, source)));
+
+  const running = examples.filter(({ runs }) => runs);
+  expect(running.length).toBeGreaterThan(150);
+  const env = { SYNOD_ENDPOINTS: installed.endpoints };
+  const output = await run(process.execPath, ['example-runner.ts', ...running.map(({ file }) => file)], { cwd, env });
+  expect(brokenExamples(running, JSON.parse(/^\[\{"file".*/m.exec(output)?.[0] ?? output) as Outcome[])).toEqual([]);
 });
 
 it('the first program of the README compiles strictly and runs', async () => {
   const file = firstProgram();
   await typeCheck(file);
-  expect(await runProgram(file)).toBe(FIRST_OUTPUT);
+  expect(await run(process.execPath, [file], { env: { SYNOD_ENDPOINTS: installed.endpoints } })).toBe(FIRST_OUTPUT);
 });
 
-it('the examples in "The SDK" compile strictly and run', async () => {
-  const examples = codeIn(page('develop/sdk'));
-  const job = program('longest-line.ts', examples.pop() ?? '');
-  const file = program('sdk.ts', `${examples.join('')}await synod.close();\n`);
-  await typeCheck(file, job);
-  expect(await runProgram(file)).toMatch(/^put config\/theme dark\n(.*\n)*100\n$/);
-  expect(read('longest/part-00000')).toContain('and a somewhat longer one');
+it('the examples in "The SDK" and "Keys, watches and locks" compile strictly and run', async () => {
+  const [lists, expiry, versions, , locks, ...rest] = codeIn(page('develop/keys'));
+  expect(rest).toEqual([]);
+  const end = "console.log(await synod.kv.get('login/7'));\nawait synod.close();\n";
+  const file = program('sdk.ts', [...codeIn(page('develop/sdk')), lists, expiry, versions, locks, end].join(''));
+  await typeCheck(file);
+  expect(await runProgram(file)).toMatch(/put config\/theme dark\nbob\n$/);
 });
 
 it('the examples in "Transactions" compile strictly, and commit their writes', async () => {
@@ -93,8 +117,8 @@ it('the examples in "Transactions" compile strictly, and commit their writes', a
   expect(await runConnected('transactions.ts', statements)).toBe('true vegan ada 1 0\n');
 });
 
-it('the example in "The story of a request" compiles strictly, and prints the steps of its commit', async () => {
-  const output = await runConnected('stories.ts', codeIn(page('operate/stories')).join(''));
+it('the example in "Diagnose" compiles strictly, and prints the steps of its commit', async () => {
+  const output = await runConnected('stories.ts', codeIn(page('operate/diagnose')).join(''));
   expect(output).toMatch(
     /^client .* makes the traced calls\n(.*\n)*.* records the decision to commit\n(.*\n)*.* is chosen /,
   );
@@ -155,19 +179,16 @@ it('the jobs in "Writing a job" compile strictly and run', async () => {
   expect(read('node_modules/synod/jobs.d.mts')).not.toMatch(/(?<!\*\/\n)^export /m);
 });
 
-it('the examples of collections, schemas and live queries compile strictly, and find their records', async () => {
+it('the examples of collections and schemas compile strictly, and find their records', async () => {
   mkdirSync(path.join(folder, 'collections/node_modules'), { recursive: true });
   symlinkSync(path.join(WORKSPACE, 'node_modules/zod'), path.join(folder, 'collections/node_modules/zod'));
   const schemas = page('develop/schemas');
-  const others = page('develop/collections') + page('develop/live-queries');
-  const [first = '', partial = '', stored = '', live = '', liveCount = '', ...rest] = codeIn(others);
+  const [first = '', partial = '', stored = '', ...rest] = codeIn(page('develop/collections'));
   const recipes = program('collections/recipes.ts', codeIn(schemas).join(''));
   const [file, accounts] = [program('collections/issues.ts', first), program('collections/accounts.ts', partial)];
-  // The loops never end, so they are only compiled.
-  const loops = program('collections/live.ts', `${first}declare const signal: AbortSignal;\n${live}${liveCount}`);
   expect(rest).toEqual([]);
   const invoices = program('collections/invoices.ts', stored);
-  await typeCheck(file, accounts, invoices, loops, recipes);
+  await typeCheck(file, accounts, invoices, recipes);
   expect(await runProgram(invoices)).toMatch(/cents: 500.*\nquery\n$/s);
   expect((await runProgram(recipes)).trim().split('\n')).toEqual(schemas.match(/(?<=^console\.log.*; \/\/ ).*/gm));
   expect(await runProgram(accounts)).toBe("{ id: 2, mail: 'Ada@example.com' }\n");
@@ -184,12 +205,14 @@ it('the recipes in "Deploys" compile strictly, and print what their comments say
 });
 
 it('the example in "Queries" compiles strictly, and prints a page, totals and a plan', async () => {
-  const file = program('queries.ts', codeIn(page('develop/queries')).join(''));
-  await typeCheck(file);
+  const [first = '', ...live] = codeIn(page('develop/queries'));
+  const file = program('queries.ts', first);
+  // The loops of live queries never end, so they are only compiled.
+  await typeCheck(file, program('live.ts', `${first}declare const signal: AbortSignal;\n${live.join('')}`));
   expect(await runProgram(file)).toMatch(/status: 'open'.*count: 1, sum: \{ hours: 3 \}.*index: 'byStatus'/s);
 });
 
-it.each(['develop/reports', 'develop/search', 'operate/top'])(
+it.each(['develop/reports', 'develop/search'])(
   'the example of %s compiles strictly, and prints what its comments say',
   async (name) => {
     const text = page(name);
@@ -199,7 +222,7 @@ it.each(['develop/reports', 'develop/search', 'operate/top'])(
   },
 );
 
-it('the example in "Watches of the store" compiles strictly, and renders each state', async () => {
+it('the watch in "Keys, watches and locks" compiles strictly, and renders each state', async () => {
   const statements = `const stop = new AbortController();
     const { signal } = stop;
     const deletions: Promise<void>[] = [];
@@ -209,7 +232,7 @@ it('the example in "Watches of the store" compiles strictly, and renders each st
       else stop.abort();
     }
     await synod.kv.put('seat/1', 'ada');
-    ${codeIn(page('develop/watches')).join('')}
+    ${codeIn(page('develop/keys'))[3]}
     await Promise.all(deletions);`;
   expect(await runConnected('watches.ts', statements)).toMatch(/^(ada\n)+undefined\n$/);
 });
@@ -253,7 +276,7 @@ it('the examples in "Queues and schedules" compile strictly, and have their effe
   ]);
 });
 
-it('the inputs in "Inputs of a job" compile strictly, and read their rows', async () => {
+it('the inputs in "Files and S3" compile strictly, and read their rows', async () => {
   const files = {
     'lake/orders/year=2026/shop=web/month=03/part.csv': 'id,coupon\n1,spring\n',
     'lake/orders/year=2026/shop=app/month=05/part.csv': 'id\n2\n',
