@@ -1,6 +1,7 @@
 import { execFileSync } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
 import path from 'node:path';
+import { deadLinks } from './dead-links';
 
 const WORKSPACE = path.resolve(__dirname, '../..');
 
@@ -20,26 +21,28 @@ function captures(text: string, pattern: RegExp): string[] {
   return [...text.matchAll(pattern)].map(([, captured = '']) => captured);
 }
 
-/** Returns the anchors of a document, as GitHub derives them from its headings. */
-function anchorsOf(file: string): Set<string> {
-  const headings = [...read(file).matchAll(/^#+ (.+)$/gm)].map(([, heading = '']) => heading.toLowerCase());
-  return new Set(headings.map((heading) => heading.replace(/[^\p{L}\p{N} _-]/gu, '').replaceAll(' ', '-')));
+/** Counts the words of pages as `wc -w` does, without the parts that are generated. */
+function wordsIn(pages: readonly string[]): number {
+  const text = pages
+    .map(read)
+    .join('\n')
+    .replaceAll(/<!-- generated: .*?<!-- end -->/gs, '');
+  return text.match(/\S+/g)?.length ?? 0;
 }
 
 describe('documents', () => {
   it('links point to files and headings that exist', () => {
-    const broken = committed('*.md').flatMap((file) =>
-      [...read(file).matchAll(/\]\((?![a-z]+:)([^)\s#]*)(?:#([^)]*))?\)/g)].flatMap(([link, target = '', anchor]) => {
-        const full = target === '' ? file : path.join(path.dirname(file), target);
-        const exists = existsSync(path.join(WORKSPACE, full));
-        return exists && (anchor === undefined || anchorsOf(full).has(anchor)) ? [] : [`${file}: ${link}`];
-      }),
-    );
-    expect(broken).toEqual([]);
+    expect(deadLinks(WORKSPACE, committed('*.md'))).toEqual([]);
+  });
+
+  it('the manual and the changelog stay short', () => {
+    const written = committed('docs/*.md').filter((file) => !/\/(decisions|api)\//.test(file));
+    expect(wordsIn(written)).toBeLessThanOrEqual(78_000);
+    expect(wordsIn(['CHANGELOG.md'])).toBeLessThanOrEqual(5_000);
   });
 
   it('the index lists every page', () => {
-    const pages = committed('docs/*.md').filter((file) => !/^docs\/README|\/decisions\/0/.test(file));
+    const pages = committed('docs/*.md').filter((file) => !/^docs\/README|\/decisions\/0|\/api\/.+\//.test(file));
     const listed = captures(read('docs/README.md'), /\]\((\w[^)#]+)\)/g).map((target) => `docs/${target}`);
     expect(new Set(listed)).toEqual(new Set(pages));
   });
@@ -84,7 +87,7 @@ describe('documents', () => {
   });
 
   it('each check that the guarantees name is an assertion of the product or a verdict of the simulator', () => {
-    const names = captures(read('docs/reference/guarantees.md'), /`([a-z]+(?:-[a-z]+)+)`/g);
+    const names = captures(read('tools/simulator/GUARANTEES.md'), /`([a-z]+(?:-[a-z]+)+)`/g);
     // Mutants and specs only quote the names of checks, and comments write them between backticks.
     const files = committed('apps/*.ts', 'libs/*.ts', 'tools/simulator/src/*.ts');
     const source = files

@@ -17,6 +17,7 @@ import { addStandIns } from './client-stand-ins.mjs';
 import { EMBEDDABLE } from './embeddable.mjs';
 import { addBundle, addFacades, ENTRIES } from './entries.mjs';
 import { parsed, readJson } from './json.mjs';
+import { unlinkMissingFiles } from './links.mjs';
 import { noticesOf } from './notices.mjs';
 import { addPrograms } from './programs.mjs';
 
@@ -56,6 +57,7 @@ for (const [required, source] of Object.entries(SIDE_BUNDLES))
   });
 for (const file of ['README.md', 'LICENSE']) copy(file);
 const ownFields = flags.client ? { bin: addStandIns(TARGET, version) } : await addCluster();
+unlinkMissingFiles(TARGET);
 writeFileSync(path.join(TARGET, 'THIRD-PARTY-NOTICES.txt'), noticesOf(bundler.inputs));
 writeFileSync(path.join(TARGET, 'package.json'), `${JSON.stringify({ ...manifest(), ...ownFields }, undefined, 2)}\n`);
 pack();
@@ -73,6 +75,8 @@ async function addCluster() {
     for (const file of files) bundler.inputs.add(file);
   }
   for (const file of ['README.zh-CN.md', 'CHANGELOG.md', 'protos', 'docs', 'deploy', 'examples']) copy(file);
+  // The decisions are for people who have the source before them.
+  rmSync(path.join(TARGET, 'docs/internals/decisions'), { recursive: true, force: true });
   addJavaProtos();
   return {
     bin,

@@ -1,9 +1,20 @@
 import { createHash } from 'node:crypto';
-import { cpSync, existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  cpSync,
+  existsSync,
+  globSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { finished, freePortBase, LoggedProcess, WORKSPACE } from '@synod/harness';
 import { fixedPorts, planCluster, SINGLE_SHAPE } from '@synod/launcher';
+import { deadLinks } from '../../build/dead-links';
 
 /** Time limit for an installation, which downloads the tools and builds the package. */
 const INSTALL_MS = 540_000;
@@ -68,6 +79,11 @@ it('an install from git has the files, commands and dependencies of the tarball'
   expect(filesOf(fromGit)).toEqual(filesOf(fromTarball));
   expect(filesOf(fromGit)).toContain('protos/synod/txn/v1/txn.proto');
   for (const folder of ['.', '.bin']) expect(namesIn(fromGit, folder)).toEqual(namesIn(fromTarball, folder));
+});
+
+it('no link in the pages of an install from git is dead', () => {
+  const cwd = path.join(fromGit, 'node_modules/synod');
+  expect(deadLinks(cwd, globSync('**/*.md', { cwd, exclude: ['node_modules/**'] }))).toEqual([]);
 });
 
 it('npx synod up starts a cluster, on which a typed program runs a job', async () => {

@@ -1,8 +1,9 @@
-import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { globSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { finished, freePortBase, LoggedProcess, type RunOptions, WORKSPACE } from '@synod/harness';
 import { fixedPorts, planCluster, SINGLE_SHAPE } from '@synod/launcher';
+import { deadLinks } from '../../build/dead-links';
 
 /** Extra CA certificates for a package manager. tools/test/setup-e2e.mjs hides them from other processes. */
 export const NPM_ENV = { NODE_EXTRA_CA_CERTS: process.env['NPM_EXTRA_CA_CERTS'] ?? '' };
@@ -67,6 +68,11 @@ export class InstalledPackage {
     rmSync(this.folder, { recursive: true, force: true });
   }
 
+  deadLinks(): string[] {
+    const root = path.join(this.folder, 'node_modules/synod');
+    return deadLinks(root, globSync('**/*.md', { cwd: root, exclude: ['node_modules/**'] }));
+  }
+
   /** Runs a command in the folder, and returns its output. Throws if it fails. */
   readonly run = async (command: string, args: readonly string[], options: RunOptions = {}): Promise<string> => {
     const { code, output } = await finished(command, args, { cwd: this.folder, ...options });
@@ -93,7 +99,7 @@ export class InstalledPackage {
     const flags = ['--strict', '--skipLibCheck', 'false', '--noEmit', '--module', 'nodenext', '--target', 'es2022'];
     const types = ['--typeRoots', path.join(WORKSPACE, 'node_modules/@types'), '--types', 'node'];
     const compiler = path.join(WORKSPACE, 'node_modules/ts7/bin/tsc');
-    return this.run(process.execPath, [compiler, ...flags, ...types, ...files]);
+    return this.run(process.execPath, [compiler, ...flags, '--allowImportingTsExtensions', ...types, ...files]);
   };
 
   /** Compiles a TypeScript file with the copy of esbuild that was installed with the package. */
@@ -116,8 +122,8 @@ export function freeSingleBase(): Promise<number> {
   );
 }
 
-/** Extracts the code blocks of a language from a text. Strips the leading asterisks from blocks inside doc comments. */
+/** Extracts the code blocks of a language from a page. */
 export function codeIn(text: string, language: 'ts' | 'sh' = 'ts'): string[] {
-  const blocks = text.matchAll(new RegExp(`^(?: *\\* )?\`{3}${language}\n(.*?)^(?: *\\* )?\`{3}$`, 'gms'));
-  return [...blocks].map(([, code = '']) => code.replaceAll(/^ *\* ?/gm, ''));
+  const blocks = text.matchAll(new RegExp(`^\`{3}${language}\n(.*?)^\`{3}$`, 'gms'));
+  return [...blocks].map(([, code = '']) => code);
 }

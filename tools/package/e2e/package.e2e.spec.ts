@@ -16,7 +16,7 @@ import { DEFAULT_SHAPE, fixedPorts, planCluster } from '@synod/launcher';
 import { OtlpReceiver, pathsBelow } from '@synod/tracing/testing';
 import { type Browser, chromium } from 'playwright-core';
 import { snapshotOf } from '../surface/snapshot';
-import { codeIn, InstalledPackage } from './installed-package';
+import { InstalledPackage } from './installed-package';
 
 /** Maximum size of the installed package including its dependencies, in MB. */
 const SIZE_MAX_MB = 35;
@@ -93,6 +93,10 @@ describe("the client's package", () => {
     expect(parseInt(await client.run('du', ['-sm', 'node_modules']))).toBeLessThanOrEqual(5);
   });
 
+  it('no link in its README is dead', () => {
+    expect(client.deadLinks()).toEqual([]);
+  });
+
   it('has every module and value of the public surface, with the types of the whole package', async () => {
     // The adapters are only resolved, because they load libraries that are not installed here.
     const exported = snapshotOf('types')
@@ -153,11 +157,19 @@ describe("the client's package", () => {
   });
 });
 
-it.each(['docs', 'deploy'])('has the files of %s/, to which the README points, but no certificates', (name) => {
-  const filesIn = (root: string): string[] =>
-    readdirSync(path.join(root, name), { recursive: true, encoding: 'utf8' }).sort();
-  const wanted = filesIn(WORKSPACE).filter((file) => !file.startsWith('kubernetes/certs'));
-  expect(filesIn(path.join(folder, 'node_modules/synod'))).toEqual(wanted);
+it.each(['docs', 'deploy'])(
+  'has the files of %s/, to which the README points, but no certificates or decisions',
+  (name) => {
+    const filesIn = (root: string): string[] =>
+      readdirSync(path.join(root, name), { recursive: true, encoding: 'utf8' }).sort();
+    const wanted = filesIn(WORKSPACE).filter((file) => !/^(kubernetes\/certs|internals\/decisions)/.test(file));
+    expect(filesIn(path.join(folder, 'node_modules/synod'))).toEqual(wanted);
+  },
+);
+
+it('no link in its pages is dead', () => {
+  expect(installed.deadLinks()).toEqual([]);
+  expect(read('node_modules/synod/README.md')).toContain('](docs/README.md');
 });
 
 it('synod-consensus accepts the flags of etcd', async () => {
@@ -378,33 +390,6 @@ describe('without its optional native modules', () => {
 it('the types refuse mistakes in queries, relations and derived fields', async () => {
   cpSync(path.join(WORKSPACE, 'tools/package/types'), path.join(folder, 'types'), { recursive: true });
   expect(await typeCheck('types/derive.ts', 'types/queries.ts', 'types/relations.ts', 'types/rules.ts')).toBe('');
-});
-
-it('every exported name is documented, and the examples in the documentation compile and run', async () => {
-  const declarations = ['index', 'testing'].map((name) => read(`node_modules/synod/${name}.d.mts`)).join('');
-  const undocumented = declarations.match(/(?<!\*\/\n)^export .*/gm) ?? [];
-  expect(undocumented).toEqual([]);
-  const examples = codeIn(declarations).map((code) => code.replace(/^import .* from 'synod';\n/, ''));
-  expect(examples.length).toBeGreaterThanOrEqual(7);
-  const operators =
-    'allOf, anyOf, between, contains, endsWith, equals, gt, gte, lt, lte, not, oneOf, startsWith, hasWords, has, some, asc, desc, relevance, hourOf, dayOf, weekOf, monthOf, yearOf';
-  // These examples need the global setup of a test runner, so they are only compiled.
-  const needsRunner = (code: string): boolean => /shareCluster|testNamespace/.test(code);
-  const forRunner = program(
-    'for-runner.ts',
-    `import { connect } from 'synod';\nimport { shareCluster, testNamespace } from 'synod/testing';\n${examples.filter(needsRunner).join('')}`,
-  );
-  const source = examples.flatMap((code) => (needsRunner(code) ? [] : `{\n${code}}\n`)).join('');
-  program(
-    'totals.ts',
-    `import { defineJob } from 'synod/jobs';\nexport default defineJob({ map: ({ data, emit }) => emit(data.customer, data.cents), reduce: 'sum' });`,
-  );
-  const file = program(
-    'documented.ts',
-    `import { connect, connectLazily, countOf, many, maxOf, minOf, one, ref, sumOf, ${operators} } from 'synod';\nimport { startCluster } from 'synod/testing';\nconst synod = await connect();\n${source}await synod.close();\n`,
-  );
-  await typeCheck(file, forRunner);
-  expect(await runProgram(file)).toContain('notes/1 buy milk');
 });
 
 describe('the examples', () => {

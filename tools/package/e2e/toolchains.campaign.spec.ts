@@ -1,4 +1,4 @@
-// Installs and runs the package with the tools of the page "Packages and tools".
+// Installs and runs the package with the tools of the page "The SDK".
 import { cpSync, mkdirSync } from 'node:fs';
 import path from 'node:path';
 import { InstalledPackage, NPM_ENV } from './installed-package';
