@@ -9,8 +9,6 @@ jest.setTimeout(HANG_MS);
 /** Time limit for a cluster to notice a change. It is generous, because it only has to catch a hang. */
 const NOTICE_MS = 10 * 60_000;
 const LAB = 'tools/deployment/e2e/lab';
-/** Command that cuts the lab off. Only the build and the three machines need the registry of npm. */
-const DISCONNECT = 'ip link set outside down';
 
 interface Report {
   readonly nodes: { readonly known: number; readonly answering: number };
@@ -177,9 +175,8 @@ function threeMachines(): void {
 }
 
 function compose(): void {
-  beforeAll(async () => {
+  beforeAll(() => {
     terminal = lab.terminal();
-    await terminal.run(DISCONNECT);
   });
   afterAll(() => terminal.run(block('Remove the containers')));
 
@@ -232,7 +229,7 @@ function kubernetes(): void {
 
   beforeAll(async () => {
     terminal = lab.terminal();
-    await terminal.run(`${DISCONNECT}; ${LAB}/kubernetes.sh`);
+    await terminal.run(`${LAB}/kubernetes.sh`);
   });
 
   it('the commands lead to a secure cluster that works', async () => {
@@ -281,13 +278,14 @@ whereInstalled(
   'docs/operate/deployment.md',
   () => {
     beforeAll(async () => {
-      lab = await Lab.start();
-      await lab.terminal().run(block('The command line') + block('The image'));
+      lab = await Lab.start(`${block('The command line')}${block('The image')}${LAB}/machines.sh --download`);
     });
     afterAll(() => lab.stop());
 
-    it('the address of an absent machine has no route out of the lab', async () => {
-      expect((await lab.terminal().attempt('ip route get 10.77.0.11')).err).toContain('No route to host');
+    it('the lab has no device but loopback, and no default route', async () => {
+      expect(await lab.terminal().run('ls /sys/class/net; ip route show default; ip -6 route show default')).toBe(
+        'lo\n',
+      );
     });
 
     it('the image adds less than 75 MB to Node.js', async () => {

@@ -1,6 +1,6 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { eventually, finished, type Finished, WORKSPACE } from '@synod/harness';
@@ -27,7 +27,11 @@ export class Lab {
     private readonly keeper: ChildProcess,
   ) {}
 
-  static async start(): Promise<Lab> {
+  /**
+   * Starts a lab that has no route to the outside.
+   * @param installation commands that run first, while the lab still reaches the registries of packages. They must start no program of Synod.
+   */
+  static async start(installation: string): Promise<Lab> {
     const folder = mkdtempSync(path.join(tmpdir(), 'synod-lab-'));
     const keeper = spawn(path.join(__dirname, 'lab/start.sh'), [folder]);
     let output = '';
@@ -44,7 +48,9 @@ export class Lab {
         git -C '${WORKSPACE}' ls-files -z --deduplicate --cached --others --exclude-standard |
           tar -C '${WORKSPACE}' --null --ignore-failed-read -T - -c | tar -x
         cp -al '${WORKSPACE}/node_modules' . || cp -a '${WORKSPACE}/node_modules' .
-        tools/deployment/e2e/lab/stand-in.sh '${DEBIAN}'`);
+        tools/deployment/e2e/lab/stand-in.sh '${DEBIAN}'
+        ${installation}`);
+      await lab.disconnect();
     } catch (error) {
       await lab.stop();
       throw error;
@@ -87,5 +93,11 @@ export class Lab {
     this.keeper.stdin?.end();
     await ended;
     rmSync(this.folder, { recursive: true, force: true });
+  }
+
+  /** Ends the process that carries the lab's packets. Its network device and all routes through it disappear with it. */
+  private async disconnect(): Promise<void> {
+    process.kill(Number(readFileSync(path.join(this.folder, 'connection.pid'), 'utf8')));
+    await this.terminal().run('while ip link show outside &>/dev/null; do sleep 0.1; done');
   }
 }

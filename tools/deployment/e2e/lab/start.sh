@@ -28,10 +28,9 @@ if [ "${2-}" = inside ]; then
   rm -f /etc/resolv.conf && echo 'nameserver 10.0.2.3' >/etc/resolv.conf
   printf '[network]\nnetwork_backend = "netavark"\n[engine]\ncgroup_manager = "cgroupfs"\nevents_logger = "file"\n[containers]\ndefault_ulimits = ["nofile=%s", "nproc=%s"]\n' \
     "$(ulimit -Hn):$(ulimit -Hn)" 8192:8192 >/etc/containers/containers.conf
-  # All networks of the lab lie in the first range. When one is removed, its addresses must not follow the default route out of the lab.
-  # The second range has the metadata services of clouds.
   ip link set lo up
-  for range in 10.64.0.0/10 169.254.0.0/16; do ip route add unreachable $range; done
+  # Not even the installation may reach the metadata service of a cloud.
+  ip route add unreachable 169.254.0.0/16
   touch "$folder/started"
   # As process 1, the shell also collects orphans.
   while read -r; do :; done
@@ -58,8 +57,9 @@ init=$(pgrep --parent $lab)
 printf '#!/bin/sh -e\n%s\nexec nsenter --target %s --all "$@"\n' "$join" "$init" >"$folder/enter"
 chmod +x "$folder/enter"
 
-# Connects the lab to the registry of npm, without a change to the network of this machine.
+# Connects the lab to the registries of packages, without a change to the network of this machine. Lab.start ends this process after the installation.
 slirp4netns --configure --mtu 65520 --disable-host-loopback --ready-fd 3 --exit-fd 0 "$init" outside 3>"$folder/connected" <&0 >&2 &
+echo $! >"$folder/connection.pid"
 until [ -s "$folder/connected" ]; do kill -0 $! && sleep 0.1 || exit 1; done
 echo ready
-wait
+wait $lab
