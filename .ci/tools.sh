@@ -46,7 +46,7 @@ install_gate_tools() {
   export NODE_PATH="$scratch/peers/node_modules:${NODE_PATH:-}"
 }
 
-# Installs the compilers and libraries for the stubs of docs/develop/stubs.md.
+# Installs the compilers and libraries for the stubs of docs/develop/grpc.md.
 install_stub_tools() {
   install_missing go=golang-go javac=default-jdk-headless
   install_from_debian protobuf-compiler protobuf-compiler-grpc protoc-gen-go protoc-gen-go-grpc golang-google-grpc-dev \

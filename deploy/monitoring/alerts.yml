@@ -14,7 +14,7 @@ groups:
           summary: 'No {{ $labels.service }} node is ready.'
           action: >-
             Run `synod status`, and read `/readyz` of the nodes for the reason. Start the nodes that are down. If most
-            consensus members are lost for good, see "Lost quorum" in docs/operate/operations.md.
+            consensus members are lost for good, see "Lost quorum" in docs/operate/repair.md.
 
       - alert: SynodShardsWithoutLeader
         expr: count by (cluster) (max by (cluster, group) (synod_group_leader{service="storage-shard"}) == 0)
@@ -54,7 +54,7 @@ groups:
           summary: '{{ $labels.peer }} loses packets, stalls, or comes and goes.'
           action: >-
             It leads nothing while others can. `synod doctor` names the machine and the symptom. See "Sick machines" in
-            docs/operate/operations.md.
+            docs/operate/repair.md.
 
       # A member also reports members that are down. So the other end must export metrics, whether it is ready or not.
       - alert: SynodLinkBroken
@@ -69,7 +69,7 @@ groups:
           summary: '{{ $labels.node }} cannot reach {{ $labels.peer }}, although both run.'
           action: >-
             Check the firewall, the routes and the name lookup between the two, in both directions. `synod doctor` lists
-            all broken links. See "Broken links" in docs/operate/operations.md.
+            all broken links. See "A broken link" in docs/operate/networks.md.
 
       # The offsets are compared with their median, so that a wrong clock of Prometheus does not matter.
       - alert: SynodClockWrong
@@ -95,7 +95,7 @@ groups:
           summary: "The cluster's time is {{ $value | humanizeDuration }} ahead of the clocks. Near deadlines and due times are refused."
           action: >-
             Check the clocks of the consensus members. If they are right, wait: the time runs at half speed until they
-            have caught up. See "Wrong clocks" in docs/operate/operations.md.
+            have caught up. See "Wrong clocks" in docs/operate/repair.md.
 
       - alert: SynodNodeRestarts
         expr: changes(process_start_time_seconds{job="synod"}[15m]) >= 3
@@ -138,7 +138,7 @@ groups:
           summary: '{{ $value }} shards have too few running replicas, and tolerate fewer failures.'
           action: >-
             Start the missing storage node, or add one. `synod moves` shows the progress of the repair. See "Lose a
-            node" in docs/operate/operations.md.
+            node" in docs/operate/nodes.md.
 
       # A storage node that is cut off has an old record, so the youngest age counts.
       - alert: SynodBackupBehind
@@ -202,7 +202,7 @@ groups:
           summary: 'The replicas of a shard differ, and no majority agrees.'
           action: >-
             The log of {{ $labels.node }} names the shard. Start any missing replica, and run `synod disputes`.
-            See "The disk of a storage node" in docs/operate/operations.md.
+            See "The disk of a storage node" in docs/operate/repair.md.
 
       - alert: SynodRowsDisputed
         expr: max by (cluster) (synod_shards_disputed) > 0
@@ -229,7 +229,7 @@ groups:
         annotations:
           summary: 'The coordination service has raised an alarm, and refuses writes.'
           action: >-
-            `etcdctl alarm list` names the member and the alarm. See "Alarms" in docs/operate/operations.md.
+            `etcdctl alarm list` names the member and the alarm. See "Alarms" in docs/operate/repair.md.
 
   - name: synod-resources
     rules:
@@ -240,7 +240,7 @@ groups:
           summary: 'The disk of {{ $labels.node }} is full. The node counts as absent, or new data is refused.'
           action: >-
             Free space on the disk, or enlarge it. `synod doctor` tells what the cluster still survives. See "A full
-            disk" in docs/operate/memory-and-disk.md.
+            disk" in docs/operate/sizing.md.
 
       - alert: SynodDiskAlmostFull
         expr: synod_filesystem_free_bytes / synod_filesystem_size_bytes < 0.1
@@ -259,7 +259,7 @@ groups:
         annotations:
           summary: '{{ $labels.node }} uses {{ $value | humanizePercentage }} of its quota.'
           action: >-
-            Delete keys, or raise `--quota-backend-bytes`. See "Space" in docs/operate/operations.md.
+            Delete keys, or raise `--quota-backend-bytes`. See "Space" in docs/operate/repair.md.
 
       - alert: SynodNamespaceQuotaAlmostUsed
         expr: max by (cluster, quota) (synod_quota_used_ratio) >= 0.8

@@ -29,7 +29,7 @@ const EXPIRY_DAYS = { warning: 30, problem: 7 };
 /** Warning threshold for clock skew. It allows for a busy node, whose `Date` header may be a second or two old. */
 const SKEW_MS = 3_000;
 
-const RESCUE = `stop the storage nodes and run "${SYNOD} backup save FOLDER --data-dir DIR"; see "Disaster recovery" in docs/operate/operations.md.`;
+const RESCUE = `stop the storage nodes and run "${SYNOD} backup save FOLDER --data-dir DIR"; see "Disaster recovery" in docs/operate/repair.md.`;
 
 /** Required services, each with the consequence for clients if none of its nodes is running. */
 const NEEDED: readonly (readonly [Service, string])[] = [
@@ -93,7 +93,7 @@ function coordinationService({ coordination, nodes }: Facts): Finding[] {
         problem(
           'no-majority',
           'The consensus members have no majority, so reads, writes and jobs have stopped.',
-          `${remedy} If they run, check that they reach each other's peer ports. If their disks are lost, see "Lost quorum" in docs/operate/operations.md. To keep the sharded store in that case, ${RESCUE}`,
+          `${remedy} If they run, check that they reach each other's peer ports. If their disks are lost, see "Lost quorum" in docs/operate/repair.md. To keep the sharded store in that case, ${RESCUE}`,
         ),
       ];
     }
@@ -119,7 +119,7 @@ function links({ brokenLinks = [] }: Facts): Finding[] {
     return problem(
       'link-broken',
       `${linksText(group).replace(/^the/, 'The')}.`,
-      `Both ends run. Check the firewall, the routes and the name lookup between ${where}, in both directions. Until then, another failure may stop the cluster; see "Broken links" in docs/operate/operations.md.`,
+      `Both ends run. Check the firewall, the routes and the name lookup between ${where}, in both directions. Until then, another failure may stop the cluster; see "A broken link" in docs/operate/networks.md.`,
     );
   });
 }
@@ -150,13 +150,13 @@ function alarms({ coordination }: Facts): Finding[] {
         return problem(
           'alarm',
           `The ${alarmText(alarm)}, so the coordination store refuses new data.`,
-          'Free disk space, or delete keys and compact; see "Space" in docs/operate/operations.md.',
+          'Free disk space, or delete keys and compact; see "Space" in docs/operate/repair.md.',
         );
       case 'CORRUPT':
         return problem(
           'alarm',
           `The ${alarmText(alarm)}, so the coordination store refuses all changes.`,
-          'A member repairs itself within a minute. Otherwise see "Alarms" in docs/operate/operations.md.',
+          'A member repairs itself within a minute. Otherwise see "Alarms" in docs/operate/repair.md.',
         );
       default:
         return problem('alarm', `The ${alarmText(alarm)}.`, 'Run "etcdctl alarm disarm".');

@@ -27,7 +27,7 @@ function history({ nodes }: Facts): Finding | undefined {
   return warning(
     'history-grows',
     `The coordination store takes ${sizeText(found.bytes)} with ${countText(found.revisions, 'revision')}, and keeps every further change of a key or lock.`,
-    `The settings turn compaction off: --auto-compaction-retention is 0, or there is no quota. If no client needs older revisions, restart each member, or "${SYNOD} up", with SYNOD_AUTO_COMPACTION_RETENTION=1h in its environment. See "What grows" in docs/operate/operations.md.`,
+    `The settings turn compaction off: --auto-compaction-retention is 0, or there is no quota. If no client needs older revisions, restart each member, or "${SYNOD} up", with SYNOD_AUTO_COMPACTION_RETENTION=1h in its environment. See "What grows" in docs/operate/usage.md.`,
   );
 }
 

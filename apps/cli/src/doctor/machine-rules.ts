@@ -11,7 +11,7 @@ export function sickness({ sickMachines = [] }: Facts): Finding[] {
     problem(
       'machine-sick',
       `${sicknessText(machine).replace(/^the/, 'The')}. It leads nothing while others can, but another failure would slow or stop the cluster.`,
-      `${sicknessAdvice(machine)} It leads again after a time of health; see "Sick machines" in docs/operate/operations.md.`,
+      `${sicknessAdvice(machine)} It leads again after a time of health; see "Sick machines" in docs/operate/repair.md.`,
     ),
   );
 }
@@ -38,13 +38,13 @@ export function majoritiesOnOneMachine({ shards }: StoreState, { nodes }: Facts)
         warning(
           'majority-on-one-machine',
           `The machine ${machine} has a majority of the replicas of ${shardsText(exposed)}. Without that machine, their keys cannot be read or written.`,
-          'Run storage nodes on at least three machines, and give the nodes of each machine a --zone of their own; see docs/operate/zones.md.',
+          'Run storage nodes on at least three machines, and give the nodes of each machine a --zone of their own; see docs/operate/networks.md.',
         ),
       holdsForMost(members, (member) => local.includes(member)) &&
         warning(
           'majority-on-one-machine',
           `The machine ${machine} has a majority of the consensus members. Without that machine, the whole cluster stops.`,
-          'Run the members on at least three machines; see "Members" in docs/operate/operations.md.',
+          'Run the members on at least three machines; see "Members" in docs/operate/nodes.md.',
         ),
     ].filter((finding) => finding !== false);
   });

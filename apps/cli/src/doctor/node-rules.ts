@@ -48,7 +48,7 @@ function down({ service, nodeId, address, down, logFile }: NodeFacts, { coordina
   return problem(
     'node-down',
     lastWords === undefined ? what : `${what} It ended with "${lastWords}".`,
-    replace === undefined ? start : `${start} If its disk is lost, see "${replace}" in docs/operate/operations.md.`,
+    replace === undefined ? start : `${start} If its disk is lost, see "${replace}" in docs/operate/nodes.md.`,
   );
 }
 
@@ -85,7 +85,7 @@ function diskSpace(node: NodeFacts, facts: Facts): Finding | undefined {
   const advice = `Enlarge the disk, delete keys${service === 'storage-shard' ? `, or add a storage node. "${SYNOD} usage" shows what takes the room` : ' and compact'}.`;
   const effect = effectOfFullDisk(node, facts);
   if (effect !== undefined) {
-    const cure = `Free space on its disk, or enlarge it; the node then catches up by itself. Deleting keys helps only while new data is refused. See "A full disk" in docs/operate/memory-and-disk.md.`;
+    const cure = `Free space on its disk, or enlarge it; the node then catches up by itself. Deleting keys helps only while new data is refused. See "A full disk" in docs/operate/sizing.md.`;
     return problem('disk-full', `The disk of ${nodeId} is full, so ${effect}.`, cure);
   }
   const [freeBytes, reserveBytes] = [
@@ -140,7 +140,8 @@ function overload(
 ): Finding | undefined {
   // Without a majority, requests wait until a node refuses further ones. No client is to blame for that.
   if (facts.coordination.state === 'no-majority') return undefined;
-  const advice = 'Make that client start fewer calls at once, or add nodes. See docs/operate/overload.md.';
+  const advice =
+    'Make that client start fewer calls at once, or add nodes. See "Overload" in docs/operate/diagnose.md.';
   if (totalOf(metrics, 'synod_overloaded') === 1) {
     const began = log.findLast(({ message }) => message === OVERLOAD_BEGINS);
     const caller = service === 'storage-shard' ? dominantCallerText(facts) : undefined;
@@ -176,7 +177,7 @@ function connections({ nodeId, log = [], clockAheadMs = 0 }: NodeFacts, { nowMs 
   return warning(
     'too-many-connections',
     `${nodeId} has reached its limit of connections in the last ${RECENT_MINUTES} minutes, and closed some from ${last.fields['from']}.`,
-    'Look for a program there that connects and never closes, or raise ulimit -n; see "Connections" in docs/operate/operations.md.',
+    'Look for a program there that connects and never closes, or raise ulimit -n; see "Connections" in docs/operate/diagnose.md.',
   );
 }
 

@@ -86,7 +86,7 @@ async function list(options: ViewOptions): Promise<void> {
   if (isConfirmed) return;
   throw new SynodError(
     'unavailable',
-    'no majority of the members answers, so this list may be out of date; start them, or see "Lost quorum" in docs/operate/operations.md',
+    'no majority of the members answers, so this list may be out of date; start them, or see "Lost quorum" in docs/operate/repair.md',
   );
 }
 
@@ -135,7 +135,7 @@ async function change(options: EndpointOptions, work: (changes: MemberChanges) =
   const client = await openClient(target).catch((error: unknown) => {
     if (!(error instanceof SynodError) || error.kind !== 'unavailable') throw error;
     const advice =
-      'a change needs a majority of the members: start them, or see "Lost quorum" in docs/operate/operations.md';
+      'a change needs a majority of the members: start them, or see "Lost quorum" in docs/operate/repair.md';
     throw new SynodError('unavailable', `${error.message}; ${advice}`, { cause: error });
   });
   try {

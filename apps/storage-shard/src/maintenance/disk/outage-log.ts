@@ -9,7 +9,7 @@ const REPEAT_CHECKS = 60;
 
 /** Last step of every piece of advice about a lost majority. */
 export const RESCUE_ADVICE =
-  'stop the storage nodes, and save their data with `synod backup save FOLDER --data-dir DIR`; see "Disaster recovery" in docs/operate/operations.md';
+  'stop the storage nodes, and save their data with `synod backup save FOLDER --data-dir DIR`; see "Disaster recovery" in docs/operate/repair.md';
 
 interface OutagePorts {
   readonly timers: Timers;
