@@ -30,6 +30,15 @@ Built-in programs, and their output lines:
 Words follow the Unicode rules, and keep their case. The counter map-input-records has the number of lines.
 sort, --words whitespace, and grep with an ASCII pattern take any bytes. sort keeps the CR of a CRLF.`;
 
+const PLACES_HELP = `
+Files and folders may be s3://BUCKET/KEY. As an input, store: without a prefix is the whole store.
+With --where, a record must match the job's own condition too.`;
+
+const RETRY_HELP = `
+The new job has the same code, parameters and side files, and reads the input as it is now.
+If the old job has left results in a new prefix or collection, add --replace or --merge.
+A pipeline keeps its finished outputs, and runs only the stages that it still needs.`;
+
 const EXIT_HELP = `
 The exit code is 0 only if the job succeeds.`;
 
@@ -54,10 +63,10 @@ export function mrCommand(): Command {
       withJobArguments(command('run', 'Run a job or a pipeline, and wait for its end. Ctrl-C cancels the job.')),
     )
       .option(...JOB_AS_JSON)
-      .addHelpText('after', [PROGRAMS_HELP, EXIT_HELP, RUN_EXAMPLES].join('\n'))
+      .addHelpText('after', [PLACES_HELP, PROGRAMS_HELP, EXIT_HELP, RUN_EXAMPLES].join('\n'))
       .action(run),
     withJobArguments(command('submit', 'Start a job or a pipeline, and print its id.'))
-      .addHelpText('after', [PROGRAMS_HELP, SUBMIT_EXAMPLES].join('\n'))
+      .addHelpText('after', [PLACES_HELP, PROGRAMS_HELP, SUBMIT_EXAMPLES].join('\n'))
       .action(submit),
     command('list', 'Show the running jobs and the latest finished ones, oldest first.')
       .option('--json', 'one JSON object for each job')
@@ -79,7 +88,9 @@ export function mrCommand(): Command {
       'one JSON object for each record',
     ),
     jobCommand('cancel', 'Stop a job. No output folder appears; results in the store stay.', cancel),
-    withOutputChoice(jobCommand('retry', 'Start a failed or cancelled job again, and print the new id.', retry)),
+    withOutputChoice(
+      jobCommand('retry', 'Start a failed or cancelled job again, and print the new id.', retry),
+    ).addHelpText('after', RETRY_HELP),
   ];
   const mr = new Command('mr').alias('jobs').description('Run MapReduce jobs.');
   for (const each of commands) mr.addCommand(each);

@@ -30,9 +30,13 @@ export type FieldPath<T, Depth extends unknown[] = []> = Depth['length'] extends
  * - `a.b`, if the record has both `'a.b': 1` and `a: { b: 2 }`;
  * - `hits.example.com`, if the record has `hits: { 'example.com': 1 }`.
  *
- * The record decides: `byYear.2024` works if `byYear` is an object, and `address.city` works for a top-level field of that name. A query fails
- * only if it examines such a record, and the rest of the condition does not decide. A bulk change fails before its first write. An index on
- * the path refuses a new record that it would hide from a query, and so does its build. A stored record can still be changed and deleted.
+ * Whether a path is ambiguous depends on the record: `byYear.2024` works if `byYear` is an object, and `address.city` works for a top-level
+ * field of that name. So the error comes when a call meets such a record:
+ *
+ * - A query fails only if it examines the record, and the rest of the condition does not decide whether it matches.
+ * - A bulk change fails before its first write.
+ * - An index on the path refuses a new record that it would hide from a query, and so does the build of that index. A record that is already
+ *   stored can still be changed and deleted.
  */
 export type QueryPath<T, V = Sortable, Depth extends unknown[] = []> = Depth['length'] extends 4
   ? never

@@ -59,7 +59,10 @@ export interface JobOptions extends CallOptions {
    * else. The output may not overlap an input. In a pipeline, the option applies to all outputs.
    */
   readonly replace?: boolean;
-  /** Number of reduce tasks and output files. By default, the number depends on the size of the data. */
+  /**
+   * Number of reduce tasks and output files. By default, the number depends on the size of the data. In a pipeline, this option and `splitBytes`
+   * apply to each stage that does not need a value of its own.
+   */
   readonly reducers?: number;
   /** Size of the input of one map task, in bytes. By default, the size depends on the input and the cluster. */
   readonly splitBytes?: number;
@@ -73,7 +76,7 @@ export interface JobOptions extends CallOptions {
    * - in an input, an output or a side file, of the options or the job's own, as `20270101T030000Z`;
    * - in `params` and in the `where` of an option, as `2027-01-01T03:00:00.000Z`. There, `lt('{time}')` also matches Dates.
    *
-   * A job without any `{time}` refuses this option.
+   * To use the time in a job's code, pass a parameter with the value `{time}`. A job without any `{time}` refuses this option.
    */
   readonly time?: Date;
   /**
@@ -105,7 +108,7 @@ export interface JobProgress {
   readonly skipped: number;
   /** Record or key that made the job fail, if known. */
   readonly badRecord: BadRecord | undefined;
-  /** Cause of the latest machine fault, such as a full disk; empty if there was none. Machine faults delay a job, but do not fail it. */
+  /** Cause of the latest machine fault, such as a full disk; empty if there was none. Such a fault usually only delays the job. */
   readonly lastFault: string;
   /** Stages of a pipeline, each after those that it reads. Absent in any other job. A pipeline is `mapping` while its stages run. */
   readonly stages?: readonly StageProgress[];
@@ -307,9 +310,11 @@ export interface Jobs {
   /**
    * Starts a job or a pipeline. A pipeline takes only `params`, `time`, `merge`, `replace`, `reducers`, `splitBytes` and `requestId`.
    *
-   * The call waits one second for the search for input files. For an input in the store, it waits two seconds, or half of `timeoutMs`. If a
-   * wrong input shows only later, the job fails instead of the call. A secure cluster can look into an output only with the permissions of
-   * an accepted job. So a job that it refuses for its output is listed as failed, and the next try needs another `requestId`.
+   * The call waits up to one second while the input files are listed. For an input in the store, it waits up to two seconds, or half of
+   * `timeoutMs`. If a wrong input is found only later, the job fails instead of the call.
+   *
+   * A secure cluster checks an output in the store only after it has accepted the job. So if that output holds data, the refused job is listed
+   * as failed, and the next try needs another `requestId`.
    * @param program `wordcount`, `index`, `grep`, `sort`, or the path of a TypeScript file whose default export is a job or a pipeline
    * @throws {SynodError} `not-found` for a missing input; `already-exists` if the output holds data or another job writes it; `overloaded` if
    * 2,000 jobs run or wait

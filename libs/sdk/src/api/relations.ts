@@ -16,8 +16,8 @@ export type Relations<T> = Readonly<Record<string, Relation<unknown, QueryPath<T
 export interface IncludeOptions<Included> {
   /**
    * Related records to add to each record, from the same snapshot. At most 16 relations on 4 levels. `count`, `liveCount` and `aggregate`
-   * return no records, and so read no `include`. For the limit on included records, each counts once for each parent. In a loop, that limit holds
-   * for each parent alone.
+   * return no records, and so read no `include`. A page or `toArray` may include 100,000 records and 64 MiB; a record that several parents
+   * include counts for each. In `for await`, the limit holds for each parent alone.
    * @example
    * ```ts
    * const writers = await synod.collection('writers', { key: ['id'] });
@@ -74,11 +74,11 @@ export interface RelationOptions<T, Selected = never, Included = never>
   /** Further condition for the related records. It filters the parents only within `has`. */
   readonly where?: QueryCondition<T>;
   /**
-   * Fields that lead the keys of both collections, such as a tenant, and on which the relation does not join, on purpose. Without this option,
-   * such a relation fails with `invalid-argument`, unless it names the field in `where` or joins on a unique index.
+   * Shared key fields, such as a tenant, across whose values the relation may reach. If the keys of both collections begin with the same field,
+   * a relation must join on it, name it in `where`, join on a unique index, or list it here. Otherwise it fails with `invalid-argument`.
    *
-   * Within a tenant, a relation may span a second shared field, such as `project`. But it fails too if it joins on a key field after that one,
-   * such as a `number` that counts within a project.
+   * A second shared field, such as `project`, has this rule only if the relation joins on a key field after it, such as a `number` that counts
+   * within a project.
    */
   readonly across?: readonly string[] | undefined;
   /** Maximum number of related records of each parent; by default all. */

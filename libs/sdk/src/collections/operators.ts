@@ -22,7 +22,8 @@ export const equals: <const V extends Sortable | null>(value: V, options?: CaseO
 
 /**
  * Matches any of some values. An empty array matches nothing. An index is read in one range for each value, and a sort by a later field of the
- * index costs a seek in each range for every page. A field that would give over 10,000 combinations of values is a filter.
+ * index costs a seek in each range for every page. If several fields together would give over 10,000 ranges, the field that
+ * exceeds this number is tested as a filter.
  * @example
  * ```ts
  * const books = await synod.collection('books', { key: ['id'] });
@@ -175,8 +176,8 @@ export const anyOf: <const V extends readonly unknown[]>(...parts: V) => Operato
   operator('anyOf');
 
 /**
- * Matches if every argument does. In an array, each argument may match another element. Only bounds, as in `allOf(gte(1), lt(5))`, form one
- * range, in which a single element must lie.
+ * Matches if every argument does. In an array, each argument may match a different element. Bounds are the exception:
+ * `allOf(gte(1), lt(5))` is one range, in which a single element must lie.
  * @example
  * ```ts
  * const books = await synod.collection('books', { key: ['id'] });

@@ -8,8 +8,8 @@ export type Key = string | number | bigint | Uint8Array;
 
 /**
  * Value of a pair: JSON data, Dates, bigints and bytes, as in a record. A field that is `undefined` counts as missing. A reducer gets the
- * values back from {@link Values.json}. `emit` refuses what would not come back: an instance of a class, a `Set`, a function, an invalid
- * `Date`, a lone surrogate, `NaN` in an object, and `undefined` in an array.
+ * values back from {@link Values.json}. On the way to a reducer, `emit` refuses what would not come back: an instance of a class, a `Set`, a
+ * function, an invalid `Date`, a lone surrogate, `NaN` in an object, and `undefined` in an array.
  *
  * A result is refused if its output cannot hold it:
  *
@@ -22,13 +22,13 @@ export type Key = string | number | bigint | Uint8Array;
 export type Value = string | number | bigint | boolean | object | null;
 
 /**
- * Emits a key-value pair. Bytes are copied immediately. Only `emit` makes a result: the job fails if a function returns a value, and its task
- * emits nothing.
+ * Emits a key-value pair. Bytes are copied immediately. Only `emit` makes a result. If a function returns a value instead, and its whole task
+ * emits nothing, the job fails.
  *
  * One call of `map` or `reduce` may emit any number of results, which are written after the call has succeeded. Up to 5,000 results and 4 MiB
  * enter the store in one transaction; for a collection, divide 5,000 by one more than the number of indexes. A larger call is written in parts.
- * If its task is interrupted, the call runs again, and must emit the same keys in the same order, so derive them from the input. Other
- * values fail the job too, unless it sets `deterministic: false`.
+ * If its task is interrupted between two parts, the call runs again. The job then fails unless the call emits the same keys in the same order,
+ * so derive them from the input. The values must be the same too, unless the job sets `deterministic: false`.
  */
 export type Emit = (key: Key, value: Value) => void;
 
@@ -49,7 +49,10 @@ export interface JobRecord<Data = unknown> {
    * Parquet is a bigint, and any other number of JSON is rounded to a double. The type is not checked at run time.
    */
   readonly data: Data;
-  /** Key in the store, or path of the file. For the input `logs/*.txt`, the path is relative to `logs/`. */
+  /**
+   * Key in the store, or path of the file. For the input `logs/*.txt`, the path is relative to `logs/`. For a record of a collection, it is a
+   * JSON array of the key values.
+   */
   readonly key: string;
   /** Synonym of `key`. */
   readonly document: string;
@@ -182,14 +185,15 @@ export type Format = 'text' | 'jsonl' | 'csv';
  *
  * - Quoted fields may contain newlines. Broken quotes that run into the next lines fail the job, even with `onError: 'skip'`.
  * - A row of another width, or a second header, is a bad record.
- * - A row of only delimiters and spaces is no record of a job. In pipelines and SQL it is a row of nulls, if it has the table's width and
- *   no column that you read has a type without `?`. So an empty line is a null in a table of one column.
+ * - A job ignores a row of only delimiters and spaces. In pipelines and SQL it is a row of nulls, if it has the table's width and
+ *   every declared type allows null with `?`. So an empty line is a null in a table of one column.
  * - Names lose the spaces around them, and a repeated name stops the job. An unnamed column is in `data` only where it has a value: the first
  *   as `''`, the others by position, such as `column4`.
  *
  * In Parquet:
  *
- * - The codecs are Snappy, gzip, zstd, Brotli and LZ4. Page checksums are verified. An encrypted file or column is refused.
+ * - The codecs are Snappy, gzip, zstd, Brotli and LZ4. Page checksums are verified if the file has them. An encrypted file or column is
+ *   refused.
  * - A row group may have any size. A task holds one page and the dictionary of each column that it reads, and fails beyond 512 MiB.
  * - The older lists and maps of Avro, Thrift and Hive are read too. The keys of a map become text; keys such as records are refused.
  * - A record's `value` is the row as JSON.
@@ -272,8 +276,12 @@ export type JobInput<Data = unknown> =
           /**
            * Path, folder or glob, or a list of those. Each entry must match a file, and so must each choice in braces. A path that exists is taken
            * literally, so `orders [2026].csv` needs no escapes. Folders and wildcards leave out hidden files, and byproducts such as `_SUCCESS`,
-           * `*.crc` and `notes.txt~`, unless the pattern names them. A folder with only hidden files is refused. So is a Delta, Iceberg or Hudi
-           * table, and a partition of one if the job may see the table's folder; a single file of it is read as it is.
+           * `*.crc` and `notes.txt~`, unless the pattern names them. An empty folder has no records, but one with only hidden files is refused.
+           *
+           * A Delta, Iceberg or Hudi table is refused, and so is one of its partitions if the job may see the table's folder. A single file of such
+           * a table is read as it is.
+           *
+           * Before the job runs, the master checks every file that it splits, and up to 256 others. A task checks the rest when it opens them.
            */
           readonly files: string | readonly string[];
         }
@@ -287,7 +295,7 @@ export type JobInput<Data = unknown> =
 
 /**
  * Input from a collection. The job reads the ranges of a fitting index, or else scans, and needs no `scan: true`.
- * Records arrive in no promised order.
+ * Records arrive in no promised order. In `map`, `data` is the record, and `key` is a JSON array of its key values, such as `["web",7]`.
  */
 export interface CollectionInput<Data = unknown> {
   /** Name of the collection. */
@@ -383,10 +391,10 @@ export interface Replacing {
    * A prefix or a collection first gets the results. The master then deletes all other rows, and it is too late to cancel. The submitter
    * needs permission to read and write the whole output. In a collection:
    *
-   * - A record that is written again keeps its children. A deleted one applies `onDelete`. The job fails at a record that a reference keeps, or
-   *   whose deletion would change an input or delete a result. Some old records then stay.
-   * - A result takes a unique value from an old record. That record is deleted at once, and is missing until the job writes it again. In a
-   *   collection that is the parent of a reference, such a result fails the job.
+   * - A record that is written again keeps its children. A deleted one applies `onDelete`. The job fails if a reference forbids a deletion, or
+   *   if a deletion would change an input or delete a result. Some old records then stay.
+   * - If a result needs a unique value that an old record has, that record is deleted at once, and is missing until the job writes it again. In
+   *   a collection that is the parent of a reference, such a result fails the job.
    */
   readonly replace?: boolean;
 }
@@ -464,7 +472,7 @@ export interface JobParts<P = Params, Data = unknown> {
   readonly rate?: number;
   /**
    * Policy for a record or key on which user code fails. The default is `fail`. `skip` drops the record with its pairs and counts, or the key in
-   * `reduce`. The job still fails if it has several records or keys, and skips them all.
+   * `reduce`. If the job has more than one record or key, and all of them are skipped, it still fails.
    *
    * Some failures cannot be skipped: an error in `combine`, an uncaught exception, an unhandled rejection, and exceeding `taskSeconds` or `diskMb`.
    * Exceeding `memoryMb` names a record only if its call still runs.

@@ -16,8 +16,8 @@ export type KeyPart = string | number | bigint | Decimal | boolean | Time | Uint
  * in every run. For a descending order, negate a number, a decimal (`negated()`) or a Date's `getTime()`. To put null after all numbers, return
  * `Infinity` in its place. `undefined` is an error.
  *
- * `min`, `max`, `top` and `sorted` refuse undeclared text of files that spells only numbers or only times, if its order as text may be wrong.
- * Declare the column; `'string'` keeps it text.
+ * `min`, `max`, `top` and `sorted` refuse a column of a file that has no declared type, if all its texts look like numbers or all like times,
+ * and their order as text may be wrong. Declare its type, or `'string'` to sort it as text.
  */
 export type RowKey = KeyPart | readonly KeyPart[];
 
@@ -269,8 +269,9 @@ export interface Aggregators<T, None = never> {
   /** Counts the rows, or with `value` those whose value is not null. */
   readonly count: (value?: (row: T) => unknown) => Aggregate<number>;
   /**
-   * Adds the digits that the values print, so three times 0.99 is 2.97. A sum of decimals is exact, and one of numbers is rounded once. A sum of
-   * integers is a bigint if one of them is, or beyond ±(2^53 - 1). The sum of no values is the number 0, which `Decimal.from` takes too.
+   * Adds numbers exactly, as the decimals that JavaScript prints for them, and rounds once. So three times 0.99 is 2.97. A sum of decimals is a
+   * decimal. A sum of integers is a bigint if one of them is, or if it lies beyond ±(2^53 - 1). The sum of no values is the number 0, which
+   * `Decimal.from` takes too.
    */
   readonly sum: <V extends Numeric | null>(
     value: (row: T) => V,
@@ -309,8 +310,8 @@ export type FilesInput = {
  * Function that starts the rows of an input. Nothing checks the type `T` at run time.
  *
  * No number of JSON is rounded. A column of a decimal type, `bigint` or `string` gets the digits of the file. Without a type, a number that a
- * double would change is a bad record; in a column of the type `json`, it is a {@link Decimal}. The 17 digits that C prints for a double are
- * that double.
+ * double would change is a bad record; in a column of the type `json`, it is a {@link Decimal}. A double that is printed with 17
+ * digits, such as `0.10000000000000001`, counts as that double.
  */
 export interface Read {
   /** Reads the named columns of files, and converts each to its type. */
@@ -346,7 +347,7 @@ export interface Read {
  * - `filter`, `top`, `distinct` and `union` keep declared types, schemas and the types of CSV cells, even if no row passes. After a `map`, the
  *   values decide.
  * - A row that is no object is the column `value`. A field that no row has is no column, unless it is declared.
- * - Cells of CSV such as `1.5e3` or `0.30000000000000004` make a `DOUBLE`. A cell such as `+4755`, `1E5` or `1,5` keeps its column text. `""` is
+ * - Cells of CSV such as `1.5e3` or `0.30000000000000004` make a `DOUBLE`. A cell such as `+4755`, `1E5` or `1,5` makes its column text. `""` is
  *   empty text in a column of text, and null in any other. Texts of JSON files become days and times as cells do, but never numbers.
  * - A column with nanoseconds has a type such as `TIMESTAMPTZ_NS`, which holds only the years 1678 to 2261. Parquet's `INT96` is one, except in
  *   files of Spark; for other years, declare it `'timestamp-micros'`.
@@ -355,10 +356,14 @@ export interface Read {
  * - Files may widen a type, and add fields to a struct. A query cannot use a column that mixes other types, that a CSV or Parquet file with rows
  *   lacks without `optionalColumns`, or that has a decimal of more than 38 digits or half of a surrogate pair. Nor can it use JSON that Synod
  *   reads, if one field has both text and numbers that a double cannot hold.
+ * - A folder of JSON lines that a pipeline has filled from CSV without declared types holds its numbers and times as text. A query that uses
+ *   such a column fails until you declare its type.
+ * - Synod reads a local Parquet file in place of DuckDB, which is slower, if DuckDB would misread it or if `columns` needs a conversion. Either
+ *   way, the page checksums of the used columns are verified.
  * - DuckDB skips rows of Parquet by statistics only in files of DuckDB 1, Arrow 7, parquet-mr 1.10 (Spark), their later releases, and Synod.
  *
- * A collection holds `5` and `5n` as different keys. So cast a result to `BIGNUM` if it keeps the name of a table's small bigints, or has
- * integers both below and beyond 2^53.
+ * In a collection, `5` and `5n` are different keys. So before you write a column there, cast it to `BIGNUM` if it has integers both below and
+ * beyond 2^53. Do the same if it has the name of a table's column with bigints below 2^53, which would come back as numbers.
  * @param tables rows by the name that the query uses for them
  * @param values values of the parameters, which the query writes as `$name`. They keep their types. A number with at most nine digits after
  * the point is an exact decimal, as a literal is; `$x::DOUBLE` makes it a double.
@@ -390,7 +395,8 @@ type WithColumns<Table, Field extends string> = Table extends { readonly columns
  * - After a grouping, each file is in the order of the keys. `--reducers 1` gives one file, as a `top` without groups always does.
  * - A collection stores a decimal as a number, an instant as a `Date`, a day as the `Date` of its midnight in UTC, and a time of day as text. A
  *   value that would lose a digit fails the write, and so does a local time. For a prefix, convert all these to text or numbers first.
- * - Two rows with one key fail the pipeline. Several outputs may share a prefix or a collection only if it is new; otherwise, use `union`.
+ * - In a prefix or a collection, two rows with the same key fail the pipeline. Several outputs may share such a place only if it is new;
+ *   otherwise, use `union`.
  * - A pipeline may write a collection that it reads. It then leaves alone the records that have changed since its snapshot.
  */
 export type PipelineOutput<T = unknown> = Replacing &

@@ -17,9 +17,9 @@ import { isTarget } from './target';
 /**
  * Includes the related record, or null if there is none. A parent's field that is null or missing matches nothing.
  *
- * The joining fields and the values in `where` must cover the key or a unique index, and `where` must repeat that of a partial index. Any other
- * join fails with `failed-precondition`, and a parent with several joining values with `invalid-argument`. With `sort`, any fields will do, and
- * the first match counts.
+ * The joining fields and the values in `where` must cover the key or a unique index, and for a partial index, `where` must repeat the
+ * index's condition. Any other join fails with `failed-precondition`, and a parent with several joining values with `invalid-argument`. With
+ * `sort`, the relation may join on any fields, and gives the first match.
  * @example
  * ```ts
  * const writers = await synod.collection('writers', { key: ['id'] });
