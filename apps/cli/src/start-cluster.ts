@@ -5,8 +5,8 @@ import type { TestCluster, TestClusterOptions } from './cluster-types';
 export type { TestCluster, TestClusterOptions } from './cluster-types';
 
 /**
- * Starts a cluster for a test, on free loopback ports and with its data in a new temporary folder. The cluster also stops when this
- * process ends.
+ * Starts an unreplicated cluster for a test, on free loopback ports and with its data in a new temporary folder. The cluster also stops when
+ * this process ends.
  * @throws {TypeError} for an unknown option
  * @throws {Error} if the cluster does not start; the message contains the reason
  *

@@ -30,7 +30,7 @@ const NAMES = { adapterId: 'synod', adapterName: 'Synod' } as const;
  *   `deleteMany`. Outside a transaction, `updateMany` and `deleteMany` commit up to 100 rows at a time. If a later batch fails, the error is
  *   `outcome-unknown`.
  * - **Order and case.** A list without `sortBy` has no promised order, not even that of creation. `contains`, `starts_with` and `ends_with`
- *   heed letter case, unless the call asks for `mode: 'insensitive'`.
+ *   are case-sensitive, unless the call asks for `mode: 'insensitive'`.
  * - **Values.** Arrays and JSON fields are stored as JSON text. `ne` and `not_in` match null, unlike in SQL. An indexed value has at most
  *   about 1,000 bytes.
  * @param synod connection or its promise; a rejected promise never recovers

@@ -25,8 +25,8 @@ export interface Hits {
  * Store for express-rate-limit. A client's window begins with its first request, and is the same in all processes.
  *
  * Each request is one increment, which takes effect once. A request that fails with an error of the store may have been counted. With
- * `skipSuccessfulRequests` or `skipFailedRequests`, taking a request back costs as much as counting it. It counts until its answer is sent,
- * so the limit must exceed the number of a client's concurrent requests.
+ * `skipSuccessfulRequests` or `skipFailedRequests`, a skipped request costs a second write, and counts until its answer is sent. So the
+ * limit must exceed the number of a client's concurrent requests.
  * @example
  * ```ts no-run
  * import { rateLimit } from 'express-rate-limit';

@@ -18,7 +18,7 @@ const NAMESPACE_LENGTH_MAX = 150;
 
 /**
  * Storage adapter for Keyv 5 and 6. Each `Keyv` needs an instance of its own, because it writes its namespace into the store. Under Keyv 6,
- * a store refuses a second namespace. Under Keyv 5, it then refuses to clear.
+ * a store refuses a second namespace. Under Keyv 5, a store that has served two namespaces refuses `clear()`.
  *
  * A value is stored under `keyv/NAMESPACE/KEY` by default, and has at most 1 MiB. A key may have any length; one of over 500 bytes is stored
  * under its hash.

@@ -72,7 +72,7 @@ export async function connect(options: ConnectOptions = {}, ...surplus: unknown[
 }
 
 /**
- * Returns a connection at once, for the top of a module. Its first call dials, and reads the options and the environment. If that fails, the
+ * Returns a connection at once, for the top of a module. Its first call reads the options and the environment, and connects. If that fails, the
  * call fails as `connect` would, and the next call tries again.
  *
  * A call's `signal` and `timeoutMs` also end its wait for the start; after that wait, the time limit begins again. A worker keeps trying,
@@ -81,7 +81,7 @@ export async function connect(options: ConnectOptions = {}, ...surplus: unknown[
  * ```ts
  * const lazy = connectLazily();
  * const visits = lazy.lazyCollection('visits', { key: ['id'] });
- * await visits.put({ id: 1 }); // dials, and declares the collection
+ * await visits.put({ id: 1 }); // connects, and declares the collection
  * await lazy.close();
  * ```
  */

@@ -16,11 +16,13 @@ Examples:
 const DROP_HELP = `
 Until the namespace is empty, its new jobs and all writes but deletions fail. After an interruption they keep failing,
 so run the command again. Afterwards, the next write begins the namespace anew. The time of a drop grows with the number
-of collections and coordination keys, but not with that of records, keys or messages.
+of collections and coordination keys, but not with that of records, keys or messages. The request ids of plain gRPC
+are not deleted, and last for their hour.
 
 The command refuses, and deletes nothing, in these cases:
   - A job of any user runs in the namespace, or writes into it.
-  - No MapReduce master answers. If the cluster has no unfinished job, root and a cluster without users need none.
+  - No MapReduce master answers. If the cluster has no unfinished job, the role root needs no master, and neither
+    does a cluster without users.
   - The user lacks permission for some of the namespace's keys or collections.
   - An upgrade is not finalized.`;
 

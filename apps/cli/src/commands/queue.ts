@@ -54,7 +54,10 @@ Columns:
   dead     failed for good
   lag      time for which the oldest waiting message has been due
 
-A + marks a lower bound; --exact then reads the messages.`;
+A + marks a lower bound; --exact then reads the messages.
+
+--prometheus prints the gauges that the storage nodes serve too: synod_queue_messages, synod_queue_lag_seconds,
+synod_queue_paused and synod_queue_capped, which marks lower bounds.`;
 
 export function queueCommand(): Command {
   const queue = new Command('queue')

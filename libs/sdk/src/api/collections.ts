@@ -93,8 +93,8 @@ export type UncheckedCondition = any; // oxlint-disable-line typescript/no-expli
  * every combination of their values, up to 1,000. A unique index refuses a record in which two of these fields each have several values. To make such
  * a pair unique, store it as one field.
  *
- * The fields and the `where` of all indexes share the limit on the work on one record, in which a field of `words` counts as eight comparisons. A
- * record beyond that limit fails its write, and the build of an index. It can still be deleted or made smaller.
+ * The fields and the `where` of all indexes share the limit in "Work on one record" in docs/develop/queries.md. A field of `words` counts as eight
+ * comparisons. A record beyond that limit cannot be written, and fails the build of an index. It can still be deleted or made smaller.
  */
 export type IndexDeclaration<Field = string, Filter = UncheckedCondition> =
   | readonly (Field | FieldOrder<Field>)[]
@@ -200,10 +200,15 @@ export interface CollectionDeclaration<
    * write, also at an increment.
    *
    * **Conversions.** If the output differs from the input, the schema runs once more on that output. If this run changes or refuses a field, the
-   * write fails with `invalid-argument`. That refuses a schema which converts a number, takes only the text of a date, needs an input that it does
-   * not store, refuses its own default, or reads the clock or draws a value at every run. The test goes by values. So a price of 0 passes a
-   * conversion, and a time in seconds or days passes until it has moved. Records that were stored with converted values can be read, but not updated
-   * through that schema. Write a schema for them as they are stored; they need no migration.
+   * write fails with `invalid-argument`. So a schema must not:
+   * - convert a number or hash a text: do that before the call;
+   * - accept a date only as text: use `z.coerce.date()`, which takes both forms;
+   * - need an input that it does not store, or refuse its own default;
+   * - read the clock or draw a random value at every run: use a default, or `derive`.
+   *
+   * The test compares values, so such a schema may pass at first and fail later. A conversion leaves the price 0 unchanged, and a clock that counts
+   * seconds or days changes only later. Records that were stored with converted values can be read, but not updated through that schema. Write a
+   * schema for them as they are stored; they need no migration.
    *
    * **Dropped values.** A write fails with `invalid-argument` and the reason `value-dropped` if the schema:
    * - strips a field that the write sets, at any depth;
@@ -234,9 +239,9 @@ export interface CollectionDeclaration<
    *
    * If a write passes a new value for a field, and `derive` returns another, the write fails with the reason `value-dropped`. A stored value is not
    * new, so you can read a record, change it and `put` it back. You can also save it twice, or insert it under another key. `derive` then replaces
-   * the values that it would replace in the original, such as `updatedAt`, but a value that it would take from `before` counts as new. This works for
-   * an object that the handle has returned, and for a spread copy that shares one of its dates. From any other copy, such as one that went through
-   * JSON, leave the derived fields out.
+   * a value that it always computes anew, such as `updatedAt`. A value that it keeps from `before`, such as a random code, counts as new under
+   * another key. Saving twice or under another key works with an object that the handle has returned, and with a spread copy that shares one of its
+   * dates. From any other copy, such as one that went through JSON, leave the derived fields out.
    * @param record copy of the new record; in an update, the stored record with the changes. It is unchecked and lacks its defaults. Its derived
    * fields are as the caller has passed them: missing, old or new, whatever their types say.
    * @param before copy of the stored record that the write replaces, also in a `put`; undefined if it is missing or has expired
@@ -663,7 +668,7 @@ export interface QueryWrites<T, Input = T> {
 /** Reads of a collection in a snapshot or transaction. `Writes` are the further calls of its queries. */
 export interface RecordReads<T, K extends readonly string[], I, Options = unknown, Writes = unknown> {
   /**
-   * Returns the record with a key; undefined if it is missing, or does not match the fields beside the key.
+   * Returns the record with a key; undefined if it is missing, or does not match the further fields of `key`.
    * @example
    * ```ts
    * console.log((await users.get({ id: 1 }))?.name); // Ada

@@ -41,8 +41,8 @@ export interface KeyRange {
 /** Options that select a page of a range. */
 export interface ListOptions {
   /**
-   * Maximum number of entries; by default all. The store reads about as many keys, whatever the range holds. Only the first page after many
-   * deletions must also read past the deleted keys.
+   * Maximum number of entries; by default all. The store reads about as many keys, whatever the range holds. After many deletions, the first
+   * page must also read past the deleted keys, and later pages skip them.
    */
   readonly limit?: number | undefined;
   /** Whether to go from the last key to the first. */
@@ -115,8 +115,8 @@ export interface WriteOptions extends CallOptions {
    */
   readonly ttlMs?: number;
   /**
-   * Time at which the key expires, by the cluster's clock, in place of `ttlMs`. It is refused if a wrong clock would end the key at once. So
-   * is a date in 1970 after its first second, which comes from Unix seconds or a duration.
+   * Time at which the key expires, by the cluster's clock, in place of `ttlMs`. It is refused if a wrong clock would end the key at once. A
+   * date in 1970 after its first second is refused too, because it is usually a mistake: Unix seconds, or a duration.
    */
   readonly expiresAt?: Date | undefined;
 }
@@ -232,7 +232,7 @@ export interface KeyValues {
   deleteIfExists(key: Bytes, options?: CallOptions): Promise<boolean>;
   /**
    * Deletes the keys that a range has at the start of the call, in pages of 1,000. Others may see a part of the keys deleted. `timeoutMs`
-   * limits each page, not the whole call. A call that outlasts the retention time leaves the keys that were written again since its start.
+   * limits each page, not the whole call. After the retention time, the call skips the keys that were written again since its start.
    * It needs permission to read and write the range.
    * @returns the number of deleted keys
    * @throws {SynodError} `invalid-argument` for an empty prefix without `all`; `outcome-unknown` if a part of the keys may be gone. It is
@@ -325,7 +325,7 @@ export interface KeyValues {
   /**
    * Yields the key-value pairs in a range, in byte order. Reads from a snapshot taken at the start of the iteration. `timeoutMs` limits each
    * wait for further pairs, not the whole iteration.
-   * @param range range or prefix; all keys by default
+   * @param range range or prefix. For all keys, leave it out or pass `{}`; `undefined` is refused.
    */
   entries(
     range?: KeyRange | Bytes,

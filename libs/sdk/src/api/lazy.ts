@@ -14,14 +14,14 @@ import type { FieldPath, KnownFields, RecordCondition } from './conditions';
 import type { KnownChecks } from './rules';
 import type { Synod } from './synod';
 
-/** Connection that dials at its first call. Until then, it needs no cluster, and does not keep the process running. */
+/** Connection that is opened by its first call. Until then, it needs no cluster, and does not keep the process running. */
 export interface LazySynod extends Synod {
   // The overloads are those of `Collections.collection`, without the promise.
   /**
    * Returns at once a collection with derived fields. Its first call declares it.
    *
-   * That call waits for new indexes, unless you pass the option `background`. A snapshot first declares all collections that are still
-   * unused. A transaction that creates its collection runs twice.
+   * That call waits for new indexes, unless you pass the option `background`. A snapshot first declares all lazy collections that no call
+   * has used yet. A transaction that creates its collection runs twice.
    * @example
    * ```ts
    * await using lazy = connectLazily();

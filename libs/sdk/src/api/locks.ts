@@ -65,9 +65,9 @@ export interface Locks {
    * Waits for a lock and acquires it. The caller must release the lock. Waits indefinitely unless `timeoutMs` is set. With a `timeoutMs`
    * of 0, takes only a free lock.
    *
-   * Waiters go in the order of their arrival, with two exceptions. A waiter that was frozen for longer than `ttlMs` waits again as the last.
+   * Waiters go in the order of their arrival, with two exceptions. A waiter that was frozen for longer than `ttlMs` goes to the end of the queue.
    * And at most three of a connection's calls with a `timeoutMs` have a place in one lock's queue. Its further calls wait inside the
-   * process, where others can pass them.
+   * process, where other connections can overtake them.
    * @throws {LockBusyError} if somebody else holds the lock when the time is over; in an outage, the kind is `unavailable` instead
    * @example
    * ```ts

@@ -171,7 +171,7 @@ export interface CountOptions extends CallOptions {
   readonly countMax?: number | undefined;
 }
 
-/** Choice of messages. Unknown fields are refused. */
+/** Choice of messages. Unknown fields are refused. So is `undefined` in place of the whole selection of `retry` or `purge`. */
 export interface Selection extends CallOptions {
   /** State of the messages. Leave it out for all states; `undefined` is refused. */
   readonly state?: MessageState;
@@ -191,8 +191,8 @@ export interface ScheduleTimes extends CallOptions {
   /** IANA time zone; `UTC` by default. */
   readonly timeZone?: string | undefined;
   /**
-   * Rule for due times that are over a minute late, because no process ran. `latest`, the default, drops each that a later due time has
-   * overtaken. `all` enqueues every one.
+   * Rule for due times that are over a minute late, because no process ran. `latest`, the default, drops such a time if a later one is
+   * due too. `all` enqueues every one.
    */
   readonly missed?: 'latest' | 'all' | undefined;
   /**
@@ -263,7 +263,7 @@ export interface QueueMetrics {
 
 /**
  * Durable queues in the sharded store. A handler runs at least once for each message, and its `transaction` commits at most once. A name is
- * any text of 1 to 100 bytes, and `data` at most 1 MiB of JSON values, Dates, bigints and bytes, as in a record. So is a result.
+ * any text of 1 to 100 bytes, and `data` at most 1 MiB of JSON values, Dates, bigints and bytes, as in a record. The same holds for a result.
  * @example
  * ```ts
  * await synod.queues.enqueue('mail', { to: 'ada' });
@@ -375,7 +375,7 @@ export interface Queues {
   work<T = unknown>(queue: string, handler: Handler<T>): Worker;
   /**
    * Creates or replaces a schedule. A repeated call with the same times keeps the next due time, so every process may call it at its start.
-   * The connections that have called it, and the workers of its queue, enqueue one message for each due time between them.
+   * The connections that have called it, and the workers of its queue, together enqueue one message for each due time.
    *
    * If the call changes `cron` or `timeZone`, the runs that are due by the old times are enqueued first. A new schedule is refused if a
    * wrong clock would start it early. The user must be allowed to read and write its queue and `synod/schedules/NAME`.
@@ -433,8 +433,8 @@ export interface Queues {
    */
   counts(queue: string, options?: CountOptions): Promise<QueueCounts>;
   /**
-   * Returns the first messages without taking them, 20 by default: by due time, then those behind others of a group, then dead letters. Like
-   * `retry` and `purge`, it searches the queue for an `id`, unless that matches the only message with that id.
+   * Returns the first messages without taking them, 20 by default: by due time, then those behind others of a group, then dead letters. With
+   * an `id`, it searches the whole queue, unless the selection matches the only message with that id. So do `retry` and `purge`.
    * @example
    * ```ts
    * for (const { id, error } of await synod.queues.peek('mail', { state: 'dead' })) console.log(id, error);

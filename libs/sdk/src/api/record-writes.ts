@@ -14,7 +14,7 @@ type FieldsBesideKey<T> = { readonly [F in keyof T]?: T[F] };
  * Any other field is a condition. Unless it matches, a read finds nothing, and a write fails with `failed-precondition`. So a whole record serves as
  * a key only while the stored record has the same values.
  * - A value or an operator matches as in a query, so null matches a missing field.
- * - An object or an array matches only an equal one, so a request's body cannot widen the call.
+ * - An object or an array matches only an equal one, so a request's body cannot make the call match other records.
  * - `undefined` fails with `invalid-argument`.
  */
 export type KeyArgument<T, K extends readonly string[]> =
@@ -123,8 +123,8 @@ export interface RecordWrites<T, K extends readonly string[], Input, Options = u
    * Changes a record, and returns it as stored. The expiry stays, unless the options give a new one; `ttlMs: Infinity` removes it. The schema checks
    * the whole record.
    *
-   * Stored fields that the schema does not know stay, also in a nested object that is replaced. They go only with an object or element that the write
-   * removes, or if the function takes them out of its argument. In an array, they stay with an element that is passed along exactly equal, or that
+   * Stored fields that the schema does not know stay, also in a nested object that is replaced. Such a field is removed only together with its
+   * object or element, or if the function takes it out of its argument. In an array, it stays with an element that is unchanged, or that
    * the function changes with a spread, as in `{ ...line, quantity }`. To recognize such elements, the objects of a record that does not fit the
    * schema carry a symbol, which is never stored.
    *
@@ -153,7 +153,7 @@ export interface RecordWrites<T, K extends readonly string[], Input, Options = u
    * each sees the one before it.
    * @param change gets the record or undefined, and returns the whole new record. It runs again after a concurrent write. The result may lack the key
    * fields, unless it leaves out a stored field; so a result with only the changed fields is refused. A result that adds the record must have the
-   * fields that stand beside `key`.
+   * further fields of `key`, if there are any.
    * @example
    * ```ts
    * const visitors = await synod.collection('visitors', { key: ['id'] });
@@ -171,14 +171,14 @@ export interface RecordWrites<T, K extends readonly string[], Input, Options = u
    *
    * The leader of the record's shard computes the sum, so concurrent calls do not conflict. Each takes effect at most once, and a watch reports each.
    * After `outcome-unknown`, calling again may add twice. In the condition `if`, a missing field is null: `not(gte(5))` lets a new counter pass, and
-   * `lt(5)` does not.
+   * `lt(5)` does not. For a bound that holds for all writers, declare a check instead.
    *
    * In these cases an increment runs as an update, so increments of one record may have to commit one by one:
    * - It is part of a transaction.
    * - The handle has `derive`, or a schema other than `recordType`. With `synod.collection(name)`, the leader tests the sum against the stored shape
    *   and the checks instead.
    * - It changes the field of a reference, or index entries that a split has put on another shard.
-   * - An object or an array stands beside the key, or over 16 fields or 4 KiB do.
+   * - The further fields of `key` hold an object or an array, or exceed 16 fields or 4 KiB.
    * @throws {SynodError} `not-found` without the record; `already-exists` if the sum is in use in a unique index
    * @throws {SynodError} `failed-precondition` if the condition does not hold, a field is null or no number, a bigint meets a number, a sum of
    * numbers lies beyond ±(2⁵³ − 1), or a path is ambiguous or leads into an array

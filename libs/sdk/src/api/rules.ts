@@ -63,14 +63,16 @@ export type KnownChecks<T, Given extends PropertyKey> = Readonly<
 export interface RuleDeclarations<T> {
   /**
    * Whole number, 0 by default. Raise it in each release that changes the declaration. A declaration with a lower one changes nothing in the cluster,
-   * and a dropped index or rule returns only with a higher one.
+   * and only a higher one can declare a dropped index or rule again.
    *
-   * A declaration without a schema leaves the stored shape alone. A higher version with a schema and without `derive` lifts the need for `raw`.
+   * A declaration without a schema leaves the stored shape alone. A higher version with a schema and without `derive` lets other
+   * writers write without `raw` again.
    */
   readonly version?: number | undefined;
   /**
    * Conditions that every record must meet, or their JSON from `describe`, by name. A missing field and an empty array are null. A comparison with an
-   * array must hold for every element, while `some` asks for one. All checks share the limit on the work on one record.
+   * array must hold for every element, while `some` asks for one. A check has at most 4 KiB as JSON. All checks share the limit in
+   * "Work on one record" in docs/develop/queries.md.
    */
   readonly checks?: Readonly<Record<string, RecordCondition<NoInfer<T>> | string>> | undefined;
   /** Fields that hold the key of a record that must exist, by the name of the reference; see {@link ref}. */

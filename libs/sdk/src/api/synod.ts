@@ -155,7 +155,7 @@ export interface Synod extends Collections, Stories, AsyncDisposable {
    * second connection.
    * @returns the result of `work`
    * @throws the error of `work`; {SynodError} `conflict` after too many attempts, or if conflicts use up the time limit; `unavailable` if a
-   * slow function does; `failed-precondition` if `work` returns while its reads still run, or writes past the transaction. Nothing was
+   * slow function does; `failed-precondition` if `work` returns while its reads still run, or writes outside the transaction. Nothing was
    * written in these cases. After `outcome-unknown`, all writes may have taken effect, or none.
    * @example
    * ```ts

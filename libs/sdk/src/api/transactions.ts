@@ -59,7 +59,7 @@ export interface Snapshot {
    * A commit checks up to 100 ranges. Beyond that, the SDK merges the nearest ones, and a write between them is a conflict too. Ranges merge
    * only within one collection, one queue, or one prefix that the user may read. A transaction that writes, and scans over 100 of those,
    * fails with `invalid-argument`.
-   * @param range range or prefix; all keys by default
+   * @param range range or prefix. For all keys, leave it out or pass `{}`; `undefined` is refused.
    */
   entries(range?: KeyRange | Bytes, options?: ListOptions & { readonly keysOnly?: false }): Entries<KeyValue>;
   /** Yields the keys of a range. With `keysOnly`, their values are not read. */
@@ -188,7 +188,7 @@ export interface Transaction extends Snapshot {
    */
   cancel(queue: string, id: string): Promise<boolean>;
   /**
-   * Runs work that writes past the transaction on purpose. Without this call, the connection refuses such writes while the function runs.
+   * Runs work that writes outside the transaction on purpose. Without this call, the connection refuses such writes while the function runs.
    * They take effect at once, repeat with each run, and stay if the transaction fails. If they change something that the transaction has
    * read, it fails with `failed-precondition` after the first run.
    * @example
@@ -211,8 +211,8 @@ export interface TransactionOptions extends CallOptions {
    * only the last value that a shared commit gives a key.
    *
    * Each transaction keeps its own sizes, time limit and signal, and gets its result only after the commit. If one throws or ends before the
-   * commit is sent, the others commit without it. An unknown outcome is unknown for all that have written. A transaction commits alone in
-   * these cases:
+   * commit is sent, the others commit without it. An unknown outcome is unknown for all that have written. A transaction waits for a turn of
+   * its own in these cases:
    *
    * - Its function spends over 20 ms on other things than reads, or awaits another waiting transaction.
    * - It uses over 2,048 keys, records and index entries, 512 KiB, or 50 ranges. A key that is read and written counts twice.
