@@ -17,23 +17,25 @@ import { checkNoNamespace, type EndpointOptions, withClient, withEndpoints, with
 type SaveOptions = EndpointOptions & Partial<FolderOptions> & { readonly storeOnly?: boolean; readonly json?: boolean };
 
 const SAVE_HELP = `
-If one change was acknowledged before another began, no backup has the second without the first. A backup holds all namespaces, so the
-command refuses to run while SYNOD_NAMESPACE is set. After an interruption, start again with an empty folder.
+If one change was acknowledged before another began, no backup has the second without the first. A
+backup holds all namespaces, so the command refuses to run while SYNOD_NAMESPACE is set. After an
+interruption, start again with an empty folder.
 
 Examples:
   synod backup save /mnt/vault/monday
   synod backup save s3://vault/monday --store-only`;
 
 const RESTORE_HELP = `
-Start your applications only afterwards. If a client writes a key before the restore does, its value stays, and the exit code is 1.
-Connections to the saved cluster cannot continue with the new one. The restore writes the users, but does not turn on authentication.
-After --allow-missing-shards, records may lack their parents; "synod collection check" finds them.
+Start your applications only afterwards. If a client writes a key before the restore does, its value
+stays, and the exit code is 1. The new cluster refuses clients that had connected to the old one, so
+restart them. The restore writes the users, but does not turn on authentication. After
+--allow-missing-shards, records may lack their parents; "synod collection check" finds them.
 
 The restore checks all files before its first write, and needs room in TMPDIR meanwhile:
-  - Up to about 400,000 changes, for the changes. It keeps the full backup there too if that takes at most a tenth of the free space,
-    and otherwise reads it twice.
-  - With more changes, for the full backup and twice the changes.
-  - With --collection, only for that collection.
+  - Up to about 400,000 changes since the full backup: for these changes. It keeps the full backup
+    there too if that takes at most a tenth of the free space, and otherwise reads it twice.
+  - With more changes: for the full backup and twice the changes.
+  - With --collection: only for that collection.
 
 Examples:
   synod backup restore /mnt/vault/monday --endpoints new1:2379

@@ -33,20 +33,29 @@ type FollowOptions = EndpointOptions & {
 };
 
 const HELP = `
-The follower waits for its cluster, and continues where an earlier one has stopped. A disaster loses at most the changes of one interval.
-It exits with 0 when it is stopped. It exits with 1 if it cannot save its last changes within 10 s then, or if the place refuses the
-very first listing, as with wrong keys.
+The follower waits for its cluster, and continues where an earlier one has stopped. A disaster loses
+at most the changes of one interval. It exits with 0 when it is stopped. It exits with 1 if it then
+cannot save its last changes within 10 s, or if the place refuses the very first listing, as with
+wrong access keys.
 
-Gaps: the follower logs GAP and saves a new full backup after a pause beyond the retention time, if the history of the coordination keys
-was compacted beyond the saved changes, or if over 64 MiB of their changes have no known time. Only the consensus leader knows these
-times, for its last 100,000 writes.
+The follower reports its progress to the cluster, which needs the permission --operate. Without it,
+the follower warns and goes on, but fails with --take-turns.
 
-Bad files: at its start, the follower reads all files of the latest moment. Then it checks every twelve intervals that they still exist.
-It notices changed bytes only when it merges or removes files. It replaces a bad full backup with a new one. For a bad segment, it saves
-the changes again if the cluster still has them, and otherwise a full backup.
+Gaps: the follower logs GAP and saves a new full backup in three cases:
+  - It has paused for longer than the retention time.
+  - The history of the coordination keys was compacted beyond the saved changes.
+  - Over 64 MiB of changes to coordination keys have no known time. Only the consensus leader knows
+    these times, for its last 100,000 writes.
 
-Space: --keep removes a full backup only after a later one was read without a fault. Small segments are merged into files of up to an
-hour or 8 MiB, unless the follower may not delete. Merging loses no moment, and a restore may run meanwhile.
+Bad files: at its start, the follower reads all files of the latest moment. Then it checks every
+twelve intervals that they still exist. It notices changed bytes only when it merges or removes
+files. It replaces a bad full backup with a new one. For a bad segment, it saves the changes again
+if the cluster still has them, and otherwise a full backup.
+
+Space: --keep removes a full backup only after a later one was read without a fault. Small segments
+are merged into files of up to an hour or 8 MiB, unless the follower may not delete. Merging loses
+no moment, and a restore may run meanwhile. A drop of an index, a collection or a namespace takes
+almost no space, and earlier moments stay restorable.
 
 Examples:
   synod backup follow s3://vault/main --keep 7d

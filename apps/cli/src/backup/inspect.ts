@@ -12,10 +12,12 @@ interface StatusOptions {
 }
 
 const STATUS_HELP = `
-A moment counts if its files exist, and those of the full backup have their sizes. Only "synod backup verify" reads every byte.
-The exit code is 1 if no moment can be restored, and with --max-lag also if the latest changes follow a gap. An idle store lags by up to
-a minute. Moments with the store alone ("storeOnly" in JSON) can be restored only with --store-only or --collection.
-From 5,000 files on, the command examines only the time since the latest full backup ("uncheckedFrom" in JSON), unless you pass --all.
+A moment counts if its files exist, and those of the full backup have their sizes. Only "synod
+backup verify" reads every byte. The exit code is 1 if no moment can be restored, and with --max-lag
+also if the latest changes follow a gap. An idle store lags by up to a minute. Moments that have
+only the sharded store ("storeOnly" in JSON) can be restored only with --store-only or --collection.
+From 5,000 files on, the command examines only the time since the latest full backup
+("uncheckedFrom" in JSON), unless you pass --all.
 
 Example: synod backup status s3://vault/main --max-lag 5m`;
 

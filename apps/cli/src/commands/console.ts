@@ -21,21 +21,33 @@ interface ConsoleOptions {
 
 const HELP = `
 In a secure cluster, the console reads only ca.pem and nodes/console.*, and calls the services as
-the visitor. It keeps the visitor's password in memory for the session: until 30 idle minutes, or 12
-hours. Without TLS, the logs and errors of jobs with code or files need the key in the printed link.
+the visitor. It keeps the visitor's password in memory during the session, which ends after 30 idle
+minutes, or after 12 hours. It holds 64 sessions, 8 for one user. Without TLS, the logs and errors
+of jobs with code or files need the key in the printed link.
 
 A visitor needs:
   any user     for nodes, health, the ring, moves, and their own calls in Top and Traces
   read         for keys, locks, records and related collections, their sizes and their location;
                for a quota, on the whole namespace
   read, write  to edit a key or a record; for a record, also read on its parents
-  these two    on synod/queues/ and synod/schedules/, for queues and schedules
+  read, write  on synod/queues/ and synod/schedules/, for queues and schedules
   --jobs       for their own jobs
   --operate    for all jobs, Top, Usage and Traces; findings, measurements, overloads, transactions
                in doubt, kill and pause; and for hot keys that they may read
   role root    for logs, watches, all leases, and findings about logs, settings and roles
 
-In the page, the keys 1 to 9 open the first nine pages, and / goes to the search field.
+The doctor's problems turn the line at the top amber, but most of its warnings leave it green.
+Without --operate you cannot see an overload, so the line is grey instead of green.
+
+The doctor runs every 30 s while the Overview is open. The page Usage measures at most once a minute
+by itself, because that can cost the nodes seconds of processor time. Hot keys are a sample of the
+last 5 to 10 s.
+
+The editors take values of up to 16 KiB and records of up to 48 KiB, and keep their TTL. "Save raw"
+skips the collection's shape, but not its checks and references. If a change gets no answer, you can
+send it again: an unchanged message is enqueued once, and "Run now" starts one run.
+
+The keys 1 to 9 open the first nine pages, and / goes to the search field, where \\xNN is one byte.
 "Find by" reads a text as its field's type. If the collection's shape gives none, the form decides:
 7, 7n, true, null, a date in UTC such as 2030-01-31T12:00Z, or else a text.
 

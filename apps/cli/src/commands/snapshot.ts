@@ -53,15 +53,17 @@ interface RestoreOptions {
 }
 
 const SAVE_HELP = `
-If the cluster checks users, saving needs the role root. A majority must confirm that the member has all writes.
+If the cluster checks users, saving needs the role root. A majority must confirm that the member has
+all writes, unless you pass --allow-stale or --data-dir.
 
 Examples:
   synod snapshot save coordination.snapshot
   synod snapshot save last.snapshot --data-dir /var/lib/synod/consensus-3`;
 
 const RESTORE_HELP = `
-For members on other machines, give --members the names of their --initial-cluster, and move each folder to its machine. Use each folder
-only once. If no client has written since the snapshot, --bump-revision 0 keeps the revision and the history.
+For members on other machines, give --members the names of their --initial-cluster, and move each
+folder to its machine. Use each folder only once. If no client has written since the snapshot,
+--bump-revision 0 keeps the revision and the history.
 
 Examples:
   synod snapshot restore coordination.snapshot --data restored

@@ -10,7 +10,8 @@ interface TraceOptions extends EndpointOptions {
 
 const HELP = `
 Any consensus member gathers a trace, even without a majority. With the permission --operate you see
-all steps, and otherwise those of your own calls. Several calls may share an id, and a job keeps the
+all steps, and otherwise those of your own calls. An id has up to 64 letters, digits, - and _; Synod
+converts any other text, always in the same way. Several calls may share an id, and a job keeps the
 id of the call that submitted it.
 
 Work that several calls share appears in the trace of each. The leader records the votes, so their
@@ -22,7 +23,8 @@ call, and then a proposal with a higher ballot. A node that finishes the transac
 coordinator does not know its id.
 
 Each node also logs its steps at the level info, with "traceId", "step" and "durationMs". It keeps
-the newest 10,000 in memory, and drops steps beyond 500 a second or 2,000 for one id.
+the newest 10,000 in memory, and drops steps beyond 500 a second or 2,000 for one id. With
+--log-level warn, it logs no steps but still keeps them.
 
 The sentence of a step may change. A program should read its "name", and its "attributes", which
 begin with "synod.":
@@ -52,7 +54,7 @@ export function traceCommand(): Command {
     )
     .argument('<id>', 'trace id')
     .option('--full', 'also show the calls that a job makes to other services')
-    .option('--json', 'print the story as one JSON object')
+    .option('--json', 'print the trace as one JSON object')
     .addHelpText('after', HELP)
     .action(async (id: string, options: TraceOptions) => {
       const story = await withClient(options, (client) => client.story(id, { inFull: options.full === true }));

@@ -47,13 +47,20 @@ import { announceReady, announceStart, type ReadyCluster } from '../up-report';
 const READY_MS = 120_000;
 
 const HELP = `
-The first start fixes the counts and ports in cluster.json, and a later start refuses flags that differ. --bind holds for one start.
---secure keeps its certificates in certs/ of --data, and renews them at a start within 30 days of their end.
-Ctrl-C or SIGTERM stops all nodes within 5 s. With --single, a crash loses nothing, but a lost disk loses everything.
-The first start of a newer release upgrades the folder, and no earlier release opens it afterwards.
+The first start fixes the counts and ports in cluster.json, and a later start refuses flags that
+differ. --bind holds only for one start. The first start of a newer release upgrades the folder, and
+no earlier release opens it afterwards.
 
-SYNOD_MEMORY_MB sets the memory that the nodes divide, and SYNOD_CACHE_SIZE, such as 4GiB, the cache of each storage node.
-Each worker plans with the share of all workers, so together they can exceed it.
+If the output is not a terminal, the command prints one line of JSON when the cluster is ready. It
+has the addresses of the nodes, and the console's link as "consoleLink". Ctrl-C or SIGTERM stops all
+nodes within 5 s.
+
+--secure keeps its certificates in certs/ of --data, and renews them at a start within 30 days of
+their expiry. With --single, a crash loses nothing, but a lost disk loses everything.
+
+SYNOD_MEMORY_MB sets the memory that the nodes divide, and SYNOD_CACHE_SIZE, such as 4GiB, the cache
+of each storage node. Each worker may use all the memory that is meant for workers, so together they
+can exceed it.
 
 Examples:
   synod up --single

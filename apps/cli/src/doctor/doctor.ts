@@ -26,6 +26,9 @@ Outside "synod up", it notices dead coordinators, masters and workers only when 
 tells machines apart by the hosts that nodes advertise, so it cannot see that two containers share
 one. It examines queues only while all storage nodes are ready.
 
+It warns of a clock that is 3 s off. A short stall causes a few refused requests, so it reports an
+overload only from 100 refusals on, or if they last for 5 s.
+
 Examples:
   synod doctor
   synod doctor --endpoints m1:2379,m2:2379,m3:2379 --report report.json`;

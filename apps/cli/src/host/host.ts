@@ -17,7 +17,8 @@ const READY_POLL_MS = 500;
 const WRONG_SETTING = 2;
 
 const HELP = `
-In the file of --config, a section takes the flags of one service in camelCase. Flags of this command take precedence over the file:
+In the file of --config, a section takes the flags of one service in camelCase. Flags of this
+command take precedence over the file:
   hosts: [m1, m2, m3]
   host: m1
   dataDir: /var/lib/synod
@@ -26,17 +27,30 @@ In the file of --config, a section takes the flags of one service in camelCase. 
   mapreduce-worker:
     slots: 4
 
-The nodes log to standard error. To restart one node, as after a change of its section, send it SIGTERM: pkill -f 'node-id storage-shard-'
+A wrong line ends the command with exit code 2. The nodes log to standard error. To restart one
+node, as after a change of its section, send it SIGTERM:
+  pkill -f 'node-id storage-shard-'
 
-For a new cluster with five consensus members, give all machines --members 5. To add a member later, run "synod member add", and start
-its machine with the higher --members and --join. Give both flags to the other machines at their next start.
+The nodes divide the machine's memory, or SYNOD_MEMORY_MB. A storage node gets 1,024 MiB, a member
+512, a coordinator or master 256, and the system 384; on a small machine, these shares shrink. The
+worker gets the rest, up to 4,224 MiB. Worker and storage node each get half of any further memory.
 
---backup runs "synod backup follow PLACE --take-turns", and restarts it if it ends. Its lines in the log begin with "backup:".
-  - In a secure cluster, --certs-dir needs the key of the user root, or of a user "backup" with the role root.
+If --hosts has only one machine, the scratch data of pipelines lies in scratch/ of --data-dir.
+
+For a new cluster with five consensus members, give all machines --members 5. To add a member later,
+run "synod member add", and start its machine with the higher --members and --join. Give both flags
+to the other machines at their next start.
+
+--backup runs "synod backup follow PLACE --take-turns", and restarts it if it ends. Its lines in the
+log begin with "backup:".
+  - In a secure cluster, --certs-dir needs the key of the user root, or of a user "backup" with the
+    role root.
   - Spell the place alike on all machines, or each spelling gets a follower of its own.
   - If the following machine stops, another continues within 10 s; after a crash, within 40 s.
-  - If the folder is not shared, the next machine begins with a full backup. "synod status" names the machine with the latest moment.
-  - A follower keeps its turn while the place fails. If only its machine cannot reach the place, restart that machine without --backup.
+  - If the folder is not shared, the next machine begins with a full backup. "synod status" names
+    the machine with the latest moment.
+  - If the place fails, the follower tries again, and no other takes over. If only its machine
+    cannot reach the place, restart that machine without --backup.
 
 Examples:
   synod host --hosts m1,m2,m3 --host m1 --certs-dir certs --data-dir data

@@ -22,9 +22,17 @@ import { layoutOf, machineOf, machinesOf, nodesAt } from './node-hosts';
 import { repeated } from './repeated';
 
 const HELP = `
-Each holder needs ca.pem and its own nodes/ID.* or users/NAME.*, under the same relative paths. No holder needs ca.key.
-"create --hosts" and "add host" collect the files of each machine in hosts/HOST/, and later commands keep those folders current.
-Nodes use new files within a second. An old certificate stays valid until it expires, or until "retire" removes its authority.
+Each holder needs ca.pem and its own nodes/ID.* or users/NAME.*, under the same relative paths. No
+holder needs ca.key. "create --hosts" and "add host" collect the files of each machine in
+hosts/HOST/, and later commands keep those folders current. Nodes use new files within a second. An
+old certificate stays valid until it expires, or until "retire" removes its authority.
+
+A certificate names a node's service and id, so no user can act as a node. Peer ports admit only
+nodes of the same service. A stolen key exposes:
+  ca.key, consensus               everything
+  storage-shard, txn-coordinator  the whole store, and the tokens that clients send to the thief
+  mapreduce-master                the same, and all workers
+  mapreduce-worker                the code, data, tokens and results of later jobs
 
 Examples:
   synod certs create --hosts m1,m2,m3

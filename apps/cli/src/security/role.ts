@@ -21,14 +21,17 @@ import {
 type RoleOptions = ChangeOptions & RightOptions & { readonly readAll?: boolean; readonly writeAll?: boolean };
 
 const HELP = `
-"add", "grant" and "revoke" print what the role may do afterwards. They check all permissions first, and then apply them one by one.
-After an interruption, "synod role list" shows how far a command came.
+"add", "grant" and "revoke" print what the role may do afterwards. They check all permissions first,
+and then apply them one by one. After an interruption, "synod role list" shows how far a command
+came.
 
-  - Permissions add up, so "revoke" fails and changes nothing if a wider permission still covers the revoked one.
+  - Permissions add up, so "revoke" fails and changes nothing if a wider permission still covers the
+    revoked one.
   - Keys, collections and queues lie in the namespace of --namespace, or else of SYNOD_NAMESPACE.
   - Only --coordination, and --namespace alone, give coordination keys.
-  - --jobs and --operate hold for the whole cluster. With them, --namespace needs a flag that names a part of the namespace.
-  - A read of the past needs today's permissions.
+  - --jobs and --operate hold for the whole cluster. With them, --namespace needs a flag that names
+    a part of the namespace.
+  - A read of old values needs the present permissions.
 
 Examples:
   synod role add shop --collection orders --queue mails --read prices/

@@ -12,8 +12,9 @@ Example: export SYNOD_TOKEN=$(synod token --user alice)
 
 Other gRPC clients send the token in the header "token". It takes precedence over a certificate.
 
-A token ends five minutes after its last use (--auth-token-ttl of the members), so a long-running program needs a password or a certificate.
-An open call at the store or a master counts as a use, and ends with the token. A watch of coordination keys and a tunnel outlast its expiry.`,
+A token ends five minutes after its last use (--auth-token-ttl of the members), so a long-running
+program needs a password or a certificate. An open call at the store or a master counts as a use,
+and ends when the token does. A watch of coordination keys and a tunnel outlast its expiry.`,
     )
     .action(printToken);
 }

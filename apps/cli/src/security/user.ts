@@ -17,8 +17,9 @@ interface AddOptions extends ChangeOptions {
 }
 
 const HELP = `
-A password has at most 72 bytes. "revoke" fails if another role of the user gives one of the same permissions, unless you pass --keep-shared.
-If you reuse the name of a removed user, that user's certificates work again.
+A password has at most 72 bytes. "revoke" fails if another role of the user gives one of the same
+permissions, unless you pass --keep-shared. If you reuse the name of a removed user, that user's
+certificates work again.
 
 Examples:
   synod user add alice --role shop

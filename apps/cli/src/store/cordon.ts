@@ -22,12 +22,12 @@ const NAMES = [
 const HELP = `
 The command fails after 20 s if no other node can take over. It refuses to cordon the last running
 member or storage node. A cordon outlasts restarts. A cordoned node still leads if no other can, and
-masters and workers are not affected. Like an election, the move of the oracle may advance the
-cluster's time by up to 3 s.`;
+masters and workers are not affected. Like an election, a move of the consensus leader may advance
+the cluster's time by up to 3 s.`;
 
 export function cordonCommand(): Command {
   return withEndpoints(new Command('cordon'))
-    .description("Take the oracle, the shards' leaders and the callers off nodes or machines, without moving data.")
+    .description('Move leaders and clients away from nodes or machines, without moving data.')
     .argument(...NAMES)
     .option('--no-wait', 'return before the leaderships have moved')
     .addHelpText('after', HELP)

@@ -17,7 +17,7 @@ import { haltOf, MoveProgress, summarizeMoves } from './move-progress';
 import { splitsOf, splitText } from './splits/split-progress';
 
 const HELP = `
-A move is cancelled if its receiver stops, drains or runs full. A pause also holds back splits. It
+A move is cancelled if its receiver stops, drains or runs full. A pause also delays splits. It
 does not keep a busy node from handing over leaderships, because that copies no data.
 
 Examples:

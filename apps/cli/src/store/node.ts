@@ -31,7 +31,7 @@ interface LocalOptions extends MovingOptions {
 const HELP = `
 "add" prints the plan as it stands when the node joins. With more than four nodes, the cluster may
 then choose other shards, and the command names the difference. It waits for the splits that the
-node causes, but not for the grace time before them.
+node causes at once, but not for those that begin only after the grace time.
 
 Examples:
   synod node drain storage-shard-1

@@ -39,9 +39,16 @@ const HELP = `
 A change needs no restart. The grace time starts again when the consensus members elect a leader,
 and stands still while most storage nodes are down.
 
-With more nodes than replicas, the default split size follows the data for each node: 512 MiB up to
-1.5 GiB of data, 1 GiB up to 3 GiB, 2 GiB up to 6 GiB, and 4 GiB above. A size or load that you set
-holds for any number of nodes.
+With more nodes than replicas, the default split size depends on the size of all shards, divided by
+the number of nodes:
+  up to 1.5 GiB  512 MiB
+  up to 3 GiB    1 GiB
+  up to 6 GiB    2 GiB
+  more           4 GiB
+
+Otherwise it is 4 GiB. With the default, a split may be delayed until its shard has 16 GiB; at the
+default move rate, such a replica takes about nine minutes to copy. A size or load that you set
+holds at once, for any number of nodes.
 
 Examples:
   synod settings

@@ -17,11 +17,17 @@ type Definitions = ReadonlyMap<string, Definition>;
 
 const HELP = `
 A span of collections reads: orders byName ["ad"]… – orders key [40]…. That is the collection, index
-and values at which the shard begins, and then those of the next shard. "…" marks the mere beginning
-of a value. An index appears as a number, such as #1, if its definition cannot be read.
+and values at which the shard begins, and then those of the next shard. "…" means that only the
+beginning of a value is given. An index appears as a number, such as #1, if its definition cannot be
+read.
 
 Sizes are those of one replica, uncompressed, with old versions and deleted rows. So a shard shrinks
-only some time after its split. A load below 100 operations a second is left out, and is 0 in JSON.`;
+only some time after its split. A load below 100 operations a second is left out, and is 0 in JSON.
+
+Once there are more storage nodes than replicas, --shards auto halves the hashed shards until each
+node has at least one and a half: 8 shards for four or five nodes, and 16 for up to ten. A node that
+is down still counts during the grace time. A hashed shard splits for load only if it also carries a
+quarter more than a node's even share.`;
 
 export function shardsCommand(): Command {
   return viewCommand('shards', 'Show the span, replicas, leader, size and load of each shard.')

@@ -63,18 +63,21 @@ A killed node counts as running for up to 10 s. A shard has "no leader" only if 
 One that gave "no answer" within 3 s may be slow, cut off or down; in JSON, it is "unanswered".
 
 --check has each leader take a timestamp and log a command that changes no key. This needs only a
-login. A shard fails if that takes over 5 s, and all probes end within 15 s. A clock is wrong if it
-is over a minute off.
+login. A shard fails if that takes over 5 s, or if it has not been probed after 15 s.
+
+A clock is wrong if it is over a minute off. A node is sick if it falls silent for a second twice
+within 15 s or three times within 2 minutes, or if it loses about 5 % of its packets. One restart
+does not make it sick.
 
 The age of a followed backup can reach a minute in an idle store. A new follower is behind until its
-first full backup is complete, and one that finds a bad file stands still until it has repaired the
-folder. The cluster remembers 16 places, and every user can read their names. Equal paths on
+first full backup is complete. If a follower finds a bad file, the age grows until it has repaired
+the folder. The cluster remembers 16 places, and every user can read their names. Equal paths on
 different machines count as one place.
 
 Lists in JSON:
   problems, hints  sentences
   unwritable       shards that have failed --check, each with its "reason"
-  sickMachines     machines that lose packets, stall, or come and go
+  sickMachines     machines that lose packets, stall, or keep disappearing
   brokenLinks      links, each with its two "ends" and the relays in "via"
   backups          "kind", "place", "host", "behind"; with a moment, "momentMs" and "ageMs"
 

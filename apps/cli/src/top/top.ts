@@ -51,11 +51,16 @@ transaction appears as "list" and "get". Watches over plain gRPC and the dispatc
 appear as "synod storage" or "synod coordinator".
 
 A node keeps about 500 rows for each period, and folds the smallest into (others), which is null in
-JSON. Its figures begin anew when it restarts. Locks, coordination keys, the functions of jobs, and
-errors that only a client or a coordinator sees do not appear.
+JSON. The minute advances in steps of ten seconds, and the hour in steps of five minutes;
+"coveredMs" is the time covered. A node's figures begin anew when it restarts. Locks, coordination
+keys, the functions of jobs, and errors that only a client or a coordinator sees do not appear.
 
 --slow shows a sample: in one minute, a node logs at most 5 slow queries for one caller and shape,
 30 for one user, and 60 in all.
+
+A node logs "repeated conflicts" if a transaction still conflicts in about its fifth attempt. It
+also does so if a caller meets ten conflicts on the same data within ten seconds, in at least a
+tenth of those calls. The line appears at most once a minute for one caller and its data.
 
 Examples:
   synod top --by user --last hour
