@@ -1,10 +1,15 @@
 // The rows of "Sizes" in docs/reference/limits.md. Each number comes from the constant that the product enforces; write none by hand.
 import { sizeText } from '../../apps/cli/src/units';
+import * as passwords from '../../apps/consensus/src/auth/passwords';
 import * as quota from '../../apps/consensus/src/config/config';
 import * as members from '../../apps/consensus/src/config/settings/member';
 import * as tracing from '../../apps/consensus/src/services/trace';
+import * as nodeSocket from '../../apps/consensus/src/services/tunnel/node-socket';
+import * as relays from '../../apps/consensus/src/services/tunnel/tunnel';
 import * as keySpace from '../../apps/consensus/src/state/key-space';
 import * as requestCheck from '../../apps/consensus/src/state/request-check';
+import * as recordEditor from '../../apps/console/src/views/collections';
+import * as valueEditor from '../../apps/console/src/views/store';
 import * as jobSpec from '../../apps/mapreduce-master/src/clients/job-spec';
 import * as admission from '../../apps/mapreduce-master/src/leader/admission';
 import * as taskCounts from '../../apps/mapreduce-master/src/planning/sizes';
@@ -17,7 +22,9 @@ import * as servedQueries from '../../apps/txn-coordinator/src/store/queries';
 import * as requestIds from '../../apps/txn-coordinator/src/store/request-ids';
 import * as thin from '../../apps/txn-coordinator/src/thin-transactions';
 import * as slots from '../../libs/algorithms/consistent-hashing/src/slot';
+import * as history from '../../libs/algorithms/mapreduce/src/scheduler/history';
 import * as password from '../../libs/cluster/access/src/password';
+import * as tokens from '../../libs/cluster/access/src/user-cache';
 import * as initialShards from '../../libs/cluster/metadata/src/initial-shards';
 import * as quotas from '../../libs/cluster/metadata/src/store/quota-records';
 import * as splits from '../../libs/cluster/metadata/src/store/split-orders';
@@ -34,6 +41,7 @@ import * as parquet from '../../libs/jobs/engine/src/input/parquet/chunks';
 import * as parts from '../../libs/jobs/engine/src/manifest/part-names';
 import * as steps from '../../libs/jobs/engine/src/pipeline/plan/builder';
 import * as stages from '../../libs/jobs/engine/src/pipeline/plan/planner';
+import * as params from '../../libs/jobs/engine/src/settings/params';
 import * as jobSettings from '../../libs/jobs/engine/src/settings/settings';
 import * as sqlTypes from '../../libs/jobs/engine/src/sql/types/sql-type';
 import * as sideFiles from '../../libs/jobs/engine/src/user/packed-files';
@@ -65,6 +73,9 @@ import * as tuple from '../../libs/models/records/src/tuple';
 import * as store from '../../libs/network/messages/src/limits';
 import * as methods from '../../libs/network/messages/src/methods/client-methods';
 import * as namespaces from '../../libs/network/messages/src/namespaces/namespace';
+import * as servedMethod from '../../libs/network/rpc/src/server/served-method';
+import * as tlsMaterial from '../../libs/network/rpc/src/tls/tls-material';
+import * as tlsServer from '../../libs/network/rpc/src/tls/tls-server';
 import * as origin from '../../libs/runtime/src/network/origin';
 import * as pageOptions from '../../libs/sdk/src/collections/options';
 import * as ids from '../../libs/sdk/src/queues/names';
@@ -118,6 +129,7 @@ const COLLECTIONS: Limit[] = [
   ['stored fields in one index entry', bytes(copies.COPY_BYTES_MAX.entry)],
   ['stored fields in all entries of one record in an index', bytes(copies.COPY_BYTES_MAX.record)],
   ['checks of a collection, and also its references', count(rules.RULES_MAX)],
+  ['check, as JSON', bytes(indexOptions.WHERE_BYTES_MAX)],
   [
     'stored shape of a schema',
     `${bytes(shapes.SHAPE_BYTES_MAX)}, ${count(shapes.SCHEMAS_MAX)} schemas, ${shapes.SHAPE_DEPTH_MAX} levels`,
@@ -193,6 +205,7 @@ const QUEUES: Limit[] = [
 const JOBS: Limit[] = [
   ['bundled code', bytes(bundle.BUNDLE_BYTES_MAX)],
   ['side files of a job', bytes(sideFiles.SIDE_FILES_BYTES_MAX)],
+  ['parameter, as JSON', bytes(params.DATA_LENGTH_MAX)],
   ['named inputs', count(jobSpec.INPUTS_MAX)],
   ['paths or patterns of an input', count(jobSpec.GLOBS_MAX)],
   ['files that one pattern matches', count(files.FILES_MAX)],
@@ -210,6 +223,10 @@ const JOBS: Limit[] = [
   ['digits of a decimal column', `${columns.PRECISION_MAX}; in SQL ${sqlTypes.SQL_DIGITS_MAX}`],
   ['unfinished jobs of a cluster', count(admission.JOBS_MAX)],
   ['unfinished pipelines of a cluster', count(admission.PIPELINES_MAX)],
+  [
+    'finished jobs that the masters remember; older ones are forgotten',
+    `${count(history.HISTORY_JOBS_MAX)} and ${bytes(history.HISTORY_BYTES_MAX)}`,
+  ],
 ];
 
 const GRPC: Limit[] = [
@@ -267,6 +284,32 @@ const CLUSTER: Limit[] = [
   ['new password', bytes(password.PASSWORD_BYTES_MAX)],
 ];
 
+const CONNECTIONS: Limit[] = [
+  ['duration of a TLS handshake', seconds(tlsMaterial.HANDSHAKE_MS)],
+  ['unfinished handshakes of a port; the host with the most loses its oldest', count(tlsServer.HANDSHAKES_MAX)],
+  [
+    'etcd request that is decoded before its caller is checked; a larger one waits',
+    bytes(servedMethod.UNIDENTIFIED_BYTES_MAX),
+  ],
+  [
+    'password checks of a member, shared fairly between hosts',
+    `${passwords.HASHING_MAX} at once, ${passwords.WAITING_MAX} waiting`,
+  ],
+  [
+    'lookups of unknown tokens at a node',
+    `${count(tokens.FIRST_LOOKUPS_MAX)} at once, ${tokens.FIRST_LOOKUPS_PER_HOST_MAX} for one host`,
+  ],
+  ['relays of a member', `${count(relays.RELAYS_MAX)}, and 1/${relays.FILES_DIVISOR} of \`ulimit -n\``],
+  ['relays of one client', `${count(relays.CLIENT_RELAYS_MAX)}, and half of the member's`],
+  ['time for a relay to connect', seconds(nodeSocket.CONNECT_US / 1_000)],
+  ['silence in a relay, after which it is closed', seconds(relays.IDLE_US / 1_000)],
+];
+
+const CONSOLE: Limit[] = [
+  ['value that can be edited', bytes(valueEditor.SHOWN_BYTES.chosen)],
+  ['record that can be edited, with its indentation', bytes(recordEditor.DRAFT_BYTES_MAX)],
+];
+
 const TRACES: Limit[] = [
   [
     'new steps in one process',
@@ -292,5 +335,7 @@ export const LIMITS: Readonly<Record<string, readonly Limit[]>> = {
   'Plain gRPC at one coordinator': COORDINATOR,
   'Coordination store': COORDINATION,
   Cluster: CLUSTER,
+  'Connections and logins': CONNECTIONS,
+  Console: CONSOLE,
   Traces: TRACES,
 };

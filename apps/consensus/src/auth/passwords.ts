@@ -8,9 +8,9 @@ import { FairQueue } from './fair-queue';
  * Maximum number of password hashes computed concurrently. Hashing shares Node's thread pool with disk I/O, so a higher limit would delay
  * log writes.
  */
-const HASHING_MAX = 2;
+export const HASHING_MAX = 2;
 /** Maximum number of requests that wait for a password hash. */
-const WAITING_MAX = 64;
+export const WAITING_MAX = 64;
 
 /**
  * Hashes and verifies passwords with bcrypt. etcd uses the same hash format, so passwords stay valid when a snapshot moves between etcd and

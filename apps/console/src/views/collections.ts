@@ -32,7 +32,7 @@ const COLUMNS_MAX = 30;
 const CELL_CHARACTERS = 120;
 const RECORD_SHOWN_BYTES = 65_536;
 /** Size of the editor's text. Quoting at most doubles the text, which then still fits the body of a call. */
-const DRAFT_BYTES_MAX = 48 << 10;
+export const DRAFT_BYTES_MAX = 48 << 10;
 export const FORM_FIELDS: OptionWords = { scan: 'tick "Allow a scan"', index: (name) => `choose the index ${name}` };
 
 export async function listRecords(synod: Client, request: RequestOf<'records'>): Promise<ResultOf<'records'>> {

@@ -14,7 +14,7 @@ import { askEachNode } from './each-node';
 const STORAGE = serviceDefinition('synod.storage.v1.Storage');
 
 /** Maximum number of bytes shown per value: `listed` for a value in a list, and `chosen` for the value that the user has selected. */
-const SHOWN_BYTES = { listed: 120, chosen: 16_384 };
+export const SHOWN_BYTES = { listed: 120, chosen: 16_384 };
 const HOT_KEYS_MAX = 10;
 
 /** Returns a reader of the keys of the client's namespace. */

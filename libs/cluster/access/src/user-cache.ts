@@ -16,12 +16,12 @@ const UNUSED_LOOKUPS = 4;
 /** Maximum number of cached credentials. Token length is also limited, so the cache keys use at most 40 MiB. */
 const ENTRIES_MAX = 10_000;
 /** Maximum number of concurrent lookups of unknown credentials. */
-const FIRST_LOOKUPS_MAX = 256;
+export const FIRST_LOOKUPS_MAX = 256;
 /**
  * Maximum number of concurrent lookups of unknown credentials per host. Prevents a host that guesses tokens from using all of
  * `FIRST_LOOKUPS_MAX`.
  */
-const FIRST_LOOKUPS_PER_HOST_MAX = 32;
+export const FIRST_LOOKUPS_PER_HOST_MAX = 32;
 
 interface Entry {
   readonly user: User;

@@ -6,7 +6,7 @@ import { hostNames, isLoopback, parseAddress } from '@synod/rpc';
 import { SynodError, type Timers } from '@synod/runtime';
 
 /** Time limit for connecting to a node. The operating system would try for minutes. */
-const CONNECT_US = 3_000_000;
+export const CONNECT_US = 3_000_000;
 
 interface NodeDial {
   readonly timers: Timers;

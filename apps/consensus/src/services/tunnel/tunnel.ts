@@ -5,13 +5,13 @@ import { type Cancel, SynodError, type Timers, type Work } from '@synod/runtime'
 import { connectToNode } from './node-socket';
 
 /** Maximum number of relayed connections of a member. Each may hold 1 MiB for its node, and the client port's queue for its client. */
-const RELAYS_MAX = 1_024;
+export const RELAYS_MAX = 1_024;
 /** Maximum number of relayed connections of one client. It never gets more than half of the member's. */
-const CLIENT_RELAYS_MAX = 256;
+export const CLIENT_RELAYS_MAX = 256;
 /** Part of the open files that relays may take. */
-const FILES_DIVISOR = 16;
+export const FILES_DIVISOR = 16;
 /** Time after which a relay without a byte in either direction ends. Clients ping a quiet node every few seconds. */
-const IDLE_US = 60_000_000;
+export const IDLE_US = 60_000_000;
 
 type Requests = AsyncIterable<consensusV1.RelayRequest__Output>;
 type Responses = ResponseWriter<consensusV1.RelayResponse>;

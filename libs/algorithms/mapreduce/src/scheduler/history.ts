@@ -6,7 +6,7 @@ import type { TaskView } from './views';
 
 /** Limits on the history of finished jobs that clients can look up. The latest job is always kept. */
 export const HISTORY_JOBS_MAX = 1_000;
-const HISTORY_BYTES_MAX = 8 * 2 ** 20;
+export const HISTORY_BYTES_MAX = 8 * 2 ** 20;
 /** Maximum total number of tasks that the job history keeps in memory, at about 128 bytes each. The latest job's tasks are always kept. */
 const HISTORY_TASKS_MAX = 65_536;
 

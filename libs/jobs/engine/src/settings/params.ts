@@ -18,7 +18,7 @@ const INTEGER = /^[+-]?\d+$/;
 /** Start of a text in `FORMATS.jobParams` 2; the JSON of records follows. Release 0.5.0 refuses it, and so takes no tag for a field. */
 const TAGGED = 'tagged:';
 /** Length of the JSON of one parameter. */
-const DATA_LENGTH_MAX = 16 << 20;
+export const DATA_LENGTH_MAX = 16 << 20;
 const TAG = /"\$(?:date|bigint|bytes|buffer)"\s*:/;
 
 /** Description and parser of each type. A parser returns undefined for a text of another type. */

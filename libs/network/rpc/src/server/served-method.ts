@@ -21,7 +21,7 @@ import { OutgoingQueue } from '../outgoing-queue';
 type Definition = MethodDefinition<MessageShape, MessageShape>;
 
 /** Maximum size of a request that the server decodes before it has authenticated the caller. */
-const UNIDENTIFIED_BYTES_MAX = 4_096;
+export const UNIDENTIFIED_BYTES_MAX = 4_096;
 
 /** Serves the calls of one method. */
 export type ServeCall = (call: IncomingCall) => void;

@@ -20,7 +20,7 @@ import { load, type Loaded, type TlsFiles, versionsOf } from './tls-files';
 /** Interval between checks for changed certificate files and for connections with expired certificates. */
 const LOOK_MS = 1_000;
 /** Time limit for a client's TLS handshake. */
-const HANDSHAKE_MS = 10_000;
+export const HANDSHAKE_MS = 10_000;
 const UNTRUSTED = 'the authority of the certificate is no longer trusted';
 
 /** Certificate chain that the peer of an open connection has presented. */

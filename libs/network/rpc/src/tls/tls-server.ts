@@ -4,7 +4,7 @@ import { Handshakes } from './handshakes';
 import type { TlsMaterial } from './tls-material';
 
 /** Maximum number of unfinished handshakes on one port. Each holds a file descriptor and the buffers of OpenSSL. */
-const HANDSHAKES_MAX = 1_024;
+export const HANDSHAKES_MAX = 1_024;
 
 /**
  * Adds certificate reloading, handshake limits and client checks to a TLS server. The server must have been created with
