@@ -2,8 +2,10 @@
 import { FORMATS } from '@synod/runtime';
 import { cellsFor, jsonOf } from '../output/table/cells';
 import { Graph } from '../pipeline/plan/builder';
+import { encodeKey } from '../pipeline/rows/keys';
+import { GroupIndex } from '../pipeline/shuffles/group-index';
 import { DEFAULT_SETTINGS } from '../settings/settings';
-import { asJson, asStored, asText, asTextOrBytes } from '../values/encoding';
+import { asJson, asKey, asStored, asText, asTextOrBytes } from '../values/encoding';
 import { distinctText, valueCodec } from './shuffled-values';
 
 const LOST = "its field 'note' would be lost";
@@ -11,6 +13,7 @@ const noted = <T extends object>(value: T): T => Object.assign(value, { note: 1 
 const marked = valueCodec({ ...DEFAULT_SETTINGS, valueFormat: FORMATS.shuffledValues }).encode;
 
 it.each<[string, (value: unknown) => unknown]>([
+  ['a key of a job', asKey],
   ['text', asText],
   ['a text file', asTextOrBytes],
   ['JSON', asJson],
@@ -33,6 +36,16 @@ it('a table refuses a Date with a named field, and an array of Dates with one', 
   for (const v of [noted(new Date(0)), noted([new Date(0)])]) {
     expect(() => jsonOf({ v })).toThrow(LOST);
     expect(() => cellsFor([{ name: 'v' }])({ v })).toThrow(LOST);
+  }
+});
+
+it('a key of a pipeline must not be a Date or bytes with a named field, even if its group exists', () => {
+  const groups = new GroupIndex(encodeKey);
+  for (const key of [new Date(0), Buffer.from('a')]) {
+    expect(groups.of(key)).toBe(encodeKey(key));
+    noted(key);
+    expect(() => groups.of(key)).toThrow(LOST);
+    expect(() => encodeKey([1, key])).toThrow(LOST);
   }
 });
 

@@ -20,7 +20,7 @@ export function asKey(key: unknown): string | Uint8Array {
   if (typeof key === 'string') return key;
   // NaN stands for any text that was no number, so its group would mix unrelated records.
   if ((typeof key === 'number' && !Number.isNaN(key)) || typeof key === 'bigint') return String(key);
-  if (types.isUint8Array(key)) return key;
+  if (types.isUint8Array(key)) return bareKey(key);
   // Equal decimals are one key, whatever their scale.
   if (isDecimal(key)) return trimmed(key).toString();
   const remedy =
@@ -28,6 +28,13 @@ export function asKey(key: unknown): string | Uint8Array {
       ? '; convert it to text, or use a pipeline, which groups by Dates and tuples'
       : '';
   throw new TypeError(`emit needs a string, a number or bytes as key, not ${shown(key)}${remedy}`);
+}
+
+/** Returns bytes or a Date that serve as a key. @throws {TypeError} if they have a named field, which would be lost */
+export function bareKey<Key extends Uint8Array | Date>(key: Key): Key {
+  const surplus = surplusFieldOf(key);
+  if (surplus === undefined) return key;
+  throw new TypeError(`a key is ${shown(key)}; its field ${shown(surplus)} would be lost, so use a copy without it`);
 }
 
 export function asNumber(value: unknown): number | bigint {

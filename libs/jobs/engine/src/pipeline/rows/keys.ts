@@ -5,6 +5,7 @@ import { types } from 'node:util';
 import type { KeyPart } from '../../api/pipeline';
 import { compareAlike, compareTexts, decimalOfKey } from '../../values/compare';
 import { Decimal, isDecimal, trimmed } from '../../values/decimal';
+import { bareKey } from '../../values/encoding';
 import { shown } from '../../values/shown';
 import { DAY_MS, daysOf, MS_NANOS, nanosOf, type Time, timeAt, type TimeKind, timeKindOf } from '../../values/times';
 
@@ -48,7 +49,7 @@ function encodePart(part: unknown): string {
   if (typeof part === 'bigint' || isDecimal(part)) return encodeDecimal(Decimal.from(part));
   const kind = timeKindOf(part);
   if (kind !== undefined) return encodeTime(kind, part as Time);
-  return TYPE.bytes + Buffer.from(part as Uint8Array).toString('hex') + END;
+  return TYPE.bytes + Buffer.from(bareKey(part as Uint8Array)).toString('hex') + END;
 }
 
 function escaped(text: string): string {
@@ -74,7 +75,7 @@ function encodeDecimal(value: Decimal): string {
 function encodeTime(kind: TimeKind, time: Time): string {
   const type = TIME_TYPE[kind];
   if (kind === 'day') return encodeDouble(type, daysOf(time as Temporal.PlainDate) * DAY_MS, EXACT);
-  if (types.isDate(time)) return encodeDouble(type, time.getTime(), EXACT);
+  if (types.isDate(time)) return encodeDouble(type, bareKey(time).getTime(), EXACT);
   const nanos = nanosOf(time);
   const finer = ((nanos % MS_NANOS) + MS_NANOS) % MS_NANOS;
   const ms = Number((nanos - finer) / MS_NANOS);

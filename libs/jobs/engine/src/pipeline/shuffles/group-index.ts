@@ -1,5 +1,6 @@
 import { types } from 'node:util';
 import { isDecimal } from '../../values/decimal';
+import { bareKey } from '../../values/encoding';
 import { daysOf, nanosOf, type Time, timeKindOf } from '../../values/times';
 
 /** Node of a trie, with one level for each part of a key. */
@@ -46,14 +47,15 @@ export class GroupIndex<Group> {
 
 function below<Group>(node: Node<Group>, part: unknown): Node<Group> {
   if (typeof part !== 'object' || part === null) return child(node, part);
-  if (types.isDate(part)) return child(child(node, DATE), part.getTime());
+  if (types.isDate(part)) return child(child(node, DATE), bareKey(part).getTime());
   if (isDecimal(part)) return child(child(child(node, DECIMAL), part.scale), part.units);
   const kind = timeKindOf(part);
   if (kind !== undefined) {
     const count = kind === 'day' ? daysOf(part as Temporal.PlainDate) : nanosOf(part as Time);
     return child(child(child(node, TEMPORAL), kind), count);
   }
-  return types.isUint8Array(part) ? child(child(node, BYTES), Buffer.from(part).toString('latin1')) : child(node, part);
+  if (!types.isUint8Array(part)) return child(node, part);
+  return child(child(node, BYTES), Buffer.from(bareKey(part)).toString('latin1'));
 }
 
 function child<Group>(node: Node<Group>, edge: unknown): Node<Group> {
