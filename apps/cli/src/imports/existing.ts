@@ -57,6 +57,6 @@ export function changeRefusal(unit: Unit, first: string, count = 1): SynodError 
   const others = count > 1 ? `, and so ${count > 2 ? 'do' : 'does'} ${countText(count - 1, `more ${unit}`)}` : '';
   return new SynodError(
     'already-exists',
-    `the ${unit} ${first} exists with another value or deadline${others}; pass --keep-existing to leave such ${unit}s, or --replace to overwrite them`,
+    `the ${unit} ${first} exists with another value or expiry${others}; pass --keep-existing to leave such ${unit}s, or --replace to overwrite them`,
   );
 }

@@ -119,7 +119,7 @@ async function* withOneValueEach(lines: AsyncIterable<KeyLine>): AsyncGenerator<
     if (isNewLine && !isNewKey)
       throw new SynodError(
         'invalid-argument',
-        `the file has the key ${nameOf(line)} twice, with different values or deadlines; remove one line, or pass --keep-existing for the first or --replace for the last`,
+        `the file has the key ${nameOf(line)} twice, with different values or expiries; remove one line, or pass --keep-existing for the first or --replace for the last`,
       );
     yield line;
   }
