@@ -85,6 +85,7 @@ import * as workers from '../../libs/sdk/src/queues/work-options';
 import * as step from '../../libs/service/tracing/src/story/step';
 import * as stepBook from '../../libs/service/tracing/src/story/step-book';
 import * as story from '../../libs/service/tracing/src/story/story';
+import { PORT_BUDGET_MB } from '../../libs/service/service-kit/src/machine/memory-shares';
 
 /** Row of a table: the thing that is limited, and its largest value as text. */
 type Limit = readonly [what: string, atMost: string];
@@ -285,6 +286,10 @@ const CLUSTER: Limit[] = [
 ];
 
 const CONNECTIONS: Limit[] = [
+  ...Object.entries(PORT_BUDGET_MB).map(([service, { requests, answers }]): Limit => [
+    `requests in progress at the client port of \`${service}\`; its unread answers`,
+    `${requests} MiB; ${answers} MiB`,
+  ]),
   ['duration of a TLS handshake', seconds(tlsMaterial.HANDSHAKE_MS)],
   ['unfinished handshakes of a port; the host with the most loses its oldest', count(tlsServer.HANDSHAKES_MAX)],
   [

@@ -11,7 +11,7 @@ const WANTED_MB: Readonly<Record<Service, number>> = {
   'mapreduce-worker': 0,
 };
 /** Size of each budget of a client port, in MiB. A counted byte takes several, because a node decodes and copies its messages. */
-const PORT_BUDGET_MB: Readonly<Record<Service, { readonly requests: number; readonly answers: number }>> = {
+export const PORT_BUDGET_MB: Readonly<Record<Service, { readonly requests: number; readonly answers: number }>> = {
   consensus: { requests: 64, answers: 32 },
   'storage-shard': { requests: 64, answers: 96 },
   'txn-coordinator': { requests: 4, answers: 16 },
