@@ -1,4 +1,4 @@
-// Takes the pictures of the console that the documents show: a real cluster under load, after two of its nodes were killed.
+// Takes the picture of the console that the manual shows: a real cluster under load, after two of its nodes were killed.
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
@@ -8,7 +8,7 @@ import path from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { buildProject, WORKSPACE } from '../../tools/build/build.mjs';
 
-const PICTURES = { 'console.png': 'en', 'console.zh-CN.png': 'zh-CN' };
+const PICTURE = 'docs/operate/console.png';
 const PORT_BASE = '7379';
 /** Time between two steps of the screenshot scenario, so that the charts have some history to show. */
 const STEP_MS = 40_000;
@@ -28,13 +28,11 @@ export default async function takePictures(browser, save) {
     const synod = await connect({ endpoints: ready.consensus });
     stop.signal.addEventListener('abort', () => void synod.close());
     applyLoad(synod, stop.signal);
-    const page = await open(browser, ready.consoleLink, 'en');
+    const page = await open(browser, ready.consoleLink);
     await tellStory(page);
-    for (const [name, locale] of Object.entries(PICTURES)) {
-      const shown = await open(browser, ready.consoleLink, locale);
-      save(path.join(WORKSPACE, 'docs/operate', name), await shown.screenshot({ fullPage: true }));
-      process.stdout.write(`docs/operate/${name}\n`);
-    }
+    const shown = await open(browser, ready.consoleLink);
+    save(path.join(WORKSPACE, PICTURE), await shown.screenshot({ fullPage: true }));
+    process.stdout.write(`${PICTURE}\n`);
   } finally {
     stop.abort();
     up.kill();
@@ -43,8 +41,8 @@ export default async function takePictures(browser, save) {
   }
 }
 
-async function open(browser, address, locale) {
-  const page = await browser.newPage({ viewport: { width: 1400, height: 800 }, locale });
+async function open(browser, address) {
+  const page = await browser.newPage({ viewport: { width: 1400, height: 800 }, locale: 'en' });
   page.setDefaultTimeout(PATIENCE_MS);
   await page.goto(address);
   await page.locator('.charts').waitFor();

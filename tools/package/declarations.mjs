@@ -34,21 +34,20 @@ export function declarations(sources, names, { keepsPackageImports = false } = {
 }
 
 /**
- * Removes the exported functions and constants that the package does not export, unless a type needs them.
+ * Removes the exported functions and constants that the package does not export. A type that refers to such a constant gets its type.
  * @param {string} text declarations
  * @param {readonly string[]} names
  */
 function withoutOtherValues(text, names) {
   const source = ts.createSourceFile('part.d.ts', text, ts.ScriptTarget.ES2022, true);
-  /** @param {ts.Statement} node */
-  const isKept = (node) => {
-    const name = /^export declare (?:function|const) (\w+)/.exec(node.getText())?.[1];
-    return name === undefined || names.includes(name) || text.includes(`typeof ${name}`);
-  };
-  return `${source.statements
-    .filter(isKept)
-    .map((node) => node.getFullText())
-    .join('')}\n`;
+  let kept = text;
+  for (const node of source.statements) {
+    const [, name, type] = /^export declare (?:function|const) (\w+)(?:: (.*);$)?/s.exec(node.getText()) ?? [];
+    if (name === undefined || names.includes(name)) continue;
+    kept = kept.replace(node.getFullText(), '');
+    if (type !== undefined) kept = kept.replaceAll(new RegExp(`typeof ${name}\\b`, 'g'), () => type);
+  }
+  return kept;
 }
 
 /**

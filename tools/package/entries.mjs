@@ -120,8 +120,9 @@ export function addFacades(folder, name, entry) {
     `const ${list} = require('./${file}');\nmodule.exports = ${list};\n`,
   );
   writeFileSync(path.join(folder, `${name}.mjs`), `export ${list} from './${name}-names.cjs';\n`);
-  const text = declarationsOf(entry);
-  for (const extension of ['d.cts', 'd.mts']) writeFileSync(path.join(folder, `${name}.${extension}`), text);
+  writeFileSync(path.join(folder, `${name}.d.cts`), declarationsOf(entry));
+  // The compiler finds the declarations of `NAME.cjs` in `NAME.d.cts`, even if that bundle lies elsewhere.
+  writeFileSync(path.join(folder, `${name}.d.mts`), `export * from './${name}.cjs';\n`);
 }
 
 /**

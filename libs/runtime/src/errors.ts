@@ -141,7 +141,10 @@ export class SynodError extends Error {
   }
 }
 
-/** Error that stops a node after its removal from the cluster. Counts as a normal exit, because the operator asked for the removal. */
+/**
+ * Error that stops a node after its removal from the cluster. Counts as a normal exit, because the operator asked for the removal.
+ * @internal
+ */
 export class NodeRemoved extends SynodError {
   /** @param where name of the group or cluster from which the node was removed */
   constructor(nodeId: string, where: string) {

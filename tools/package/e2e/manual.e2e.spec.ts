@@ -72,7 +72,7 @@ it('no page with TypeScript lacks a test', () => {
 
 it('the examples of the API reference compile strictly, run, and print what their comments say', async () => {
   const [synod = '', jobs = '', testing = ''] = ['index', 'jobs', 'testing'].map((name) =>
-    read(`node_modules/synod/${name}.d.mts`),
+    read(`node_modules/synod/${name}.d.cts`),
   );
   const own = examplesIn(synod + testing);
   // Both modules have the operators.
@@ -90,7 +90,7 @@ it('the examples of the API reference compile strictly, run, and print what thei
   const running = examples.filter(({ runs }) => runs);
   expect(running.length).toBeGreaterThan(150);
   const env = { SYNOD_ENDPOINTS: installed.endpoints };
-  const output = await run(process.execPath, ['example-runner.ts', ...running.map(({ file }) => file)], { cwd, env });
+  const output = await run(process.execPath, ['example-runner.mts', ...running.map(({ file }) => file)], { cwd, env });
   expect(brokenExamples(running, JSON.parse(/^\[\{"file".*/m.exec(output)?.[0] ?? output) as Outcome[])).toEqual([]);
 });
 
@@ -176,7 +176,7 @@ it('the jobs in "Writing a job" compile strictly and run', async () => {
     '2026-02-01,{"day":"2026-02-01","euros":7.5}',
     '1,{"id":"1","customer":"7","name":"Ada"}',
   ]);
-  expect(read('node_modules/synod/jobs.d.mts')).not.toMatch(/(?<!\*\/\n)^export /m);
+  expect(read('node_modules/synod/jobs.d.cts')).not.toMatch(/(?<!\*\/\n)^export /m);
 });
 
 it('the examples of collections and schemas compile strictly, and find their records', async () => {

@@ -108,7 +108,7 @@ describe("the client's package", () => {
     }))`;
     expect(await node(script)).toMatchObject({ code: 0, output: '[]\n' });
     for (const name of ['index', 'jobs', 'testing']) {
-      const file = `node_modules/synod/${name}.d.mts`;
+      const file = `node_modules/synod/${name}.d.cts`;
       expect(readFileSync(path.join(client.folder, file), 'utf8')).toBe(read(file));
     }
   });

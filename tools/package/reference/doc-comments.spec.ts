@@ -1,12 +1,19 @@
+import { execFileSync } from 'node:child_process';
 import { callsWithoutExample, examplesIn, uncommented } from './doc-comments';
 import { brokenExamples, exampleFiles } from './example-project';
-import { publicModules } from './modules.mjs';
 
 /** Methods that the user writes, and Synod calls. */
 const CALLBACKS = ['CollectionDeclaration.derive', 'PlainJob.map'];
 
 describe('the public modules', () => {
-  const modules = Object.entries(publicModules());
+  // Jest cannot load a script that uses `import.meta`.
+  const script = "import('./modules.mjs').then(({ publicModules }) => console.log(JSON.stringify(publicModules())))";
+  const json = execFileSync(process.execPath, ['-e', script], {
+    cwd: __dirname,
+    encoding: 'utf8',
+    maxBuffer: Infinity,
+  });
+  const modules = Object.entries(JSON.parse(json) as Record<string, string>);
 
   it.each(modules)('every export and member of %s has a comment', (_, declarations) => {
     expect(uncommented(declarations)).toEqual([]);
@@ -52,15 +59,15 @@ describe('the checks', () => {
   const files = exampleFiles('box', examplesIn(declarations), { boxes: declarations });
 
   it('import the names that an example uses, and does not declare', () => {
-    expect(files[0].source.match(/^import .*/gm)).toEqual([
+    expect(files[0]?.source.match(/^import .*/gm)).toEqual([
       "import type { Box } from 'boxes';",
       "import { open } from 'boxes';",
-      "import { users } from './example-setup.ts';",
+      "import { users } from './example-setup.mts';",
     ]);
   });
 
   it('find an example that fails, prints something else, or did not run', () => {
-    const { file } = files[0];
+    const file = files[0]?.file ?? '';
     expect(brokenExamples(files, [{ file, printed: ['first', 'red'] }])).toEqual([]);
     for (const outcomes of [[{ file, printed: ['blue'] }], [{ file, printed: ['red'], error: 'boom' }], []])
       expect(brokenExamples(files, outcomes)).toHaveLength(1);

@@ -74,7 +74,8 @@ function nameOf(node: ts.Node): string | undefined {
 }
 
 function isCall(node: ts.Node): boolean {
-  if (ts.isFunctionDeclaration(node)) return true;
+  // Every constant of the package is a function.
+  if (ts.isFunctionDeclaration(node) || ts.isVariableDeclaration(node)) return true;
   // The language calls a method such as `[Symbol.asyncDispose]`.
   const isMethod = (ts.isMethodSignature(node) || ts.isMethodDeclaration(node)) && ts.isIdentifier(node.name);
   return isMethod && !ts.isTypeLiteralNode(node.parent);

@@ -18,9 +18,9 @@ export interface Outcome {
   readonly error?: string;
 }
 
-/** Files that the examples need beside them, by name. `example-runner.ts` runs the examples that its arguments name. */
+/** Files that the examples need beside them, by name. `example-runner.mts` runs the examples that its arguments name. */
 export const SUPPORT_FILES: Readonly<Record<string, string>> = Object.fromEntries(
-  ['example-setup.ts', 'example-runner.ts'].map((name) => [name, readFileSync(path.join(__dirname, name), 'utf8')]),
+  ['example-setup.mts', 'example-runner.mts'].map((name) => [name, readFileSync(path.join(__dirname, name), 'utf8')]),
 );
 
 /**
@@ -32,7 +32,7 @@ export function exampleFiles(
   examples: readonly Example[],
   modules: Readonly<Record<string, string>>,
 ): ExampleFile[] {
-  const sources = { ...modules, './example-setup.ts': SUPPORT_FILES['example-setup.ts'] ?? '' };
+  const sources = { ...modules, './example-setup.mts': SUPPORT_FILES['example-setup.mts'] ?? '' };
   const exports = Object.entries(sources).flatMap(([module, text]) =>
     [...text.matchAll(/^export (?:declare )?(\w+) (\w+)/gm)].map(([, kind, name]) => ({ module, kind, name })),
   );

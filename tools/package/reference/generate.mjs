@@ -8,7 +8,7 @@ import path from 'node:path';
 import { Application, CommentTag, Converter, TSConfigReader } from 'typedoc';
 import { WORKSPACE } from '../../build/workspace.mjs';
 import { declarationsOf, ENTRIES, sourcesIn } from '../entries.mjs';
-import { CompactTheme, FlatRouter } from './layout.mjs';
+import { CompactTheme, FlatRouter, gatherAliases } from './layout.mjs';
 import { publicModules } from './modules.mjs';
 
 /** Headings in the index of the module `synod`, in their order, with a pattern for the source files of each. The first match counts. */
@@ -56,6 +56,8 @@ const app = await Application.bootstrapWithPlugins(
     excludeExternals: true,
     sort: ['source-order'],
     groupOrder: [...Object.keys(TOPICS), 'Functions', 'Classes', '*'],
+    membersWithOwnFile: ['Class', 'Interface', 'Function', 'Variable'],
+    locales: { en: { kind_plural_namespace: 'Type aliases' } },
     mergeReadme: true,
     hidePageHeader: true,
     expandParameters: true,
@@ -69,7 +71,10 @@ app.renderer.defineRouter('flat', FlatRouter);
 app.renderer.defineTheme('compact', CompactTheme);
 // TypeDoc would spell out each bound of an inherited method, which takes many lines.
 app.converter.on(Converter.EVENT_CREATE_TYPE_PARAMETER, (_context, parameter) => delete parameter.type);
-app.converter.on(Converter.EVENT_RESOLVE_BEGIN, ({ project }) => addTopics(project));
+app.converter.on(Converter.EVENT_RESOLVE_BEGIN, ({ project }) => {
+  addTopics(project);
+  gatherAliases(project);
+});
 const project = await app.convert();
 if (project !== undefined) {
   app.validate(project);
@@ -112,7 +117,7 @@ function exportsOf(file) {
 
 function introduction() {
   const read = (/** @type {string} */ name) => readFileSync(path.join(import.meta.dirname, name), 'utf8');
-  return `${read('introduction.md')}\n\`\`\`ts\n${read('example-setup.ts')}\`\`\`\n`;
+  return `${read('introduction.md')}\n\`\`\`ts\n${read('example-setup.mts')}\`\`\`\n`;
 }
 
 /**

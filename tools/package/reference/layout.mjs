@@ -1,7 +1,7 @@
 // @ts-check
 // File names and form of the pages of the API reference.
 import path from 'node:path';
-import { ReflectionKind } from 'typedoc';
+import { DeclarationReflection, ReflectionKind } from 'typedoc';
 import { MarkdownTheme, MemberRouter } from 'typedoc-plugin-markdown';
 
 /** Puts the pages of a module into one folder, so that a link needs only the name of an export. */
@@ -14,6 +14,25 @@ export class FlatRouter extends MemberRouter {
     const isModule = reflection.kindOf(ReflectionKind.Module);
     const module = isModule ? reflection : reflection.parent;
     return `${path.basename(module?.name ?? '')}/${isModule ? 'README' : reflection.name}`;
+  }
+}
+
+/**
+ * Gives the type aliases of each module one page, `types.md`. Most are a line long, and would bury the calls in the module's index.
+ * @param {import('typedoc').ProjectReflection} project
+ */
+export function gatherAliases(project) {
+  for (const module of project.children ?? []) {
+    const aliases = module.getChildrenByKind(ReflectionKind.TypeAlias);
+    if (aliases.length === 0) continue;
+    const page = new DeclarationReflection('types', ReflectionKind.Namespace, module);
+    project.registerReflection(page, undefined, undefined);
+    module.addChild(page);
+    for (const alias of aliases) {
+      module.removeChild(alias);
+      alias.parent = page;
+      page.addChild(alias);
+    }
   }
 }
 

@@ -1,5 +1,5 @@
 // Runs the examples that the arguments name, each in a new namespace and a new folder. Prints their outcomes as one line of JSON.
-import { randomUUID } from 'node:crypto';
+import { randomBytes } from 'node:crypto';
 import { mkdtempSync, writeFileSync } from 'node:fs';
 import { registerHooks } from 'node:module';
 import path from 'node:path';
@@ -19,7 +19,7 @@ const setups = new Set<string>();
 registerHooks({
   resolve(specifier, context, next) {
     const resolved = next(specifier, context);
-    if (specifier !== './example-setup.ts') return resolved;
+    if (specifier !== './example-setup.mts') return resolved;
     const url = `${resolved.url}?${process.env['SYNOD_NAMESPACE']}`;
     setups.add(url);
     return { ...resolved, url };
@@ -30,7 +30,7 @@ async function run(file: string): Promise<Outcome> {
   const printed: string[] = [];
   console.log = (...values: unknown[]) =>
     printed.push(...formatWithOptions({ breakLength: Infinity }, ...values).split('\n'));
-  process.env['SYNOD_NAMESPACE'] = `example-${randomUUID()}`;
+  process.env['SYNOD_NAMESPACE'] = randomBytes(8).toString('hex');
   process.chdir(mkdtempSync(path.join(folder, 'run-')));
   writeFileSync('totals.ts', TOTALS_JOB);
   try {
