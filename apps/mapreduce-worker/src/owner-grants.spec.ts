@@ -30,6 +30,14 @@ it('the row of a skipped record shows nothing of the record', () => {
   expect(() => decodeSkipped(row, withGrants(owner, 'job-2', reduce).recordKey)).toThrow('lacks the secret');
 });
 
+// A task reads such rows when it continues after a restart. Never change the sample.
+it('the row of a skipped record opens in `FORMATS.sealedJournal` 1', () => {
+  const frozen =
+    'sealed:1:In92j5T3l8m4Pfm+9CzB5wzkqM8lSCk/2y0yL+pLNJeKiqeUnXxcgtVTF2CuUH8wWZJD+ogu2B+MssuSx5+s6SChgSy9iHC1D3supROVyR7FiCfYq2oZBtmHJ8/NGEIct8x6uR8KtSJqberludsyE7GF6ZvJWJSB1mmlwQD677tAGbv/tblkamti7tlwF9xiWd+Mxgc6+w==';
+  const place = { id: 'in.csv:7', stage: 'map', document: 'in.csv', offset: 7, preview: 'a,b' };
+  expect(decodeSkipped(frozen, granted.recordKey)).toEqual({ kind: 'user', message: 'no total', place });
+});
+
 it.each([
   ['plain', [{ welcome: { epoch: 9 } }]],
   ['wrongly sealed', [{ challenge: Buffer.alloc(16) }, { sealed: Buffer.alloc(64) }]],

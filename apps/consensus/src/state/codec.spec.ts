@@ -181,6 +181,13 @@ it('the encoding of an anonymous command stays the same', () => {
   expect(encodeCommand({ kind: 'lease-revoke', id: 1n }).toString('hex')).toBe('070000000000000001');
 });
 
+// The log of a restored cluster contains this command, so its form must never change.
+it('the command that raises the revision keeps its bytes', () => {
+  const [raise, frozen] = [{ kind: 'raise-revision', revision: 2n ** 50n + 1n } as const, '2f0004000000000001'];
+  expect(encodeCommand(raise).toString('hex')).toBe(frozen);
+  expect(decodeCommand(Buffer.from(frozen, 'hex')).command).toEqual(raise);
+});
+
 it('a decoded result equals the encoded one', async () => {
   await fc.assert(fc.property(result, (each) => expect(decodeResult(encodeResult(each))).toEqual(each)));
 });

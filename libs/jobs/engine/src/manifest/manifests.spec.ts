@@ -6,6 +6,7 @@ import { resultFiles } from '../files/result-files';
 import { folderForEachTest } from '../sql/testing/query-bench';
 import { readIndex } from './attempt-index';
 import { escapeFormula, unescapeFormula } from './formulas';
+import { foundColumns } from './found-columns';
 import { Manifests } from './manifests';
 import { encodeManifest, ownTableOf } from './output-manifest';
 
@@ -14,6 +15,13 @@ const FORMAT_1 = '{"synodOutput":1,"job":"j","parts":[{"name":"part-00000.csv","
 const FORMAT_2 =
   '{"synodOutput":2,"job":"j","parts":[{"name":"k=a%2Fb/part-00000.csv","size":1},{"name":"k=c/part-00001.csv","size":1}],"table":{"format":"csv","delimiter":";","escapeFormulas":true,"columns":[{"name":"k"},{"name":"x","type":"decimal(5,2)"}]}}\n';
 const INDEX_1 = '{"synodAttempt":1,"partitions":["k=a%2Fb/"],"columns":[{"name":"k","type":"string"}]}';
+const FOUND_INDEX_1 =
+  '{"synodAttempt":1,"found":{"columns":[{"name":"x","kinds":6,"digits":3,"scale":2},{"name":"on","kinds":8,"digits":0,"scale":0}],"isPartial":false}}';
+/** Fields of `FORMATS.outputTable` 1 that `FORMAT_2` lacks. */
+const TABLES_1 = [
+  '{"synodOutput":1,"job":"j","parts":[{"name":"part-00000","size":1}],"queryColumns":[{"name":"x","type":"decimal(5,2)"},{"name":"y","type":"json","nested":{"fields":[["days",{"item":"date"}],["sums",{"key":"string","value":"bigint"}]]}}]}\n',
+  '{"synodOutput":1,"job":"j","parts":[{"name":"part-00000","size":1}],"table":{"format":"jsonl","foundColumns":[{"name":"on","type":"date"}],"copiedCells":{"except":["zip"]}}}\n',
+];
 
 const folder = folderForEachTest();
 const at = (name: string): string => path.join(folder(), name);
@@ -42,6 +50,12 @@ it('a manifest of format 2 describes the parts in its partitions, and no other f
   expect(await manifestOf('k=c/part-00000.csv')).toBeUndefined();
 });
 
+it.each(TABLES_1)('a manifest keeps the columns of a query and the found columns (%#)', async (frozen) => {
+  create(frozen);
+  const manifest = await manifestOf('part-00000');
+  expect({ synodOutput: 1, ...manifest }).toMatchObject(JSON.parse(frozen) as object);
+});
+
 it('an output that lacks a partition is refused', async () => {
   create(FORMAT_2);
   rmSync(at('k=c'), { recursive: true });
@@ -63,6 +77,15 @@ it('the index of an attempt opens in format 1', async () => {
     partitions: ['k=a%2Fb/'],
     columns: [{ name: 'k', type: 'string' }],
   });
+});
+
+it('the kinds of values in an index of format 1 give the types of the columns', async () => {
+  writeFileSync(at('a.index'), FOUND_INDEX_1);
+  const { found } = (await readIndex(localFiles, at('a')))!;
+  expect(foundColumns([found!])).toEqual([
+    { name: 'x', type: 'decimal(5,2)' },
+    { name: 'on', type: 'date' },
+  ]);
 });
 
 it('the escape of a formula can be undone for any text', async () => {
