@@ -1,4 +1,5 @@
 // Today's programs open what each release has written. See ../testdata/releases/README.md.
+import { writeFileSync } from 'node:fs';
 import { eventually, succeeds } from '@synod/harness';
 import {
   type AnyRecord,
@@ -23,6 +24,17 @@ import { keptSamples } from './released-data/sample';
 import { JOB_NODES, LATE_NODE, SampleCluster, STORE_NODES } from './released-data/sample-cluster';
 
 const SAMPLES = keptSamples();
+
+/** Pipeline that lists the rows of `Sample.table`, and whether their types came back. Only the table's manifest has those. */
+const LIST_SALES = `import { Decimal, definePipeline } from 'synod/jobs';
+export default definePipeline({ params: { input: '' } }, ({ read, params }) => {
+  read({ files: params.input })
+    .map(({ shop, price, day }) => ({
+      key: [shop, price, day].join(),
+      value: price instanceof Decimal && day instanceof Temporal.PlainDate ? 'typed' : 'untyped',
+    }))
+    .write({ store: 'running/sales/' });
+});`;
 
 /** Today's form of the call that began each bulk change. The ids that begin with `byName`, and `byRange`, named their index. */
 function repeatBulkChange(stock: Collection, id: string): Promise<unknown> {
@@ -53,14 +65,17 @@ async function sealsCursors(synod: Synod, name: string): Promise<boolean> {
 }
 
 it('each release has a sample', () => {
-  const releases = ['0.1.0', '0.2.0', '0.2.1', '0.3.0', '0.4.0', '0.5.0'];
+  const releases = ['0.1.0', '0.2.0', '0.2.1', '0.3.0', '0.4.0', '0.5.0', '0.6.0'];
   expect(SAMPLES.map(({ release }) => release)).toEqual(expect.arrayContaining(releases));
 });
 
 describe.each(SAMPLES)('the data of release $release', (sample) => {
   const { spaces, past, cursors, bulkChanges, schedules, requests, quotas, finishedJobs, runningJobs, files } = sample;
+  const { dropWatch, scheduledData = { days: 1 }, cordoned, table } = sample;
   const [main] = spaces;
-  const { users, stock, events } = main.collections;
+  const { users, stock, events, orders } = main.collections;
+  // Each restore needs a new cluster, so only one of the two backups is restored with its coordination keys.
+  const [whole, storeOnly] = sample.followsCoordination === true ? ['followed', 'backup'] : ['backup', 'followed'];
   let cluster: SampleCluster;
   let started: Promise<void>;
 
@@ -74,10 +89,10 @@ describe.each(SAMPLES)('the data of release $release', (sample) => {
 
   afterAll(() => cluster.remove());
 
-  if (files.includes('backup'))
-    it('the backup restores', () =>
+  if (files.includes(whole))
+    it(`the folder "${whole}" restores the whole cluster`, () =>
       cluster.withNewCluster('empty', async (clients) => {
-        await clients.synod('backup', 'restore', cluster.file('backup'));
+        await clients.synod('backup', 'restore', cluster.file(whole));
         await expectSpaces(clients, sample);
         if (users !== undefined) expect(await sealsCursors(await clients.connection(), 'users')).toBe(true);
         if (schedules === undefined) return; // The backups of 0.2.0 have no coordination keys either.
@@ -86,11 +101,11 @@ describe.each(SAMPLES)('the data of release $release', (sample) => {
         expect(restored).toMatchObject(Object.entries(sample.coordination).map(([key, { value }]) => [key, { value }]));
       }));
 
-  it(`the snapshot restores${files.includes('followed') ? ', and so does the followed backup' : ''}`, () =>
+  it(`the snapshot restores${files.includes(storeOnly) ? `, and so does the store in the folder "${storeOnly}"` : ''}`, () =>
     cluster.withNewCluster('snapshot', async (clients) => {
       expect(await coordinationOf(clients)).toEqual(sample.coordination);
-      if (!files.includes('followed')) return;
-      await clients.synod('backup', 'restore', cluster.file('followed'), '--store-only');
+      if (!files.includes(storeOnly)) return;
+      await clients.synod('backup', 'restore', cluster.file(storeOnly), '--store-only');
       await expectSpaces(clients, sample);
     }));
 
@@ -124,6 +139,14 @@ describe.each(SAMPLES)('the data of release $release', (sample) => {
         expect(changes.map(({ type, key, value = '' }) => `${type} ${key} ${value}`.trim())).toEqual(rest);
       });
 
+    if (dropWatch !== undefined)
+      it('the cursor of a watch goes on in the middle of a drop', async () => {
+        const { namespace, prefix, cursor, rest } = dropWatch;
+        const { kv } = await cluster.clients.connection(namespace);
+        const changes = await firstChanges(kv.watch({ prefix }, { after: cursor }), rest.length);
+        expect(changes.map(({ type, key }) => `${type} ${key}`).sort()).toEqual(rest.map((key) => `delete ${key}`));
+      });
+
     const { recordWatch, byName, byCondition } = cursors ?? {};
     if (recordWatch !== undefined)
       it('the cursor of a watch of records goes on', async () => {
@@ -155,6 +178,7 @@ describe.each(SAMPLES)('the data of release $release', (sample) => {
           byWords: [{ about: hasWords('gruner 绿茶') }, [0, 4, 8]],
           byNewest: [{ city: '杭州' }, [9, 6, 3, 1, 0]],
           byRole: [{ teams: some({ role: 'admin' }) }, [0, 1]],
+          byAge: [{ age: gte(49) }, [1, 0]],
         };
         for (const { name } of users.info.indexes) {
           const [condition = {}, ids] = cases[name] ?? [];
@@ -164,6 +188,33 @@ describe.each(SAMPLES)('the data of release $release', (sample) => {
         const duplicate = collection.insert({ id: 100, email: 'moved@example.com' });
         await expect(duplicate).rejects.toMatchObject({ kind: 'already-exists' });
         expect((await collection.getEntry({ id: 5 }))?.expiresAt).toBeDefined();
+      });
+
+    if (users?.info.indexes.some(({ stores }) => stores !== undefined) === true)
+      it('an index answers a query from its stored fields', async () => {
+        const select = ['name', 'joined', 'cents'] as const;
+        const query = (await synod.collection('users')).find({ age: 50 }, { index: 'byAge', select });
+        const { name, joined, cents } = users.records[0] ?? {};
+        expect(await query.toArray()).toEqual([{ name, joined, cents }]);
+        expect((await query.explain()).reads).toMatchObject([{ covers: 'query' }]);
+      });
+
+    if (orders !== undefined)
+      it('the shape, the check, the references and the drop of an index hold', async () => {
+        const collection = await synod.collection('orders');
+        const breaches = {
+          'shape-mismatch': { at: 'today' },
+          'check-failed': { cents: -1 },
+          'parent-missing': { customerId: 3 },
+        };
+        for (const [reason, fields] of Object.entries(breaches))
+          await expect(collection.insert({ id: 3, cents: 1, ...fields })).rejects.toMatchObject({
+            details: { reason },
+          });
+        const outdated = synod.collection('orders', { key: ['id'], version: 2, indexes: { byCents: ['cents'] } });
+        await expect(outdated).rejects.toMatchObject({ details: { reason: 'declaration-outdated' } });
+        await (await synod.collection('customers')).delete({ id: 1 });
+        await expectRecords(synod, 'orders', [{ ...orders.records[1], replacesId: null }]);
       });
 
     if (events !== undefined)
@@ -216,7 +267,7 @@ describe.each(SAMPLES)('the data of release $release', (sample) => {
       it('the schedules are listed, and a run that became due in the outage is delivered', async () => {
         expect(await synod.queues.schedules()).toMatchObject(schedules);
         const enqueuedAtMs = schedules.find(({ name }) => name === 'soon')?.nextAtMs;
-        expect(await drain(synod, 'reports', 1)).toMatchObject([{ data: { days: 1 }, enqueuedAtMs }]);
+        expect(await drain(synod, 'reports', 1)).toMatchObject([{ data: scheduledData, enqueuedAtMs }]);
       });
 
     if (requests !== undefined)
@@ -259,11 +310,26 @@ describe.each(SAMPLES)('the data of release $release', (sample) => {
 
       it('the finished jobs are listed, and a new job reads the output of one', async () => {
         for (const id of finishedJobs.ids) expect((await synod.jobs.get(id)).latest.state).toBe('succeeded');
-        const options = { input: cluster.file('counts'), output: 'store:running/again/', pattern: '.' };
-        await (await synod.jobs.run('grep', options)).done();
+        // A job on files needs a proof of the secret, and a proof needs the clock of the cluster. This process has neither.
+        const places = ['--input', cluster.file('counts'), '--output', 'store:running/again/'];
+        await cluster.clients.synod('mr', 'run', 'grep', '--pattern', '.', ...places);
         const lines = Object.entries(finishedJobs.counts).map((pair) => pair.join('\t'));
         expect(Object.values(await textsBelow(synod, 'running/again/')).sort()).toEqual(lines);
       });
+
+      if (table !== undefined)
+        it('a new pipeline reads a partitioned table with its decimals and days', async () => {
+          writeFileSync(cluster.file('list.js'), LIST_SALES);
+          await cluster.clients.synod(
+            'mr',
+            'run',
+            cluster.file('list.js'),
+            '--param',
+            `input=${cluster.file('sales')}`,
+          );
+          const rows = table.map((line) => [`running/sales/${line}`, 'typed']);
+          expect(await textsBelow(synod, 'running/sales/')).toEqual(Object.fromEntries(rows));
+        });
     });
 
     if (files.includes('keys.jsonl'))
@@ -280,6 +346,11 @@ describe.each(SAMPLES)('the data of release $release', (sample) => {
         await run('collection', 'import', 'declared', cluster.file('declared-users.jsonl'), '--from', 'users');
         await expectRecords(imported, 'declared', users.records);
         expect(await (await imported.collection('declared')).describe()).toEqual({ ...users.info, name: 'declared' });
+      });
+
+    if (cordoned !== undefined)
+      it('the cordon holds', async () => {
+        expect(await cluster.clients.synod('node', 'list')).toMatch(new RegExp(`${cordoned} .*cordoned`));
       });
 
     it('the storage node that was down catches up, and the upgrade can be finalized', async () => {

@@ -44,6 +44,7 @@ export async function writeCollections(release, synod) {
         byNewest: ['city', release.sdk.desc('joined')],
         byRole: ['teams.role'],
       }),
+      ...(release.isAtLeast('0.6.0') && { byAge: { fields: ['age'], stores: ['name', 'joined', 'cents'] } }),
     },
   });
   const users = await synod.collection('users');
@@ -68,6 +69,40 @@ export async function writeCollections(release, synod) {
   assert(await users.delete({ id: 11 }));
   records.pop();
   return { users: { info: await users.describe(), records } };
+}
+
+/**
+ * Adds `customers`, and `orders` with a version, a shape, a check, two references and a dropped index.
+ * @param {Release} release
+ * @param {Synod} synod
+ * @param {Collections} collections
+ */
+export async function writeRules({ sdk }, synod, collections) {
+  await synod.collection('customers', { key: ['id'] });
+  await synod.collection('orders', {
+    key: ['id'],
+    version: 2,
+    shape: { type: 'object', properties: { cents: { type: 'integer' }, at: { type: 'date' } }, required: ['cents'] },
+    indexes: { byCents: ['cents'] },
+    checks: { notNegative: { cents: sdk.gte(0) } },
+    references: {
+      customer: sdk.ref('customers', { id: 'customerId' }, { onDelete: 'cascade' }),
+      replaces: sdk.ref('orders', { id: 'replacesId' }, { onDelete: 'setNull' }),
+    },
+  });
+  const contents = {
+    customers: [{ id: 1 }, { id: 2 }],
+    orders: [
+      { id: 1, customerId: 1, cents: 5, at: new Date(Date.UTC(2026, 0, 1)) },
+      { id: 2, customerId: 2, cents: 0, replacesId: 1 },
+    ],
+  };
+  for (const [name, records] of Object.entries(contents)) {
+    const collection = await synod.collection(name);
+    await collection.insertMany(records);
+    if (name === 'orders') assert(await collection.dropIndex('byCents'));
+    collections[name] = { info: await collection.describe(), records };
+  }
 }
 
 /**

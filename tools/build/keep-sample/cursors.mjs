@@ -34,7 +34,7 @@ export async function keepCursors(release, synod, keys, collections) {
 }
 
 /** @param {AsyncIterable<{ cursor: string, partial: boolean }>} watch */
-async function firstCursor(watch) {
+export async function firstCursor(watch) {
   for await (const { cursor, partial } of watch) if (!partial) return cursor;
   return assert.fail('the watch has ended');
 }

@@ -38,7 +38,7 @@ async function untilFollowed(release) {
  * @param {string | undefined} follower
  */
 export async function saveFiles(release, follower) {
-  const names = ['snapshot'];
+  const names = release.isAtLeast('0.6.0') ? ['secret', 'snapshot'] : ['snapshot'];
   await release.synod('snapshot', 'save', release.at('files/snapshot'));
   if (release.isAtLeast('0.2.0')) {
     await release.synod('backup', 'save', release.at('files/backup'));

@@ -26,8 +26,31 @@ export async function finishJobs(release, synod, keys) {
 }
 
 /**
+ * Writes a table with partitions, decimals and days into the folder `sales`. Only its manifest has the types of the columns.
+ * @param {Release} release
+ * @param {Synod} synod
+ * @returns the rows, as lines of CSV
+ */
+export async function writeTable(release, synod) {
+  const lines = ['a/b,0.10,2026-01-31', 'a/b,0.20,2026-02-01', '杭州,1234567890123456.70,1969-12-31'];
+  writeFileSync(release.at('sales.csv'), ['shop,price,day', ...lines].join('\n'));
+  writeFileSync(
+    release.at('sales.js'),
+    `import { definePipeline } from 'synod/jobs';
+    const columns = { shop: 'string', price: 'decimal(20,2)', day: 'date' };
+    export default definePipeline(({ read }) => {
+      read({ files: ${JSON.stringify(release.at('sales.csv'))}, columns })
+        .write({ folder: ${JSON.stringify(release.at('files/sales'))}, format: 'csv', columns, partitionBy: ['shop'] });
+    });`,
+  );
+  await (await synod.jobs.run(release.at('sales.js'))).done();
+  return lines;
+}
+
+/**
  * Starts a job, and from 0.5.0 on a pipeline. In each, one task stalls while a file of the recorder exists, and others finish. Both read
  * and write only the store, because a journal names folders by their absolute paths. So the pipeline has no scratch data either.
+ * From 0.6.0 on, the job has a parameter and values with bigints, and replaces an earlier output.
  * @param {Release} release
  * @param {Synod} synod
  * @returns the ids, and the keys below `running/` that they must leave
@@ -40,27 +63,31 @@ export async function leaveJobsRunning(release, synod) {
       while (key === 'text/7' && existsSync(${JSON.stringify(release.at('stall'))}))
         Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 100);
     }`;
-  /** @type {(name: string, source: string) => Promise<string>} */
-  const run = async (name, source) => {
+  /** @type {(name: string, source: string, options?: import('@synod/sdk').JobOptions) => Promise<string>} */
+  const run = async (name, source, options = {}) => {
     writeFileSync(release.at(name), `${stall}\n${source}`);
-    return (await synod.jobs.run(release.at(name), { splitBytes: 40 })).id;
+    return (await synod.jobs.run(release.at(name), { splitBytes: 40, ...options })).id;
   };
   /** @param {string} id */
   const progressOf = async (id) => (await synod.jobs.get(id)).latest;
   const output = Object.fromEntries(Object.entries(COUNTS).map(([word, count]) => [`running/job/${word}`, count]));
 
+  const isTyped = release.isAtLeast('0.6.0');
+  if (isTyped) await synod.kv.put('running/job/replaced', '');
   const job = await run(
     'job.js',
     `import { defineJob } from 'synod/jobs';
     export default defineJob({
       input: { store: 'text/' },
-      map({ key, value, emit }) {
+      ${isTyped ? 'params: { weights: {} },' : ''}
+      map({ key, value, params, emit }) {
         stallAt(key);
-        for (const word of value.split(' ')) emit(word, 1);
+        for (const word of value.split(' ')) emit(word, ${isTyped ? 'params.weights.word' : '1'});
       },
       reduce: 'sum',
       output: { store: 'running/job/' },
     });`,
+    isTyped ? { params: { weights: { word: 1n } }, replace: true } : {},
   );
   await until('a finished map task', async () => ((await progressOf(job)).counters['map-output-pairs'] ?? 0) > 0);
   assert.equal((await progressOf(job)).state, 'mapping');

@@ -7,12 +7,13 @@ import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { parseArgs } from 'node:util';
 import { WORKSPACE } from '../workspace.mjs';
-import { leaveBulkChanges, leaveIndexBuild, writeCollections } from './collections.mjs';
+import { leaveBulkChanges, leaveIndexBuild, writeCollections, writeRules } from './collections.mjs';
 import { keepCursors } from './cursors.mjs';
+import { dropCollection, dropNamespace } from './drops.mjs';
 import { saveFiles, startFollower } from './files.mjs';
-import { finishJobs, leaveJobsRunning } from './jobs.mjs';
+import { finishJobs, leaveJobsRunning, writeTable } from './jobs.mjs';
 import { Keys, writeCoordination } from './keys.mjs';
-import { writeQueues, writeRequests, writeSchedules } from './queues.mjs';
+import { TYPED, writeQueues, writeRequests, writeSchedules } from './queues.mjs';
 import { Release, SHARDS } from './release.mjs';
 
 const { values: flags } = parseArgs({
@@ -61,24 +62,36 @@ async function record(release) {
   const cursors = await keepCursors(release, synod, keys, collections);
   const bulkChanges = release.isAtLeast('0.3.0') ? await leaveBulkChanges(release, synod, collections) : undefined;
   if (release.isAtLeast('0.3.0')) await leaveIndexBuild(synod, collections);
-  const schedules = release.isAtLeast('0.2.1') ? await writeSchedules(synod) : undefined;
+  if (release.isAtLeast('0.6.0')) await writeRules(release, synod, collections);
+  if (release.isAtLeast('0.6.0')) await dropCollection(synod, collections);
+  const drop = release.isAtLeast('0.6.0') ? await dropNamespace(release) : undefined;
+  const scheduledData = release.isAtLeast('0.6.0') ? TYPED : undefined;
+  const schedules = release.isAtLeast('0.2.1') ? await writeSchedules(synod, scheduledData) : undefined;
   const requests = release.isAtLeast('0.4.0') ? await writeRequests(release, keys) : undefined;
   const quotas = release.isAtLeast('0.5.0') ? await setQuotas(release) : undefined;
   const coordination = await writeCoordination(release, synod);
   const finishedJobs = await finishJobs(release, synod, keys);
+  const table = release.isAtLeast('0.6.0') ? await writeTable(release, synod) : undefined;
+  const cordoned = release.isAtLeast('0.6.0') ? 'storage-shard-3' : undefined;
+  if (cordoned !== undefined) await release.synod('node', 'cordon', cordoned);
   const files = await saveFiles(release, follower);
   const runningJobs = release.isAtLeast('0.2.0') ? await leaveJobsRunning(release, synod) : undefined;
   return {
-    spaces: spaces.map((space) => ({ ...space, synod: undefined })),
+    spaces: [...spaces.map((space) => ({ ...space, synod: undefined })), ...(drop ? [drop.space] : [])],
     past,
     cursors,
+    dropWatch: drop?.watch,
     bulkChanges,
     schedules,
+    scheduledData,
     requests,
     quotas,
     coordination,
+    cordoned,
     finishedJobs,
+    table,
     files,
+    followsCoordination: release.isAtLeast('0.6.0') || undefined,
     runningJobs,
   };
 }

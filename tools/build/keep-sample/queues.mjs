@@ -16,6 +16,8 @@ const SOON_MS = 20 * 60_000;
 /** Stack that the dead letter keeps. The real one would name the recorder's folder. */
 const STACK = 'Error: no such address\n    at sendMail (mail.js:7:9)';
 const HOUR_MS = 3_600_000;
+/** Fields that plain JSON cannot hold. */
+export const TYPED = { at: new Date(Date.UTC(2026, 0, 1)), cents: 2n ** 60n + 1n, photo: Uint8Array.of(0, 255) };
 
 /**
  * Leaves messages in each state in the queue `mail`, and returns them.
@@ -29,12 +31,13 @@ export async function writeQueues(release, { queues }) {
   const enqueue = async (state, data, options = {}) =>
     messages.push({ id: (await queues.enqueue('mail', data, options)).id, state, data, group: options.group });
   const hasResults = release.isAtLeast('0.3.0');
+  const result = release.isAtLeast('0.6.0') ? TYPED : 'sent';
 
   await queues.enqueue('mail', 'succeeds', { id: 'done', ...(hasResults && { resultTtlMs: 24 * HOUR_MS }) });
   await enqueue('dead', 'fails', { id: 'dead' });
   const worker = queues.work('mail', { attemptsMax: 1, onError() {} }, ({ data }) => {
     if (data === 'fails') throw Object.assign(new Error('no such address'), { stack: STACK });
-    return 'sent';
+    return result;
   });
   await until('a dead letter', async () => {
     const { dead, waiting, running } = await queues.counts('mail');
@@ -53,22 +56,24 @@ export async function writeQueues(release, { queues }) {
   await enqueue('delayed', 'later', { id: 'delayed', delayMs: TEN_YEARS_MS });
   if (!hasResults) return { messages };
   await enqueue('waiting', 'urgent', { priority: -1, limitKey: 'tenant' });
+  if (release.isAtLeast('0.6.0')) await enqueue('waiting', TYPED);
   const settings = await queues.configure('limited', { concurrency: 2, rate: { max: 100, perMs: 1_000 } });
   await queues.pause('limited');
-  return { messages, result: 'sent', limited: { ...settings, paused: true } };
+  return { messages, result, limited: { ...settings, paused: true } };
 }
 
 /**
  * Declares schedules of messages and of a job, and returns them.
  * @param {Synod} synod
+ * @param {object} data data of the schedule `soon`
  */
-export async function writeSchedules({ queues }) {
+export async function writeSchedules({ queues }, data = { days: 1 }) {
   const soon = new Date(Date.now() + SOON_MS);
   const cron = `${soon.getUTCMinutes()} ${soon.getUTCHours()} ${soon.getUTCDate()} ${soon.getUTCMonth() + 1} *`;
   const job = { program: 'wordcount', input: 'store:text/', output: 'store:scheduled/{time}/' };
   return [
     await queues.schedule('leap-day', { cron: '0 3 29 2 *', timeZone: 'Asia/Shanghai', job }),
-    await queues.schedule('soon', { cron, queue: 'reports', data: { days: 1 } }),
+    await queues.schedule('soon', { cron, queue: 'reports', data }),
   ];
 }
 

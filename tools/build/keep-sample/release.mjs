@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync, mkdirSync, mkdtempSync, rmSync, symlinkSync } from 'node:fs';
+import { existsSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
@@ -12,9 +12,13 @@ import { buildSync } from 'esbuild';
 
 /** @typedef {typeof import('@synod/sdk')} Sdk Today's types of the SDK. An earlier release has a part of them. */
 /** @typedef {import('@synod/sdk').Synod} Synod */
+/** @typedef {typeof import('@synod/table-engine')} Engine */
+/** @typedef {{ tablesIn: (dataFolder: string) => import('@synod/table-engine').TableStoreOptions }} Folders */
 
 export const SHARDS = 4;
 const STORAGE_NODES = ['storage-shard-1', 'storage-shard-2', 'storage-shard-3'];
+/** Node with compressed tables. They do not shrink in the archive, so only one node has them. The test ends with it as the leader. */
+const COMPRESSED_NODE = 'storage-shard-2';
 const NODES = ['consensus-1', ...STORAGE_NODES, 'txn-coordinator-1', 'mapreduce-master-1', 'mapreduce-worker-1'];
 /** Places that the SDK has had, the latest first. */
 const SDK_FILES = [
@@ -24,6 +28,8 @@ const SDK_FILES = [
   'libs/cluster/sdk/src/index.ts',
   'libs/client/src/index.ts',
 ];
+/** Secret with which the masters encrypt their journal. The sample includes it, so it must not be the account's own. */
+const SECRET = 'a'.repeat(64);
 const WAIT_MS = 120_000;
 
 /**
@@ -48,12 +54,19 @@ export class Release {
    * @param {number} firstPort
    */
   constructor(version, checkout, firstPort) {
+    /** @type {string} */
     this.version = version;
     this.checkout = checkout;
     this.firstPort = firstPort;
     mkdirSync(this.at('files'));
     symlinkSync(path.join(checkout, 'node_modules'), this.at('node_modules'));
-    this.sdk = this.#loadSdk();
+    if (this.isAtLeast('0.6.0')) {
+      writeFileSync(this.at('files/secret'), SECRET, { mode: 0o600 });
+      // The SDK in this process reads the variable too.
+      process.env['SYNOD_SECRET_FILE'] = this.at('files/secret');
+    }
+    const entry = SDK_FILES.find((file) => existsSync(path.join(checkout, file)));
+    this.sdk = /** @type {Sdk} */ (this.load(entry ?? assert.fail('the checkout has no SDK')));
   }
 
   /** @param {string} version */
@@ -72,6 +85,25 @@ export class Release {
    */
   addressOf(node, port = 'client') {
     return `127.0.0.1:${this.firstPort + 3 * NODES.indexOf(node) + ['client', 'http', 'peer'].indexOf(port)}`;
+  }
+
+  /**
+   * Returns the exports of a source file of the checkout.
+   * @param {string} file
+   * @returns {unknown}
+   */
+  load(file) {
+    const outfile = this.at(`${file.replaceAll('/', '-')}.cjs`);
+    buildSync({
+      entryPoints: [path.join(this.checkout, file)],
+      outfile,
+      tsconfig: path.join(this.checkout, 'tsconfig.base.json'),
+      bundle: true,
+      platform: 'node',
+      target: 'node26',
+      packages: 'external',
+    });
+    return createRequire(outfile)(outfile);
   }
 
   /** @param {string} [namespace] */
@@ -129,6 +161,7 @@ export class Release {
 
   async restartStorage() {
     await this.stop(STORAGE_NODES, 'SIGTERM');
+    if (this.isAtLeast('0.6.0')) await this.#compressTables(COMPRESSED_NODE);
     await this.start(STORAGE_NODES);
   }
 
@@ -147,7 +180,8 @@ export class Release {
   }
 
   #environment() {
-    return { PATH: process.env['PATH'], SYNOD_ENDPOINTS: this.addressOf('consensus-1') };
+    const { PATH, SYNOD_SECRET_FILE } = process.env;
+    return { PATH, SYNOD_SECRET_FILE, SYNOD_ENDPOINTS: this.addressOf('consensus-1') };
   }
 
   /** @param {string} node */
@@ -163,21 +197,16 @@ export class Release {
     return [...flags, '--consensus', this.addressOf('consensus-1')];
   }
 
-  /** @returns {Sdk} */
-  #loadSdk() {
-    const outfile = this.at('sdk.cjs');
-    const entry = SDK_FILES.map((file) => path.join(this.checkout, file)).find(existsSync);
-    buildSync({
-      entryPoints: [entry ?? assert.fail('the checkout has no SDK')],
-      outfile,
-      tsconfig: path.join(this.checkout, 'tsconfig.base.json'),
-      bundle: true,
-      platform: 'node',
-      target: 'node26',
-      packages: 'external',
-    });
-    /** @type {(file: string) => Sdk} */
-    const load = createRequire(outfile);
-    return load(outfile);
+  /**
+   * Lets the checkout's engine compress the store of a stopped node. A node does that only with more data than a sample should have.
+   * @param {string} node
+   */
+  async #compressTables(node) {
+    const engine = /** @type {Engine} */ (this.load('libs/storage/table-engine/src/index.ts'));
+    const { tablesIn } = /** @type {Folders} */ (this.load('apps/storage-shard/src/maintenance/folders.ts'));
+    const sizes = { ...engine.sizesWithCache(), largeTables: Number.EPSILON };
+    const store = await engine.TableStore.open({ ...tablesIn(this.at('nodes', node)), sizes, mayCompress: true });
+    await until('compressed tables', () => store.usage.storedBytes <= store.usage.recordBytes / 2);
+    await store.close();
   }
 }

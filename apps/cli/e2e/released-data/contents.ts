@@ -51,7 +51,7 @@ async function expectQueues({ queues }: Synod, { queues: { messages = [], result
     const state: unknown = message.state === 'running' ? expect.stringMatching(/^(running|waiting)$/) : message.state;
     expect(stored.find(({ id }) => id === message.id)).toMatchObject({ ...message, state });
   }
-  if (result !== undefined) expect(await queues.result('mail', 'done')).toBe(result);
+  if (result !== undefined) expect(await queues.result('mail', 'done')).toEqual(result);
   if (limited !== undefined) expect(await queues.settings('limited')).toEqual(limited);
 }
 

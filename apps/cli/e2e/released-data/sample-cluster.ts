@@ -54,7 +54,11 @@ export class SampleCluster {
     private readonly ports: readonly number[],
   ) {
     unpack(sample, this.folder);
-    this.env = clockOf(sample);
+    this.env = {
+      ...clockOf(sample),
+      // The job journal opens only with the secret that has encrypted it.
+      ...(sample.files.includes('secret') && { SYNOD_SECRET_FILE: this.file('secret') }),
+    };
     this.clients = new Clients(this.addressOf('consensus-1', 'client'), this.env);
   }
 

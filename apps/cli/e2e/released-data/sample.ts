@@ -18,7 +18,7 @@ export interface Space {
     /** Messages of the queue `mail`, in the order of their enqueues. */
     readonly messages?: Pick<StoredMessage, 'id' | 'state' | 'data' | 'group'>[];
     /** Result of the message `done`. */
-    readonly result?: string;
+    readonly result?: unknown;
     /** Settings of the queue `limited`. */
     readonly limited?: QueueSettings;
   };
@@ -44,17 +44,27 @@ export interface Sample {
     readonly byName?: Cursor<number>;
     readonly byCondition?: Cursor<number>;
   };
+  /** Cursor of a watch in the middle of the drop of a namespace. Its `rest` has the deleted keys, sorted. */
+  readonly dropWatch?: Cursor<string> & { readonly namespace: string; readonly prefix: string };
   /** Number of records of `stock` that each bulk change has changed. Its id is also the field to which it adds 100. */
   readonly bulkChanges?: Record<string, number>;
   readonly schedules?: Schedule[];
+  /** Data of the schedule `soon`, unless it is `{ days: 1 }`. */
+  readonly scheduledData?: object;
   /** Calls of the gRPC service `Store` that had a request id. */
   readonly requests?: { readonly method: string; readonly request: object; readonly answer: object }[];
   /** Limit of each namespace, in bytes. */
   readonly quotas?: Record<string, number>;
   readonly coordination: Record<string, { readonly value: string; readonly revision: string }>;
+  /** Id of a cordoned storage node. */
+  readonly cordoned?: string;
   readonly finishedJobs: { readonly ids: string[]; readonly counts: Record<string, string> };
+  /** Rows of the partitioned output `sales`, each as `shop,price,day`. */
+  readonly table?: string[];
   /** Names in the archive's folder `files`. */
   readonly files: string[];
+  /** Whether the followed backup also has the changes of the coordination service. */
+  readonly followsCoordination?: boolean;
   readonly runningJobs?: { readonly ids: string[]; readonly output: Record<string, string> };
 }
 
