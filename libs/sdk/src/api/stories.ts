@@ -53,8 +53,8 @@ export interface Stories {
    * @returns the result of `work`
    * @example
    * ```ts
-   * await synod.trace('checkout-42', () => synod.kv.put('cart', 'paid'));
-   * console.log((await synod.story('checkout-42')).lines.join('\n'));
+   * await synod.trace('order-7', () => synod.kv.put('cart', 'paid'));
+   * console.log((await synod.story('order-7')).lines.join('\n'));
    * ```
    */
   trace<T>(traceId: string, work: () => Promise<T>): Promise<T>;
