@@ -85,11 +85,12 @@ function notUnique(layout: Layout, { definition: { key, indexes } }: Plan, given
       index: unready.name,
     });
   const known = [{ fields: key, where: undefined }, ...unique].map(
-    ({ fields, where }) => `{ ${fields.join(', ')} }${where === undefined ? '' : ` with ${where}`}`,
+    ({ fields, where }) =>
+      `{ ${fields.join(', ')} }${where === undefined ? '' : ` together with the condition ${where}`}`,
   );
   const problem = `no unique index has the fields ${JSON.stringify(given)}`;
   return layout.error(
     'failed-precondition',
-    `${problem}; findOne takes ${known.join(' or ')}, and find(…).first() any condition`,
+    `${problem}; findOne takes ${known.join(' or ')}; for any other condition, use find(…).first()`,
   );
 }

@@ -87,9 +87,10 @@ export class ShapeCheck {
   private type(path: string, type: ValueType | 'object'): void {
     const types = this.field(path)?.types;
     if (types === undefined || types.has(type)) return;
+    const dateInJson = types.has('date') ? '; JSON writes a date as {"$date":"2030-01-31T00:00:00Z"}' : '';
     throw this.refusal(
       path,
-      `is ${typesText(types)} in the schema, and is compared with ${TYPE_TEXTS[type]}: convert the value`,
+      `is ${typesText(types)} in the schema, and is compared with ${TYPE_TEXTS[type]}: convert the value${dateInJson}`,
     );
   }
 

@@ -34,6 +34,6 @@ export function refuseSelected(
     context,
     [lost],
     `the record has the fields of a query with select, so ${fieldText([lost])} would be lost: pass the changed fields to update; ` +
-      'to remove a field, let the function of update return its argument without it',
+      'to remove a field, let the function of update return its argument without it; to replace the record, call upsert(key, () => record)',
   );
 }
