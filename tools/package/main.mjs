@@ -23,6 +23,15 @@ import { addPrograms } from './programs.mjs';
 
 /** Folders of the package with a page for browsers, by their folders in dist/. Each build lists its sources in `BUNDLED`. */
 const PAGES = { 'apps/console': 'programs/console', playground: 'playground' };
+/** The manual refers to the last three for facts that users need. */
+const PAGES_OUTSIDE_DOCS = [
+  'README.md',
+  'README.zh-CN.md',
+  'CHANGELOG.md',
+  'apps/cli/README.md',
+  'apps/consensus/README.md',
+  'libs/cluster/access/README.md',
+];
 const BUNDLED = 'bundled-files.json';
 /** The kernel of jobs is WebAssembly, and contains parts of its compiler's library. */
 const KERNEL_LIBRARY = 'node_modules/assemblyscript/std';
@@ -55,7 +64,8 @@ for (const [required, source] of Object.entries(SIDE_BUNDLES))
     keepNames: true,
     entryPoints: [source],
   });
-for (const file of ['README.md', 'LICENSE']) copy(file);
+copy('LICENSE');
+if (flags.client) cpSync(path.join(import.meta.dirname, 'client-readme.md'), path.join(TARGET, 'README.md'));
 const ownFields = flags.client ? { bin: addStandIns(TARGET, version) } : await addCluster();
 unlinkMissingFiles(TARGET);
 writeFileSync(path.join(TARGET, 'THIRD-PARTY-NOTICES.txt'), noticesOf(bundler.inputs));
@@ -74,7 +84,7 @@ async function addCluster() {
     const files = readJson(path.join(folder, BUNDLED));
     for (const file of files) bundler.inputs.add(file);
   }
-  for (const file of ['README.zh-CN.md', 'CHANGELOG.md', 'protos', 'docs', 'deploy', 'examples']) copy(file);
+  for (const file of [...PAGES_OUTSIDE_DOCS, 'protos', 'docs', 'deploy', 'examples']) copy(file);
   // The decisions are for people who have the source before them.
   rmSync(path.join(TARGET, 'docs/internals/decisions'), { recursive: true, force: true });
   addJavaProtos();
