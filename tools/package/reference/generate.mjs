@@ -28,7 +28,7 @@ process.on('exit', () => rmSync(scratch, { recursive: true, force: true }));
 
 const modules = publicModules();
 const entryPoints = Object.entries({ ...modules, 'synod/jobs': jobsDeclarations() }).map(([name, text]) =>
-  save(`${path.basename(name)}.d.ts`, `/** @module ${name} */\n\n${text}`),
+  save(`${path.basename(name)}.d.ts`, `/** @module ${name} */\n\n${withConstantsAsFunctions(text)}`),
 );
 const compilerOptions = {
   strict: true,
@@ -54,9 +54,10 @@ const app = await Application.bootstrapWithPlugins(
     validation: { notExported: false },
     disableSources: true,
     excludeExternals: true,
-    sort: ['source-order'],
+    sort: ['required-first', 'alphabetical'],
+    indexFormat: 'table',
     groupOrder: [...Object.keys(TOPICS), 'Functions', 'Classes', '*'],
-    membersWithOwnFile: ['Class', 'Interface', 'Function', 'Variable'],
+    membersWithOwnFile: ['Class', 'Interface', 'Function'],
     locales: { en: { kind_plural_namespace: 'Type aliases' } },
     mergeReadme: true,
     hidePageHeader: true,
@@ -94,6 +95,14 @@ function jobsDeclarations() {
   });
   const values = jobs.names.filter((name) => index.names.includes(name));
   return `${own}import type { ${shared.join(', ')} } from 'synod';\nexport { ${values.join(', ')} } from 'synod';\n`;
+}
+
+/**
+ * Makes TypeDoc show the signatures of each constant. All constants of the package are functions.
+ * @param {string} text
+ */
+function withConstantsAsFunctions(text) {
+  return text.replaceAll(/\*\/\n(?=export declare const)/g, '\n * @function\n$&');
 }
 
 /** @param {import('typedoc').ProjectReflection} converted */

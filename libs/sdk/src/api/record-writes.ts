@@ -107,8 +107,8 @@ export interface RecordWrites<T, K extends readonly string[], Input, Options = u
    * Adds a record, or replaces the one with its key, and returns it as stored. Without `ttlMs` or `expiresAt`, the record becomes permanent.
    *
    * Stored fields that the schema does not know stay; under a new key, such a field is refused. A handle without a schema knows every field, so its
-   * `put` replaces them all. The same holds for `recordType`, and for a loose object whose library gives no shape. In any other loose object, the
-   * unknown fields are those that the stored shape names and the schema does not. A plain object of ArkType knows only the fields that it names.
+   * `put` replaces them all. The same holds for `recordType`, and for a loose object whose library gives no shape. With any other loose
+   * object as schema, a field stays only if the stored shape names it and this schema does not. A plain object of ArkType knows only the fields that it names.
    * @throws {SynodError} `invalid-argument` if the record is the result of a `select`, and a stored field would be lost. The call recognizes the
    * result itself, and each copy that shares an object or a date with it. Among the connection's last 10,000 results, it also recognizes a record
    * with the same key and just the selected fields.
@@ -151,8 +151,8 @@ export interface RecordWrites<T, K extends readonly string[], Input, Options = u
   /**
    * Changes a record as `update` does, or adds it if it is missing. Returns it as stored. Concurrent upserts of a missing record all succeed, and
    * each sees the one before it.
-   * @param change gets the record or undefined, and returns the whole new record. It runs again after a concurrent write. The result may lack the key
-   * fields, unless it leaves out a stored field; so a result with only the changed fields is refused. A result that adds the record must have the
+   * @param change gets the record or undefined, and returns the whole new record. It runs again after a concurrent write. A result that leaves out
+   * a stored field must have the key fields, which shows that you mean the whole record. Any other result may lack them. A result that adds the record must have the
    * further fields of `key`, if there are any.
    * @example
    * ```ts

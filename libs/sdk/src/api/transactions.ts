@@ -49,8 +49,9 @@ export interface Snapshot {
     options: ListOptions & { readonly metadata: true; readonly keysOnly?: false },
   ): Entries<Entry>;
   /**
-   * Yields the keys of a range in byte order, with their values. The iteration shows the writes that the transaction had made when the
-   * iteration began, and none of its later writes. So a loop may copy or delete the keys that it visits.
+   * Yields the keys of a range in byte order, with their values. The further rules concern only transactions.
+   *
+   * The iteration shows the writes that the transaction had made when the iteration began, and none of its later writes. So a loop may copy or delete the keys that it visits.
    *
    * If the transaction writes anything, a concurrent insert into the range counts as a conflict. After such a conflict the transaction gets
    * a turn at the range, so steady writers cannot starve it. The commit needs every shard of `kv`, unless the range lies within one hash
@@ -78,9 +79,9 @@ export interface ReadOptions {
   readonly lock?: boolean | undefined;
 }
 
-/** End of the life of a value that a transaction writes. Without either option, the key is permanent. */
+/** Expiry (TTL) of a key or a record. Without either option, a `put` makes it permanent, and an `update` keeps its expiry. */
 export interface ExpiryOptions {
-  /** Time to live from the commit, in milliseconds. The store deletes the key after this time, usually within a second. */
+  /** Time to live from the commit, in milliseconds. The store deletes the value after this time, usually within a second. */
   readonly ttlMs?: number | undefined;
   /** Time at which the key expires, by the cluster's clock. Pass the `expiresAt` of an entry to change its value and keep its expiry. */
   readonly expiresAt?: Date | undefined;

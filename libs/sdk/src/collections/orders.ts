@@ -28,11 +28,12 @@ export const desc: OrderBuilder = (...operands: readonly unknown[]) => new Order
  * nothing. Each field adds its weight times the sum of these scores:
  *
  * - for each searched word that occurs n times: n / (n + 0.5 + √length / 8), with the field's length in words;
- * - for each two neighbours among the searched words: 0.5 / their shortest distance, which is one more in the opposite order.
+ * - for each two neighbours among the searched words: 0.5 / their shortest distance in the text. For the search `red car`, the distance is 1 in
+ *   "red car", and 2 in "red old car". The opposite order adds one, so it is 2 in "car red".
  *
  * A word that only begins with the prefix counts half, and a Chinese character counts as a word. The first 256 different words count, except
  * those under `not`.
- * @param weights factor for each field; 1 for a searched field without one
+ * @param weights factor for each field; 1 for a searched field without one. A field that is not searched counts only if it has a weight.
  * @example
  * ```ts
  * const books = await synod.collection('books', { key: ['id'], indexes: { byText: { words: ['title', 'blurb'] } } });
