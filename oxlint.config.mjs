@@ -56,15 +56,17 @@ const OUTSIDE_WORLD = [
  * Returns the import rules of one project.
  * @param inTests whether the rules are for test code: specs, end-to-end tests and `testing/` folders. Only test code and tools may import
  *   simulators, test doubles and test harnesses.
+ * @param simulates whether the rules are for the `sim/` folder, whose tests run on a whole simulated cluster
  * @param servesClient whether the rules are for `SERVED_CLIENT`
  * @param migrates whether the rules are for a service's file in `MIGRATIONS`
  */
-function boundaries({ name, root, layer }, { inTests, servesClient = false, migrates = false }) {
+function boundaries({ name, root, layer }, { inTests, simulates = false, servesClient = false, migrates = false }) {
   const allowed = MAY_IMPORT[layer];
   const forbidden = projects.filter(
     (other) =>
       other.name !== name &&
       !OPEN_TO_ALL.has(other.name) &&
+      !(simulates && other.name === 'simulator') &&
       (other.layer === 'testing' ? !inTests || layer === 'testing' : !allowed.includes(other.layer)),
   );
   const patterns = [
@@ -92,6 +94,13 @@ function boundaries({ name, root, layer }, { inTests, servesClient = false, migr
     patterns.push({
       regex: '^\\.{1,2}(/.*)?/testing(/|$)',
       message: 'Only tests and tools may import simulators, test doubles and jest suites.',
+    });
+  }
+  if (!simulates) {
+    patterns.push({
+      regex: '^\\.{1,2}(/.*)?/sim(/|$)',
+      message:
+        'A `sim/` folder imports the simulator, and with it every service. Only its own files may import from it.',
     });
   }
   if (!inTests && !servesClient && (SERVERS.has(name) || layer === 'kit')) {
@@ -205,6 +214,10 @@ export default {
       {
         files: ['**/*.spec.ts', '**/testing/**/*.ts', 'e2e/**/*.ts'].map((tests) => `${project.root}/${tests}`),
         rules: { 'no-restricted-imports': ['error', boundaries(project, { inTests: true })] },
+      },
+      {
+        files: [`${project.root}/sim/**/*.ts`],
+        rules: { 'no-restricted-imports': ['error', boundaries(project, { inTests: true, simulates: true })] },
       },
     ]),
     {

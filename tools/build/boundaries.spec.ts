@@ -71,6 +71,24 @@ const planted: readonly (readonly [name: string, filePath: string, text: string]
   ['a model that imports the client', 'libs/models/records/src/planted.ts', "import { x } from '@synod/sdk'; x;"],
   ['a kit that imports the client', 'libs/backup/src/planted.ts', "import { connect } from 'synod'; connect;"],
   ['a kit that imports the simulator', 'libs/sdk/src/planted.ts', "import { World } from '@synod/simulation'; World;"],
+  ['a kit that imports the simulated cluster', 'libs/sdk/src/planted.ts', "import { x } from '@synod/simulator'; x;"],
+  [
+    'a service that imports the simulated cluster',
+    'apps/storage-shard/src/planted.ts',
+    "import { x } from '@synod/simulator'; x;",
+  ],
+  [
+    'a spec outside sim/ that imports the simulated cluster',
+    'libs/sdk/src/planted.spec.ts',
+    "import { x } from '@synod/simulator'; x;",
+  ],
+  ['a product that imports from sim/', 'libs/sdk/src/planted.ts', "import { x } from '../sim/collections/stock'; x;"],
+  [
+    'a test in sim/ that imports a private file of the simulator',
+    'libs/sdk/sim/planted.spec.ts',
+    "import { x } from '../../../tools/simulator/src/areas'; x;",
+  ],
+  ['a test in sim/ that imports a service', 'libs/sdk/sim/planted.spec.ts', "import { x } from '@synod/consensus'; x;"],
   [
     'an app that imports the test harness',
     'apps/cli/src/planted.ts',
@@ -166,6 +184,16 @@ const innocent: typeof planted = [
     'a spec that imports the simulator',
     'libs/storage/wal/src/planted.spec.ts',
     "import { World } from '@synod/simulation'; World;",
+  ],
+  [
+    'a test in sim/ that imports the simulated cluster',
+    'libs/sdk/sim/planted.spec.ts',
+    "import { x } from '@synod/simulator'; x;",
+  ],
+  [
+    'a helper in sim/ that imports the simulated cluster',
+    'apps/storage-shard/sim/splits/planted.ts',
+    "import { x } from '@synod/simulator'; x;",
   ],
   [
     'an end-to-end test that imports the test harness',

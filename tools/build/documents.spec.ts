@@ -91,7 +91,7 @@ describe('documents', () => {
     // Mutants and specs only quote the names of checks, and comments write them between backticks.
     const files = committed('apps/*.ts', 'libs/*.ts', 'tools/simulator/src/*.ts');
     const source = files
-      .filter((file) => !/\.spec\.ts$|\/mutants\/|\/e2e\//.test(file))
+      .filter((file) => !/\.spec\.ts$|\/(mutants|e2e|sim)\//.test(file))
       .map(read)
       .join('\n');
     expect(names.length).toBeGreaterThan(30);

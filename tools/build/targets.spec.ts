@@ -28,6 +28,20 @@ it.each([
   expect(wanted.filter((file) => !covering.some(({ root }) => file.startsWith(root)))).toEqual([]);
 });
 
+// The simulator imports these projects, so an edge back to it would make their builds depend on every service.
+it('a project with a sim/ folder has the simulator as an input of its checks, and not as a dependency', () => {
+  const simulator = { input: 'production', projects: ['simulator'] };
+  const check = { inputs: ['...', simulator, { ...simulator, dependencies: true }] };
+  const simulating = projects.filter(({ root }) => files.some((file) => file.startsWith(`${root}sim/`)));
+  expect(simulating).not.toEqual([]);
+  for (const project of simulating) {
+    expect(project).toMatchObject({
+      implicitDependencies: ['!simulator'],
+      targets: { lint: check, typecheck: check, test: check },
+    });
+  }
+});
+
 it('every new script asks for the type check', () => {
   const unchecked = files.filter((file) => /\.[cm]?js$/.test(file) && !/^\/\/ @ts-check$/m.test(read(file)));
   expect(unchecked.filter((file) => !UNCHECKED_SCRIPTS.includes(file))).toEqual([]);

@@ -9,7 +9,7 @@ const PAGE = path.join(WORKSPACE, 'docs/reference/errors.md');
 /** The only files that print a warning. Each has one function, which takes a name from the table. */
 const PRINTERS = ['apps/cli/src/warning.ts', 'libs/sdk/src/calls.ts'];
 const PRINTS_WARNING = /\bemitWarning\b|\bconsole\.warn\b|['"`](\w+: )?warn(ing)?:/gi;
-const TEST_CODE = /\.spec\.tsx?$|\/(e2e|testing)\//;
+const TEST_CODE = /\.spec\.tsx?$|\/(e2e|sim|testing)\//;
 
 const sources = [...readSources(WORKSPACE, ['apps', 'libs'])].filter(([file]) => !TEST_CODE.test(file));
 

@@ -1,4 +1,4 @@
-import { onCluster } from './collections/quiet-cluster';
+import { onCluster } from './quiet-cluster';
 
 it(
   'a client sends nothing into its old connections once the nodes have registered again after a power cut',

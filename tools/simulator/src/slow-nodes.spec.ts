@@ -1,4 +1,4 @@
-import { onCluster, type TestProcess } from './collections/quiet-cluster';
+import { onCluster, type TestProcess } from './quiet-cluster';
 
 const SHAPE = { consensus: 3, storage: 3, coordinators: 2, shards: 8 };
 const WRITERS = 8;

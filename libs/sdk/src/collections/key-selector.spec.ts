@@ -27,7 +27,7 @@ describe.each(['alone', 'in a transaction'])('a field beside the key, %s', (wher
   ) =>
     inMemory(async ({ synod, things }) => {
       const notes = await things({}, [NOTE]);
-      // The double has no leader that could add. The simulator tests that path.
+      // The double has no leader that could add. The tests in `sim/` cover that path.
       jest.spyOn(synod.store.direct, 'increment').mockResolvedValue({ outcome: 'declined' } as never);
       await test((call) => (where === 'alone' ? call(notes) : synod.transaction((tx) => call(notes.in(tx)))), notes);
     })();

@@ -1,6 +1,9 @@
 // A device for speed must change no result. Each seed draws a program, runs it with all devices, and then without each of them.
 // The concurrent calls of a program commute, so every right run returns the same values and leaves the same data.
 // Source: the metamorphic tests of Pebble.
+import { placeOfKey } from '@synod/messages';
+import { orderSplit } from '@synod/metadata';
+import { Layout, RECORDS } from '@synod/records';
 import { DirectClient, Waves } from '@synod/routing';
 import { SynodError } from '@synod/runtime';
 import { type AnyRecord, type Collection, lt } from '@synod/sdk';
@@ -11,8 +14,7 @@ import { ComingWrites } from '../../../../libs/store-client/src/spread/coming-wr
 import { SpreadWrites } from '../../../../libs/store-client/src/spread/spread-writes';
 import { LocalTurns } from '../../../../libs/store-client/src/transactions/local-turns';
 import { TransactionClaims } from '../../../../libs/store-client/src/transactions/transaction-claims';
-import { onCluster, type TestProcess } from './quiet-cluster';
-import { open } from './stock';
+import { onCluster, type TestProcess } from '../quiet-cluster';
 
 const SEED = Number(process.env['SYNOD_FUZZ_SEED'] ?? 1);
 const LANES = 10;
@@ -39,6 +41,18 @@ const DEVICES: Record<string, () => jest.SpyInstance> = {
 
 const range = (count: number): number[] => Array.from({ length: count }, (_, at) => at);
 const add = (record?: AnyRecord): AnyRecord => ({ ...record, n: Number(record?.['n'] ?? 0) + 1 });
+
+/** Declares the collection `stock`. In the layout `split`, its records lie apart from their index. */
+async function open({ synod, asOperator, sleep }: TestProcess, layout: string): Promise<Collection> {
+  await synod.collection('stock', { key: ['id'], indexes: { bySeat: { fields: ['seat'], unique: true } } });
+  if (layout === 'split') {
+    const { routing } = synod.store;
+    const cut = new Layout('stock').keyAt(RECORDS);
+    const child = await orderSplit(asOperator(), routing.shardOf(cut), placeOfKey(cut));
+    while (routing.map.spanOf(child.shard) === undefined) await sleep(10);
+  }
+  return synod.collection('stock');
+}
 
 /** Returns the value of a call, or its refusal. */
 function endOf(call: Promise<unknown>): Promise<unknown> {

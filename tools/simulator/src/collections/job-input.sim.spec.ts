@@ -3,7 +3,7 @@ import { orderSplit } from '@synod/metadata';
 import { type Fields, Layout, matches, parseCondition } from '@synod/records';
 import type { Client } from '@synod/sdk';
 import { type JobRead, readAsJob } from './job-reads';
-import { onCluster } from './quiet-cluster';
+import { onCluster } from '../quiet-cluster';
 
 const RECORDS = Array.from({ length: 120 }, (_, id) => ({
   id,

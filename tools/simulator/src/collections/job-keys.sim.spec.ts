@@ -7,7 +7,7 @@ import { clusterStore } from '../../../../apps/mapreduce-master/src/store/cluste
 import { refuseRepeatedKeys } from '../../../../apps/mapreduce-master/src/store/repeated-keys';
 import { CollectionSink } from '../../../../apps/mapreduce-worker/src/store/collection-sink';
 import { FencedSink } from '../../../../apps/mapreduce-worker/src/store/fenced-sink';
-import { onCluster } from './quiet-cluster';
+import { onCluster } from '../quiet-cluster';
 
 const CLOCK = { monotonicUs: () => 0, wallMs: () => 0 };
 const REPEATED = {

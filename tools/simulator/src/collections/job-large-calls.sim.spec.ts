@@ -5,7 +5,7 @@ import { openOutput } from '../../../../apps/mapreduce-master/src/store/output-g
 import { CollectionSink } from '../../../../apps/mapreduce-worker/src/store/collection-sink';
 import { FencedSink } from '../../../../apps/mapreduce-worker/src/store/fenced-sink';
 import { DividingSink } from '../../../../libs/jobs/engine/src/output/dividing-sink';
-import { onCluster } from './quiet-cluster';
+import { onCluster } from '../quiet-cluster';
 
 const CLOCK = { monotonicUs: () => 0, wallMs: () => 0 };
 /** With four indexes, 1,000 records fit into a transaction. */

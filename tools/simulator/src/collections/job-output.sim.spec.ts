@@ -4,7 +4,7 @@ import { SynodError } from '@synod/runtime';
 import { type AnyRecord, type Client, type Collection, gte } from '@synod/sdk';
 import { closeOutput, openOutput } from '../../../../apps/mapreduce-master/src/store/output-gate';
 import { CollectionSink } from '../../../../apps/mapreduce-worker/src/store/collection-sink';
-import { onCluster } from './quiet-cluster';
+import { onCluster } from '../quiet-cluster';
 
 const DECLARATION = { key: ['id'], indexes: { byMail: { fields: ['mail'], unique: true }, byTag: ['tags'] } };
 const NO_KEY = Buffer.alloc(0);

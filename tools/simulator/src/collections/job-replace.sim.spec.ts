@@ -4,7 +4,7 @@ import { type Client, ref } from '@synod/sdk';
 import type { AcceptedJob } from '../../../../apps/mapreduce-master/src/job';
 import { clusterStore } from '../../../../apps/mapreduce-master/src/store/cluster-store';
 import { CollectionSink } from '../../../../apps/mapreduce-worker/src/store/collection-sink';
-import { onCluster } from './quiet-cluster';
+import { onCluster } from '../quiet-cluster';
 
 const CLOCK = { monotonicUs: () => 0, wallMs: () => 0 };
 

@@ -1,5 +1,5 @@
 import { StoreAdmin } from '@synod/metadata';
-import { onCluster } from '../collections/quiet-cluster';
+import { onCluster } from '../quiet-cluster';
 import { checkLeadsNothing } from './sick-machines';
 
 it(
