@@ -9,7 +9,7 @@ const path = require('node:path');
 const REMAINS_MS_MAX = 20_000;
 const SLOWEST_COUNT = 10;
 
-/** Jest reporter that names the slowest files, and ends with the line `N passed, N failed`. It also fails a run that does not exit. */
+/** Jest reporter that prints the times of files, and ends with the line `N passed, N failed`. It also fails a run that does not exit. */
 module.exports = class CountsReporter {
   /** @param {{ watch: boolean, watchAll: boolean }} config */
   constructor({ watch, watchAll }) {
@@ -21,8 +21,10 @@ module.exports = class CountsReporter {
    * @param {RunResult} results
    */
   onRunComplete(_contexts, { numPassedTests, numFailedTests, numRuntimeErrorTestSuites, testResults }) {
-    const slowest = [...testResults].sort((a, b) => b.perfStats.runtime - a.perfStats.runtime).slice(0, SLOWEST_COUNT);
-    for (const { testFilePath, perfStats } of slowest)
+    const slowestFirst = testResults.toSorted((a, b) => b.perfStats.runtime - a.perfStats.runtime);
+    // `npm test` reads the time of every file from the output of its tasks, which Nx also replays from its cache.
+    const isTaskOfNx = process.env['NX_TASK_TARGET_PROJECT'] !== undefined;
+    for (const { testFilePath, perfStats } of isTaskOfNx ? slowestFirst : slowestFirst.slice(0, SLOWEST_COUNT))
       process.stderr.write(`took ${(perfStats.runtime / 1000).toFixed(1)} s: ${path.relative('', testFilePath)}\n`);
     for (const { testFilePath, testExecError, testResults: tests } of testResults) {
       const file = path.relative('', testFilePath);

@@ -12,6 +12,7 @@ import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import path from 'node:path';
 import { NX, WORKSPACE } from '../build/workspace.mjs';
+import { recordTimes } from './file-times.mjs';
 import { conclude, refuse, run, SCRATCH } from './test-run.mjs';
 
 // `lint-all` and `typecheck-all` read shared types once. The same checks project by project need five times the processor time.
@@ -56,7 +57,7 @@ for (const phase of [FIRST, GATE, REST]) {
   const chosen = phase.filter((target) => targets.includes(target));
   if (chosen.length > 0) results.push(...(await nx([...selection, '--targets', chosen.join()])));
 }
-conclude(results);
+conclude(results, recordTimes(WORKSPACE, results));
 
 /**
  * Runs Nx, and returns the results of its tasks.

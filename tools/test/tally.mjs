@@ -1,6 +1,7 @@
 // @ts-check
 // Adds up the results of test commands, and writes the summary that ends with `N passed, N failed`.
 import { stripVTControlCharacters } from 'node:util';
+import { linesOf, timesIn } from './file-times.mjs';
 
 /**
  * Result of one command. A command that runs several tests prints `N passed, N failed`; any other counts as one test.
@@ -52,11 +53,7 @@ export function tally(results, { notRunFails, notes = [] }) {
 
 /** @param {readonly TaskResult[]} results */
 function slowestFiles(results) {
-  const files = results
-    .flatMap(({ output }) => [...output.matchAll(/^took ([\d.]+) s: (.+)$/gm)])
-    .sort((a, b) => Number(b[1]) - Number(a[1]))
-    .slice(0, SLOWEST_COUNT)
-    .map(([, seconds = '', file = '']) => `${seconds.padStart(7)} s  ${file}`);
+  const files = linesOf(timesIn(results)).slice(0, SLOWEST_COUNT);
   return files.length === 0 ? [] : ['slowest files:', ...files, ''];
 }
 
