@@ -8,13 +8,11 @@ import { declarationsOf, ENTRIES } from '../entries.mjs';
  * @returns {Record<string, string>}
  */
 export function publicModules() {
-  const entries = Object.entries(ENTRIES).map(([name, entry]) => [
-    name === 'index' ? 'synod' : `synod/${name}`,
-    declarationsOf(entry),
-  ]);
-  const adapters = Object.entries(ADAPTERS).map(([name, exported]) => [
-    `synod/${name}`,
-    adapterDeclarations(name, exported),
-  ]);
-  return Object.fromEntries([...entries, ...adapters]);
+  /** @type {Record<string, string>} */
+  const modules = {};
+  for (const [name, entry] of Object.entries(ENTRIES))
+    modules[name === 'index' ? 'synod' : `synod/${name}`] = declarationsOf(entry);
+  for (const [name, exported] of Object.entries(ADAPTERS))
+    modules[`synod/${name}`] = adapterDeclarations(name, exported);
+  return modules;
 }

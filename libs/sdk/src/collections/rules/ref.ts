@@ -13,8 +13,9 @@ import { ReferenceCall } from './declared-rules';
  *
  * Setting a reference needs permission to read the parents. Deleting a parent needs permission to read the children, and to write them if they
  * change. Adding or dropping a reference needs permission to write both collections.
- * @param parents collection, or its name, which may be that of the collection that is being declared
- * @param on field of the child for each field of the parent's key
+ *
+ * `parents` is a collection, or its name. `on` names the field of the child for each field of the parent's key. {@link ReferenceOptions} says what
+ * happens to the children of a deleted parent.
  * @example
  * ```ts
  * const authors = await synod.collection('authors', { key: ['id'] });
