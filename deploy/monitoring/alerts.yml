@@ -46,16 +46,6 @@ groups:
           action: >-
             Read `/readyz` at {{ $labels.instance }}: the answer names the reason.
 
-      - alert: SynodNodeSick
-        expr: count by (cluster, service, peer) (synod_sick_node) > 0
-        for: 1m
-        labels: { severity: warning }
-        annotations:
-          summary: '{{ $labels.peer }} loses packets, stalls, or comes and goes.'
-          action: >-
-            It leads nothing while others can. `synod doctor` names the machine and the symptom. See "Sick machines" in
-            docs/operate/repair.md.
-
       # A member also reports members that are down. So the other end must export metrics, whether it is ready or not.
       - alert: SynodLinkBroken
         expr: |
@@ -70,6 +60,16 @@ groups:
           action: >-
             Check the firewall, the routes and the name lookup between the two, in both directions. `synod doctor` lists
             all broken links. See "A broken link" in docs/operate/networks.md.
+
+      - alert: SynodNodeSick
+        expr: count by (cluster, service, peer) (synod_sick_node) > 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.peer }} loses packets, stalls, or comes and goes.'
+          action: >-
+            It leads nothing while others can. `synod doctor` names the machine and the symptom. See "Sick machines" in
+            docs/operate/repair.md.
 
       # The offsets are compared with their median, so that a wrong clock of Prometheus does not matter.
       - alert: SynodClockWrong
