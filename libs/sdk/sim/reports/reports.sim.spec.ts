@@ -49,8 +49,7 @@ describe.each(SEEDS)('seed %i', (seed) => {
   );
 });
 
-it(
-  'a million different values in one group are counted exactly, whole and after a split',
+it.each(['whole', 'after a split'])('a million different values in one group are counted exactly, %s', (form) =>
   onCluster(
     async (process) => {
       const visits: Collection = await process.synod.collection('visits', {
@@ -63,14 +62,12 @@ it(
         await visits.insertMany(
           Array.from({ length: 100 }, (_, at) => ({ id: first + at, site: 'a', users: usersOf(first + at) })),
         );
-      const expected = [{ group: {}, count: 1_000, distinct: { users: 1_000_000 } }];
-      const report = () => visits.find({ site: 'a' }).aggregate({ distinct: ['users'] });
-      expect(await report()).toEqual(expected);
-      await splitAtRandom(process, 'visits', new World({ seed: 1 }).draws('test', 'reports'));
-      expect(await report()).toEqual(expected);
+      if (form !== 'whole') await splitAtRandom(process, 'visits', new World({ seed: 1 }).draws('test', 'reports'));
+      const groups = await visits.find({ site: 'a' }).aggregate({ distinct: ['users'] });
+      expect(groups).toEqual([{ group: {}, count: 1_000, distinct: { users: 1_000_000 } }]);
     },
     { storage: 5 },
-  ),
+  )(),
 );
 
 it(
