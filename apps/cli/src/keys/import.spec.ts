@@ -29,11 +29,11 @@ it.each([
 );
 
 it(
-  'another deadline is a difference',
+  'another expiry is a difference',
   inMemory(async ({ synod }) => {
     await synod.kv.put('a', '1', { ttlMs: 60_000 });
     const expiresAt = (await synod.kv.getEntry('a'))?.expiresAt;
-    await expect(checkKeys(synod, linesOf('a=1'), {})).rejects.toThrow('deadline');
+    await expect(checkKeys(synod, linesOf('a=1'), {})).rejects.toThrow('expiry');
     expect(await checkKeys(synod, linesOf('a=1', expiresAt), {})).toBe(1);
   }),
 );

@@ -107,7 +107,7 @@ it(
     await expect(users.findOne(anyOf({ mail: 'b' }, { phone: null }))).rejects.toThrow('the field "phone" is null');
     await expect(users.findOne({ id: 2, token: null })).rejects.toThrow('the field "token" is null');
     for (const mail of ['a', equals('a')])
-      await expect(users.findOne({ mail })).rejects.toThrow('{ mail } with {"gone":null}');
+      await expect(users.findOne({ mail })).rejects.toThrow('{ mail } together with the condition {"gone":null}');
   }),
 );
 

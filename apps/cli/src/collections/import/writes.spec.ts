@@ -40,12 +40,12 @@ it(
 );
 
 it(
-  'another deadline is a difference, unless the line has expired',
+  'another expiry is a difference, unless the line has expired',
   inMemory(async (client) => {
     await client.things({}, [STORED]);
     await expect(
       checkChangesNothing(client.synod.store, LAYOUT, linesOf([STORED], new Date(11)), OPTIONS),
-    ).rejects.toThrow('deadline');
+    ).rejects.toThrow('expiry');
     await expect(
       checkChangesNothing(client.synod.store, LAYOUT, linesOf([OLDER], new Date(10)), OPTIONS),
     ).resolves.toBeUndefined();
