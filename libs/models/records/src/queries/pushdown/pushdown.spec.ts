@@ -131,6 +131,28 @@ it('the subtotals of other holders do not count if one has stopped early', async
   expect(counts).toEqual(Array(300).fill(1));
 });
 
+it('after subtotals that were too large, a step asks for smaller batches', async () => {
+  const things = thingsOf(200, (id) => ({ users: Array.from({ length: 1_000 }, (_, at) => 1_000 * id + at) }));
+  const spread = things.split();
+  expect(await totals({ distinct: ['users'] })(things)).toEqual([
+    { group: {}, count: 200, distinct: { users: 200_000 } },
+  ]);
+  expect(spread.work.reportBytes).toBeLessThan(32 * 200_000);
+});
+
+it('a holder that declines does not make the later batches smaller', async () => {
+  const batchesWith = async (declined: number) => {
+    const things = thingsOf(900);
+    const spread = things.split();
+    let asked = 0;
+    spread.declines = () => asked++ === declined;
+    await totals({ sum: ['cents'] })(things);
+    return spread.work.batches;
+  };
+  const usual = await batchesWith(-1);
+  for (const declined of [0, 1, 2]) expect(await batchesWith(declined)).toBeLessThanOrEqual(2 * usual + 4);
+});
+
 it('a holder with other rules for a time zone adds up nothing', async () => {
   const call = CALLS['a report by days'] as Call;
   const things = thingsOf(900);

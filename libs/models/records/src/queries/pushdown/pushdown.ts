@@ -24,6 +24,8 @@ interface Share {
 /** Has the batches of one walk examined by their holders. */
 export class Pushdown {
   private stepText: string | undefined;
+  /** Size of a batch whose subtotals are expected to fit. The holders examine a larger one in vain. */
+  private itemsMax = Infinity;
 
   constructor(
     private readonly view: StepView,
@@ -37,7 +39,8 @@ export class Pushdown {
    * Returns the findings for the first items, and adds their subtotals to `collector`. Returns none if the walk should read the records
    * itself: because its own node holds them all, or because a holder has declined.
    */
-  async examine(batch: Batch, collector: Collector): Promise<Finding[]> {
+  async examine(whole: Batch, collector: Collector): Promise<Finding[]> {
+    const batch = whole.items.length > this.itemsMax ? { ...whole, items: whole.items.slice(0, this.itemsMax) } : whole;
     const shares = this.sharesOf(batch.items);
     const distinct = [...new Set(shares)];
     if (distinct.every(({ node }) => node === undefined)) return [];
@@ -55,6 +58,8 @@ export class Pushdown {
     if (findings.length === shares.length && collector.hasRoomFor(reports))
       return collector.addSubtotals(reports) ? findings : [];
     const count = findings.length < shares.length ? findings.length : shares.length >> 1;
+    // A holder that has declined says nothing about the size.
+    if (count > 0 && reports.every((report) => report.findings.length > 0)) this.itemsMax = count;
     return this.examine({ ...batch, items: batch.items.slice(0, count) }, collector);
   }
 
