@@ -1,12 +1,14 @@
-// The task that runs a query passes five steps:
+// The task that runs a query passes six steps:
 //   1. parse    refuses anything but one SELECT
 //   2. receive  collects rows in files, the notes about their sources, and the paths of Parquet files
 //   3. load     makes a view of each table
 //   4. lock     takes away all other files, and the network
-//   5. run      streams the result
+//   5. plan     refuses a query that would round a number unasked
+//   6. run      streams the result
 // The user's text reaches only DuckDB's parser before step 4.
 import { AttemptError } from '../attempt/failure';
 import { Database, type DatabaseOptions } from './database';
+import { refuseImplicitRounding } from './results/implicit-rounding';
 import { type Query, resultRows } from './results/result-rows';
 import { type Note, Sources } from './sources/source-notes';
 import { identifier } from './sql-text';
@@ -41,6 +43,12 @@ export async function* runQuery(
     const shapes = tables.map((table) => table.shape());
     let hasRows = false;
     try {
+      await refuseImplicitRounding(
+        database,
+        statement,
+        query.tables.map(({ name }) => name),
+        query.values,
+      );
       for await (const rows of resultRows(database, query, shapes)) {
         hasRows = true;
         yield rows;

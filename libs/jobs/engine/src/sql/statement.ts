@@ -38,6 +38,16 @@ export interface Node {
   readonly using_columns?: readonly string[];
   readonly function_name?: string;
   readonly function?: Node;
+  /** Name of a parameter. */
+  readonly identifier?: string;
+  /** Type that a cast names. Its children are constants, such as the width and the scale. */
+  readonly type_expr?: Node;
+  readonly type_name?: string;
+  readonly children?: readonly Node[];
+  readonly literal?: { readonly text?: string };
+  /** Offset in the bytes of the query. It lies beyond their end if the node has no text. */
+  readonly query_location?: number;
+  readonly query_location_length?: number;
 }
 
 interface Parsed {
@@ -52,9 +62,7 @@ export class Statement {
     if (text.includes('\0') || /\p{Surrogate}/u.test(text))
       throw badInput('the query contains NUL or half of a character');
     const [[tree]] = (await database.run('SELECT json_serialize_sql($1::VARCHAR)', [text])) as [[string]];
-    // The tree has the infinite constants of a query as bare words.
-    const json = tree.replaceAll(/"(?:[^"\\]|\\.)*"|-?Infinity|NaN/g, (token) => (token[0] === '"' ? token : 'null'));
-    const { error_type: errorType, statements } = JSON.parse(json) as Parsed;
+    const { error_type: errorType, statements } = parseTree(tree) as Parsed;
     // Only this call shows the place of a syntax error.
     if (errorType === 'parser') (await database.wait(database.connection.prepare(text))).destroySync();
     if (statements?.length !== 1 || statements[0]!.node?.type === undefined)
@@ -71,6 +79,18 @@ export class Statement {
     readonly text: string,
     readonly nodes: readonly Node[],
   ) {}
+
+  get parameters(): Set<string> {
+    return new Set(this.nodes.filter((node) => node.class === 'PARAMETER').map(({ identifier }) => identifier!));
+  }
+
+  /** Returns the part of the query from which a node stems, or an empty text. */
+  textAt({
+    query_location: start = 0,
+    query_location_length: length = 0,
+  }: Pick<Node, 'query_location' | 'query_location_length'>): string {
+    return length === 0 ? '' : Buffer.from(this.text).toString('utf8', start, start + length);
+  }
 
   /** Reports whether the query has a name, as a column or as a part of one. */
   mentions(name: string): boolean {
@@ -97,9 +117,17 @@ function namesIn({ column_names: parts = [], using_columns: shared = [] }: Node)
   return [...parts, ...shared];
 }
 
-function nodesOf(tree: unknown, found: Node[] = []): Node[] {
+/** Parses a syntax tree or a plan. Both have the infinite constants of a query as bare words. */
+export function parseTree(tree: string): unknown {
+  return JSON.parse(
+    tree.replaceAll(/"(?:[^"\\]|\\.)*"|-?Infinity|NaN/g, (token) => (token[0] === '"' ? token : 'null')),
+  );
+}
+
+/** Returns all objects in a syntax tree or a plan. */
+export function nodesOf<T extends object = Node>(tree: unknown, found: T[] = []): T[] {
   if (typeof tree !== 'object' || tree === null) return found;
-  if (!Array.isArray(tree)) found.push(tree);
+  if (!Array.isArray(tree)) found.push(tree as T);
   for (const child of Object.values(tree)) nodesOf(child, found);
   return found;
 }

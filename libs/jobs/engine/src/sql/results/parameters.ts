@@ -3,6 +3,7 @@ import type { KeyPart } from '../../api/pipeline';
 import { badInput } from '../../attempt/failure';
 import { Decimal, isDecimal } from '../../values/decimal';
 import { daysOf, nanosOf, type Time, timeKindOf } from '../../values/times';
+import type { Database } from '../database';
 import type { DuckDb, Prepared } from '../duckdb';
 import { SQL_DIGITS_MAX } from '../types/sql-type';
 
@@ -13,8 +14,24 @@ const LITERAL_SCALE_MAX = 9;
 const BINDABLE =
   'text, a number, a bigint of 128 bits, a Decimal of 38 digits, a boolean, a valid Date, a day or time of Temporal, bytes or null';
 
+/** Prepares a statement with its parameters, and starts it. */
+export async function withPrepared<T>(
+  database: Database,
+  sql: string,
+  values: Values,
+  start: (prepared: Prepared) => Promise<T>,
+): Promise<T> {
+  const prepared = await database.wait(database.connection.prepare(sql));
+  try {
+    bindAll(database.library, prepared, values);
+    return await database.wait(start(prepared));
+  } finally {
+    prepared.destroySync();
+  }
+}
+
 /** @throws {AttemptError} if a parameter has no value, or one that SQL cannot hold */
-export function bindAll(library: DuckDb, prepared: Prepared, values: Values): void {
+function bindAll(library: DuckDb, prepared: Prepared, values: Values): void {
   for (let at = 1; at <= prepared.parameterCount; at++) {
     const name = prepared.parameterName(at);
     if (!Object.hasOwn(values, name)) throw badInput(`the query has the parameter $${name}, but no value for it`);

@@ -1,9 +1,8 @@
 import { badInput } from '../../attempt/failure';
 import type { Database } from '../database';
-import type { Prepared } from '../duckdb';
 import type { Shape } from '../tables/shape';
 import { refuseLostBigints } from './lost-bigints';
-import { bindAll, type Values } from './parameters';
+import { type Values, withPrepared } from './parameters';
 import { type ResultColumn, resultColumn } from './result-columns';
 import { rowReader } from './result-values';
 
@@ -37,19 +36,4 @@ export async function* resultRows(
   // This runs the query again, and keeps no rows.
   await withPrepared(database, `EXPLAIN ANALYZE\n${text}`, values, (prepared) => prepared.run());
   throw badInput('the query failed after its first rows, but not when it ran again to get the message');
-}
-
-async function withPrepared<T>(
-  database: Database,
-  sql: string,
-  values: Values,
-  start: (prepared: Prepared) => Promise<T>,
-): Promise<T> {
-  const prepared = await database.wait(database.connection.prepare(sql));
-  try {
-    bindAll(database.library, prepared, values);
-    return await database.wait(start(prepared));
-  } finally {
-    prepared.destroySync();
-  }
 }

@@ -25,7 +25,7 @@ const SHORT_SCALE_MAX = 9;
 /** Most digits after the point of a narrow decimal. DuckDB multiplies those within 18 digits, and fails if a product needs more. */
 const NARROW_SCALE_MAX = 4;
 const NARROW_DIGITS = 15;
-/** Widths of the other decimals. Each is as small as possible, because DuckDB rounds where the branches of a CASE need over 38 digits. */
+/** Widths of the other decimals. Each is as small as possible, because a query is refused where the branches of a CASE need over 38 digits. */
 const WIDE_DIGITS = [19, 28, SQL_DIGITS_MAX];
 /** Digits of the largest integer of each kind. A wider integer fails to load if it lacks room. */
 const INTEGER_DIGITS: readonly (readonly [digits: number, kinds: number])[] = [
