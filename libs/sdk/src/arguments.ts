@@ -80,12 +80,16 @@ const SYNONYMS = new Map([
 ]);
 
 /** Refuses options that resemble one of `names`, such as `ttl` for `ttlMs`, with the name that is meant. */
-export function checkSpelling(options: Readonly<Record<string, unknown>>, names: readonly string[]): void {
+export function checkSpelling(
+  call: string,
+  options: Readonly<Record<string, unknown>>,
+  names: readonly string[],
+): void {
   for (const given in options) {
     if (names.includes(given) || options[given] === undefined) continue;
     const stem = stemOf(given);
     const meant = names.find((name) => name === SYNONYMS.get(stem) || isNear(stemOf(name), stem));
-    if (meant !== undefined) throw invalid(`there is no option ${given}; did you mean ${meant}?`);
+    if (meant !== undefined) throw invalid(`${call} has no option ${given}; did you mean ${meant}?`);
   }
 }
 

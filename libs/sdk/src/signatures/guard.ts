@@ -63,7 +63,7 @@ export function checkOptions(
   for (const name in given) if (!names.includes(name) && given[name] !== undefined) foreign.push(name);
   if (foreign.length === 0) return;
   checkRefused(given, refused);
-  checkSpelling(given, [...names, ...unused, ...SPELLED]);
+  checkSpelling(call, given, [...names, ...unused, ...SPELLED]);
   for (const name of foreign) {
     if (!Object.hasOwn(given, name) || SHARED.includes(name) || unused.includes(name)) continue;
     if (!LIMITS.includes(name))
