@@ -32,44 +32,44 @@ export type {
 } from './api/transactions';
 export type { ChangeBatch, KeyChange, KeyWatch, KeyWatchOptions, WatchedKeys } from './api/watches';
 export type {
-  AnyRecord,
-  BuildOptions,
   BuildProgress,
   BulkOptions,
   BulkProgress,
   DryRunOptions,
+  ProgressForecast,
+  UpdateManyOptions,
+} from './api/bulk-work';
+export type {
+  AnyRecord,
   Collection,
   CollectionCheck,
   CheckOptions,
   InvalidRecord,
+  Collections,
+  RecordChange,
+  RecordEntry,
+  RecordReads,
+  RecordWatch,
+  UniqueValues,
+} from './api/collections';
+export type {
+  BuildOptions,
   CollectionDeclaration,
   CollectionInfo,
   CollectionOptions,
-  Collections,
   DerivedFields,
   DerivedInput,
   DerivedRecord,
   IndexDeclaration,
   IndexDeclarations,
   LiteralHint,
-  ProgressForecast,
-  Query,
-  QueryWrites,
-  RecordChange,
-  RecordEntry,
-  RecordPage,
-  RecordPageOptions,
-  RecordQuery,
-  RecordReads,
   RecordSchema,
-  RecordWatch,
   SchemaResult,
   UncheckedCondition,
-  UniqueValues,
-  UpdateManyOptions,
   Widened,
   OpenOptions,
-} from './api/collections';
+} from './api/declarations';
+export type { Query, QueryWrites, RecordPage, RecordPageOptions, RecordQuery } from './api/query-results';
 export type {
   KnownChecks,
   Reference,

@@ -14,8 +14,8 @@ import { publicModules } from './modules.mjs';
 /** Headings in the index of the module `synod`, in their order, with a pattern for the source files of each. The first match counts. */
 const TOPICS = {
   Connections: /\/(connect|synod|lazy|options|errors|stories|time)\.ts$/,
-  Collections: /\/(collections|record-writes|dry-runs|record-type|sortable-id|rules|ref)\.ts$/,
-  Queries: /\/(queries|conditions|operators|orders|totals|periods|relations|builders)\.ts$/,
+  Collections: /\/(collections|declarations|bulk-work|record-writes|dry-runs|record-type|sortable-id|rules|ref)\.ts$/,
+  Queries: /\/(queries|query-results|conditions|operators|orders|totals|periods|relations|builders)\.ts$/,
   'Keys and transactions': /\/(key-values|watches|transactions)\.ts$/,
   Queues: /\/(queues|handler-errors)\.ts$/,
   'Coordination and locks': /\/(coordination|locks|lock-busy-error)\.ts$/,

@@ -1,6 +1,5 @@
+import type { AnyRecord, Collection } from './collections';
 import type {
-  AnyRecord,
-  Collection,
   CollectionDeclaration,
   CollectionOptions,
   DerivedFields,
@@ -9,7 +8,7 @@ import type {
   IndexDeclarations,
   LiteralHint,
   OpenOptions,
-} from './collections';
+} from './declarations';
 import type { FieldPath, KnownFields, RecordCondition } from './conditions';
 import type { KnownChecks } from './rules';
 import type { Synod } from './synod';

@@ -2,7 +2,7 @@ import type { Namespace } from '@synod/messages';
 import type { Fields, OpenCollection } from '@synod/records';
 import { type Call, SynodError, type WaitPorts, type Warn } from '@synod/runtime';
 import { SnapshotView, type StoreClient } from '@synod/store-client';
-import type { RecordSchema } from '../api/collections';
+import type { RecordSchema } from '../api/declarations';
 import type { Calls } from '../calls';
 import type { ConversionCheck } from '../schema/conversions';
 import type { OutsideWrites } from '../outside-writes';

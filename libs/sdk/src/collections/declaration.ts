@@ -12,7 +12,7 @@ import {
   orderedField,
   withIndexOptions,
 } from '@synod/records';
-import type { RecordSchema } from '../api/collections';
+import type { RecordSchema } from '../api/declarations';
 import { checkFields, checkFunction, checkObject, invalid, wrong } from '../arguments';
 import { storedShapeOf } from '../schema/shape';
 import { type Context, type Derive, hasKind } from './context';

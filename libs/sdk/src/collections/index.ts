@@ -17,7 +17,8 @@ import {
   readDefinitions,
 } from '@synod/records';
 import { type Call, waitFor } from '@synod/runtime';
-import type { Collection, CollectionOptions, Collections } from '../api/collections';
+import type { Collection, Collections } from '../api/collections';
+import type { CollectionOptions } from '../api/declarations';
 import { ConversionCheck } from '../schema/conversions';
 import { StoredCollection } from './collection';
 import { type ClientParts, type Context, inSnapshot, warnOf } from './context';

@@ -1,4 +1,4 @@
-import type { RecordSchema } from '../api/collections';
+import type { RecordSchema } from '../api/declarations';
 
 /** Name in the field `vendor` of Standard Schema. Another copy of the package has the same one. */
 const VENDOR = 'synod';

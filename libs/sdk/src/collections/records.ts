@@ -20,7 +20,8 @@ import {
   type Replacement,
 } from '@synod/records';
 import { type Call, conceal, SynodError } from '@synod/runtime';
-import type { IndexDeclarations, RecordEntry, RecordReads } from '../api/collections';
+import type { RecordEntry, RecordReads } from '../api/collections';
+import type { IndexDeclarations } from '../api/declarations';
 import type { RecordWrites, VersionOptions } from '../api/record-writes';
 import type { ExpiryOptions } from '../api/transactions';
 import { checkBigint } from '../arguments';

@@ -21,7 +21,7 @@ import {
   wholeConditionOf,
 } from '@synod/records';
 import type { Call } from '@synod/runtime';
-import type { RecordSchema } from '../api/collections';
+import type { RecordSchema } from '../api/declarations';
 import { shapeOf } from '../schema/shape';
 import { type Context, hasKind } from './context';
 import { newestRow } from './writes/single-write';

@@ -1,5 +1,6 @@
 import type { Clock, Timers, Warn } from '@synod/runtime';
-import type { Collection, CollectionOptions } from '../api/collections';
+import type { Collection } from '../api/collections';
+import type { CollectionOptions } from '../api/declarations';
 import type { LazySynod } from '../api/lazy';
 import type { Synod } from '../api/synod';
 import { Calls } from '../calls';

@@ -1,5 +1,5 @@
 import { pause, UNLIMITED, type WaitPorts } from '@synod/runtime';
-import type { RecordSchema } from '../api/collections';
+import type { RecordSchema } from '../api/declarations';
 import { alterationsOf } from './alterations';
 import type { Path } from './paths';
 import { firstPathOf, trial } from './validation';

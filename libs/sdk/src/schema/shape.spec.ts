@@ -6,7 +6,7 @@ import * as fc from 'fast-check';
 import * as v from 'valibot';
 import { z } from 'zod';
 import * as mini from 'zod/mini';
-import type { RecordSchema } from '../api/collections';
+import type { RecordSchema } from '../api/declarations';
 import { storedShapeOf } from './shape';
 
 const TEXTS = ['', 'a', 'A', 'ab', 'aB', 'abc', ' a ', 'a\nb', '😀', '😀😀', 'a😀', '\ud83d', 'é', '1', '12', 'true'];

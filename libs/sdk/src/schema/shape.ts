@@ -1,6 +1,6 @@
 // Asks a schema for the shape of its output. Source: Standard JSON Schema, https://standardschema.dev/json-schema.
 import { isPlain, type JsonSchema, RecordShape } from '@synod/records';
-import type { RecordSchema } from '../api/collections';
+import type { RecordSchema } from '../api/declarations';
 import { ARKTYPE } from './libraries/arktype';
 import type { Library } from './libraries/library';
 import { storableShapeOf } from './libraries/storable';

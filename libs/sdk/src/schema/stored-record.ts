@@ -1,6 +1,6 @@
 import { isDate } from 'node:util/types';
 import type { Fields } from '@synod/records';
-import type { RecordSchema } from '../api/collections';
+import type { RecordSchema } from '../api/declarations';
 import { alterationsOf } from './alterations';
 import { type Path, valueAt } from './paths';
 import { type Issue, issuesText, trial } from './validation';

@@ -1,6 +1,6 @@
 // Finds the stored fields that a schema does not know. They belong to a newer release, or are obsolete.
 import { type Fields, isPlain, type JsonSchema, RecordShape } from '@synod/records';
-import type { RecordSchema } from '../api/collections';
+import type { RecordSchema } from '../api/declarations';
 import { omissionsOf } from './omissions';
 import { childOf, groupsOf, idOf, namesOf, objectsOf, type Path, stepsOf, valueAt, withValues } from './paths';
 import { shapeOf } from './shape';

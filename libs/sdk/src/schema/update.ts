@@ -6,7 +6,7 @@
 // The schema sees no values but those of the changed record, of the stored one, and of its own output.
 import { isDate } from 'node:util/types';
 import { FieldError, type Fields, isPlain } from '@synod/records';
-import type { RecordSchema } from '../api/collections';
+import type { RecordSchema } from '../api/declarations';
 import { type Alteration, alterationsOf, isReplacement, isTidying, nullAsDateIn } from './alterations';
 import { carryOverOf } from './carry-over';
 import type { ConversionCheck } from './conversions';

@@ -1,4 +1,4 @@
-import type { RecordSchema, SchemaResult } from '../api/collections';
+import type { RecordSchema, SchemaResult } from '../api/declarations';
 import { unmark } from './marks';
 import { type Assignment, isSame, type Path, withValues } from './paths';
 

@@ -1,12 +1,6 @@
-import type {
-  AnyRecord,
-  Collection,
-  IndexDeclarations,
-  Query,
-  QueryWrites,
-  RecordQuery,
-  RecordReads,
-} from '../api/collections';
+import type { AnyRecord, Collection, RecordReads } from '../api/collections';
+import type { IndexDeclarations } from '../api/declarations';
+import type { Query, QueryWrites, RecordQuery } from '../api/query-results';
 import type { Coordination, Leadership, Lease } from '../api/coordination';
 import type { Job, Jobs, ResultFile } from '../api/jobs';
 import type { Entries, KeyValues } from '../api/key-values';

@@ -17,7 +17,7 @@ import {
   withoutVersions,
 } from '@synod/records';
 import { onAbort } from '@synod/runtime';
-import type { RecordPage } from '../../api/collections';
+import type { RecordPage } from '../../api/query-results';
 import type { CallOptions } from '../../api/options';
 import { checkInteger } from '../../arguments';
 import { endable, type Ending } from '../../iteration';

@@ -1,5 +1,5 @@
 import type { Declaration } from '@synod/records';
-import type { CollectionDeclaration } from '../../api/collections';
+import type { CollectionDeclaration } from '../../api/declarations';
 import { ref } from './ref';
 
 /**

@@ -1,6 +1,6 @@
 // The cluster stores the query of an id, but it cannot store a function. So only a connection can see two functions under one id.
 import { isPlain, type OpenCollection } from '@synod/records';
-import type { BulkProgress } from '../../api/collections';
+import type { BulkProgress } from '../../api/bulk-work';
 import { isSame } from '../../schema/paths';
 
 interface Use {

@@ -17,7 +17,7 @@ import {
 } from '@synod/records';
 import { type Call, SynodError, waitFor } from '@synod/runtime';
 import { BATCH, type TransactionRows } from '@synod/store-client';
-import type { BulkOptions, BulkProgress, UpdateManyOptions } from '../../api/collections';
+import type { BulkOptions, BulkProgress, UpdateManyOptions } from '../../api/bulk-work';
 import type { DryRun } from '../../api/dry-runs';
 import { bytesOf, checkInteger, checkText } from '../../arguments';
 import { type Context, inSnapshot } from '../context';

@@ -17,7 +17,7 @@ import {
   withReadyIndex,
 } from '@synod/records';
 import { type Call, SynodError } from '@synod/runtime';
-import type { BuildOptions } from '../../api/collections';
+import type { BuildOptions } from '../../api/declarations';
 import { type Context, hasKind } from '../context';
 import { newestRow } from '../writes/single-write';
 import { changeDefinition } from './definitions';

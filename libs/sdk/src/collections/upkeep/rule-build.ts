@@ -24,7 +24,7 @@ import {
 } from '@synod/records';
 import { type Call, SynodError } from '@synod/runtime';
 import { TransactionRows } from '@synod/store-client';
-import type { BuildOptions } from '../../api/collections';
+import type { BuildOptions } from '../../api/declarations';
 import { type Context, hasKind, inSnapshot } from '../context';
 import { newestRow } from '../writes/single-write';
 import { changeDefinition } from './definitions';

@@ -13,7 +13,7 @@ import {
   type Selection,
 } from '@synod/records';
 import type { Call } from '@synod/runtime';
-import type { BulkProgress } from '../../api/collections';
+import type { BulkProgress } from '../../api/bulk-work';
 import type { Context } from '../context';
 import { Joiner } from '../relations/joiner';
 import type { Target } from '../relations/target';

@@ -1,4 +1,5 @@
-import type { AnyRecord, BuildProgress, BulkProgress, Collection } from '../../../api/collections';
+import type { BuildProgress, BulkProgress } from '../../../api/bulk-work';
+import type { AnyRecord, Collection } from '../../../api/collections';
 import { inMemory, type MemoryCollections, numbered } from '../../../testing/memory-collections';
 import { gte, lt } from '../../operators';
 

@@ -1,6 +1,6 @@
 import { Execution, type Plan, type Position, type QueryScope } from '@synod/records';
 import { type Clock, SynodError, TimeLeft } from '@synod/runtime';
-import type { ProgressForecast } from '../../../api/collections';
+import type { ProgressForecast } from '../../../api/bulk-work';
 
 /** Number of records that long work will visit, and the time that it still needs. */
 export class Forecast {

@@ -18,7 +18,7 @@ import {
 import { type Call, crc32, pause } from '@synod/runtime';
 import { BATCH, SnapshotView } from '@synod/store-client';
 import type { Timestamp } from '@synod/two-phase-commit';
-import type { BulkProgress } from '../../../api/collections';
+import type { BulkProgress } from '../../../api/bulk-work';
 import { isSame } from '../../../schema/paths';
 import { type Context, hasKind, warnOf } from '../../context';
 import { relationsIn } from '../../relations/target';

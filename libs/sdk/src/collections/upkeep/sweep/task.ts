@@ -15,7 +15,7 @@ import {
   rowsWithRelations,
 } from '@synod/records';
 import type { TransactionRows } from '@synod/store-client';
-import type { BulkProgress } from '../../../api/collections';
+import type { BulkProgress } from '../../../api/bulk-work';
 import type { Target } from '../../relations/target';
 
 /** Work on many records, such as the build of an index or a migration. `plan` and `visit` must have the same effect. */
