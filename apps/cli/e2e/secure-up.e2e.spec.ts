@@ -183,6 +183,19 @@ describe('synod up --secure', () => {
     expect(await synod('role list --json')).toBe('{"name":"root","rights":["everything"]}\n');
   });
 
+  it('a user who is added again needs a new certificate', async () => {
+    const old = path.join(place.folder, 'certs-before-removal');
+    cpSync(certsDir, old, { recursive: true });
+    for (const line of ['user remove bob', 'user add bob --no-password --role root']) await synod(line);
+    await certs('renew bob');
+    const put = async (folder: string) => {
+      await using bob = await connect({ endpoints: [place.endpoint], certsDir: folder, user: 'bob' });
+      await bob.kv.put('shop/cart', '5');
+    };
+    await put(certsDir);
+    await expect(put(old)).rejects.toThrow('was removed after its issue');
+  });
+
   it('the authority is replaced while the cluster runs, and an old certificate cannot be renewed', async () => {
     const old = path.join(place.folder, 'old-certs');
     cpSync(certsDir, old, { recursive: true });

@@ -70,7 +70,7 @@ it('a client without a token is the user in its certificate, if that is configur
     ).authorityOf({
       identity: 'client',
       token,
-      certified: () => 'ann',
+      certified: () => ({ commonName: 'ann' }),
     });
   expect(await asked(true)).toEqual({ kind: 'user', name: 'ann', revision: 7n });
   expect(await asked(false)).toEqual({ kind: 'nobody' });

@@ -32,7 +32,7 @@ export type { CalledMethod, CallOptions, Channels, ClientStream, StreamHandler }
 export { silentLog, type Log, type LogFields } from './telemetry/log';
 export { RefusalLog } from './telemetry/refusal-log';
 export { parseRelayed, type Relayed, relayedAddress } from './network/relayed-address';
-export { NODE_ROLES, type CertifiedNode, type NodeRole } from './network/certified-node';
+export { CERTIFICATE_BACKDATE_MS, NODE_ROLES, type CertifiedNode, type NodeRole } from './network/certified-node';
 export { noProbes, type Probes } from './telemetry/probes';
 export {
   failureName,

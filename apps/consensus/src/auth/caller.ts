@@ -1,3 +1,4 @@
+import type { Caller as Transported } from '@synod/runtime';
 import type { NodeName } from '../state/auth/metadata-grants';
 import type { Identity } from '../state/request-check';
 
@@ -15,8 +16,8 @@ export interface RemoteCaller {
   readonly identity: Identity;
   /** Auth token from the call's metadata, or undefined without a token. */
   readonly token: string | undefined;
-  /** Returns the user name from the caller's TLS certificate. A token takes precedence over this name. */
-  readonly certified?: () => string | undefined;
+  /** Returns the user of the caller's TLS certificate. A token takes precedence over it. */
+  readonly certified?: () => Pick<Transported, 'commonName' | 'certifiedAtMs'>;
   /** Returns the address of the caller, as `host:port`. */
   readonly peer?: () => string;
   /** Node identity from the caller's certificate. */

@@ -91,7 +91,7 @@ export class Gatekeeper implements BackgroundTask {
     if (caller === 'service') return MEMBER;
     const { token } = caller;
     if (token === undefined) {
-      const name = this.identification === 'certificates' ? caller.certified?.() : undefined;
+      const name = this.identification === 'certificates' ? caller.certified?.().commonName : undefined;
       return name === undefined ? NOBODY : { kind: 'user', name, revision: this.meta.revision };
     }
     let holder = this.tokens.identify(token);
@@ -134,7 +134,11 @@ export class Gatekeeper implements BackgroundTask {
   holderOf(credential: Credential): Holder | undefined {
     if (!this.meta.enabled) throw new EtcdError('no-leader');
     const holder = 'token' in credential ? this.holderOfToken(credential.token) : this.user(credential.certifiedUser);
-    return holder && this.authorities.grantsOf(this.store, holder.name) !== undefined ? holder : undefined;
+    if (holder === undefined || this.authorities.grantsOf(this.store, holder.name) === undefined) return undefined;
+    // A certificate names only its user, so one from before a removal must not pass for a later user of that name.
+    const hasEnded =
+      !('token' in credential) && credential.certifiedAtMs < this.authorities.removedAtMs(this.store, holder.name);
+    return hasEnded ? undefined : holder;
   }
 
   /**
@@ -211,7 +215,7 @@ export class Gatekeeper implements BackgroundTask {
 /** @throws {EtcdError} `no-credential` */
 function credentialOf({ token, certified }: RemoteCaller): Credential {
   if (token !== undefined) return { token };
-  const certifiedUser = certified?.();
+  const { commonName: certifiedUser, certifiedAtMs = 0 } = certified?.() ?? {};
   if (certifiedUser === undefined) throw new EtcdError('no-credential');
-  return { certifiedUser };
+  return { certifiedUser, certifiedAtMs };
 }

@@ -8,9 +8,12 @@ import type { ServedMember } from './member';
  */
 export function accessService(member: ServedMember): ServiceHandlers<'synod.consensus.v1.Access'> {
   return {
-    Resolve: ({ credential, token = '', certifiedUser = '' }, context) =>
+    Resolve: ({ credential, token = '', certifiedUser = '', certifiedAtMs }, context) =>
       member.answer(context, async () => {
-        const user = await resolveUser(member.host, credential === 'token' ? { token } : { certifiedUser });
+        const user = await resolveUser(
+          member.host,
+          credential === 'token' ? { token } : { certifiedUser, certifiedAtMs: Number(certifiedAtMs) },
+        );
         if (user === undefined) return {};
         const { name, root, rights, job = '' } = user;
         return { user: name, root, permissions: rights.map(permissionOf), job };

@@ -1,4 +1,5 @@
 import type { etcdserverpb } from '@synod/messages';
+import { userRemovalCodec, userRemovalKey } from '@synod/metadata';
 import type { CallContext, ServiceHandlers } from '@synod/rpc';
 import { SynodError } from '@synod/runtime';
 import { Authenticator } from './guards/authenticator';
@@ -7,6 +8,7 @@ import type { Passwords } from '../auth/passwords';
 import { ROOT, type AuthCommand } from '../state/auth/auth-commands';
 import { type Access, encodePermission, type Permission } from '../state/auth/auth-space';
 import { EtcdError } from '../state/errors';
+import { putRequest } from '../state/requests';
 import { callerOf } from './guards/caller-of';
 import type { ServedMember } from './member';
 
@@ -30,6 +32,13 @@ export function authService(member: ServedMember, passwords: Passwords): Service
   const hashFor = async (context: CallContext, password: string): Promise<string> => {
     if (host.gatekeeper.enabled) await host.directory(() => undefined, callerOf(context), ADMINISTRATOR);
     return passwords.hash(password, context.peer);
+  };
+  /** Ends the certificates of a user who is about to be removed. In the other order, a crash between both steps would keep them. */
+  const endCertificates = async (context: CallContext, name: string): Promise<void> => {
+    const user = await host.directory((space, store) => space.user(store, name), callerOf(context), ADMINISTRATOR);
+    if (user === undefined || name === ROOT) return;
+    const atMs = Math.floor(member.node.ports.clock.wallMs() / 1_000) * 1_000;
+    await host.put(putRequest(userRemovalKey(name), userRemovalCodec.encode({ atMs })), 'service');
   };
   return {
     AuthEnable: (_, context) => administer(context, () => ({ kind: 'auth-enable' })),
@@ -65,7 +74,11 @@ export function authService(member: ServedMember, passwords: Passwords): Service
         const users = await host.directory((space, store) => space.users(store), callerOf(context), ADMINISTRATOR);
         return { header: header(), users: users.map(({ name }) => name) };
       }),
-    UserDelete: ({ name: user }, context) => administer(context, () => ({ kind: 'user-delete', user })),
+    UserDelete: ({ name: user }, context) =>
+      administer(context, async () => {
+        if (host.gatekeeper.secure) await endCertificates(context, user);
+        return { kind: 'user-delete', user };
+      }),
     UserChangePassword: ({ name: user, password }, context) =>
       administer(context, async () => ({
         kind: 'user-change-password',

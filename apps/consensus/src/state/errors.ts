@@ -41,7 +41,7 @@ export const ETCD_ERRORS = {
   ],
   'unknown-certified-user': [
     'UNAUTHENTICATED',
-    'the user in the certificate does not exist; an administrator can run `synod user add`',
+    'the user in the certificate does not exist, or was removed after its issue; see `synod user add` and `synod certs renew`',
   ],
   'auth-required': ['FAILED_PRECONDITION', 'a cluster that runs with --certs-dir cannot disable authentication'],
   'auth-not-enabled': ['FAILED_PRECONDITION', 'authentication is not enabled'],

@@ -46,6 +46,8 @@ export interface GuardPorts {
 const TOKEN_LENGTH_MAX = 4_096;
 const NO_CREDENTIAL = 'this cluster requires a user; connect with a password, a token or a user certificate';
 const INVALID_CREDENTIAL = 'the token is invalid or has expired, or the user does not exist; sign in again';
+const INVALID_CERTIFICATE =
+  'the user in the certificate does not exist, or was removed after its issue; see `synod user add` and `synod certs renew`';
 
 /** Guard that checks the callers of a secure cluster. If a caller has both a token and a certificate, the token is used, as in etcd. */
 export class SecureGuard implements Guard {
@@ -58,7 +60,7 @@ export class SecureGuard implements Guard {
   }
 
   admit(caller: Caller | undefined, method: string, audiences: readonly Audience[]): Permit | Promise<Permit> {
-    const { peer = 'unknown', node, token, commonName } = caller ?? {};
+    const { peer = 'unknown', node, token, commonName, certifiedAtMs = 0 } = caller ?? {};
     const refused = (error: SynodError): void => this.ports.refused(error, { method, peer });
     const unauthenticated = (message: string): never => {
       const error = new SynodError('unauthenticated', message);
@@ -77,11 +79,12 @@ export class SecureGuard implements Guard {
     if (token === undefined && node !== undefined) return permitFor({ kind: 'node', ...node });
     if (token !== undefined && token.length > TOKEN_LENGTH_MAX) return unauthenticated(INVALID_CREDENTIAL);
     const credential: Credential =
-      token === undefined ? { certifiedUser: commonName ?? unauthenticated(NO_CREDENTIAL) } : { token };
+      token === undefined ? { certifiedUser: commonName ?? unauthenticated(NO_CREDENTIAL), certifiedAtMs } : { token };
+    const invalid = token === undefined ? INVALID_CERTIFICATE : INVALID_CREDENTIAL;
     const follow: Follow = (permit, end) => {
       const refusalFor = (user: User | undefined): SynodError | undefined =>
         errorOf(() => {
-          const present = user ?? unauthenticated(INVALID_CREDENTIAL);
+          const present = user ?? unauthenticated(invalid);
           // The keys come first, because their refusal names the right that is missing.
           permit.renew(new Permit(present, refused));
           permitFor(present);
@@ -90,9 +93,7 @@ export class SecureGuard implements Guard {
     };
     const cached = this.users.peek(credential);
     if (cached !== undefined) return permitFor(cached, follow);
-    return this.users
-      .lookUp(credential, peer)
-      .then((user) => permitFor(user ?? unauthenticated(INVALID_CREDENTIAL), follow));
+    return this.users.lookUp(credential, peer).then((user) => permitFor(user ?? unauthenticated(invalid), follow));
   }
 }
 

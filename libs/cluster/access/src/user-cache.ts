@@ -1,8 +1,9 @@
 import { type Clock, SynodError } from '@synod/runtime';
 import type { User } from './principal';
 
-/** Proof of a user's identity: a token, or the name in a verified certificate. */
-export type Credential = { readonly token: string } | { readonly certifiedUser: string };
+/** Proof of a user's identity: a token, or the name and the time of issue of a verified certificate. */
+export type Credential =
+  { readonly token: string } | { readonly certifiedUser: string; readonly certifiedAtMs: number };
 
 /** Looks up the user who owns a credential, with a linearizable read. Returns undefined if the credential is invalid. */
 export type ResolveUser = (credential: Credential) => Promise<User | undefined>;
@@ -123,7 +124,9 @@ export class UserCache {
 }
 
 export function keyOf(credential: Credential): string {
-  return 'token' in credential ? `token ${credential.token}` : `user ${credential.certifiedUser}`;
+  return 'token' in credential
+    ? `token ${credential.token}`
+    : `user ${credential.certifiedAtMs} ${credential.certifiedUser}`;
 }
 
 /** Returns the error for a failed user lookup. The message hides the cause, because the caller is not authenticated yet. */

@@ -43,6 +43,7 @@ export { avoidedNodes, isCordoned, isOnAny, type SickMachine, sickMachines } fro
 export { type BrokenLink, brokenLinks, groupLinks, type LinkGroup } from './broken-links';
 export { type CutOffMember, cutOffMembers } from './cut-off-members';
 export { createJobToken, isJobToken, jobTokenKey } from './job-token';
+export { userRemovalCodec, userRemovalKey } from './user-removal';
 export { jobKeys, leaderCodec, type LeaderRecord } from './job-keys';
 export { DEFAULT_SHARDS, type InitialShards, initialShardsOf, SHARDS_WANTED } from './initial-shards';
 export { ZONE_NAME, ZONE_WANTED, zoneSetting } from './zone';

@@ -13,6 +13,7 @@ import type { CoordinationEntry } from './port';
  * | `\0synod/placement/<shard, 5 digits>` | `ShardPlacement` | the planner, once, with the cluster record |
  * | `\0synod/oracle` | `OracleRecord` | the holder of the timestamp oracle |
  * | `\0synod/job-tokens/<SHA-256 of the token>` | `JobTokenRecord` | the leading master |
+ * | `\0synod/removed-users/<SHA-256 of the name>` | `UserRemoval` | the member that removes a user of a secure cluster |
  * | `\0synod/jobs/…` | see job-keys.ts | the leading master |
  * | `\0synod/quotas/…` | see store/quota-records.ts | |
  * | `\0synod/store/…` | see store-records.ts | |

@@ -1,11 +1,10 @@
 import { createPrivateKey, KeyObject, webcrypto } from 'node:crypto';
 import { isIP } from 'node:net';
 import type * as X509 from '@peculiar/x509';
+import { CERTIFICATE_BACKDATE_MS } from '@synod/runtime';
 
 /** Key algorithm: ECDSA on the curve P-256. Every TLS library supports this curve, and its handshakes are cheap. */
 const ALGORITHM = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' };
-/** Time by which new certificates are backdated, so that a machine whose clock is behind accepts them. */
-const BACKDATE_MS = 3_600_000;
 
 /** Certificate and its private key, both in PEM format. */
 export interface KeyedCertificate {
@@ -30,7 +29,7 @@ export interface Profile {
 
 /** Returns a period that began an hour ago and ends `lifetimeMs` from now. */
 export function validFor(lifetimeMs: number): Validity {
-  return { notBefore: new Date(Date.now() - BACKDATE_MS), notAfter: new Date(Date.now() + lifetimeMs) };
+  return { notBefore: new Date(Date.now() - CERTIFICATE_BACKDATE_MS), notAfter: new Date(Date.now() + lifetimeMs) };
 }
 
 /** Certificate authority (RFC 5280). Signs certificates and revocation lists in memory. */

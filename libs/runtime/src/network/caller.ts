@@ -8,6 +8,8 @@ export interface Caller {
   readonly node?: { readonly role: string; readonly nodeId: string } | undefined;
   /** User name from the caller's certificate. */
   readonly commonName?: string | undefined;
+  /** Time at which the user's certificate was issued, rounded down to a second. */
+  readonly certifiedAtMs?: number | undefined;
   readonly token?: string | undefined;
   /** Release that the caller of a stream of batches has named. */
   readonly greeting?: Greeting | undefined;

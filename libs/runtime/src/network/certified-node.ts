@@ -13,3 +13,6 @@ export interface CertifiedNode {
   readonly role: NodeRole;
   readonly nodeId: string;
 }
+
+/** Time by which new certificates are backdated, so that a machine whose clock is behind accepts them. */
+export const CERTIFICATE_BACKDATE_MS = 3_600_000;

@@ -11,5 +11,5 @@ export function callerOf(context: CallContext): RemoteCaller {
   const isService = node === undefined ? context.metadata('synod-identity') === 'service' : token === undefined;
   // Only an unknown credential needs the address, so the hot path does not format it.
   const peer = (): string => context.peer;
-  return { identity: isService ? 'service' : 'client', token, node, peer, certified: () => context.commonName };
+  return { identity: isService ? 'service' : 'client', token, node, peer, certified: () => context };
 }

@@ -173,6 +173,38 @@ describe('a user', () => {
     expect(byCertificate.responses).toMatchObject([{ created: true }, { events: [{}] }, { canceled: true }]);
   });
 
+  it('who is added again does not get back the certificates from before the removal', async () => {
+    const bench = await SecureBench.ready();
+    const { time } = bench.cluster;
+    const certificateOf = (commonName: string) => ({
+      commonName,
+      certifiedAtMs: Math.floor(time.wallMs() / 1_000) * 1_000,
+    });
+    const standingOf = async ({ commonName, certifiedAtMs }: ReturnType<typeof certificateOf>) => [
+      await bench.outcome({ commonName, certifiedAtMs }, KV.Put, { key }),
+      await bench.outcome({ commonName, certifiedAtMs, at: 'n2' }, KV.Put, { key }),
+      (await bench.call(STORAGE, Resolve, { certifiedUser: commonName, certifiedAtMs })).user,
+    ];
+    const [old, ofRoot, ofBob] = [certificateOf('ann'), certificateOf('root'), certificateOf('bob')];
+    await bench.addUser('ann', ALL_KEYS);
+    expect(await standingOf(old)).toEqual(['done', 'done', 'ann']);
+
+    time.stepWall(1_500);
+    await bench.call(AS_ROOT, AUTH.UserDelete, { name: 'ann' });
+    await bench.call(AS_ROOT, AUTH.UserAdd, { name: 'ann', password: 'ann-secret' });
+    await bench.call(AS_ROOT, AUTH.UserGrantRole, { user: 'ann', role: 'ann' });
+    expect(await standingOf(old)).toEqual(['unauthenticated', 'unauthenticated', '']);
+    expect(await standingOf(certificateOf('ann'))).toEqual(['done', 'done', 'ann']);
+    expect(await bench.outcome(await bench.logIn('ann'), KV.Put, { key })).toBe('done');
+
+    // A removal that is refused ends no certificate.
+    for (const name of ['root', 'bob'])
+      expect(await bench.outcome(AS_ROOT, AUTH.UserDelete, { name })).not.toBe('done');
+    await bench.addUser('bob', ALL_KEYS);
+    expect(await standingOf(ofRoot)).toEqual(['done', 'done', 'root']);
+    expect(await standingOf(ofBob)).toEqual(['done', 'done', 'bob']);
+  });
+
   it('is judged by the latest roles at a lagging member', async () => {
     const bench = await SecureBench.ready();
     const [kept, removed] = [await bench.addUser('ann', ALL_KEYS), await bench.addUser('bob')];

@@ -31,9 +31,10 @@ export function secured<Name extends ClientService, Handlers extends ServiceHand
 
 /** Returns a check that rejects unauthenticated callers before their requests are decoded. */
 export function identifying({ gatekeeper }: CoordinationHost, { refusals }: Security): Identify {
-  return async ({ token, node, commonName, peer }) => {
+  return async (caller) => {
+    const { token, node, peer } = caller;
     try {
-      await gatekeeper.authorityOf({ identity: 'client', token, node, certified: () => commonName, peer: () => peer });
+      await gatekeeper.authorityOf({ identity: 'client', token, node, certified: () => caller, peer: () => peer });
     } catch (error) {
       if (error instanceof EtcdError && error.status === 'UNAUTHENTICATED') {
         refusals.note('unauthenticated', { peer, reason: error.message });

@@ -23,7 +23,11 @@ it.each<Right>([SHOP, { kind: 'jobs' }, { kind: 'operate' }])(
     await bench.call(AS_ROOT, KV.Put, { key, lease: ID });
     const { logLength, host, time } = bench.cluster;
     const leader = { key, lease: ID };
-    const renewal = host.leases.keepAlive(BigInt(ID), { identity: 'client', token: undefined, certified: () => 'ann' });
+    const renewal = host.leases.keepAlive(BigInt(ID), {
+      identity: 'client',
+      token: undefined,
+      certified: () => ({ commonName: 'ann' }),
+    });
     await expect(time.until(renewal)).rejects.toMatchObject({ code: DENIED });
     const outcomes = {
       range: await bench.outcome(ann, KV.Range, { key, rangeEnd }),

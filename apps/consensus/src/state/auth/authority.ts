@@ -1,5 +1,12 @@
 import { invariant } from '@synod/invariant';
-import { jobTokenCodec, jobTokenKey, type JobTokenRecord } from '@synod/metadata';
+import {
+  jobTokenCodec,
+  jobTokenKey,
+  type JobTokenRecord,
+  type MetadataCodec,
+  userRemovalCodec,
+  userRemovalKey,
+} from '@synod/metadata';
 import type { StoreReader } from '@synod/runtime';
 import type { Command } from '../command';
 import type { EtcdErrorName } from '../errors';
@@ -59,6 +66,8 @@ export class Authorities {
   private known: AuthMeta | undefined;
   /** Cached permissions of each user, by name. The cache is cleared after every change of users or roles. */
   private readonly grants = new Map<string, Grants>();
+  /** Cached results of `removedAtMs`, cleared with `grants`. A removal is recorded before its auth command, so none is missed. */
+  private readonly removals = new Map<string, number>();
 
   constructor(
     private readonly space: AuthSpace,
@@ -73,6 +82,7 @@ export class Authorities {
   forget(): void {
     this.known = undefined;
     this.grants.clear();
+    this.removals.clear();
   }
 
   /** Returns an error if the caller lacks permission for the command. */
@@ -199,10 +209,21 @@ export class Authorities {
 
   /** Returns the job that a token belongs to, or undefined if the job has ended. @throws {SynodError} `corrupt` */
   jobOf(reader: StoreReader, token: string): JobTokenRecord | undefined {
-    const request = rangeRequest(jobTokenKey(token), POINT);
+    return this.record(reader, jobTokenKey(token), jobTokenCodec);
+  }
+
+  /** Returns the time at which a user of this name was last removed, or 0. @throws {SynodError} `corrupt` */
+  removedAtMs(reader: StoreReader, name: string): number {
+    const atMs = this.removals.get(name) ?? this.record(reader, userRemovalKey(name), userRemovalCodec)?.atMs ?? 0;
+    this.removals.set(name, atMs);
+    return atMs;
+  }
+
+  private record<T>(reader: StoreReader, key: Buffer, codec: MetadataCodec<T>): T | undefined {
+    const request = rangeRequest(key, POINT);
     const result = allSteps(readRange(this.keySpaces.usedBy(reader, request), reader, request));
     const entry = 'error' in result ? undefined : result.entries[0];
-    return entry && jobTokenCodec.decode(entry);
+    return entry && codec.decode(entry);
   }
 
   /**

@@ -39,6 +39,11 @@ export class CallContext {
     return this.call.certified.commonName;
   }
 
+  /** Time at which the certificate with `commonName` was issued. */
+  get certifiedAtMs(): number | undefined {
+    return this.call.certified.certifiedAtMs;
+  }
+
   /** Node named in the client's verified certificate; undefined if the client is a user or has no certificate. */
   get node(): CertifiedNode | undefined {
     return this.call.certified.node;

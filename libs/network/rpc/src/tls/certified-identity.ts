@@ -1,10 +1,12 @@
 import type { PeerCertificate } from 'node:tls';
-import { type CertifiedNode, NODE_ROLES } from '@synod/runtime';
+import { CERTIFICATE_BACKDATE_MS, type CertifiedNode, NODE_ROLES } from '@synod/runtime';
 
-/** User or node that a verified certificate identifies. Invariant `node-or-user`: at most one field is set. */
+/** User or node that a verified certificate identifies. Invariant `node-or-user`: it never names both. */
 export interface CertifiedIdentity {
   /** Common name in a user's certificate. */
   readonly commonName?: string | undefined;
+  /** Time at which a user's certificate was issued, rounded down to a second. */
+  readonly certifiedAtMs?: number | undefined;
   /** Role and id in a node's certificate. */
   readonly node?: CertifiedNode | undefined;
 }
@@ -17,12 +19,17 @@ const NODE_URI = /^URI:synod:\/\/node\/([a-z-]+)\/([\w.-]+)$/;
  * - no `synod:` name: a user
  * - a malformed `synod:` name, or several: nobody
  */
-export function identityIn({ subject, subjectaltname = '' }: Partial<PeerCertificate> = {}): CertifiedIdentity {
+export function identityIn({
+  subject,
+  subjectaltname = '',
+  valid_from: validFrom = '',
+}: Partial<PeerCertificate> = {}): CertifiedIdentity {
   // Node.js escapes commas within a name, so one name cannot pass for two.
   const [claim, ...further] = subjectaltname.split(', ').filter((name) => /^URI:"?synod:/i.test(name));
   if (claim === undefined) {
     const name: unknown = subject?.CN;
-    return typeof name === 'string' && name !== '' ? { commonName: name } : {};
+    if (typeof name !== 'string' || name === '') return {};
+    return { commonName: name, certifiedAtMs: Date.parse(validFrom) + CERTIFICATE_BACKDATE_MS };
   }
   const [, service, nodeId] = NODE_URI.exec(claim) ?? [];
   const role = NODE_ROLES.find((each) => each === service);

@@ -132,8 +132,8 @@ function serve<Up, Down>(
       batchReceived: (messages, bytes) => observer.batchReceived?.(name, messages, bytes),
     };
     // Read the credentials once, because every request on the stream needs them.
-    const { peer, node, commonName, token }: Caller = context;
-    const caller = { peer, node, commonName, token, greeting: greetingOf(context) };
+    const { peer, node, commonName, certifiedAtMs, token }: Caller = context;
+    const caller = { peer, node, commonName, certifiedAtMs, token, greeting: greetingOf(context) };
     const decode = (bytes: Uint8Array): Up[] => {
       checkEntries(policy, asBuffer(bytes));
       return protocol.up.decode(bytes);
