@@ -47,7 +47,7 @@ describe('a cluster in the foreground', () => {
 
   it('survives its shell and a hangup under nohup, and stops on SIGTERM', async () => {
     const out = path.join(place.folder, 'nohup.txt');
-    const command = [...STARTS.directly, 'up', '--data', place.data, '--shards=16'];
+    const command = [...STARTS.directly, 'up', '--data', place.data];
     const script = 'out=$1; shift; nohup "$@" >"$out" 2>&1 </dev/null & echo $!';
     const since = performance.now();
     const shell = spawn('sh', ['-c', script, 'sh', out, ...command], {
