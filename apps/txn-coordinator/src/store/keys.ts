@@ -6,6 +6,8 @@ import type { CallRights } from './rights';
 
 /** Size of an entry on the wire, without its key and its value. */
 const ENTRY_BYTES = 40;
+/** Number of times that a listed entry counts in the port's budget. It is in memory as a row, and as bytes and text. */
+const ENTRY_COPIES = 3;
 
 export function getStep(key: string, rights: CallRights): Step {
   rights.checkKey('read', key);
@@ -68,6 +70,7 @@ export function listKeys(request: storeV1.ListKeysRequest__Output, rights: CallR
     for await (const entry of page) {
       entries.push(entryToWire(entry));
       bytes += ENTRY_BYTES + entry.keyBytes.length + entry.bytes.length;
+      call.reserve(ENTRY_COPIES * bytes);
       if (bytes >= PAGE_BYTES_MAX) break;
     }
     return { entries, cursor: page.cursor ?? '' };

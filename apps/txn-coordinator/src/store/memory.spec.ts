@@ -70,6 +70,19 @@ it(
 );
 
 it(
+  'a record and the entries of a list count before they are converted',
+  onBench(async ({ call, synod }) => {
+    await (await synod.collection('books', { key: ['id'] })).insertMany([{ id: 1 }, { id: 2, text: LARGE }]);
+    await Promise.all([synod.kv.put('small', '1'), synod.kv.put('large', LARGE)]);
+    const get = (key: string) => refusal(call('GetRecord', { collection: 'books', key }, { memory: nearlyFull }));
+    const list = (prefix: string) => refusal(call('ListKeys', { prefix }, { memory: nearlyFull }));
+    const outcomes = ['no error', expect.stringMatching(/^overloaded/)];
+    expect([await get('{"id":1}'), await get('{"id":2}')]).toEqual(outcomes);
+    expect([await list('small'), await list('large')]).toEqual(outcomes);
+  }),
+);
+
+it(
   'large totals are collected for one call at a time',
   onBench(async ({ call, synod }) => {
     const books = await synod.collection('books', { key: ['id'] });

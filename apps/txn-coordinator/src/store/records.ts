@@ -38,7 +38,8 @@ export function getRecord(
 ): Plan<storeV1.GetRecordResponse> {
   rights.checkCollection('read', name);
   const key = parseRecord(text, 'key');
-  return async (call) => recordToWire(await (await call.collection(name)).getEntry(key, call.limits()));
+  return async (call) =>
+    recordToWire(await (await call.collection(name)).admittedEntry(key, call.limits(), call.reserve));
 }
 
 export function getRecordStep(record: storeV1.RecordKey__Output, rights: CallRights): Step {

@@ -9,7 +9,7 @@ import {
 } from '@synod/records';
 import { pause, UNLIMITED } from '@synod/runtime';
 import type { BulkOptions, BulkProgress, DryRunOptions, UpdateManyOptions } from '../api/bulk-work';
-import type { CheckOptions, Collection, CollectionCheck, RecordWatch } from '../api/collections';
+import type { CheckOptions, Collection, CollectionCheck, RecordEntry, RecordWatch } from '../api/collections';
 import type { BuildOptions, CollectionInfo } from '../api/declarations';
 import type { Query, QueryWrites, RecordPage } from '../api/query-results';
 import type { DryRun } from '../api/dry-runs';
@@ -19,7 +19,7 @@ import { watchRecords } from './changes';
 import { type Context, hasKind } from './context';
 import { liveCounts, livePages, liveTexts, type ReadBudget } from './live';
 import { begin, beginSteps } from './options';
-import { type Found, ScopedQuery } from './query';
+import { type Found, recordEntryOf, ScopedQuery } from './query';
 import { ScopedRecords } from './records';
 import { CONTEXT } from './relations/target';
 import { ownScope, type TransactionScope, transactionScope } from './scope';
@@ -57,6 +57,15 @@ export class StoredCollection extends ScopedRecords implements Collection {
   /** Runs a check on the number and the size of the joining values, whenever this handle's records lead a `has`. */
   guardLeads(check: (valueCount: number, bytes: number) => void): void {
     this.context.reader.admitLead = check;
+  }
+
+  /** Runs `getEntry` for a server, which may refuse the record's size before it is parsed. */
+  admittedEntry(
+    key: unknown,
+    options: CallOptions,
+    admit: (bytes: number) => void,
+  ): Promise<RecordEntry<Fields> | undefined> {
+    return this.read(key, options, recordEntryOf, admit);
   }
 
   /** Returns a writer for an import. */

@@ -284,7 +284,12 @@ export class ScopedRecords<S extends Scope = Scope>
     });
   }
 
-  private read<T>(key: unknown, options: object | undefined, convert: Convert<T>): Promise<T | undefined> {
+  protected read<T>(
+    key: unknown,
+    options: object | undefined,
+    convert: Convert<T>,
+    admit?: (bytes: number) => void,
+  ): Promise<T | undefined> {
     const { context, scope } = this;
     return scope.run(async () => {
       const call = begin(context, options, ['lock']);
@@ -292,6 +297,7 @@ export class ScopedRecords<S extends Scope = Scope>
       const reading = scope.get(context.layout.keyAt(selector.place), call, { lock: flagOf(options, 'lock') });
       const isConfirmed = this.confirmingGets > 0;
       const row = isConfirmed ? (await Promise.all([reading, this.confirmKey(call)]))[0] : await reading;
+      admit?.(row?.value.length ?? 0);
       this.confirmingGets = row === undefined ? CONFIRMING_GETS : Math.max(0, this.confirmingGets - 1);
       if (row === undefined && !isConfirmed) await this.confirmKey(call);
       return (await this.selected([selector], [row], call, convert))[0];

@@ -120,7 +120,7 @@ export class ServedMethod {
     context.memory = memory;
     context.requestBytes = request;
     if (this.identify && request.length > UNIDENTIFIED_BYTES_MAX) await this.identify(context);
-    if (reservedBytes !== undefined) return this.answerWithin(reservedBytes, request, handler, context, memory);
+    if (reservedBytes !== undefined) await memory.reserve(reservedBytes, context.remainingMs);
     // A read that was refused halfway does not know its size, and waits for the largest part that a call can get.
     let wantedBytes = Infinity;
     try {
@@ -130,17 +130,7 @@ export class ServedMethod {
     } catch (error) {
       if (isReadOnly !== true || !memory.wasRefused) throw error;
     }
-    return this.answerWithin(wantedBytes, request, handler, context, memory);
-  }
-
-  private async answerWithin(
-    bytes: number,
-    request: Buffer,
-    handler: AnyUnaryHandler,
-    context: CallContext,
-    memory: CallMemory,
-  ): Promise<Buffer> {
-    await memory.reserve(bytes, context.remainingMs);
+    await memory.reserve(wantedBytes, context.remainingMs);
     return this.definition.responseSerialize(await handler(this.decode(request), context));
   }
 
