@@ -51,6 +51,9 @@ beforeAll(async () => {
   await articles.put({ id: 1_000, text: MEGABYTE });
   for (const key of BIG_KEYS) await Promise.all([synod.kv.put(key, MEGABYTE), synod.coordination.put(key, MEGABYTE)]);
   for (let count = 0; count < 100; count++) await synod.queues.enqueue('large', MEGABYTE);
+  await synod.queues.enqueue('echo', MEGABYTE, { id: 'large', resultTtlMs: 3_600_000 });
+  synod.queues.work('echo', ({ data }) => data);
+  await synod.queues.result('echo', 'large');
   const scans = await synod.collection('scans', { key: ['id'] });
   for (let id = 0; id < 40; id++) await scans.put({ id, rank: -id, text: MEGABYTE });
   const clicks = await synod.collection('clicks', { key: ['id'] });
@@ -163,6 +166,7 @@ it.each<[Node, number, string, Request, status]>([
     request(STORE.GetRecord, { collection: 'articles', key: '{"id":1000}' }),
     status.OK,
   ],
+  ['coordinators', 300, 'gets of a large result', request(STORE.GetResult, { queue: 'echo', id: 'large' }), status.OK],
   ['coordinators', 100, 'large reads', request(STORE.Execute, { then: gets.map((get) => ({ get })) }), status.OK],
   [
     'coordinators',

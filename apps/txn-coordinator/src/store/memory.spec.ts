@@ -83,6 +83,19 @@ it(
 );
 
 it(
+  'a result counts before it is converted, also if the call has waited for it',
+  onBench(async ({ call, synod }) => {
+    await synod.queues.enqueue('echo', LARGE, { id: 'a', resultTtlMs: 60_000, delayMs: 1_000 });
+    const get = () => refusal(call('GetResult', { queue: 'echo', id: 'a', waitMs: 20_000 }, { memory: nearlyFull }));
+    const waiting = get();
+    await using _worker = synod.queues.work('echo', ({ data }) => data);
+    expect(await waiting).toMatch(/^overloaded/);
+    expect(await get()).toMatch(/^overloaded/);
+    expect((await call('GetResult', { queue: 'echo', id: 'a' })).result).toBe(JSON.stringify(LARGE));
+  }),
+);
+
+it(
   'large totals are collected for one call at a time',
   onBench(async ({ call, synod }) => {
     const books = await synod.collection('books', { key: ['id'] });

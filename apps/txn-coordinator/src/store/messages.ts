@@ -137,7 +137,7 @@ export function getResult(
   rights.checkQueue('read', queue);
   checkWait(waitMs);
   return async (call) => {
-    const result = await call.queues.result(queue, id, waitWithin(call, waitMs), call.limits);
+    const result = await call.queues.result(queue, id, waitWithin(call, waitMs), call.limits, call.reserve);
     return result === undefined ? {} : { result };
   };
 }

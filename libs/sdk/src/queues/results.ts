@@ -6,8 +6,11 @@ import type { Snapshot } from '../api/transactions';
 import { ById, readPlace } from './by-id';
 import { PermanentError } from './handler-errors';
 import { payloadOf, requireTags } from './payloads';
-import type { Store } from './ports';
+import type { Store, StoreTransaction } from './ports';
 import type { Shared } from './shared';
+
+/** Function with which a server refuses the size of a result, before that is converted. */
+export type Admit = (bytes: number) => void;
 
 /**
  * Returns the payload of a handler's value; undefined if the message keeps no result. A handler without a value has the result null.
@@ -31,8 +34,9 @@ export function readResult(
   keys: QueueKeys,
   id: string,
   limits: () => CallOptions,
+  admit: Admit,
 ): Promise<string | undefined> {
-  return store.snapshot((now) => resultAt(now, new ById(store, keys, limits), keys, id), limits());
+  return store.snapshot((now) => resultAt(now, new ById(store, keys, limits), keys, id, admit), limits());
 }
 
 /**
@@ -44,11 +48,12 @@ export async function awaitResult(
   keys: QueueKeys,
   id: string,
   call: Call,
+  admit?: Admit,
 ): Promise<string> {
   const ending = new AbortController();
   const { signal } = ending;
   const messages = new ById(store, keys, () => ({ signal }));
-  const look = (now: Snapshot): Promise<string | undefined> => resultAt(now, messages, keys, id);
+  const look = (now: Snapshot): Promise<string | undefined> => resultAt(now, messages, keys, id, admit);
   const follow = async (): Promise<string> => {
     for await (const { timestamp } of store.kv.watch(
       { key: keys.place(id) },
@@ -66,7 +71,14 @@ export async function awaitResult(
   }
 }
 
-async function resultAt(now: Snapshot, messages: ById, keys: QueueKeys, id: string): Promise<string | undefined> {
+async function resultAt(
+  now: Snapshot,
+  messages: ById,
+  keys: QueueKeys,
+  id: string,
+  admit: Admit | undefined,
+): Promise<string | undefined> {
+  (now as StoreTransaction).buffered.admitBytes = admit;
   const [place, result] = await Promise.all([readPlace(now, keys, id), now.get(keys.result(id))]);
   const found = await messages.follow(now, place);
   const name = `the message ${JSON.stringify(id)}`;

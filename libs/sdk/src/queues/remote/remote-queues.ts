@@ -9,7 +9,7 @@ import { changeOf, changeSettings } from '../configuration';
 import { checkName, ID_BYTES_MAX, keysOf } from '../names';
 import { type JsonText, requireTags } from '../payloads';
 import type { StoreTransaction } from '../ports';
-import { awaitResult, readResult } from '../results';
+import { type Admit, awaitResult, readResult } from '../results';
 import { failureOf } from '../retries';
 import type { Shared } from '../shared';
 import { Attendance } from './attendance';
@@ -115,8 +115,8 @@ export class RemoteQueues {
   }
 
   /** Returns a result as JSON with tags; undefined if the message is not done within `waitMs`. Throws as `Queues.result` does. */
-  async result(queue: string, id: string, waitMs: number, limits: Limits): Promise<string | undefined> {
-    const payload = await this.payloadOfResult(queue, id, waitMs, limits);
+  async result(queue: string, id: string, waitMs: number, limits: Limits, admit: Admit): Promise<string | undefined> {
+    const payload = await this.payloadOfResult(queue, id, waitMs, limits, admit);
     return payload && jsonOfPayload(payload);
   }
 
@@ -137,6 +137,7 @@ export class RemoteQueues {
     id: string,
     waitMs: number,
     limits: Limits,
+    admit: Admit,
   ): Promise<string | undefined> {
     const { shared, closing } = this;
     const { clock } = shared.ports;
@@ -144,17 +145,17 @@ export class RemoteQueues {
     checkName(id, 'id', ID_BYTES_MAX);
     const ending = new AbortController();
     const wait = callWithin(clock, waitMs * 1_000, ending.signal);
-    const known = await readResult(shared, keys, id, limits);
+    const known = await readResult(shared, keys, id, limits, admit);
     if (known !== undefined || waitMs === 0) return known;
     const signals = [limits().signal, closing];
     for (const signal of signals) signal?.throwIfAborted();
     const cancels = signals.map((signal) => onAbort(signal, () => ending.abort(signal?.reason)));
     try {
-      return await awaitResult(shared, keys, id, wait);
+      return await awaitResult(shared, keys, id, wait, admit);
     } catch (error) {
       if (ending.signal.aborted || !(error instanceof SynodError) || error.kind !== 'unavailable') throw error;
       // The wait is over. Another read tells a message that still runs from an outage.
-      return await readResult(shared, keys, id, limits);
+      return await readResult(shared, keys, id, limits, admit);
     } finally {
       for (const cancel of cancels) cancel();
     }
