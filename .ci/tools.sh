@@ -68,6 +68,19 @@ install_deployment_tools() {
   export PATH="$scratch/kubernetes/bin:$PATH"
 }
 
+# Unpacks the etcd of Debian 14 as `etcd-3.5`, and leaves the machine's sources and its etcd 3.4 alone.
+install_newer_etcd() {
+  local folder=$scratch/etcd-3.5 mirror
+  mkdir -p "$folder"/{lists/partial,bin}
+  mirror=$(apt-get indextargets --format '$(REPO_URI)' 'Label: Debian' | sed -n 1p)
+  echo "deb [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] $mirror forky main" >"$folder/sources.list"
+  local apt=(apt-get -qq -o Dir::Etc::SourceList="$folder/sources.list" -o Dir::Etc::SourceParts=/dev/null
+    -o Dir::State::Lists="$folder/lists" -o Dir::Cache="$folder")
+  (cd "$folder" && "${apt[@]}" update && "${apt[@]}" download etcd-server/forky && dpkg-deb -x etcd-server*.deb files &&
+    ln -s ../files/usr/bin/etcd bin/etcd-3.5) || echo 'could not install etcd 3.5'
+  export PATH="$PATH:$folder/bin"
+}
+
 install_campaign_tools() {
   install_duckdb
   install_gate_tools
@@ -76,4 +89,5 @@ install_campaign_tools() {
   install_stub_tools
   install_deployment_tools
   install_from_conda weed seaweedfs
+  install_newer_etcd
 }
