@@ -88,7 +88,7 @@ it(
     await synod.queues.enqueue('echo', LARGE, { id: 'a', resultTtlMs: 60_000, delayMs: 1_000 });
     const get = () => refusal(call('GetResult', { queue: 'echo', id: 'a', waitMs: 20_000 }, { memory: nearlyFull }));
     const waiting = get();
-    await using _worker = synod.queues.work('echo', ({ data }) => data);
+    synod.queues.work('echo', ({ data }) => data);
     expect(await waiting).toMatch(/^overloaded/);
     expect(await get()).toMatch(/^overloaded/);
     expect((await call('GetResult', { queue: 'echo', id: 'a' })).result).toBe(JSON.stringify(LARGE));
