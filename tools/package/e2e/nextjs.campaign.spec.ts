@@ -5,8 +5,8 @@ import { BrowserTab, freePorts, installedChromium, LoggedProcess, whereInstalled
 import { type Browser, chromium } from 'playwright-core';
 import { freeSingleBase, InstalledPackage } from './installed-package';
 
-const LIBRARIES = ['next@16.5.3', 'react@19.3.1', 'react-dom@19.3.1', 'better-auth@1.7.30'];
-const TYPES = ['typescript@5.9.3', '@types/node@20', '@types/react@19'];
+const LIBRARIES = ['next@16.5.3', 'react@19.3.1', 'react-dom@19.3.1', 'better-auth@1.7.33'];
+const TYPES = ['typescript@7.1.2', '@types/node@26.6.13', '@types/react@19'];
 
 whereInstalled('chromium', 'the application of the page "Next.js"', () => {
   const application = new InstalledPackage();

@@ -9,7 +9,7 @@ const TOOLS = [
   'bun@1.5.0',
   'deno@2.9.6',
   'typescript@5.9.3',
-  '@types/node@20',
+  '@types/node@26.6.13',
 ];
 const PROGRAM = `import { connect } from 'synod';
   import { startCluster } from 'synod/testing';
