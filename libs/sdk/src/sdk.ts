@@ -40,19 +40,18 @@ export type {
   UpdateManyOptions,
 } from './api/bulk-work';
 export type {
-  AnyRecord,
   Collection,
   CollectionCheck,
   CheckOptions,
   InvalidRecord,
   Collections,
   RecordChange,
-  RecordEntry,
   RecordReads,
   RecordWatch,
   UniqueValues,
 } from './api/collections';
 export type {
+  AnyRecord,
   BuildOptions,
   CollectionDeclaration,
   CollectionInfo,
@@ -63,13 +62,13 @@ export type {
   IndexDeclaration,
   IndexDeclarations,
   LiteralHint,
+  OpenOptions,
   RecordSchema,
   SchemaResult,
   UncheckedCondition,
   Widened,
-  OpenOptions,
 } from './api/declarations';
-export type { Query, QueryWrites, RecordPage, RecordPageOptions, RecordQuery } from './api/query-results';
+export type { Query, QueryWrites, RecordEntry, RecordPage, RecordPageOptions, RecordQuery } from './api/query-results';
 export type {
   KnownChecks,
   Reference,

@@ -8,6 +8,7 @@ import type {
   RecordCondition,
 } from './conditions';
 import type {
+  AnyRecord,
   BuildOptions,
   CollectionDeclaration,
   CollectionInfo,
@@ -22,31 +23,12 @@ import type {
 import type { DryRun } from './dry-runs';
 import type { CallOptions } from './options';
 import type { FindOptions, SelectedRecord } from './queries';
-import type { Query, QueryWrites, RecordQuery } from './query-results';
+import type { Query, QueryWrites, RecordEntry, RecordQuery } from './query-results';
 import type { KeyArgument, RecordKey, RecordWrites } from './record-writes';
 import type { IncludeOptions, IncludingRecord, Relations } from './relations';
 import type { KnownChecks } from './rules';
 import type { ReadOptions, Snapshot, Transaction } from './transactions';
 import type { KeyWatchOptions } from './watches';
-
-/**
- * Record of a collection without a schema. In every collection, values are JSON, `Date`, `bigint`, `Uint8Array` and `Buffer`, and a field that is
- * `undefined` counts as missing.
- *
- * Any other value, such as `NaN`, a `Map` or an instance of a class, fails the write with `invalid-argument` and the name of the field. So does an
- * array, a `Date` or a `Buffer` with fields of its own. Without such fields, a subclass of these counts as its base class.
- */
-export type AnyRecord = Record<string, unknown>;
-
-/** Record with its version and its expiry. */
-export interface RecordEntry<T> {
-  /** Fields of the record. */
-  readonly record: T;
-  /** Timestamp of the last write; 0 for a write that the reading transaction has made itself. */
-  readonly version: bigint;
-  /** Time at which the record expires; undefined for a permanent record. */
-  readonly expiresAt: Date | undefined;
-}
 
 /** Values for all fields of the key, or of one unique index. */
 export type UniqueValues<T, K extends readonly string[], I> =

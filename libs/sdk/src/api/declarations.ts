@@ -1,9 +1,17 @@
 import type { BuildProgress } from './bulk-work';
-import type { AnyRecord } from './collections';
 import type { FieldName } from './conditions';
 import type { CallOptions } from './options';
 import type { FieldOrder } from './orders';
 import type { RuleDeclarations, RuleInfo } from './rules';
+
+/**
+ * Record of a collection without a schema. In every collection, values are JSON, `Date`, `bigint`, `Uint8Array` and `Buffer`, and a field that is
+ * `undefined` counts as missing.
+ *
+ * Any other value, such as `NaN`, a `Map` or an instance of a class, fails the write with `invalid-argument` and the name of the field. So does an
+ * array, a `Date` or a `Buffer` with fields of its own. Without such fields, a subclass of these counts as its base class.
+ */
+export type AnyRecord = Record<string, unknown>;
 
 /**
  * Validator that implements Standard Schema, as those of zod, Valibot and ArkType do.

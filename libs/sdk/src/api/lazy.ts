@@ -1,5 +1,6 @@
-import type { AnyRecord, Collection } from './collections';
+import type { Collection } from './collections';
 import type {
+  AnyRecord,
   CollectionDeclaration,
   CollectionOptions,
   DerivedFields,

@@ -1,10 +1,19 @@
 import type { BulkOptions, BulkProgress, DryRunOptions, UpdateManyOptions } from './bulk-work';
-import type { RecordEntry } from './collections';
 import type { QueryPath } from './conditions';
 import type { DryRun } from './dry-runs';
 import type { CallOptions } from './options';
 import type { QueryPlan } from './queries';
 import type { AggregateOptions, EachPath, GroupTotals, Period, PeriodField } from './totals';
+
+/** Record with its version and its expiry. */
+export interface RecordEntry<T> {
+  /** Fields of the record. */
+  readonly record: T;
+  /** Timestamp of the last write; 0 for a write that the reading transaction has made itself. */
+  readonly version: bigint;
+  /** Time at which the record expires; undefined for a permanent record. */
+  readonly expiresAt: Date | undefined;
+}
 
 /** Options that select a page of a query. */
 export interface RecordPageOptions {

@@ -9,9 +9,9 @@ import {
 } from '@synod/records';
 import { pause, UNLIMITED } from '@synod/runtime';
 import type { BulkOptions, BulkProgress, DryRunOptions, UpdateManyOptions } from '../api/bulk-work';
-import type { CheckOptions, Collection, CollectionCheck, RecordEntry, RecordWatch } from '../api/collections';
+import type { CheckOptions, Collection, CollectionCheck, RecordWatch } from '../api/collections';
 import type { BuildOptions, CollectionInfo } from '../api/declarations';
-import type { Query, QueryWrites, RecordPage } from '../api/query-results';
+import type { Query, QueryWrites, RecordEntry, RecordPage } from '../api/query-results';
 import type { DryRun } from '../api/dry-runs';
 import type { CallOptions } from '../api/options';
 import { checkFunction } from '../arguments';

@@ -1,4 +1,5 @@
-import type { AnyRecord, Collection, RecordReads } from '../api/collections';
+import type { Collection, RecordReads } from '../api/collections';
+import type { AnyRecord } from '../api/declarations';
 import type { RecordWrites } from '../api/record-writes';
 import { inMemory } from '../testing/memory-collections';
 import { gte } from './operators';

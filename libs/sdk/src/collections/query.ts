@@ -26,8 +26,7 @@ import {
 } from '@synod/records';
 import { conceal } from '@synod/runtime';
 import type { QueryPlan } from '../api/queries';
-import type { RecordEntry } from '../api/collections';
-import type { Query as PublicQuery, RecordPage, RecordQuery } from '../api/query-results';
+import type { Query as PublicQuery, RecordEntry, RecordPage, RecordQuery } from '../api/query-results';
 import { checkInteger } from '../arguments';
 import { endable, type Ending, refuseJson } from '../iteration';
 import { expiresAtOf } from '../store/values';

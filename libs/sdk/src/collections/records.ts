@@ -20,7 +20,8 @@ import {
   type Replacement,
 } from '@synod/records';
 import { type Call, conceal, SynodError } from '@synod/runtime';
-import type { RecordEntry, RecordReads } from '../api/collections';
+import type { RecordReads } from '../api/collections';
+import type { RecordEntry } from '../api/query-results';
 import type { IndexDeclarations } from '../api/declarations';
 import type { RecordWrites, VersionOptions } from '../api/record-writes';
 import type { ExpiryOptions } from '../api/transactions';

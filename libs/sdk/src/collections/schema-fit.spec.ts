@@ -1,6 +1,7 @@
 import { type } from 'arktype';
 import { z } from 'zod';
-import type { AnyRecord, Collection } from '../api/collections';
+import type { Collection } from '../api/collections';
+import type { AnyRecord } from '../api/declarations';
 import { inMemory, type MemoryCollections } from '../testing/memory-collections';
 import { anyOf, contains, endsWith, hasWords, lt, not, oneOf, some, startsWith } from './operators';
 import { countOf, many, one } from './relations/builders';

@@ -2,8 +2,8 @@ import { createHash, randomUUID } from 'node:crypto';
 import { type } from 'arktype';
 import * as v from 'valibot';
 import { z } from 'zod';
-import type { AnyRecord, Collection } from '../api/collections';
-import type { RecordSchema } from '../api/declarations';
+import type { Collection } from '../api/collections';
+import type { AnyRecord, RecordSchema } from '../api/declarations';
 import { inMemory, type MemoryCollections } from '../testing/memory-collections';
 
 type Write = (things: Collection, record: AnyRecord, client: MemoryCollections) => Promise<unknown>;

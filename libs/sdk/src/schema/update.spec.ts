@@ -2,8 +2,7 @@ import { randomUUID } from 'node:crypto';
 import { type } from 'arktype';
 import * as v from 'valibot';
 import { z } from 'zod';
-import type { AnyRecord } from '../api/collections';
-import type { RecordSchema } from '../api/declarations';
+import type { AnyRecord, RecordSchema } from '../api/declarations';
 import { inMemory } from '../testing/memory-collections';
 
 type Change = AnyRecord | ((record: AnyRecord) => AnyRecord);

@@ -1,5 +1,5 @@
-import type { AnyRecord, Collection, RecordReads } from '../api/collections';
-import type { IndexDeclarations } from '../api/declarations';
+import type { Collection, RecordReads } from '../api/collections';
+import type { AnyRecord, IndexDeclarations } from '../api/declarations';
 import type { Query, QueryWrites, RecordQuery } from '../api/query-results';
 import type { Coordination, Leadership, Lease } from '../api/coordination';
 import type { Job, Jobs, ResultFile } from '../api/jobs';

@@ -1,4 +1,4 @@
-import type { AnyRecord } from '../api/collections';
+import type { AnyRecord } from '../api/declarations';
 import { inMemory, numbered } from '../testing/memory-collections';
 
 const KEY = { id: 0 };

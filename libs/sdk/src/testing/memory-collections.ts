@@ -1,5 +1,5 @@
-import type { AnyRecord, Collection } from '../api/collections';
-import type { CollectionDeclaration } from '../api/declarations';
+import type { Collection } from '../api/collections';
+import type { AnyRecord, CollectionDeclaration } from '../api/declarations';
 import { MemoryClient } from './memory-client';
 
 /** Client with shorthands for the tests of collections. */

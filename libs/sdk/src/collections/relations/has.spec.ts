@@ -1,4 +1,5 @@
-import type { AnyRecord, Collection } from '../../api/collections';
+import type { Collection } from '../../api/collections';
+import type { AnyRecord } from '../../api/declarations';
 import type { Synod } from '../../api/synod';
 import { inMemory } from '../../testing/memory-collections';
 import { allOf, anyOf, hasWords, not, oneOf, some } from '../operators';

@@ -1,5 +1,6 @@
 import { type JoinedRow, Layout, type OpenCollection, type Selection } from '@synod/records';
-import type { AnyRecord, Collection } from '../../api/collections';
+import type { Collection } from '../../api/collections';
+import type { AnyRecord } from '../../api/declarations';
 import type { Relation } from '../../api/relations';
 import type { Synod } from '../../api/synod';
 import { inMemory } from '../../testing/memory-collections';

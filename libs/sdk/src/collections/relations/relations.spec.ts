@@ -1,4 +1,5 @@
-import type { AnyRecord, Collection } from '../../api/collections';
+import type { Collection } from '../../api/collections';
+import type { AnyRecord } from '../../api/declarations';
 import type { Relation } from '../../api/relations';
 import type { Synod } from '../../api/synod';
 import { lazyClient } from '../../lazy/lazy-client';

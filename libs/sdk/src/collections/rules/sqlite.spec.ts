@@ -1,7 +1,8 @@
 // Seeded transactions run on Synod and on SQLite with foreign keys. Both must accept the same ones, and then hold the same records.
 import { DatabaseSync } from 'node:sqlite';
 import { Draws } from '@synod/simulation';
-import type { AnyRecord, Collection } from '../../api/collections';
+import type { Collection } from '../../api/collections';
+import type { AnyRecord } from '../../api/declarations';
 import type { Transaction } from '../../api/transactions';
 import { inMemory, type MemoryCollections } from '../../testing/memory-collections';
 import { anyOf, gte } from '../operators';

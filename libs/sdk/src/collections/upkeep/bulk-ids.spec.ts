@@ -1,4 +1,4 @@
-import type { AnyRecord } from '../../api/collections';
+import type { AnyRecord } from '../../api/declarations';
 import { inMemory, numbered } from '../../testing/memory-collections';
 import { openCollections } from '..';
 import { contextOf, type Target } from '../relations/target';

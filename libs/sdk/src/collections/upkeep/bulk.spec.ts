@@ -1,6 +1,7 @@
 import { Layout } from '@synod/records';
 import { z } from 'zod';
-import type { AnyRecord, Collection } from '../../api/collections';
+import type { Collection } from '../../api/collections';
+import type { AnyRecord } from '../../api/declarations';
 import type { RecordCondition } from '../../api/conditions';
 import { ref } from '../../sdk';
 import { inMemory, type MemoryCollections, numbered } from '../../testing/memory-collections';

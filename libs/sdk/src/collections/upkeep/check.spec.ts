@@ -1,8 +1,7 @@
 import { type } from 'arktype';
 import * as v from 'valibot';
 import { z } from 'zod';
-import type { AnyRecord } from '../../api/collections';
-import type { RecordSchema } from '../../api/declarations';
+import type { AnyRecord, RecordSchema } from '../../api/declarations';
 import { inMemory, numbered } from '../../testing/memory-collections';
 
 const TEXT = '2030-01-31T00:00:00.000Z';

@@ -1,5 +1,6 @@
 import { z } from 'zod';
-import type { AnyRecord, Collection } from '../../api/collections';
+import type { Collection } from '../../api/collections';
+import type { AnyRecord } from '../../api/declarations';
 import { ref } from '../../sdk';
 import { inMemory, type MemoryCollections, numbered } from '../../testing/memory-collections';
 import { gte, lt } from '../operators';

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { z } from 'zod';
-import type { AnyRecord, Collection, RecordReads } from '../../api/collections';
-import type { IndexDeclarations } from '../../api/declarations';
+import type { Collection, RecordReads } from '../../api/collections';
+import type { AnyRecord, IndexDeclarations } from '../../api/declarations';
 import type { RecordWrites } from '../../api/record-writes';
 import { inMemory, type MemoryCollections } from '../../testing/memory-collections';
 

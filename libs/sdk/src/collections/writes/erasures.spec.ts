@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import type { AnyRecord } from '../../api/collections';
+import type { AnyRecord } from '../../api/declarations';
 import { inMemory } from '../../testing/memory-collections';
 
 const KEY = { id: 1 };

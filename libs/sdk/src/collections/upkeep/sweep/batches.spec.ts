@@ -1,5 +1,6 @@
 import type { BuildProgress, BulkProgress } from '../../../api/bulk-work';
-import type { AnyRecord, Collection } from '../../../api/collections';
+import type { Collection } from '../../../api/collections';
+import type { AnyRecord } from '../../../api/declarations';
 import { inMemory, type MemoryCollections, numbered } from '../../../testing/memory-collections';
 import { gte, lt } from '../../operators';
 
